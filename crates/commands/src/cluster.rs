@@ -31,7 +31,7 @@ enum Command {
     /// Show the cluster's id, size and feature levels.
     #[command(after_help = examples(&["ottla cluster info", "ottla cluster info -o json"]))]
     Info(Watch),
-    /// Check the brokers, the quorum and the partitions. Exits with 10 if the cluster is degraded or failing.
+    /// Check the brokers, the quorum, the partitions and their replicas. Exits with 10 if the cluster is degraded or failing.
     #[command(after_help = examples(&[
         "ottla cluster health  # exits with 10 if a check fails",
         "ottla cluster health --watch",
@@ -99,7 +99,9 @@ async fn health(watch: Watch, cx: &Context) -> Result<()> {
         let checks = health::check(&admin).await?;
         worst = checks.items.iter().map(|it| it.status).max().unwrap_or(Status::Ok);
         let table = Table::new(["CHECK", "STATUS", "DETAILS"], checks.items.iter().map(check_row));
-        Ok(Report::new("HealthCheck", &checks.items).table(table).with_warnings(&checks.warnings))
+        let steps = checks.items.iter().filter_map(|it| Some(format!("{}: {}", it.check, it.next_step?)));
+        let report = Report::new("HealthCheck", &checks.items).table(table).text(Vec::from_iter(steps).join("\n"));
+        Ok(report.with_warnings(&checks.warnings))
     };
     watch.run(cx, query).await?;
     match worst {

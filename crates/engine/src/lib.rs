@@ -26,6 +26,7 @@ pub mod metadata;
 pub mod node;
 pub mod peer;
 mod peer_response;
+pub mod problem;
 mod produce;
 mod query;
 pub mod raft;

@@ -88,7 +88,7 @@ pub async fn rebalances(admin: &Admin, coordinator: NodeId, group: &str) -> Resu
     read(admin, coordinator, Diagnostic::Rebalances(group)).await
 }
 
-async fn read<T: DeserializeOwned>(admin: &Admin, broker: NodeId, report: Diagnostic<'_>) -> Result<Vec<T>> {
+pub(crate) async fn read<T: DeserializeOwned>(admin: &Admin, broker: NodeId, report: Diagnostic<'_>) -> Result<Vec<T>> {
     let json = admin.limited_to(DETAIL_TIMEOUT).diagnostic(broker, report).await?;
     serde_json::from_slice(&json).map_err(|_| ErrorCode::CorruptMessage.into())
 }

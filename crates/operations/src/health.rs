@@ -5,12 +5,14 @@ use std::fmt::Display;
 
 use futures_util::future::join;
 use ottla_client::admin::{ConfigResource, Metadata, PartitionDescription, Reassignment};
-use ottla_client::{Admin, ErrorCode, Result, TopicPartition};
+use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::brokers::{self, BrokerState, BrokerSummary};
+use crate::problems::{self, KINDS, Kind, Problem, Problems, UNKNOWN};
 use crate::quorum::{QuorumStatus, Role};
+use crate::topics::replication;
 use crate::{DETAIL_TIMEOUT, Listing};
 
 /// The result of one check.
@@ -24,6 +26,8 @@ pub struct Check {
     pub problem: Option<String>,
     /// The brokers, log directories or partitions that have the problem.
     pub subjects: Vec<String>,
+    /// What the operator should do; `None` if the status is [`Status::Ok`].
+    pub next_step: Option<&'static str>,
 }
 
 /// The result of a check, from the best to the worst.
@@ -45,6 +49,7 @@ pub enum Status {
 struct Snapshot {
     metadata: Metadata,
     brokers: Vec<BrokerSummary>,
+    problems: Problems,
     quorum: Result<QuorumStatus>,
     reassignments: BTreeMap<TopicPartition, Reassignment>,
     /// The `min.insync.replicas` of the topics that have a replica out of sync.
@@ -77,7 +82,9 @@ pub async fn check_with(
     let lagging =
         metadata.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.isr.len() < it.replicas.len()));
     let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
-    let (Listing { items: brokers, mut warnings }, configs) = (brokers, admin.describe_configs(lagging).await);
+    let Listing { items: brokers, mut warnings } = brokers;
+    let responding = brokers.iter().filter(|it| it.state == BrokerState::Up).map(|it| NodeId::new(it.id));
+    let (configs, problems) = join(admin.describe_configs(lagging), problems::read(&admin, responding)).await;
     // Send the controller requests last. Without an active controller they hang, and would block any later request on
     // their connection.
     let (quorum, reassignments) = join(forwarder.describe_quorum(), forwarder.list_partition_reassignments()).await;
@@ -95,16 +102,21 @@ pub async fn check_with(
     });
     let quorum = quorum.map(|quorum| QuorumStatus::from(&quorum));
     let reassignments = reassignments.unwrap_or_default();
-    let snapshot = Snapshot { metadata, brokers, quorum, reassignments, min_isr: min_isr.collect() };
+    let snapshot = Snapshot { metadata, brokers, problems, quorum, reassignments, min_isr: min_isr.collect() };
     Listing { items: snapshot.evaluate(), warnings }
 }
 
 /// Runs only the checks that need no permission on the cluster. Reassignments are not read, so a replica that a
 /// reassignment is adding counts as out of sync.
-#[must_use]
-pub fn check_metadata(metadata: Metadata) -> Vec<Check> {
-    let (brokers, quorum) = (brokers::from_metadata(&metadata), Err(ErrorCode::ClusterAuthorizationFailed.into()));
-    let snapshot = Snapshot { metadata, brokers, quorum, reassignments: BTreeMap::new(), min_isr: BTreeMap::new() };
+pub async fn check_topics(admin: &Admin, metadata: Metadata) -> Vec<Check> {
+    let snapshot = Snapshot {
+        brokers: brokers::from_metadata(&metadata),
+        problems: problems::read(admin, metadata.brokers.iter().map(|it| it.id)).await,
+        metadata,
+        quorum: Err(ErrorCode::ClusterAuthorizationFailed.into()),
+        reassignments: BTreeMap::new(),
+        min_isr: BTreeMap::new(),
+    };
     let mut checks = snapshot.evaluate();
     checks.retain(|it| !matches!(it.check, "connections" | "log_dirs" | "reassignments"));
     checks
@@ -121,18 +133,18 @@ impl Snapshot {
         // A drained broker stays registered after it has stopped, so a broker that is down degrades the cluster only if
         // it has replicas.
         let is_missed = self.brokers.iter().any(|it| it.state == BrokerState::Down && it.replicas > 0);
+        let down = if is_missed { Status::Degraded } else { Status::Notice };
         let mut checks = vec![
-            Check::new(
-                "brokers",
-                if is_missed { Status::Degraded } else { Status::Notice },
-                "down",
-                in_state(BrokerState::Down),
-            ),
-            Check::new("connections", Status::Failing, "not responding", in_state(BrokerState::Unreachable)),
-            Check::new("log_dirs", Status::Degraded, "failed", log_dirs),
+            Check::new("brokers", down, "down", in_state(BrokerState::Down))
+                .advise("Start the broker. If it will not return, move its replicas with `ottla broker drain`."),
+            Check::new("connections", Status::Failing, "not responding", in_state(BrokerState::Unreachable))
+                .advise("Run `ottla doctor` to check the broker's advertised address, and read the broker's log."),
+            Check::new("log_dirs", Status::Degraded, "failed", log_dirs)
+                .advise("Repair the device, or remove the directory from log.dirs. Then restart the broker."),
         ];
         checks.extend(self.check_quorum());
         checks.extend(self.check_partitions());
+        checks.extend(self.check_problems());
         checks
     }
 
@@ -141,43 +153,68 @@ impl Snapshot {
             Ok(quorum) => {
                 let behind = quorum.replicas.iter().filter(|it| it.role == Role::Follower && it.is_behind());
                 let behind = behind.map(|it| format!("voter {}", it.node));
-                Some(Check::new("quorum", Status::Degraded, "behind the active controller", behind))
+                let check = Check::new("quorum", Status::Degraded, "behind the active controller", behind);
+                Some(
+                    check.advise("Start the voter, or read its log. Do not stop another voter until it has caught up."),
+                )
             }
             Err(error) if error.is_retriable() => {
-                Some(Check::new("quorum", Status::Failing, "no active controller responds", [error]))
+                let check = Check::new("quorum", Status::Failing, "no active controller responds", [error]);
+                Some(check.advise("Start a majority of the voters. If they are running, read their logs."))
             }
             Err(_) => None,
         }
+    }
+
+    /// Returns one check for the reports that are missing, followed by one for each kind of problem that was reported.
+    /// Returns nothing for a cluster of Apache Kafka brokers, which cannot report their problems.
+    fn check_problems(&self) -> Vec<Check> {
+        let Problems { items, is_supported, missing } = &self.problems;
+        if !is_supported && missing.is_empty() {
+            return Vec::new();
+        }
+        let missing = missing.iter().map(|(broker, error)| format!("broker {broker} ({error})"));
+        let reports = Check::new("broker_reports", Status::Degraded, "may have unreported problems", missing)
+            .advise("Check again. If the report is still missing, read the broker's log.");
+        let found = KINDS.iter().chain([&UNKNOWN]).filter_map(|&Kind { check, problem, next_step, .. }| {
+            let mut of_kind = Vec::from_iter(items.iter().filter(|it| it.presentation().check == check));
+            // Long lists are abbreviated, so name first what affects clients.
+            of_kind.sort_by_key(|it| !it.fails_requests);
+            let status = if of_kind.first()?.fails_requests { Status::Failing } else { Status::Degraded };
+            Some(Check::new(check, status, problem, of_kind.into_iter().map(Problem::subject)).advise(next_step))
+        });
+        [reports].into_iter().chain(found).collect()
     }
 
     fn check_partitions(&self) -> [Check; 5] {
         let matching = |is_match: &dyn Fn(&TopicPartition, &PartitionDescription) -> bool| {
             Vec::from_iter(self.metadata.partitions().filter(|(name, it)| is_match(name, it)).map(|(name, _)| name))
         };
-        // Do not count replicas that a reassignment is adding, because they are expected to be out of sync.
-        let replication_factor = |name: &TopicPartition, it: &PartitionDescription| {
-            it.replicas.len().saturating_sub(self.reassignments.get(name).map_or(0, |it| it.adding.len()))
-        };
+        let counts = |name: &TopicPartition, it: &PartitionDescription| replication(it, self.reassignments.get(name));
         let offline = matching(&|_, it| it.leader.is_none());
-        let under_replicated = matching(&|name, it| it.leader.is_some() && it.isr.len() < replication_factor(name, it));
+        let under_replicated = matching(&|name, it| counts(name, it).is_under_replicated());
         let under_min_isr = matching(&|name, it| {
-            // Cap `min.insync.replicas` at the replication factor, as brokers do.
-            let min_isr = self.min_isr.get(&*name.topic).map_or(0, |min| replication_factor(name, it).min(*min));
-            it.leader.is_some() && it.isr.len() < min_isr
+            self.min_isr.get(&*name.topic).is_some_and(|min| counts(name, it).is_under_min_isr(*min))
         });
         let unchecked = Vec::from_iter(under_replicated.iter().filter(|it| !self.min_isr.contains_key(&*it.topic)));
         let min_isr = if under_min_isr.is_empty() {
             Check::new("min_isr", Status::Notice, "could not be checked", unchecked)
+                .advise("Check as a user with DESCRIBE_CONFIGS on these topics.")
         } else {
             Check::new("min_isr", Status::Failing, "too few in-sync replicas for acks=all", under_min_isr)
+                .advise("Restore the brokers that `ottla topic describe` shows outside the ISR.")
         };
         let misplaced = matching(&|name, it| can_elect_preferred(it) && !self.reassignments.contains_key(name));
         [
-            Check::new("offline_partitions", Status::Failing, "no leader", offline),
+            Check::new("offline_partitions", Status::Failing, "no leader", offline).advise(
+                "Start the brokers that `ottla topic describe` lists as replicas. If they are lost for good, run \
+                 `ottla partition elect --unclean`, which loses the records that only they had."),
             min_isr,
-            Check::new("replication", Status::Degraded, "under-replicated", under_replicated),
-            Check::new("preferred_leaders", Status::Notice, "led by another replica", misplaced),
-            Check::new("reassignments", Status::Notice, "moving", self.reassignments.keys()),
+            Check::new("replication", Status::Degraded, "under-replicated", under_replicated).advise(
+                "Wait if a broker has just returned. Otherwise read the logs of the brokers that `ottla topic describe` \
+                 shows outside the ISR."),
+            Check::new("preferred_leaders", Status::Notice, "led by another replica", misplaced).advise("Run `ottla partition elect`, or wait for the automatic election."),
+            Check::new("reassignments", Status::Notice, "moving", self.reassignments.keys()).advise("Follow the moves with `ottla partition status`."),
         ]
     }
 }
@@ -194,14 +231,19 @@ impl Check {
     fn new(check: &'static str, status: Status, problem: &str, subjects: impl IntoIterator<Item: Display>) -> Self {
         let subjects: Vec<_> = subjects.into_iter().map(|subject| subject.to_string()).collect();
         let (status, problem) = if subjects.is_empty() { (Status::Ok, None) } else { (status, Some(problem.into())) };
-        Self { check, status, problem, subjects }
+        Self { check, status, problem, subjects, next_step: None }
+    }
+
+    /// Adds the next step, unless the check is ok.
+    fn advise(self, next_step: &'static str) -> Self {
+        Self { next_step: (self.status != Status::Ok).then_some(next_step), ..self }
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use ottla_client::PartitionId;
     use ottla_client::admin::TopicDescription;
-    use ottla_client::{NodeId, PartitionId};
 
     use super::*;
 
@@ -222,6 +264,7 @@ mod tests {
         Snapshot {
             metadata: Metadata { topics: vec![topic], ..Default::default() },
             brokers: Vec::new(),
+            problems: Problems::default(),
             quorum: Err(ErrorCode::UnsupportedVersion.into()),
             reassignments: BTreeMap::new(),
             min_isr: [("t".into(), 2)].into(),
@@ -229,7 +272,9 @@ mod tests {
     }
 
     fn findings(snapshot: &Snapshot) -> Vec<&'static str> {
-        snapshot.evaluate().into_iter().filter(|it| it.status != Status::Ok).map(|it| it.check).collect()
+        let checks = snapshot.evaluate();
+        assert!(checks.iter().all(|it| it.next_step.is_some() == (it.status != Status::Ok)), "{checks:?}");
+        checks.into_iter().filter(|it| it.status != Status::Ok).map(|it| it.check).collect()
     }
 
     #[test]
@@ -244,10 +289,40 @@ mod tests {
 
     #[test]
     fn a_replica_that_is_being_added_is_not_missing() {
-        let mut snapshot = snapshot(1, &[2, 1], &[1]);
+        let mut snapshot = Snapshot { min_isr: [("t".into(), 1)].into(), ..snapshot(1, &[2, 1], &[1]) };
         let reassignment = Reassignment { replicas: nodes(&[2, 1]), adding: nodes(&[2]), removing: nodes(&[1]) };
         snapshot.reassignments.insert(TopicPartition::new("t", 0), reassignment);
         assert_eq!(findings(&snapshot), ["reassignments"]);
+        // The leader counts the new replica when it caps `min.insync.replicas`, and so rejects writes.
+        snapshot.min_isr.insert("t".into(), 2);
+        assert_eq!(findings(&snapshot), ["min_isr", "reassignments"]);
+    }
+
+    #[test]
+    fn a_reported_problem_is_failing_if_it_affects_clients() {
+        let damage = |broker, fails_requests| Problem {
+            broker,
+            kind: "damaged_records".into(),
+            topic: Some("t".into()),
+            partition: Some(0),
+            detail: Some("offsets 4 to 9".into()),
+            fails_requests,
+        };
+        let last_check = |items| {
+            let problems = Problems { items, is_supported: true, missing: Vec::new() };
+            Snapshot { problems, ..snapshot(1, &[1, 2], &[1, 2]) }.evaluate().pop().unwrap()
+        };
+        assert_eq!(last_check(vec![damage(2, false)]).status, Status::Degraded);
+        let check = last_check(vec![damage(2, false), damage(1, true)]);
+        assert_eq!((check.status, &*check.subjects[0]), (Status::Failing, "t-0 on broker 1 (offsets 4 to 9)"));
+        assert_eq!(last_check(vec![Problem { kind: "new".into(), ..damage(2, false) }]).check, "other_problems");
+    }
+
+    #[test]
+    fn a_missing_report_is_not_ok() {
+        let missing = vec![(NodeId::new(1), ErrorCode::BrokerNotAvailable.into())];
+        let snapshot = Snapshot { problems: Problems { missing, ..Default::default() }, ..snapshot(1, &[1], &[1]) };
+        assert_eq!(findings(&snapshot), ["broker_reports"]);
     }
 
     #[test]

@@ -17,6 +17,7 @@ pub mod health;
 pub mod lag;
 pub mod offsets;
 pub mod partitioning;
+pub mod problems;
 pub mod quorum;
 pub mod reassign;
 pub mod records;

@@ -1,18 +1,22 @@
 //! Summaries and details of topics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures_util::future::join3;
-use ottla_client::admin::{ConfigResource, ConfigSource, LogDir, Metadata, Results, TopicDescription};
-use ottla_client::{Admin, NodeId, Result, TopicPartition};
+use futures_util::future::join4;
+use ottla_client::admin::{
+    ConfigResource, ConfigSource, LogDir, Metadata, PartitionDescription, Reassignment, Results, TopicDescription,
+};
+use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
+use ottla_protocol::health::Replication;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::offsets::online_bounds;
+use crate::problems::{self, Problem};
 use crate::{DETAIL_TIMEOUT, Listing, ids};
 
-/// A summary of a topic, computed from its metadata alone.
+/// A summary of a topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct TopicSummary {
     /// The topic name.
@@ -27,8 +31,35 @@ pub struct TopicSummary {
     pub replication_factor: usize,
     /// The number of partitions without a leader.
     pub offline_partitions: usize,
-    /// The number of partitions with a leader and a replica that is not in sync.
+    /// The number of partitions with a leader whose ISR is smaller than the replication factor.
     pub under_replicated_partitions: usize,
+    /// The number of partitions with a leader for which a broker reports a problem, such as damaged records.
+    pub impaired_partitions: usize,
+}
+
+/// The worst condition of a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum PartitionState {
+    /// It has no leader.
+    Offline,
+    /// A broker reports a problem with its replica.
+    Impaired,
+    /// Its ISR is smaller than the replication factor.
+    UnderReplicated,
+    /// A reassignment is adding replicas.
+    Reassigning,
+    /// All replicas are in sync.
+    InSync,
+}
+
+/// What the metadata does not tell about the health of partitions.
+#[derive(Debug, Clone, Default)]
+pub struct Conditions {
+    reassignments: BTreeMap<TopicPartition, Reassignment>,
+    problems: BTreeMap<TopicPartition, Vec<Problem>>,
+    /// Why the conditions may be incomplete.
+    pub warnings: Vec<String>,
 }
 
 /// A topic with its partitions and its own configs.
@@ -59,10 +90,16 @@ pub struct PartitionDetails {
     pub leader: Option<i32>,
     /// The leader epoch.
     pub leader_epoch: Option<i32>,
+    /// The worst condition.
+    pub state: PartitionState,
+    /// The problems that brokers report about their replicas.
+    pub problems: Vec<Problem>,
     /// The replicas, with the preferred leader first.
     pub replicas: Vec<i32>,
     /// The in-sync replicas.
     pub isr: Vec<i32>,
+    /// The replicas that a reassignment is adding. They are expected to be out of sync.
+    pub adding_replicas: Vec<i32>,
     /// The first offset that is not deleted.
     pub log_start_offset: Option<i64>,
     /// The end offset for `read_committed` consumers.
@@ -75,49 +112,116 @@ pub struct PartitionDetails {
     pub size_bytes: Option<u64>,
 }
 
-impl From<&TopicDescription> for TopicSummary {
-    fn from(topic: &TopicDescription) -> Self {
-        let online = topic.partitions.iter().filter(|it| it.leader.is_some());
-        Self {
+impl Conditions {
+    /// Reads the problems of the live brokers that host the topics of `metadata`, and the reassignments if a replica is out of sync.
+    ///
+    /// `forwarder` is the client for requests to the controller. Pass `None` if the user is known to lack DESCRIBE on the
+    /// cluster, so that polling does not fill the audit log.
+    pub async fn read(admin: &Admin, forwarder: Option<&Admin>, metadata: &Metadata) -> Self {
+        let Metadata { brokers, topics, .. } = metadata;
+        let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
+        let hosts = BTreeSet::from_iter(partitions().flat_map(|it| &it.replicas));
+        let reports = problems::read(admin, brokers.iter().map(|it| it.id).filter(|id| hosts.contains(id))).await;
+        let missing = reports.missing.iter();
+        let mut warnings =
+            Vec::from_iter(missing.map(|(id, error)| format!("cannot read the problems of broker {id}: {error}")));
+        // Ask the controller last. Without an active controller the request hangs, and blocks its connection.
+        let listed = match forwarder {
+            _ if !partitions().any(|it| replication(it, None).is_under_replicated()) => Ok(BTreeMap::new()),
+            Some(forwarder) => forwarder.limited_to(DETAIL_TIMEOUT).list_partition_reassignments().await,
+            None => Err(ErrorCode::ClusterAuthorizationFailed.into()),
+        };
+        let reassignments = listed.unwrap_or_else(|error| {
+            warnings.push(format!("cannot check whether under-replicated partitions are being reassigned: {error}"));
+            BTreeMap::new()
+        });
+        let mut problems = BTreeMap::<_, Vec<_>>::new();
+        for (partition, problem) in reports.items.into_iter().filter_map(|it| Some((it.topic_partition()?, it))) {
+            problems.entry(partition).or_default().push(problem);
+        }
+        Self { reassignments, problems, warnings }
+    }
+
+    /// Summarizes a topic.
+    #[must_use]
+    pub fn summarize(&self, topic: &TopicDescription) -> TopicSummary {
+        let partitions = || topic.topic_partitions().zip(&topic.partitions);
+        let count = |state| partitions().filter(|(name, it)| self.state(name, it) == state).count();
+        let counts = partitions().map(|(name, it)| replication(it, self.reassignments.get(&name)));
+        TopicSummary {
             name: Arc::clone(&topic.name),
             id: topic.id.map(|id| id.to_string()),
             is_internal: topic.is_internal,
             partition_count: topic.partitions.len(),
             replication_factor: topic.partitions.iter().map(|it| it.replicas.len()).min().unwrap_or(0),
-            offline_partitions: topic.partitions.len() - online.clone().count(),
-            under_replicated_partitions: online.filter(|it| it.isr.len() < it.replicas.len()).count(),
+            offline_partitions: count(PartitionState::Offline),
+            under_replicated_partitions: counts.filter(|it| it.is_under_replicated()).count(),
+            impaired_partitions: count(PartitionState::Impaired),
+        }
+    }
+
+    fn state(&self, name: &TopicPartition, partition: &PartitionDescription) -> PartitionState {
+        let counts = replication(partition, self.reassignments.get(name));
+        if !counts.has_leader {
+            PartitionState::Offline
+        } else if self.problems.contains_key(name) {
+            PartitionState::Impaired
+        } else if counts.is_under_replicated() {
+            PartitionState::UnderReplicated
+        } else if counts.adding > 0 {
+            PartitionState::Reassigning
+        } else {
+            PartitionState::InSync
         }
     }
 }
 
-/// Adds the offsets, sizes and configs to a topic's metadata. A value that cannot be read is `None`. Failed requests
-/// are reported as warnings.
-pub async fn describe(admin: &Admin, topic: TopicDescription) -> TopicDetails {
+/// Counts the replicas of a partition, given its running reassignment.
+pub(crate) fn replication(partition: &PartitionDescription, reassignment: Option<&Reassignment>) -> Replication {
+    Replication {
+        has_leader: partition.leader.is_some(),
+        replicas: partition.replicas.len(),
+        adding: reassignment.map_or(0, |it| it.adding.len()),
+        in_sync: partition.isr.len(),
+    }
+}
+
+/// Adds the offsets, sizes, configs and [`Conditions`] to a topic's metadata. A value that cannot be read is `None`.
+/// Failed requests are reported as warnings. For `forwarder`, see [`Conditions::read`].
+pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDescription) -> TopicDetails {
     let (admin, partitions) = (admin.limited_to(DETAIL_TIMEOUT), Vec::from_iter(topic.topic_partitions()));
-    let (summary, resource) = (TopicSummary::from(&topic), ConfigResource::Topic(topic.name.to_string()));
-    let metadata = Metadata { topics: vec![topic], ..Metadata::default() };
-    let (bounds, log_dirs, mut configs) = join3(
+    let resource = ConfigResource::Topic(topic.name.to_string());
+    let cluster = admin.describe_cluster().await;
+    let brokers = cluster.as_ref().map(|it| it.brokers.clone()).unwrap_or_default();
+    let metadata = Metadata { topics: vec![topic], brokers, ..Metadata::default() };
+    let (bounds, log_dirs, mut configs, conditions) = join4(
         online_bounds(&admin, &metadata, partitions.clone()),
         admin.describe_log_dirs(Some(&partitions)),
         admin.describe_configs([resource.clone()]),
+        Conditions::read(&admin, forwarder, &metadata),
     )
     .await;
+    let summary = conditions.summarize(&metadata.topics[0]);
     let (sizes, configs) = (partition_sizes(&log_dirs), configs.remove(&resource).transpose());
     let errors = [
         ("offsets", bounds.values().find_map(|it| it.as_ref().err())),
         ("sizes", log_dirs.as_ref().map_or_else(Some, |dirs| dirs.values().find_map(|it| it.as_ref().err()))),
+        ("problems", cluster.as_ref().err()),
         ("configs", configs.as_ref().err()),
     ];
     let warnings = errors.into_iter().filter_map(|(what, error)| Some(format!("cannot read all {what}: {}", error?)));
-    let warnings = warnings.collect();
+    let warnings = warnings.chain(conditions.warnings.iter().cloned()).collect();
     let partitions = metadata.partitions().map(|(partition, it)| {
         let bounds = bounds.get(&partition).and_then(|bounds| bounds.as_ref().ok());
         PartitionDetails {
             partition: it.id.get(),
             leader: it.leader.map(NodeId::get),
             leader_epoch: it.leader_epoch.map(|epoch| epoch.get()),
+            state: conditions.state(&partition, it),
+            problems: conditions.problems.get(&partition).cloned().unwrap_or_default(),
             replicas: ids(&it.replicas),
             isr: ids(&it.isr),
+            adding_replicas: conditions.reassignments.get(&partition).map(|it| ids(&it.adding)).unwrap_or_default(),
             log_start_offset: bounds.map(|it| it.log_start_offset.get()),
             last_stable_offset: bounds.map(|it| it.last_stable_offset.get()),
             high_watermark: bounds.map(|it| it.high_watermark.get()),

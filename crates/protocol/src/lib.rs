@@ -10,6 +10,7 @@ mod downgrade;
 pub mod error_code;
 pub mod frame;
 pub mod group;
+pub mod health;
 pub mod ids;
 pub mod log;
 pub mod messages;

@@ -8,6 +8,7 @@ mod console;
 mod crash;
 mod explorer;
 mod groups;
+mod health;
 mod help;
 mod hostile;
 mod http;

@@ -122,6 +122,13 @@ pub(crate) fn read_log(child: &mut Child) -> Arc<LogLines> {
     lines
 }
 
+/// Runs an `ottla` command with JSON output. Returns its exit code and the items that it prints.
+pub(crate) fn run_json(args: &[&str]) -> (i32, Value) {
+    let output = Command::new(env!("CARGO_BIN_EXE_ottla")).args(args).args(["-o", "json"]).output().unwrap();
+    let document: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+    (output.status.code().unwrap(), document["items"].clone())
+}
+
 /// Builds an `ottla start` command whose log goes to a pipe.
 pub(crate) fn command(args: &[&str]) -> Command {
     // Raise the open file limit: some tests open thousands of sockets, and macOS starts with a limit of 256.

@@ -11,6 +11,7 @@ use super::{Admin, Error, Result, Target};
 // (KIP-482).
 const DENIALS_TAG: u32 = 20_300;
 const REBALANCES_TAG: u32 = 20_301;
+const PROBLEMS_TAG: u32 = 20_302;
 
 /// A report that an Ottla broker keeps in memory.
 ///
@@ -22,6 +23,9 @@ pub enum Diagnostic<'a> {
     Denials,
     /// The recent rebalances of this group, oldest first, from its coordinator. Needs DESCRIBE on the group.
     Rebalances(&'a str),
+    /// The broker's current problems, such as damaged records. Without DESCRIBE on the cluster, the report covers only
+    /// the topics that the user may describe.
+    Problems,
 }
 
 impl<'a> Diagnostic<'a> {
@@ -31,6 +35,7 @@ impl<'a> Diagnostic<'a> {
         request.unknown_tagged_fields.iter().find_map(|(tag, data)| match tag {
             DENIALS_TAG => Some(Self::Denials),
             REBALANCES_TAG => str::from_utf8(data).ok().map(Self::Rebalances),
+            PROBLEMS_TAG => Some(Self::Problems),
             _ => None,
         })
     }
@@ -41,6 +46,7 @@ impl<'a> Diagnostic<'a> {
         match self {
             Self::Denials => DENIALS_TAG,
             Self::Rebalances(_) => REBALANCES_TAG,
+            Self::Problems => PROBLEMS_TAG,
         }
     }
 
@@ -48,7 +54,7 @@ impl<'a> Diagnostic<'a> {
     #[must_use]
     pub fn request(self) -> DescribeClusterRequest {
         let data = match self {
-            Self::Denials => Bytes::new(),
+            Self::Denials | Self::Problems => Bytes::new(),
             Self::Rebalances(group) => Bytes::copy_from_slice(group.as_bytes()),
         };
         let mut request = DescribeClusterRequest::default();

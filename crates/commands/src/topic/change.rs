@@ -116,7 +116,7 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let (admin, mut found) = (cx.admin().await?, Vec::new());
     for name in BTreeSet::from_iter(&args.topics) {
         match super::find_external(cx, name).await {
-            Ok(topic) => found.push(topics::describe(&admin, topic).await),
+            Ok(topic) => found.push(topics::describe(&admin, Some(&admin), topic).await),
             Err(error) if error.exit() == Exit::NotFound && args.if_exists => {}
             Err(error) => return Err(error),
         }

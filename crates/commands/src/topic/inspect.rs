@@ -5,7 +5,8 @@ use std::num::NonZeroU32;
 
 use clap::Args;
 use ottla_operations::partitioning::partitions_of;
-use ottla_operations::topics::{self, PartitionDetails, TopicDetails, TopicSummary};
+use ottla_operations::problems::Problem;
+use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 
 use crate::config::readable;
 use crate::context::Context;
@@ -52,21 +53,25 @@ pub(super) struct WhichPartitionArgs {
 pub(super) async fn list(args: ListArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
     let query = async || {
-        let metadata = admin.metadata().await?;
-        let topics = metadata.topics.iter().filter(|topic| args.internal || !topic.is_internal);
-        let topics: Vec<_> = topics.map(TopicSummary::from).collect();
+        let mut metadata = admin.metadata().await?;
+        metadata.topics.retain(|topic| args.internal || !topic.is_internal);
+        let conditions = Conditions::read(&admin, Some(&admin), &metadata).await;
+        let topics: Vec<_> = metadata.topics.iter().map(|topic| conditions.summarize(topic)).collect();
         let rows = topics
             .iter()
             .map(|it| [(*it.name).into(), it.partition_count.into(), it.replication_factor.into(), status(it)]);
         let table = Table::new(["TOPIC", "PARTITIONS", "REPLICAS", "STATUS"], rows);
-        Ok(Report::new("Topic", &topics).table(table).if_empty("No topics. Create one with `ottla topic create NAME`."))
+        let report = Report::new("Topic", &topics).table(table).with_warnings(conditions.warnings);
+        Ok(report.if_empty("No topics. Create one with `ottla topic create NAME`."))
     };
     args.watch.run(cx, query).await
 }
 
 pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
     let admin = cx.admin().await?;
-    args.watch.run(cx, async || Ok(details(&topics::describe(&admin, super::find(cx, &args.topic).await?).await))).await
+    let query =
+        async || Ok(details(&topics::describe(&admin, Some(&admin), super::find(cx, &args.topic).await?).await));
+    args.watch.run(cx, query).await
 }
 
 pub(super) async fn which_partition(args: WhichPartitionArgs, cx: &Context) -> Result<()> {
@@ -84,10 +89,11 @@ pub(super) async fn which_partition(args: WhichPartitionArgs, cx: &Context) -> R
 }
 
 fn status(topic: &TopicSummary) -> Cell {
-    match (topic.offline_partitions, topic.under_replicated_partitions) {
-        (0, 0) => Cell::from("ok").good(),
-        (0, count) => Cell::from(format!("{count} under-replicated")).warn(),
-        (count, _) => Cell::from(format!("{count} offline")).bad(),
+    match (topic.offline_partitions, topic.impaired_partitions, topic.under_replicated_partitions) {
+        (0, 0, 0) => Cell::from("ok").good(),
+        (0, 0, count) => Cell::from(format!("{count} under-replicated")).warn(),
+        (0, count, _) => Cell::from(format!("{count} impaired")).bad(),
+        (count, ..) => Cell::from(format!("{count} offline")).bad(),
     }
 }
 
@@ -101,10 +107,12 @@ fn details(topic: &TopicDetails) -> Report {
     ];
     let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "RECORDS", "SIZE"];
     let configs = topic.configs.iter().flatten().map(|(key, value)| [key.into(), readable(key, value.as_deref())]);
+    let problems = topic.partitions.iter().flat_map(|it| &it.problems).map(Problem::explain);
     Report::new("TopicDetails", [topic])
         .fields(fields)
         .table(Table::new(header, topic.partitions.iter().map(partition_row)))
         .table(Table::new(["CONFIG", "VALUE"], configs))
+        .text(Vec::from_iter(problems).join("\n"))
         .with_warnings(&topic.warnings)
 }
 
@@ -114,7 +122,7 @@ fn partition_row(partition: &PartitionDetails) -> [Cell; 8] {
         partition.partition.into(),
         partition.leader.map_or(Cell::from("none").bad(), Cell::from),
         Cell::list(&partition.replicas),
-        if partition.isr.len() < partition.replicas.len() { isr.warn() } else { isr },
+        if matches!(partition.state, PartitionState::InSync | PartitionState::Reassigning) { isr } else { isr.warn() },
         partition.log_start_offset.into(),
         partition.high_watermark.into(),
         partition.records.map(Cell::count).into(),

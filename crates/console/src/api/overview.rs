@@ -8,6 +8,7 @@ use ottla_client::admin::Metadata;
 use ottla_operations::Listing;
 use ottla_operations::brokers::{self, BrokerSummary};
 use ottla_operations::health::{self, Check, Status};
+use ottla_operations::topics::PartitionState;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -43,6 +44,8 @@ struct HealthCheck {
     /// The first 100 brokers, log directories or partitions that have the problem.
     subjects: Vec<String>,
     subject_count: usize,
+    /// What the operator should do.
+    next_step: Option<&'static str>,
     /// The explorer's scenario that explains the problem.
     scenario: &'static str,
 }
@@ -52,6 +55,7 @@ struct HealthCheck {
 struct AffectedPartition {
     topic: String,
     partition: i32,
+    state: PartitionState,
     leader: Option<i32>,
     replicas: Vec<i32>,
     isr: Vec<i32>,
@@ -86,7 +90,8 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
 async fn check(user: &User, metadata: Metadata) -> (Vec<BrokerSummary>, Listing<Check>) {
     if !user.may_on_cluster(Operation::Describe) {
         let warnings = vec!["disks, connections, the quorum and reassignments need DESCRIBE on the cluster".to_owned()];
-        return (brokers::from_metadata(&metadata), Listing { items: health::check_metadata(metadata), warnings });
+        let brokers = brokers::from_metadata(&metadata);
+        return (brokers, Listing { items: health::check_topics(user.admin(), metadata).await, warnings });
     }
     let brokers = brokers::list(user.admin(), &metadata).await;
     (brokers.items.clone(), health::check_with(user.admin(), &user.session.controller_admin, metadata, brokers).await)
@@ -103,6 +108,7 @@ fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {
     let mut affected = Vec::from_iter(partitions.map(|(name, it)| AffectedPartition {
         topic: name.topic.to_string(),
         partition: it.id.get(),
+        state: if it.leader.is_some() { PartitionState::UnderReplicated } else { PartitionState::Offline },
         leader: it.leader.map(NodeId::get),
         replicas: ids(&it.replicas),
         isr: ids(&it.isr),
@@ -113,9 +119,9 @@ fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {
 }
 
 impl From<Check> for HealthCheck {
-    fn from(Check { check, status, problem, mut subjects }: Check) -> Self {
+    fn from(Check { check, status, problem, mut subjects, next_step }: Check) -> Self {
         let scenario = match check {
-            "quorum" => "controller-failover",
+            "quorum" | "controller_contact" | "voter_recovery" => "controller-failover",
             "offline_partitions" => "unclean-election",
             "min_isr" => "min-insync",
             "preferred_leaders" => "rolling-restart",
@@ -124,6 +130,6 @@ impl From<Check> for HealthCheck {
         };
         let subject_count = subjects.len();
         subjects.truncate(MAX_SUBJECTS);
-        Self { check, status, problem, subjects, subject_count, scenario }
+        Self { check, status, problem, subjects, subject_count, next_step, scenario }
     }
 }

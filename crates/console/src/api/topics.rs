@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join;
 use ottla_access::acl::Operation;
-use ottla_client::TopicPartition;
-use ottla_client::admin::{NewTopic, Reassignment, TopicDescription};
-use ottla_operations::topics::{self, PartitionDetails, TopicDetails, TopicSummary};
-use ottla_operations::{DETAIL_TIMEOUT, Listing};
+use ottla_client::admin::{NewTopic, TopicDescription};
+use ottla_client::{Admin, TopicPartition};
+use ottla_operations::Listing;
+use ottla_operations::problems::Problem;
+use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -40,12 +41,15 @@ struct Topic {
     /// The records of the largest partition, divided by the mean. Null for an empty topic.
     skew: Option<f64>,
     partitions: Vec<Partition>,
+    /// The problems that brokers report about their replicas, each with its next step.
+    problems: Vec<String>,
     warnings: Vec<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
 struct Partition {
     partition: i32,
+    state: PartitionState,
     /// Null if the partition is offline.
     leader: Option<i32>,
     leader_epoch: Option<i32>,
@@ -65,14 +69,15 @@ struct Partition {
 
 async fn list(user: User, _: NoQuery) -> Result<List<TopicRow>> {
     let (metadata, sizes) = join(user.admin().metadata(), sizes(&user)).await;
-    let (topics, mut warnings) = (metadata?.topics, sizes.warnings);
-    let moves = reassignments(&user, &topics, &mut warnings).await;
+    let metadata = metadata?;
+    let conditions = Conditions::read(user.admin(), forwarder(&user), &metadata).await;
     let by_partition = BTreeMap::from_iter(sizes.items);
     let row = |topic: &TopicDescription| TopicRow {
-        summary: summarize(topic, &moves),
+        summary: conditions.summarize(topic),
         size_bytes: topic.topic_partitions().try_fold(0_u64, |total, it| total.checked_add(*by_partition.get(&it)?)),
     };
-    Ok(List { items: topics.iter().map(row).collect(), warnings })
+    let items = metadata.topics.iter().map(row).collect();
+    Ok(List { items, warnings: [sizes.warnings, conditions.warnings].concat() })
 }
 
 /// Returns the partition sizes. Skips the request if it would be denied, because polling would fill the audit log.
@@ -85,53 +90,21 @@ async fn sizes(user: &User) -> Listing<(TopicPartition, u64)> {
 
 async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
     let topic = find(&user, &name).await.needs(&format!("DESCRIBE on topic {name}"))?;
-    let mut warnings = Vec::new();
-    let moves = reassignments(&user, std::slice::from_ref(&topic), &mut warnings).await;
-    let summary = summarize(&topic, &moves);
+    let TopicDetails { summary, records, size_bytes, partitions, mut warnings, .. } =
+        topics::describe(user.admin(), forwarder(&user), topic).await;
     if summary.offline_partitions > 0 {
-        warnings.push("the offsets and record counts of offline partitions are unknown".to_owned());
+        warnings.insert(0, "the offsets and record counts of offline partitions are unknown".to_owned());
     }
-    let TopicDetails { records, size_bytes, partitions, warnings: unread, .. } =
-        topics::describe(user.admin(), topic).await;
-    warnings.extend(unread);
     let mean = records.filter(|total| *total > 0).map(|total| total as f64 / partitions.len() as f64);
     let skew = partitions.iter().filter_map(|it| it.records).max().zip(mean).map(|(max, mean)| max as f64 / mean);
-    let partition = |it: PartitionDetails| {
-        let moving = moves.get(&TopicPartition::new(summary.name.clone(), it.partition));
-        Partition { adding_replicas: moving.iter().flat_map(|it| &it.adding).map(|id| id.get()).collect(), ..it.into() }
-    };
-    let partitions = partitions.into_iter().map(partition).collect();
-    Ok(Topic { row: TopicRow { summary, size_bytes }, records, skew, partitions, warnings })
+    let problems = partitions.iter().flat_map(|it| &it.problems).map(Problem::explain).collect();
+    let partitions = partitions.into_iter().map(Partition::from).collect();
+    Ok(Topic { row: TopicRow { summary, size_bytes }, records, skew, partitions, problems, warnings })
 }
 
-/// Returns the running reassignments, if they could explain why a replica of `topics` is out of sync.
-async fn reassignments(
-    user: &User,
-    topics: &[TopicDescription],
-    warnings: &mut Vec<String>,
-) -> BTreeMap<TopicPartition, Reassignment> {
-    if topics.iter().flat_map(|it| &it.partitions).all(|it| it.leader.is_none() || it.isr.len() == it.replicas.len()) {
-        return BTreeMap::new();
-    }
-    let listed = if user.may_on_cluster(Operation::Describe) {
-        let admin = user.session.controller_admin.limited_to(DETAIL_TIMEOUT);
-        admin.list_partition_reassignments().await.map_err(|error| error.to_string())
-    } else {
-        Err("this needs DESCRIBE on the cluster".to_owned())
-    };
-    listed.unwrap_or_else(|why| {
-        warnings.push(format!("cannot check whether under-replicated partitions are being reassigned: {why}"));
-        BTreeMap::new()
-    })
-}
-
-/// Summarizes a topic. As in the health check, a replica that a reassignment is still adding does not make its
-/// partition under-replicated.
-fn summarize(topic: &TopicDescription, moves: &BTreeMap<TopicPartition, Reassignment>) -> TopicSummary {
-    let under_replicated = topic.topic_partitions().zip(&topic.partitions).filter(|(name, it)| {
-        it.leader.is_some() && it.isr.len() + moves.get(name).map_or(0, |it| it.adding.len()) < it.replicas.len()
-    });
-    TopicSummary { under_replicated_partitions: under_replicated.count(), ..topic.into() }
+/// Returns the client for requests to the controller, unless they would be denied.
+fn forwarder(user: &User) -> Option<&Admin> {
+    user.may_on_cluster(Operation::Describe).then_some(&user.session.controller_admin)
 }
 
 pub(super) async fn find(user: &User, name: &str) -> Result<TopicDescription> {
@@ -157,7 +130,8 @@ impl From<PartitionDetails> for Partition {
             leader_epoch: it.leader_epoch,
             replicas: it.replicas,
             isr: it.isr,
-            adding_replicas: Vec::new(),
+            adding_replicas: it.adding_replicas,
+            state: it.state,
             log_start_offset: it.log_start_offset.map(Int64),
             last_stable_offset: it.last_stable_offset.map(Int64),
             high_watermark: it.high_watermark.map(Int64),

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
 use ottla_engine::metadata::{Broker, ConfigResource, Image, OFFSETS_TOPIC, Partition, TRANSACTION_TOPIC, Topic};
 use ottla_protocol::group::coordinator_partition;
+use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 use ottla_server::http::NodeView;
 
@@ -123,11 +124,10 @@ impl ShownTopic {
 impl Health {
     fn count(&mut self, partition: &Partition, min_isr: u32) {
         let Partition { leader, isr, replicas, adding, .. } = partition;
-        if leader.is_none() {
-            self.offline += 1;
-        } else {
-            self.under_replicated += usize::from(isr.len() + adding.len() < replicas.len());
-            self.under_min_isr += usize::from(isr.len() < replicas.len().min(min_isr as usize));
-        }
+        let (has_leader, replicas, adding, in_sync) = (leader.is_some(), replicas.len(), adding.len(), isr.len());
+        let replication = Replication { has_leader, replicas, adding, in_sync };
+        self.offline += usize::from(!has_leader);
+        self.under_replicated += usize::from(replication.is_under_replicated());
+        self.under_min_isr += usize::from(replication.is_under_min_isr(min_isr as usize));
     }
 }

@@ -18,6 +18,10 @@ use crate::replica::DiskFull;
 pub(super) struct FullLogDirs(BTreeMap<Uuid, u64>);
 
 impl FullLogDirs {
+    pub(super) fn ids(&self) -> impl Iterator<Item = Uuid> {
+        self.0.keys().copied()
+    }
+
     /// Makes the next successful append, of any size, mark its directory as writable again. Otherwise, a directory
     /// could stay marked as full after retention has freed space, because the large append that failed may never be
     /// retried.

@@ -35,6 +35,7 @@ mod isr;
 mod lifecycle;
 mod log_dirs;
 mod markers;
+mod problems;
 mod producer_ids;
 mod repairs;
 mod reports;
@@ -129,6 +130,8 @@ pub(crate) struct Broker {
     warning_limiter: WarningLimiter,
     /// Logs being opened.
     opening: BTreeSet<LogId>,
+    /// The replicas that are offline, so that listing them needs no scan.
+    offline: BTreeSet<LogId>,
     /// Logs whose log directory is no longer configured. Each log is re-created as an empty log once another broker
     /// leads its partition.
     missing_log_dir: BTreeSet<LogId>,
@@ -182,6 +185,7 @@ impl Broker {
             auto_create: AutoTopicCreation::default(),
             warning_limiter: WarningLimiter::default(),
             opening: BTreeSet::new(),
+            offline: BTreeSet::new(),
             missing_log_dir: BTreeSet::new(),
             deletions: Deletions::default(),
             fetchers: Fetchers::default(),

@@ -30,6 +30,7 @@ impl Broker {
             notify_sessions(&mut self.fetches, log, &self.replicas);
             self.fetchers.on_replica_changed(log);
             self.isr_proposals.on_replica_changed(log, &self.replicas);
+            self.track_offline(log);
         }
         while let Some(fetch) = self.fetches.pop_idle_fetch() {
             self.replicas.record_idle_fetch(fetch);

@@ -95,6 +95,16 @@ impl Withdrawals {
         matches!(self.states.get(&log), Some(State::AwaitingSpace { .. }))
     }
 
+    /// Returns the withdrawn replicas, each with the cause.
+    pub(super) fn reasons(&self) -> impl Iterator<Item = (LogId, &str)> {
+        self.states.iter().filter_map(|(log, state)| match state {
+            State::HandingOver { .. } | State::AwaitingSpace { .. } => Some((*log, "the disk is full")),
+            State::Corrupt { .. } => Some((*log, "the log is corrupt, and is replaced once another replica leads")),
+            State::Replacing | State::Refetching => Some((*log, "the log is being replicated again")),
+            State::Restoring => None,
+        })
+    }
+
     pub(super) fn requested(&self, ticket: Ticket) -> bool {
         self.measurement == Some(ticket)
     }

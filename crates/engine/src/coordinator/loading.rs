@@ -140,7 +140,7 @@ impl<S: Shard> Runtime<S> {
         match bytes.and_then(|bytes| loader.replay(bytes, state, cx.now)) {
             Ok(()) => self.continue_loading(log, replicas, cx),
             Err(reason) => {
-                (*phase, *state) = (Phase::Failed, S::default());
+                (*phase, *state) = (Phase::Failed(reason.clone()), S::default());
                 let Some(part) = replicas.get(log).map(|replica| replica.name.clone()) else { return };
                 cx.events.report(Cause::Storage, || EventKind::CoordinatorLoadFailed { part, reason });
             }

@@ -1,6 +1,7 @@
 //! The shards that this node leads: their lifecycle, their timers, and access to them.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
@@ -21,7 +22,8 @@ use crate::time::Mono;
 pub(super) enum Phase {
     Loading(Loader),
     Active,
-    Failed,
+    /// The log could not be loaded, for this reason.
+    Failed(String),
 }
 
 /// One partition of the coordinator's topic that this node leads.
@@ -78,7 +80,7 @@ impl<S: Shard> Runtime<S> {
             _ if self.is_stopping => Err(ErrorCode::CoordinatorNotAvailable),
             Some(Slot { phase: Phase::Active, state, .. }) => Ok(state),
             Some(Slot { phase: Phase::Loading(_), .. }) => Err(ErrorCode::CoordinatorLoadInProgress),
-            Some(Slot { phase: Phase::Failed, .. }) | None => Err(ErrorCode::NotCoordinator),
+            Some(Slot { phase: Phase::Failed(_), .. }) | None => Err(ErrorCode::NotCoordinator),
         }
     }
 
@@ -86,6 +88,14 @@ impl<S: Shard> Runtime<S> {
     pub(crate) fn shards(&self) -> impl Iterator<Item = (LogId, &S)> {
         let active = self.slots.iter().filter(|(_, slot)| matches!(slot.phase, Phase::Active));
         active.map(|(log, slot)| (*log, &slot.state))
+    }
+
+    /// Returns the shards that could not be loaded, each with the reason.
+    pub(crate) fn failed_shards(&self) -> impl Iterator<Item = (LogId, &str)> {
+        self.slots.iter().filter_map(|(log, slot)| match &slot.phase {
+            Phase::Failed(reason) => Some((*log, reason.as_str())),
+            Phase::Loading(_) | Phase::Active => None,
+        })
     }
 
     /// Fails if a shard is still loading or the runtime is stopping. Without this check, a response that lists the

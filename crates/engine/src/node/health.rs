@@ -4,6 +4,7 @@ use ottla_protocol::ids::Offset;
 
 use super::Node;
 use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
+use crate::problem::Problem;
 use crate::raft::QuorumStatus;
 
 /// Cluster-wide counts. The active controller reports them, because a leaderless partition or a fenced broker cannot
@@ -40,6 +41,14 @@ impl Node {
     pub fn is_inactive_broker(&self) -> bool {
         let is_active = self.image().brokers.get(&self.config.node_id).is_some_and(Broker::is_active);
         self.properties.is_broker && !(is_active && self.broker.is_serving())
+    }
+
+    /// Lists this node's current problems, with at most 1,000 replicas for each kind. Healthy replicas cost nothing.
+    /// The problems of the quorum come first.
+    pub fn problems(&self) -> impl Iterator<Item = Problem> {
+        let no_controller = self.leaderless.is_overdue().then_some(Problem::NoController);
+        let recovering = self.raft.is_recovering().then_some(Problem::VoterRecovering);
+        no_controller.into_iter().chain(recovering).chain(self.broker.problems())
     }
 
     /// Returns the cluster's health, or `None` if this node is not the active controller. Only one node reports these

@@ -18,6 +18,11 @@ pub(super) struct Leaderless {
 }
 
 impl Leaderless {
+    /// Returns whether the node has seen no leader for longer than an election takes.
+    pub(super) const fn is_overdue(&self) -> bool {
+        self.is_reported
+    }
+
     /// Returns when [`Node::check_missing_controller`] is next due.
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         self.since.filter(|_| !self.is_reported).map(|since| since.plus_ms(WARN_AFTER_MS))

@@ -154,6 +154,8 @@ pub(crate) struct Replica {
     verifications: Verifications,
     /// Set while the log is being truncated or reopened.
     reopening: Option<ReopenReason>,
+    /// Why the replica went offline.
+    failure: Option<Arc<str>>,
     /// Whether the log could not be opened because the disk is full.
     is_disk_full: bool,
     /// Whether the replica is offline because its log is corrupt, or is in doubt after an invariant violation.
@@ -213,6 +215,7 @@ impl Replica {
             unwritten: Unwritten::default(),
             verifications: Verifications::default(),
             reopening: None,
+            failure: None,
             is_disk_full: false,
             is_corrupt: false,
             has_unrepairable_damage: false,
@@ -331,6 +334,7 @@ impl Replica {
             return;
         }
         self.state = State::Offline;
+        self.failure = Some(reason.into());
         self.in_flight.clear();
         self.unwritten.clear();
         self.reopening = None;

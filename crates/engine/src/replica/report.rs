@@ -1,8 +1,8 @@
 //! Replication status, for metrics and monitoring.
 
 use alloc::vec::Vec;
-use core::cmp::Ordering;
 
+use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::LogId;
 
@@ -60,8 +60,8 @@ pub struct ReplicaReport {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct LeaderHealth {
     is_under_replicated: bool,
-    /// The ISR size, compared with `min.insync.replicas`.
-    isr_to_minimum: Ordering,
+    is_under_min_isr: bool,
+    is_at_min_isr: bool,
     last_stable_offset_lag: u64,
 }
 
@@ -77,20 +77,28 @@ impl Replica {
             high_watermark: self.high_watermark,
             log_end_offset: self.log_end_offset,
             follower_lag: is_following.then(|| self.leader_high_watermark.distance_from(self.log_end_offset)),
-            is_offline: !self.is_online() && !self.is_opening(),
+            is_offline: self.offline_reason().is_some(),
             is_withdrawn,
             leader: self.is_leader().then(|| self.leader_health(image)),
         }
     }
 
+    /// Returns why the log cannot be used, or `None` if it is open or is being opened without trouble.
+    pub(crate) fn offline_reason(&self) -> Option<&str> {
+        let is_blocked = self.is_opening() && self.is_disk_full;
+        self.failure.as_deref().or_else(|| is_blocked.then_some("the log cannot be opened, because the disk is full"))
+    }
+
     fn leader_health(&self, image: &Image) -> LeaderHealth {
-        // As in Kafka, replicas that a reassignment is adding do not count as missing (KIP-352).
         let topic = image.topics.by_id(self.log.topic_id);
         let adding = topic.and_then(|topic| topic.partition(self.log.partition)).map_or(0, |it| it.adding.len());
         let lag = self.is_online().then(|| self.high_watermark.distance_from(self.last_stable_offset()));
+        let replication =
+            Replication { has_leader: true, replicas: self.replica_count, adding, in_sync: self.isr().len() };
         LeaderHealth {
-            is_under_replicated: self.isr().len() + adding < self.replica_count,
-            isr_to_minimum: self.isr().len().cmp(&self.min_isr()),
+            is_under_replicated: replication.is_under_replicated(),
+            is_under_min_isr: replication.is_under_min_isr(self.config.min_insync_replicas as usize),
+            is_at_min_isr: self.isr().len() == self.min_isr(),
             last_stable_offset_lag: lag.unwrap_or(0),
         }
     }
@@ -110,7 +118,7 @@ pub struct ReplicationReport {
     pub at_min_isr: usize,
     /// Partitions led by this broker that reject `acks=all` writes.
     pub under_min_isr: usize,
-    /// Local replicas that are offline after a storage error.
+    /// Local replicas whose log cannot be used.
     pub offline: usize,
     /// Local replicas that have withdrawn from their partition's ISR because the disk is full or the log is corrupt.
     pub withdrawn: usize,
@@ -130,8 +138,8 @@ impl ReplicationReport {
             partitions: replicas.len(),
             led: leaders().count(),
             under_replicated: leaders().filter(|it| it.is_under_replicated).count(),
-            at_min_isr: leaders().filter(|it| it.isr_to_minimum.is_eq()).count(),
-            under_min_isr: leaders().filter(|it| it.isr_to_minimum.is_lt()).count(),
+            at_min_isr: leaders().filter(|it| it.is_at_min_isr).count(),
+            under_min_isr: leaders().filter(|it| it.is_under_min_isr).count(),
             offline: replicas.iter().filter(|it| it.is_offline).count(),
             withdrawn: replicas.iter().filter(|it| it.is_withdrawn).count(),
             max_follower_lag: replicas.iter().filter_map(|it| it.follower_lag).max().unwrap_or(0),

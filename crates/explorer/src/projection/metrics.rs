@@ -1,5 +1,7 @@
 //! Projects the Kafka metrics that an operator would watch.
 
+use ottla_protocol::health::Replication;
+
 use crate::contract::Detail::*;
 use crate::contract::{Event, Id, Level, Metric, Partition, State};
 
@@ -18,18 +20,21 @@ impl State {
     pub fn gauges(&self) -> [(&'static str, usize); 5] {
         let count = |predicate: fn(&Partition, usize) -> bool| {
             let topics = self.topics.iter();
-            topics
-                .map(|topic| topic.partitions.iter().filter(|it| predicate(it, topic.min_isr.min(topic.rf))).count())
-                .sum()
+            topics.map(|topic| topic.partitions.iter().filter(|it| predicate(it, topic.min_isr)).count()).sum()
         };
         [
-            ("UnderReplicatedPartitions", count(|it, _| it.leader.is_some() && it.isr.len() < it.replicas.len())),
-            ("UnderMinIsrPartitionCount", count(|it, min_isr| it.leader.is_some() && it.isr.len() < min_isr)),
+            ("UnderReplicatedPartitions", count(|it, _| replication(it).is_under_replicated())),
+            ("UnderMinIsrPartitionCount", count(|it, min_isr| replication(it).is_under_min_isr(min_isr))),
             ("OfflinePartitionsCount", count(|it, _| it.leader.is_none())),
             ("FencedBrokerCount", self.brokers.iter().filter(|broker| broker.is_fenced).count()),
             ("ActiveControllerCount", self.controller.active.iter().count()),
         ]
     }
+}
+
+fn replication(partition: &Partition) -> Replication {
+    let Partition { leader, replicas, isr, .. } = partition;
+    Replication { has_leader: leader.is_some(), replicas: replicas.len(), adding: 0, in_sync: isr.len() }
 }
 
 pub(super) fn apply(state: &mut State, event: &Event) {

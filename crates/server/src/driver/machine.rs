@@ -4,6 +4,7 @@ use ottla_engine::group::GroupReport;
 use ottla_engine::group::lag::{Fetching, Member};
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, ReplicaReport, TransactionReport};
+use ottla_engine::problem::Problem;
 use ottla_engine::{Effects, Input, Mono, Now, Observer};
 use ottla_protocol::log::LogId;
 
@@ -44,6 +45,11 @@ pub trait StateMachine: Send {
     /// Whether the node is a broker that is starting, fenced or shutting down.
     fn is_inactive_broker(&self) -> bool {
         false
+    }
+
+    /// Lists at most `max` of the node's problems, starting with those of the quorum.
+    fn problems(&self, _max: usize) -> Vec<Problem> {
+        Vec::new()
     }
 
     /// Returns the cluster's health, or `None` if the node is not the active controller.
@@ -100,6 +106,10 @@ impl StateMachine for Node {
 
     fn is_inactive_broker(&self) -> bool {
         Self::is_inactive_broker(self)
+    }
+
+    fn problems(&self, max: usize) -> Vec<Problem> {
+        Self::problems(self).take(max).collect()
     }
 
     fn cluster_health(&self) -> Option<ClusterHealth> {

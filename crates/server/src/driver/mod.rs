@@ -47,6 +47,7 @@ use ottla_engine::group::lag::{Fetching, Member};
 use ottla_engine::input::{ConnectionId, Request, RequestId};
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, TransactionReport};
+use ottla_engine::problem::Problem;
 use ottla_engine::{Effect, Effects, Input, Now, Observer};
 use ottla_protocol::log::{DiskReport, LogId};
 use ottla_storage::LogManager;
@@ -322,6 +323,11 @@ impl Driver {
     pub(crate) fn is_ready(self: &Arc<Self>) -> bool {
         let has_started = *self.state.borrow() == NodeState::Ready;
         has_started && !self.inspect(|core| core.machine.is_inactive_broker())
+    }
+
+    /// Lists at most `max` of the node's problems, starting with those of the quorum.
+    pub(crate) fn problems(self: &Arc<Self>, max: usize) -> Vec<Problem> {
+        self.inspect(|core| core.machine.problems(max))
     }
 
     /// Returns the cluster's health, or `None` if this node is not the active controller.

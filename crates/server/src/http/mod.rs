@@ -129,7 +129,7 @@ async fn healthz(State(http_state): State<HttpState>) -> Response {
     (status, describe(&state, &http_state) + "\n").into_response()
 }
 
-/// The readiness probe: 200 while the node is serving clients, once its replicas are in sync.
+/// The readiness probe: 200 if the node has started and passes [`Readiness::check`].
 async fn readyz(State(http_state): State<HttpState>) -> Response {
     let state = http_state.driver.state().borrow().clone();
     if state == NodeState::Ready

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use ottla_engine::node::{CatchUp, CatchUpStatus};
+use ottla_engine::problem::Problem;
 use ottla_protocol::ids::NodeId;
 use parking_lot::Mutex;
 
@@ -17,7 +18,11 @@ impl Readiness {
         Self(Mutex::new(CatchUp::new(node)))
     }
 
-    /// Checks that the node serves clients, and that its replicas have rejoined their ISRs.
+    /// Checks that the node serves clients, that it takes part in a working quorum, and that its replicas have rejoined
+    /// their ISRs.
+    ///
+    /// Damaged records and full disks are ignored. They can affect all nodes at once, and a load balancer would then cut
+    /// clients off from the intact partitions too.
     ///
     /// # Errors
     /// Fails if the node is not ready. The message names no topic, because the probe is unauthenticated.
@@ -26,6 +31,11 @@ impl Readiness {
             // Fencing removes the broker from the ISRs, so its replicas have to catch up again.
             self.0.lock().reset();
             return Err("fenced or shutting down");
+        }
+        match driver.problems(1).first() {
+            Some(Problem::NoController) => return Err("no active controller"),
+            Some(Problem::VoterRecovering) => return Err("recovering the metadata log"),
+            Some(_) | None => {}
         }
         loop {
             let status = driver.with_image(|image| self.0.lock().advance(image));

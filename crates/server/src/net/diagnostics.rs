@@ -5,9 +5,10 @@ use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
 use ottla_client::admin::Diagnostic;
 use ottla_engine::effect::Response;
 use ottla_engine::input::{ConnectionId, Origin, Request};
+use ottla_engine::problem::{Problem, ReplicaProblem};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::Net;
 use crate::driver::{NodeState, Responder};
@@ -30,8 +31,8 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
     if *net.driver.state().borrow() != NodeState::Ready {
         return Err(ErrorCode::BrokerNotAvailable);
     }
+    let (principal, host, operation) = (&origin.principal, origin.address, Operation::Describe);
     let authorize = |resource_type, resource_name, error| {
-        let (principal, host, operation) = (&origin.principal, origin.address, Operation::Describe);
         let action = Action { principal, host, operation, resource_type, resource_name };
         if net.security.authorize(ApiKey::DescribeCluster.name(), &action) { Ok(()) } else { Err(error) }
     };
@@ -47,7 +48,44 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
             let group = net.driver.group(group).ok_or(ErrorCode::NotCoordinator)?;
             Ok(group.rebalances.iter().map(rebalance_to_json).collect())
         }
+        Diagnostic::Problems => {
+            let may_describe = |resource_type, resource_name: &str| {
+                net.security.allows(&Action { principal, host, operation, resource_type, resource_name })
+            };
+            let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);
+            let problems = net.driver.problems(usize::MAX);
+            let visible = problems.iter().map(|problem| problem_to_json(problem, net)).filter_map(|mut problem| {
+                if sees_cluster {
+                    return Some(problem);
+                }
+                // The detail can name paths, which DescribeLogDirs reveals only with DESCRIBE on the cluster.
+                problem["detail"] = Value::Null;
+                may_describe(ResourceType::Topic, problem["topic"].as_str()?).then_some(problem)
+            });
+            Ok(visible.collect())
+        }
     }
+}
+
+fn problem_to_json(problem: &Problem, net: &Net) -> Value {
+    let of_replica = |kind, it: &ReplicaProblem| (kind, Some(it.name.clone()), Some(it.reason.to_string()));
+    let (kind, name, detail) = match problem {
+        Problem::NoController => ("no_controller", None, None),
+        Problem::VoterRecovering => ("voter_recovering", None, None),
+        Problem::LogDirFull(id) => {
+            ("log_dir_full", None, net.driver.storage().log_dir_path(*id).map(|path| path.display().to_string()))
+        }
+        Problem::CoordinatorFailed(it) => of_replica("coordinator_failed", it),
+        Problem::ReplicaOffline(it) => of_replica("offline_replica", it),
+        Problem::ReplicaWithdrawn(it) => of_replica("withdrawn_replica", it),
+    };
+    json!({
+        "kind": kind,
+        "topic": name.as_ref().map(|name| &*name.topic),
+        "partition": name.as_ref().map(|name| name.partition.get()),
+        "detail": detail,
+        "fails_requests": problem.fails_requests(),
+    })
 }
 
 #[derive(Debug)]

@@ -42,8 +42,6 @@ pub struct Counters {
     pub(crate) rebuilds: AtomicU64,
     pub(crate) partitions_online: AtomicU64,
     pub(crate) partitions_offline: AtomicU64,
-    pub(crate) log_dirs_full: AtomicU64,
-    pub(crate) controllers_missing: AtomicU64,
     pub(crate) flushes: AtomicU64,
     pub(crate) transactions_committed: AtomicU64,
     pub(crate) transactions_aborted: AtomicU64,
@@ -119,10 +117,6 @@ impl Counters {
             EventKind::LogFlushed { .. } => add(&self.flushes, 1),
             EventKind::PartitionOnline { .. } => add(&self.partitions_online, 1),
             EventKind::PartitionOffline { .. } => add(&self.partitions_offline, 1),
-            EventKind::Metadata(MetadataEventKind::ControllerMissing { .. }) => add(&self.controllers_missing, 1),
-            EventKind::Metadata(MetadataEventKind::ControllerFound { .. }) => subtract(&self.controllers_missing, 1),
-            EventKind::LogDirFull { .. } => add(&self.log_dirs_full, 1),
-            EventKind::LogDirWritable { .. } => subtract(&self.log_dirs_full, 1),
             EventKind::Group { change, .. } => add(&self.rebalances, u64::from(change.completes_rebalance())),
             EventKind::OffsetCommitted { .. } => add(&self.offset_commits, 1),
             EventKind::Transaction { change, .. } => self.count_transaction(change),
@@ -153,11 +147,6 @@ impl Counters {
 /// Adds to a counter. There is only one writer at a time, so no atomic read-modify-write is needed.
 fn add(counter: &AtomicU64, amount: u64) {
     counter.store(counter.load(Ordering::Relaxed).wrapping_add(amount), Ordering::Relaxed);
-}
-
-/// Like [`add`], for decrementing a gauge.
-fn subtract(gauge: &AtomicU64, amount: u64) {
-    gauge.store(gauge.load(Ordering::Relaxed).saturating_sub(amount), Ordering::Relaxed);
 }
 
 /// Logs an event. Trace events occur on every append and fetch, and are formatted only if that level is enabled.

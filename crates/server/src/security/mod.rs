@@ -164,6 +164,12 @@ impl Security {
         decision.is_allowed()
     }
 
+    /// Like [`Self::authorize`], for an action that only filters a response. A denial is not audited.
+    pub(crate) fn allows(&self, action: &Action<'_>) -> bool {
+        let Some(authorizer) = &self.shared.config.authorizer else { return true };
+        self.shared.metadata().is_some_and(|metadata| authorizer.decide(metadata.acls(), action).is_allowed())
+    }
+
     pub(crate) fn audit(&self) -> &Audit {
         &self.shared.audit
     }

@@ -366,6 +366,12 @@ impl LogManager {
         self.log_dirs.iter().filter_map(|log_dir| log_dir.check_online().err()).collect()
     }
 
+    /// Returns the path of the log directory with this `directory.id`.
+    #[must_use]
+    pub fn log_dir_path(&self, id: Uuid) -> Option<PathBuf> {
+        self.log_dirs.iter().find(|log_dir| log_dir.id == id).map(|log_dir| log_dir.path.to_path_buf())
+    }
+
     /// Returns the state and disk usage of every log directory.
     #[must_use]
     pub fn describe_log_dirs(&self) -> Vec<LogDirUsage> {

@@ -32,12 +32,14 @@ export function Findings({ checks }: { checks: HealthCheck[] }) {
         finding.status === "notice" ? (
           <div class="callout">
             <Icon name="busy" />
-            <div>{describe(finding)}</div>
+            <div>
+              {describe(finding)} {finding.next_step}
+            </div>
             {finding.scenario && <ScenarioLink scenario={finding.scenario} />}
           </div>
         ) : (
           <Problem scenario={finding.scenario}>
-            <b>{describe(finding)}</b> {CONSEQUENCES[finding.check]}
+            <b>{describe(finding)}</b> {CONSEQUENCES[finding.check]} {finding.next_step}
           </Problem>
         ),
       )}
@@ -49,7 +51,8 @@ function describe({ check, status, problem, subjects, subject_count }: HealthChe
   const [is, has] = subject_count === 1 ? ["is", "has"] : ["are", "have"];
   const partitions = count(subject_count, "partition");
   const rest = subject_count > MAX_SUBJECTS ? [`${number(subject_count - MAX_SUBJECTS)} more`] : [];
-  const names = capitalize(list([...subjects.slice(0, MAX_SUBJECTS), ...rest]));
+  const subjectList = list([...subjects.slice(0, MAX_SUBJECTS), ...rest]);
+  const names = capitalize(subjectList);
   switch (check) {
     case "brokers":
     case "connections":
@@ -70,6 +73,7 @@ function describe({ check, status, problem, subjects, subject_count }: HealthChe
     case "preferred_leaders":
       return `${partitions} ${is} not led by the preferred leader.`;
     default:
-      return `${names}: ${problem}.`;
+      // A subject may start with a topic name, which must keep its case.
+      return `${subjectList}: ${problem}.`;
   }
 }

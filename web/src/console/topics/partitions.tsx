@@ -11,6 +11,7 @@ import { REPLICATION_COLUMNS } from "./replication";
  * A partition is reported as hot only at or above this skew and record count. With fewer records, skew may be random.
  */
 const HOT_PARTITION = { skew: 1.8, records: 1000 };
+const MAX_PROBLEMS = 5;
 
 /** A topic's partitions: their replicas, offsets and share of the records. */
 export function Partitions({ topic }: { topic: Topic }) {
@@ -39,6 +40,9 @@ export function Partitions({ topic }: { topic: Topic }) {
           written.
         </Problem>
       )}
+      {topic.problems.slice(0, MAX_PROBLEMS).map((problem) => (
+        <Problem>{problem}</Problem>
+      ))}
       {topic.under_replicated_partitions > 0 && (
         <Problem scenario="broker-crash">
           {count(topic.under_replicated_partitions, "partition has", "partitions have")} a replica that is out of sync.

@@ -5,13 +5,27 @@ import type { Partition, TopicRow } from "../api/schema";
 import { Status } from "../ui/status";
 import type { Column } from "../ui/table";
 
-type Replication = Pick<Partition, "partition" | "leader" | "replicas" | "isr"> & { adding_replicas?: number[] };
+type Replication = Pick<Partition, "partition" | "state" | "leader" | "replicas" | "isr"> & {
+  adding_replicas?: number[];
+};
+
+/** The label and the tone of each state, from the worst to the best. */
+const STATES = {
+  offline: ["Offline", "bad"],
+  impaired: ["Impaired", "bad"],
+  under_replicated: ["Under-replicated", "bad"],
+  reassigning: ["Reassigning", "busy"],
+  in_sync: ["In sync", "ok"],
+} as const;
 
 /** The state of a topic's worst partitions. */
-export function TopicStatus(topic: Pick<TopicRow, "offline_partitions" | "under_replicated_partitions">) {
-  const { offline_partitions: offline, under_replicated_partitions: underReplicated } = topic;
+export function TopicStatus(
+  topic: Pick<TopicRow, "offline_partitions" | "impaired_partitions" | "under_replicated_partitions">,
+) {
+  const { offline_partitions: offline, impaired_partitions: impaired, under_replicated_partitions: lagging } = topic;
   if (offline > 0) return <Status tone="bad">{number(offline)} offline</Status>;
-  if (underReplicated > 0) return <Status tone="bad">{number(underReplicated)} under-replicated</Status>;
+  if (impaired > 0) return <Status tone="bad">{number(impaired)} impaired</Status>;
+  if (lagging > 0) return <Status tone="bad">{number(lagging)} under-replicated</Status>;
   return <Status tone="ok">In sync</Status>;
 }
 
@@ -21,8 +35,8 @@ export const REPLICATION_COLUMNS: Column<Replication>[] = [
   {
     name: "Status",
     width: 152,
-    cell: (partition) => <PartitionStatus {...partition} />,
-    sortBy: ({ leader, isr, replicas }) => (leader === null ? -1 : isr.length / replicas.length),
+    cell: ({ state }) => <Status tone={STATES[state][1]}>{STATES[state][0]}</Status>,
+    sortBy: ({ state, isr, replicas }) => Object.keys(STATES).indexOf(state) + isr.length / (replicas.length + 1),
   },
   { name: "Leader", width: 76, cell: ({ leader }) => leader ?? "none", sortBy: ({ leader }) => leader },
   {
@@ -33,12 +47,6 @@ export const REPLICATION_COLUMNS: Column<Replication>[] = [
   },
   { name: "ISR", width: 84, hint: "The in-sync replicas", cell: ({ isr }) => isr.join(", ") || "none" },
 ];
-
-function PartitionStatus({ leader, isr, replicas, adding_replicas: adding = [] }: Replication) {
-  if (leader === null) return <Status tone="bad">Offline</Status>;
-  if (isr.length < replicas.length - adding.length) return <Status tone="bad">Under-replicated</Status>;
-  return adding.length > 0 ? <Status tone="busy">Reassigning</Status> : <Status tone="ok">In sync</Status>;
-}
 
 function Replicas({ leader, isr, replicas, adding_replicas: adding = [] }: Replication) {
   return (

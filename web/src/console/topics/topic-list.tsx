@@ -92,4 +92,4 @@ function useRates(): (topic: string) => number | null {
 }
 
 const severity = (topic: TopicRow) =>
-  topic.offline_partitions > 0 ? 2 : topic.under_replicated_partitions > 0 ? 1 : 0;
+  topic.offline_partitions > 0 ? 3 : topic.impaired_partitions > 0 ? 2 : topic.under_replicated_partitions > 0 ? 1 : 0;

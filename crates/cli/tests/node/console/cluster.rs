@@ -8,7 +8,7 @@ use super::harness::{Console, item};
 use crate::client::{Client, batch};
 use crate::cluster::{create_topic, join, join_as, start_first_node};
 use crate::members::SoleMember;
-use crate::process::{Node, TempDir};
+use crate::process::{Node, TempDir, run_json};
 
 #[test]
 fn killed_broker_and_its_partitions_are_named() {
@@ -112,4 +112,10 @@ fn replica_that_is_being_added_does_not_make_a_partition_under_replicated() {
     let topic = console.until("topic?name=moving", |it| it["partitions"][0]["adding_replicas"] == json!([2]));
     assert_eq!(topic["under_replicated_partitions"], 0);
     assert_eq!(item(&console.get("topics")["items"], "name", "moving")["under_replicated_partitions"], 0);
+    assert_eq!(topic["partitions"][0]["state"], "reassigning");
+    for command in [&["topic", "list"][..], &["topic", "describe", "moving"]] {
+        let (_, topics) = run_json(&[command, &["-b", &first.kafka.to_string()]].concat());
+        assert_eq!(item(&topics, "name", "moving")["under_replicated_partitions"], 0, "{command:?}");
+    }
+    assert_eq!(first.metrics()["ottla_partitions_under_replicated"], 0.0);
 }

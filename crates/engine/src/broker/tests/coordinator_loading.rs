@@ -19,6 +19,7 @@ use crate::controller::tests::elections::{PREFERRED, elect};
 use crate::input::Input;
 use crate::metadata::OFFSETS_TOPIC;
 use crate::metadata::tests::driver::Disk;
+use crate::problem::Problem;
 
 /// The number of groups to load. The log holds one batch per group, and each read returns one batch.
 const GROUPS: i64 = 3;
@@ -119,4 +120,21 @@ fn writes_do_not_queue_behind_a_batch_that_cannot_commit() {
     }
     let ResponseBody::DeleteGroups(response) = cluster.node.request(2, delete("group-1")) else { panic!() };
     assert_eq!(response.results[0].error_code, ErrorCode::CoordinatorNotAvailable.code());
+}
+
+#[test]
+fn coordinator_that_cannot_load_is_a_problem_until_another_broker_leads() {
+    let Loading { mut cluster, log } = Loading::new();
+    // The batch is intact, so no replica can repair it, but its record is too short to have a type.
+    let mut builder = BatchBuilder::new();
+    builder.push(&NewRecord { timestamp: Timestamp::new(1), key: Some(b"k"), value: None, headers: &[] });
+    cluster.node.step(Input::Disk(DiskReport::RecordsLoaded(log, Ok(Bytes::copy_from_slice(&builder.build())))));
+    let problems: Vec<_> = cluster.node.node.problems().collect();
+    assert!(
+        matches!(&problems[..], [Problem::CoordinatorFailed(it)] if &*it.name.topic == OFFSETS_TOPIC),
+        "{problems:?}"
+    );
+    assert_eq!(cluster.reassign(OFFSETS_TOPIC, Some(vec![2, 1, 3])), 0);
+    assert_eq!(elect(&mut cluster, OFFSETS_TOPIC, PREFERRED), 0);
+    assert_eq!(cluster.node.node.problems().next(), None);
 }

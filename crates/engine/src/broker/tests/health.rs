@@ -3,12 +3,15 @@
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_protocol::ids::PartitionId;
+use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::messages::DeleteTopicsRequest;
 
 use crate::controller::tests::cluster::Cluster;
 use crate::input::Input;
 use crate::metadata::{PartitionChanges, PartitionCounts};
 use crate::node::ClusterHealth;
+use crate::problem::Problem;
 
 #[test]
 fn controller_counts_partitions_by_state_until_they_are_deleted() {
@@ -75,4 +78,19 @@ fn a_broker_is_not_ready_during_its_controlled_shutdown() {
     assert!(!cluster.node.node.is_inactive_broker());
     cluster.node.step(Input::Stop);
     assert!(cluster.node.node.is_inactive_broker());
+}
+
+#[test]
+fn offline_replica_is_a_problem_until_it_is_deleted() {
+    let mut cluster = Cluster::new(&[2]);
+    cluster.create("orders", &[&[1], &[1]]);
+    assert_eq!(cluster.node.node.problems().next(), None);
+    let topic_id = cluster.node.image().topics.by_name("orders").unwrap().id;
+    let error = StorageError { kind: StorageErrorKind::Missing, log_dir: None, detail: "no such file".into() };
+    cluster.node.step(Input::Disk(DiskReport::Flushed(LogId { topic_id, partition: PartitionId::new(1) }, Err(error))));
+    let Some(Problem::ReplicaOffline(replica)) = cluster.node.node.problems().next() else { panic!() };
+    assert_eq!((replica.name.partition.get(), &*replica.reason), (1, "no such file"));
+    assert_eq!(cluster.node.node.replication().offline, 1);
+    cluster.node.request(5, DeleteTopicsRequest { topic_names: vec!["orders".into()], ..Default::default() });
+    assert_eq!(cluster.node.node.problems().next(), None);
 }

@@ -17,6 +17,7 @@ use super::{bytes, fetch, fetched, partitions, produce, produced};
 use crate::effect::Effect;
 use crate::event::Cause;
 use crate::input::Input;
+use crate::problem::Problem;
 
 const STORAGE_ERROR: i16 = ErrorCode::KafkaStorageError as i16;
 
@@ -78,6 +79,7 @@ fn full_disk_rejects_appends_serves_reads_and_recovers() {
         }
         let first = Cause::Request(in_flight[0]);
         assert_eq!(space_events(&mut m), [("logdir.full", first)], "reported once");
+        assert!(m.node.problems().eq([Problem::LogDirFull(LOG_DIR)]));
         let found = fetched(m.request(12, fetch(0, 1, "orders", &[(0, 0)])));
         assert_eq!(values(bytes(partitions(&found)[0])), [(0, "a".into())]);
         m.disk.is_full = false;
@@ -89,6 +91,7 @@ fn full_disk_rejects_appends_serves_reads_and_recovers() {
         let events = m.events.iter().find(|event| event.kind.name() == "log.appended").unwrap().seq;
         assert_eq!(space_events(&mut m), [("logdir.writable", Cause::Event(events))], "reported once");
         assert_eq!(m.log("orders", 0).end(), Offset::new(4));
+        assert_eq!(m.node.problems().next(), None);
         assert!(m.fatal.is_none());
     }
 }
@@ -206,8 +209,10 @@ fn log_creation_is_retried_after_disk_full() {
     let produce = || produce(-1, "late", vec![(0, batch(&["a"], None))]);
     assert_eq!(produced(m.request(9, produce()))[0].error_code, STORAGE_ERROR);
     m.advance(20_000);
+    assert!(m.node.problems().any(|it| matches!(it, Problem::ReplicaOffline(_))));
     m.disk.is_full = false;
     m.advance(5_000);
     assert_eq!(produced(m.request(9, produce()))[0].error_code, 0);
+    assert!(!m.node.problems().any(|it| matches!(it, Problem::ReplicaOffline(_))));
     assert!(m.fatal.is_none());
 }

@@ -1,5 +1,6 @@
 //! The metrics of the controller and the metadata quorum.
 
+use ottla_engine::problem::Problem;
 use ottla_protocol::ids::NodeId;
 
 use super::definition::{Metric, counter, gauge};
@@ -11,8 +12,13 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.controller:type=KafkaController,name=ActiveControllerCount"),
     gauge(
         "ottla_controller_missing",
-        "1 if this node has not seen an active controller for some time, otherwise 0",
-        |s, out| out.value(&s.node.counters.controllers_missing),
+        "1 if this node has not seen an active controller for 5 seconds, otherwise 0",
+        |s, out| out.value(s.count(|it| *it == Problem::NoController)),
+    ),
+    gauge(
+        "ottla_voter_recovering",
+        "1 if this node is a voter that may not vote until it has recovered its metadata log, otherwise 0",
+        |s, out| out.value(s.count(|it| *it == Problem::VoterRecovering)),
     ),
     gauge(
         "ottla_brokers_active",

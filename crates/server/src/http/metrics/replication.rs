@@ -1,5 +1,7 @@
 //! The metrics of the replicas on this node, without labels.
 
+use ottla_engine::problem::Problem;
+
 use super::definition::{Metric, counter, gauge};
 
 pub(super) const METRICS: &[Metric] = &[
@@ -11,7 +13,7 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=ReplicaManager,name=LeaderCount"),
     gauge(
         "ottla_partitions_under_replicated",
-        "Partitions led by this node with at least one replica outside the ISR",
+        "Partitions led by this node whose ISR is smaller than the replication factor",
         |s, out| out.value(s.replication.under_replicated),
     )
     .jmx("kafka.server:type=ReplicaManager,name=UnderReplicatedPartitions"),
@@ -48,7 +50,7 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=ReplicaFetcherManager,name=MaxLag,clientId=Replica"),
     gauge(
         "ottla_replicas_offline",
-        "Replicas on this node that are offline because their log directory failed",
+        "Replicas on this node whose log cannot be used, for example because its log directory has failed",
         |s, out| out.value(s.replication.offline),
     )
     .jmx("kafka.server:type=ReplicaManager,name=OfflineReplicaCount"),
@@ -56,6 +58,11 @@ pub(super) const METRICS: &[Metric] = &[
         "ottla_replicas_withdrawn",
         "Replicas on this node withdrawn from their partition because the disk is full or the log is corrupt",
         |s, out| out.value(s.replication.withdrawn),
+    ),
+    gauge(
+        "ottla_coordinator_partitions_failed",
+        "Partitions of __consumer_offsets and __transaction_state that this node leads but cannot load",
+        |s, out| out.value(s.count(|it| matches!(it, Problem::CoordinatorFailed(_)))),
     ),
     counter("ottla_partitions_online_total", "Times a partition replica on this node came online", |s, out| {
         out.value(&s.node.counters.partitions_online)

@@ -8,6 +8,7 @@ use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
 use ottla_engine::group::lag::GroupLag;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, ReplicationReport, TransactionReport};
+use ottla_engine::problem::Problem;
 use ottla_protocol::log::{LogDirUsage, LogId};
 
 use crate::descriptors::Descriptors;
@@ -43,6 +44,7 @@ pub(super) struct Scrape {
     /// `None` unless this node is the active controller.
     pub(super) cluster: Option<ClusterHealth>,
     pub(super) metadata: MetadataStatus,
+    problems: Vec<Problem>,
     pub(super) replication: ReplicationReport,
     /// The online replicas, sorted by topic name and partition.
     pub(super) replicas: Vec<ReplicaReport>,
@@ -80,6 +82,7 @@ impl Scrape {
             memory: platform::memory(),
             cluster: node.driver.cluster_health(),
             metadata: node.driver.metadata_status(),
+            problems: node.driver.problems(usize::MAX),
             replication,
             replicas,
             log_dirs,
@@ -90,6 +93,11 @@ impl Scrape {
             measured_groups: node.lag.coordinated(),
             node,
         }
+    }
+
+    /// Counts the node's problems of one kind.
+    pub(super) fn count(&self, is_of_kind: fn(&Problem) -> bool) -> usize {
+        self.problems.iter().filter(|problem| is_of_kind(problem)).count()
     }
 
     /// Returns the lag of the groups, except those that have moved to another coordinator since they were measured.

@@ -1,5 +1,6 @@
 //! The metrics of log directories, disk jobs and open files.
 
+use ottla_engine::problem::Problem;
 use ottla_protocol::log::LogDirUsage;
 
 use super::definition::{Metric, counter, gauge};
@@ -27,7 +28,7 @@ pub(super) const METRICS: &[Metric] = &[
     gauge(
         "ottla_log_dirs_full",
         "Log directories on this node without enough free space to accept writes",
-        |s, out| out.value(&s.node.counters.log_dirs_full),
+        |s, out| out.value(s.count(|it| matches!(it, Problem::LogDirFull(_)))),
     ),
     gauge("ottla_jobs_waiting", "Disk jobs queued behind earlier jobs for the same log", |s, out| {
         out.value(s.node.driver.backlog().0)

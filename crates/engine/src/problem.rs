@@ -1,0 +1,47 @@
+//! The problems that only a node itself knows of. Metrics, readiness and health checks all read this one list.
+
+use alloc::sync::Arc;
+
+use ottla_protocol::ids::Uuid;
+
+use crate::event::PartitionName;
+
+/// A condition of a node that needs attention, or that the node is recovering from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Problem {
+    /// The node has had no contact with an active controller for longer than an election takes.
+    NoController,
+    /// The node is a voter, and may not vote until it has recovered its metadata log.
+    VoterRecovering,
+    /// The log directory with this id rejects writes for lack of space.
+    LogDirFull(Uuid),
+    /// The node leads this partition of an internal topic, but cannot load its groups or transactions.
+    CoordinatorFailed(ReplicaProblem),
+    /// The replica's log cannot be used.
+    ReplicaOffline(ReplicaProblem),
+    /// The replica has left the ISR on its own, and cannot be elected.
+    ReplicaWithdrawn(ReplicaProblem),
+}
+
+/// A replica that has a problem.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReplicaProblem {
+    /// The partition.
+    pub name: PartitionName,
+    /// Whether the replica is the leader.
+    pub is_leader: bool,
+    /// The cause, in words.
+    pub reason: Arc<str>,
+}
+
+impl Problem {
+    /// Returns whether client requests can fail because of this problem. Otherwise it only reduces the redundancy.
+    #[must_use]
+    pub const fn fails_requests(&self) -> bool {
+        match self {
+            Self::NoController | Self::LogDirFull(_) | Self::CoordinatorFailed(_) => true,
+            Self::VoterRecovering | Self::ReplicaWithdrawn(_) => false,
+            Self::ReplicaOffline(replica) => replica.is_leader,
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! The problems that Ottla's brokers report about themselves, and that no Kafka API reveals (ADR 0018).
+
+use futures_util::future::join_all;
+use ottla_client::admin::Diagnostic;
+use ottla_client::{Admin, Error, ErrorCode, NodeId, TopicPartition};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::diagnostics;
+
+/// One problem of one broker.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Problem {
+    /// The broker that reports it.
+    #[serde(default)]
+    pub broker: i32,
+    /// Such as `offline_replica` or `damaged_records`.
+    pub kind: String,
+    /// The topic, if the problem concerns a replica.
+    pub topic: Option<String>,
+    /// The partition index, if the problem concerns a replica.
+    pub partition: Option<i32>,
+    /// The damaged offsets, the path of the log directory, or the cause.
+    pub detail: Option<String>,
+    /// Whether client requests can fail because of it.
+    pub fails_requests: bool,
+}
+
+/// What the brokers have reported. Brokers that do not support the report, such as Apache Kafka's, are left out.
+#[derive(Debug, Clone, Default)]
+pub struct Problems {
+    /// The problems, sorted by broker.
+    pub items: Vec<Problem>,
+    /// Whether at least one broker has sent its report.
+    pub is_supported: bool,
+    /// The brokers whose report is missing, and why.
+    pub missing: Vec<(NodeId, Error)>,
+}
+
+/// How to present one kind of problem.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Kind {
+    /// [`Problem::kind`].
+    pub(crate) name: &'static str,
+    /// The health check that reports it.
+    pub(crate) check: &'static str,
+    pub(crate) problem: &'static str,
+    pub(crate) next_step: &'static str,
+}
+
+pub(crate) const KINDS: &[Kind] = &[
+    Kind {
+        name: "no_controller",
+        check: "controller_contact",
+        problem: "cannot reach an active controller",
+        next_step: "If `ottla cluster quorum` shows a leader, check DNS, firewalls and certificates between the broker \
+                    and that controller. Otherwise start a majority of the voters.",
+    },
+    Kind {
+        name: "voter_recovering",
+        check: "voter_recovery",
+        problem: "cannot vote until its metadata log is recovered",
+        next_step: "Keep a majority of the other voters running until the node logs `voter.recovered`.",
+    },
+    Kind {
+        name: "log_dir_full",
+        check: "disk_space",
+        problem: "full",
+        next_step: "Enlarge the volume, or free space with `ottla topic trim` or `ottla topic delete`. Do not delete \
+                    segment files by hand.",
+    },
+    Kind {
+        name: "coordinator_failed",
+        check: "coordinators",
+        problem: "cannot be loaded, so its groups or transactions are unavailable",
+        next_step: "If the records are damaged, follow the next step for them. Otherwise move the leadership to another \
+                    replica with `ottla partition move`.",
+    },
+    Kind {
+        name: "offline_replica",
+        check: "offline_replicas",
+        problem: "offline",
+        next_step: "Fix the cause, and restart the broker unless the replica is also withdrawn.",
+    },
+    Kind {
+        name: "withdrawn_replica",
+        check: "withdrawn_replicas",
+        problem: "withdrawn from the ISR",
+        next_step: "If the disk is full, free space. The replica rejoins on its own; watch it with `ottla topic describe`.",
+    },
+    Kind {
+        name: "damaged_records",
+        check: "damaged_records",
+        problem: "damaged, and being repaired from another replica",
+        next_step: "Keep the partition's other replicas running until the repair is complete, and check the disk.",
+    },
+    Kind {
+        name: "unrepairable_records",
+        check: "unrepairable_records",
+        problem: "damaged, and no running replica has an intact copy",
+        next_step: "Start any replica of the partition that is down. As a last resort, stop the broker and run \
+                    `ottla log repair` on its log directory, which gives up these records.",
+    },
+];
+
+/// Stands for the kinds that only a newer broker knows.
+pub(crate) const UNKNOWN: Kind = Kind {
+    name: "",
+    check: "other_problems",
+    problem: "has a problem that this version does not know",
+    next_step: "Read the broker's log, or use the broker's version of `ottla`.",
+};
+
+/// Requests the problems of `brokers`. A user without DESCRIBE on the cluster gets only the problems of the topics that
+/// the user may describe.
+pub async fn read(admin: &Admin, brokers: impl IntoIterator<Item = NodeId>) -> Problems {
+    let read = async |id| (id, diagnostics::read::<Problem>(admin, id, Diagnostic::Problems).await);
+    let mut problems = Problems::default();
+    for (broker, report) in join_all(brokers.into_iter().map(read)).await {
+        match report {
+            Ok(items) => {
+                problems.items.extend(items.into_iter().map(|it| Problem { broker: broker.get(), ..it }));
+                problems.is_supported = true;
+            }
+            Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {}
+            Err(error) => problems.missing.push((broker, error)),
+        }
+    }
+    problems
+}
+
+impl Problem {
+    /// Returns the partition, if the problem concerns a replica.
+    #[must_use]
+    pub fn topic_partition(&self) -> Option<TopicPartition> {
+        Some(TopicPartition::new(self.topic.as_deref()?, self.partition?))
+    }
+
+    /// Names what has the problem, such as `orders-0 on broker 2 (offsets 40 to 49)`.
+    #[must_use]
+    pub fn subject(&self) -> String {
+        let replica = self.topic_partition().map(|name| format!("{name} on ")).unwrap_or_default();
+        let detail = self.detail.as_ref().map(|detail| format!(" ({detail})")).unwrap_or_default();
+        format!("{replica}broker {}{detail}", self.broker)
+    }
+
+    /// Describes the problem and the next step in full sentences.
+    #[must_use]
+    pub fn explain(&self) -> String {
+        let Kind { problem, next_step, .. } = self.presentation();
+        format!("{}: {problem}. {next_step}", self.subject())
+    }
+
+    pub(crate) fn presentation(&self) -> &'static Kind {
+        KINDS.iter().find(|kind| kind.name == self.kind).unwrap_or(&UNKNOWN)
+    }
+}
