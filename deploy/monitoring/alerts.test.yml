@@ -53,6 +53,8 @@ tests:
       - {series: 'ottla_alarms_total{instance="ok"}', values: 0 3x39}
       - {series: 'ottla_controller_missing{instance="bad"}', values: 1x40}
       - {series: 'ottla_controller_missing{instance="ok"}', values: 0x39 1}
+      - {series: 'ottla_voter_recovering{instance="bad"}', values: 1x40}
+      - {series: 'ottla_voter_recovering{instance="ok"}', values: 0x38 1 1}
       - {series: 'ottla_quorum_epoch{job="bad"}', values: 1+1x40}
       - {series: 'ottla_quorum_epoch{job="ok"}', values: 1x37 2 3 4}
       - {series: 'ottla_metadata_lag_records{instance="bad"}', values: 5000x40}
@@ -65,6 +67,7 @@ tests:
           - {labels: '{alertname="OttlaBrokerFenced", job="bad"}', value: 1}
           - {labels: '{alertname="OttlaAlarmLogged", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaControllerUnreachable", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaVoterRecovering", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaControllerFlapping", job="bad"}', value: 1}
           - {labels: '{alertname="OttlaMetadataBehind", instance="bad"}', value: 1}
 
@@ -128,6 +131,14 @@ tests:
       - {series: 'ottla_log_dir_capacity_bytes{instance="ok"}', values: 100x40}
       - {series: 'ottla_replicas_withdrawn{instance="bad"}', values: 1x40}
       - {series: 'ottla_replicas_withdrawn{instance="ok"}', values: 0x38 1 1}
+      - {series: 'ottla_replicas_offline{instance="bad"}', values: 1x40}
+      - {series: 'ottla_replicas_offline{instance="ok"}', values: 0x38 1 1}
+      - {series: 'ottla_log_damaged_ranges{instance="bad"}', values: 1x40}
+      - {series: 'ottla_log_damaged_ranges{instance="ok"}', values: 0x38 1 1}
+      - {series: 'ottla_log_unrepairable_ranges{instance="bad"}', values: 1x40}
+      - {series: 'ottla_log_unrepairable_ranges{instance="ok"}', values: 0x39 1}
+      - {series: 'ottla_coordinator_partitions_failed{instance="bad"}', values: 1x40}
+      - {series: 'ottla_coordinator_partitions_failed{instance="ok"}', values: 0x39 1}
       - {series: 'ottla_logs_uncleanable_total{instance="bad"}', values: 1x40}
       - {series: 'ottla_logs_uncleanable_total{instance="ok"}', values: 1x20 0x19}
     promql_expr_test:
@@ -138,6 +149,10 @@ tests:
           - {labels: '{alertname="OttlaLogDirFull", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaDiskSpaceLow", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaReplicasWithdrawn", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaReplicasOffline", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaRecordsDamaged", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaRecordsUnrepairable", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaCoordinatorFailed", instance="bad"}', value: 1}
           - {labels: '{alertname="OttlaLogUncleanable", instance="bad"}', value: 1}
 
   - name: produce requests

@@ -50,6 +50,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot find the active controller"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlacontrollerunreachable
+      - alert: OttlaVoterRecovering
+        expr: ottla_voter_recovering == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot vote until it has recovered its metadata log"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlavoterrecovering
       - alert: OttlaControllerFlapping
         expr: max by (job) (changes(ottla_quorum_epoch[15m])) > 5
         labels: {severity: warning}
@@ -132,6 +139,13 @@ groups:
         annotations:
           summary: "{{ $labels.path }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottladiskspacelow
+      - alert: OttlaReplicasOffline
+        expr: ottla_replicas_offline > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Offline replicas on {{ $labels.instance }}: {{ $value }}"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlareplicasoffline
       - alert: OttlaReplicasWithdrawn
         expr: ottla_replicas_withdrawn > 0
         for: 5m
@@ -139,6 +153,27 @@ groups:
         annotations:
           summary: "Withdrawn replicas on {{ $labels.instance }}: {{ $value }}"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlareplicaswithdrawn
+      - alert: OttlaRecordsDamaged
+        expr: ottla_log_damaged_ranges > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Damaged records on {{ $labels.instance }} are still being repaired"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlarecordsdamaged
+      - alert: OttlaRecordsUnrepairable
+        expr: ottla_log_unrepairable_ranges > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No replica has an intact copy of some records on {{ $labels.instance }}"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlarecordsunrepairable
+      - alert: OttlaCoordinatorFailed
+        expr: ottla_coordinator_partitions_failed > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot load some groups or transactions"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlacoordinatorfailed
       - alert: OttlaLogUncleanable
         # The condition lasts until the node restarts, which also resets the counter.
         expr: ottla_logs_uncleanable_total > 0

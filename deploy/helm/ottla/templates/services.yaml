@@ -16,7 +16,7 @@ spec:
     - {name: internal, port: 9094}
     - {name: http, port: 9080}
 ---
-# The bootstrap address for clients. It leads only to nodes that are ready.
+# The bootstrap address for clients. It leads only to nodes that are ready, and so to none while there is no quorum.
 apiVersion: v1
 kind: Service
 metadata:
