@@ -67,6 +67,7 @@ pub(crate) const SOAK: Suite = Suite {
     steps: &[
         Step::new("simulation", "2,000 new seeds on one node and 10,000 on three", soak_simulation).needs(&[CC]),
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
+        Step::new("damage", "each kind of file of three nodes, damaged in each way", damage).needs(&[CC, PYTHON]),
         Step::new("upgrade", "a rolling upgrade and rollback under load", upgrade).needs(LOAD_TOOLS),
         Step::new("endurance", "an hour of mixed load with faults, checked for leaks", endurance).needs(LOAD_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
@@ -193,6 +194,10 @@ fn soak_conformance(workspace: &Workspace) -> Result<()> {
         workspace,
         &[("run", &["--nodes", "3"]), ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "1000"])],
     )
+}
+
+fn damage(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("damage", &[])])
 }
 
 fn upgrade(workspace: &Workspace) -> Result<()> {
