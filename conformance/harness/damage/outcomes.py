@@ -17,7 +17,6 @@ REPAIRED, UNREPAIRED, NODE_DOWN = "repaired", "unrepaired", "node down"
 UNAVAILABLE, LOST, WRONG = "unavailable", "lost", "wrong"
 # The outcomes are final once none has changed for this many seconds.
 PATIENCE = 15
-START_PATIENCE = 90
 
 
 @dataclasses.dataclass
@@ -71,7 +70,8 @@ def check_undamaged(fixture):
 def watch(fixture, damage):
     clients = {node.number: Client(node.port) for node in fixture.nodes}
     outcomes = {cell: Outcome(UNAVAILABLE, "the cluster does not start") for cell in damage}
-    deadline, pending = time.monotonic() + START_PATIENCE, set(damage)
+    deadline, pending = time.monotonic() + brokers.START_TIMEOUT, set(damage)
+    is_first_round = True
     while pending and time.monotonic() < deadline:
         time.sleep(0.5)
         running = [node for node in fixture.nodes if node.process.poll() is None]
@@ -82,16 +82,19 @@ def watch(fixture, damage):
             return {cell: Outcome(UNAVAILABLE, exits) for cell in damage}
         if not (views := metadata_of(fixture, running)):
             continue
+        before = dict(outcomes)
         for cell in sorted(pending, key=str):
             outcome = classify(fixture, cell, damage[cell], clients, views)
             if exits and outcome.result in (REPAIRED, UNREPAIRED):
                 return {cell: Outcome(NODE_DOWN, exits)}
-            if outcome != outcomes[cell] or outcomes[cell].detail == "the cluster does not start":
-                deadline = time.monotonic() + (PATIENCE if len(views) == len(running) else START_PATIENCE)
             outcomes[cell] = outcome
             # Wait for the preferred leader, because only a leader uses some of the files.
             if outcome.result == REPAIRED and next(iter(views.values()))[cell.partition_name][0] == 1:
                 pending.remove(cell)
+        # Count from the end of a round. The first read of damage starts its repair, and a round can take long.
+        if outcomes != before or is_first_round:
+            deadline = time.monotonic() + (PATIENCE if len(views) == len(running) else brokers.START_TIMEOUT)
+        is_first_round = False
     return outcomes
 
 
