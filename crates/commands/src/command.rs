@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::{ArgMatches, Args as _, FromArgMatches, Subcommand};
 
-use crate::context::{Context, GlobalArgs};
+use crate::context::{Context, GlobalArgs, OutputArgs};
 use crate::error::{Error, Exit, Result};
 
 #[derive(Debug, Subcommand)]
@@ -51,6 +51,8 @@ enum Kind {
     Partition(crate::partition::PartitionArgs),
     /// Check every step from the bootstrap address to each broker.
     Doctor(crate::doctor::DoctorArgs),
+    /// Verify, print and repair the files of a stopped node.
+    Log(crate::log::LogArgs),
     /// Measure throughput and latency.
     Bench(crate::bench::BenchArgs),
     /// Save the connection settings of clusters under names.
@@ -79,6 +81,7 @@ impl Kind {
             Self::Produce(args) => Box::pin(crate::produce::run(*args, cx)).await,
             Self::Doctor(_) => Box::pin(crate::doctor::run(cx)).await,
             Self::Bench(args) => Box::pin(crate::bench::run(args, cx)).await,
+            Self::Log(args) => crate::log::run(args, cx),
             Self::Profile(args) => crate::profile::run(args, cx),
             Self::Completion(args) => crate::completion::run(&args, root()),
         }
@@ -128,8 +131,10 @@ fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<(
 // same flag names with another meaning, such as `ottla start --config`.
 impl Subcommand for Command {
     fn augment_subcommands(program: clap::Command) -> clap::Command {
-        Kind::augment_subcommands(program).mut_subcommands(|command| {
-            if Kind::has_subcommand(command.get_name()) { add_shared_flags(command) } else { command }
+        Kind::augment_subcommands(program).mut_subcommands(|command| match command.get_name() {
+            "log" => command.mut_subcommands(OutputArgs::augment_args),
+            name if Kind::has_subcommand(name) => add_shared_flags(command),
+            _ => command,
         })
     }
 
@@ -159,7 +164,9 @@ impl FromArgMatches for Command {
         while let Some((_, inner)) = command.subcommand() {
             command = inner;
         }
-        Ok(Self { kind, globals: GlobalArgs::from_arg_matches(command)? })
+        let read =
+            if matches!(kind, Kind::Log(_)) { GlobalArgs::without_connection } else { GlobalArgs::from_arg_matches };
+        Ok(Self { kind, globals: read(command)? })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {

@@ -4,7 +4,7 @@ use std::cell::OnceCell;
 use std::io::{self, IsTerminal as _, stderr};
 use std::time::Duration;
 
-use clap::{Args, ColorChoice};
+use clap::{ArgMatches, Args, ColorChoice, FromArgMatches as _};
 use indicatif::MultiProgress;
 use ottla_client::{Admin, ErrorCode};
 
@@ -25,6 +25,15 @@ pub(crate) struct GlobalArgs {
 }
 
 impl GlobalArgs {
+    /// Reads the flags of a command that has only the [`OutputArgs`].
+    pub(crate) fn without_connection(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let defaults = ConnectionArgs::augment_args(clap::Command::new("ottla")).try_get_matches_from(["ottla"])?;
+        Ok(Self {
+            connection: ConnectionArgs::from_arg_matches(&defaults)?,
+            output: OutputArgs::from_arg_matches(matches)?,
+        })
+    }
+
     pub(crate) const fn is_verbose(&self) -> bool {
         self.output.verbose
     }
@@ -32,7 +41,7 @@ impl GlobalArgs {
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Output")]
-struct OutputArgs {
+pub(crate) struct OutputArgs {
     /// The output format: table, json, ndjson, tsv or name.
     #[arg(short, long, value_name = "FORMAT", default_value = "table", hide_possible_values = true)]
     output: Format,

@@ -1,4 +1,5 @@
-//! The commands of `ottla` that connect to a cluster as a client. They work with any Kafka cluster.
+//! The commands of `ottla` that connect to a cluster as a client. They work with any Kafka cluster. Only `log`
+//! works on the files of a stopped node instead.
 //!
 //! Each command is a module with its arguments and a `run` function, listed in `command`. The function receives a
 //! `context::Context`, which holds the flags that all commands share. On failure it returns an `error::Error`, which
@@ -32,6 +33,7 @@ mod consume;
 mod demo;
 mod doctor;
 mod group;
+mod log;
 mod partition;
 mod produce;
 mod profile;

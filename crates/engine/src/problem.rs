@@ -1,8 +1,9 @@
 //! The problems that only a node itself knows of. Metrics, readiness and health checks all read this one list.
 
 use alloc::sync::Arc;
+use core::ops::Range;
 
-use ottla_protocol::ids::Uuid;
+use ottla_protocol::ids::{Offset, Uuid};
 
 use crate::event::PartitionName;
 
@@ -21,6 +22,32 @@ pub enum Problem {
     ReplicaOffline(ReplicaProblem),
     /// The replica has left the ISR on its own, and cannot be elected.
     ReplicaWithdrawn(ReplicaProblem),
+    /// The replica cannot serve these records (ADR 0019).
+    Damage(DamageProblem),
+}
+
+/// Records that a replica cannot serve.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DamageProblem {
+    /// The partition.
+    pub name: PartitionName,
+    /// Whether the replica is the leader.
+    pub is_leader: bool,
+    /// The offsets of the records.
+    pub offsets: Range<Offset>,
+    /// Whether the records can come back.
+    pub outlook: Outlook,
+}
+
+/// Whether damaged records can come back.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outlook {
+    /// The repair is in progress.
+    Repairing,
+    /// No running replica has an intact copy.
+    Unrepairable,
+    /// The records were missing from the end of the log, and their offsets are in use again.
+    Lost,
 }
 
 /// A replica that has a problem.
@@ -42,6 +69,7 @@ impl Problem {
             Self::NoController | Self::LogDirFull(_) | Self::CoordinatorFailed(_) => true,
             Self::VoterRecovering | Self::ReplicaWithdrawn(_) => false,
             Self::ReplicaOffline(replica) => replica.is_leader,
+            Self::Damage(damage) => damage.is_leader || !matches!(damage.outlook, Outlook::Repairing),
         }
     }
 }

@@ -101,6 +101,13 @@ pub(crate) const KINDS: &[Kind] = &[
         next_step: "Start any replica of the partition that is down. As a last resort, stop the broker and run \
                     `ottla log repair` on its log directory, which gives up these records.",
     },
+    Kind {
+        name: "lost_records",
+        check: "lost_records",
+        problem: "lost from the end of the log, and their offsets are in use again",
+        next_step: "Have the producers send these records again, and check `ottla group lag` for groups that had read \
+                    them. Then restart the broker to clear this report.",
+    },
 ];
 
 /// Stands for the kinds that only a newer broker knows.

@@ -22,6 +22,7 @@ mod manager;
 mod open_files;
 mod segment;
 mod slice;
+pub mod stopped;
 
 #[cfg(unix)]
 pub use disk::RealDisk;

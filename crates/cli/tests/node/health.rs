@@ -1,9 +1,13 @@
-//! The probes, the metrics and the commands agree about a node's problems.
+//! The probes, the metrics and the commands agree about a node's problems, and `ottla log` resolves the last of them.
 
-use serde_json::Value;
+use std::process::Command;
+use std::time::{Duration, Instant};
 
-use super::cluster::{join, start_first_node};
-use super::process::{Node, TempDir, run_json};
+use serde_json::{Value, json};
+
+use super::client::{Client, batch};
+use super::cluster::{create_topic, join, start_first_node};
+use super::process::{Node, TEST_TIMEOUT, TempDir, run_json};
 
 /// Returns one check of `ottla cluster health`, which must fail.
 fn failed_check(node: &Node, name: &str) -> Value {
@@ -40,4 +44,62 @@ fn health_check_names_the_broker_that_has_lost_the_controller() {
     let check = failed_check(&second, "controller_contact");
     assert_eq!((&check["status"], &check["subjects"][0]), (&"failing".into(), &"broker 2".into()));
     assert!(check["next_step"].is_string());
+}
+
+#[test]
+fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
+    let dir = TempDir::new("health");
+    let data = dir.join("data");
+    let node = Node::start_on(&data, &[]);
+    let mut client = Client::connect(node.kafka);
+    create_topic(&mut client, "orders", &[1]);
+    for values in [["a", "b"], ["damaged", "d"], ["e", "f"]] {
+        client.produce("orders", batch(&values)).unwrap().unwrap();
+    }
+    assert_eq!(run_json(&["log", "verify", &data]).0, 8, "the node holds the lock");
+    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(run_json(&["log", "verify", &data]), (0, json!([])));
+    let segment = dir.join("data/orders-0/00000000000000000000.log");
+    let mut bytes = std::fs::read(&segment).unwrap();
+    let position = bytes.windows(7).position(|it| it == b"damaged").unwrap();
+    bytes[position] ^= 1;
+    std::fs::write(&segment, &bytes).unwrap();
+
+    let node = Node::start_on(&data, &["--set", "ottla.log.scrub.interval.ms=100"]);
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    while node.metrics()["ottla_log_unrepairable_ranges"] == 0.0 {
+        assert!(Instant::now() < deadline, "the damage was not found");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    let check = failed_check(&node, "unrepairable_records");
+    assert_eq!(
+        (&check["status"], &check["subjects"]),
+        (&json!("failing"), &json!(["orders-0 on broker 1 (offsets 2 to 3)"]))
+    );
+    assert_eq!(run_json(&["topic", "list", "-b", &node.kafka.to_string()]).1[0]["impaired_partitions"], 1);
+    assert_eq!(node.get("/readyz").1, "ready\n", "the other partitions must stay reachable");
+    assert_eq!(node.stop().code(), Some(0));
+
+    for (command, expected) in [(&["verify"][..], 10), (&["repair"], 11), (&["repair", "--dry-run"], 0)] {
+        let (code, ranges) = run_json(&[&["log"], command, &[&data]].concat());
+        assert_eq!((code, &ranges[0]["first_offset"], &ranges[0]["last_offset"]), (expected, &json!(2), &json!(3)));
+        assert_eq!(std::fs::read(&segment).unwrap(), bytes, "{command:?} must change nothing");
+    }
+    assert_eq!(run_json(&["log", "repair", &data, "--yes"]).0, 0);
+    assert_eq!(run_json(&["log", "verify", &segment]).0, 0);
+    let node = Node::start_on(&data, &[]);
+    assert_eq!(Client::connect(node.kafka).fetch_all("orders").unwrap().len(), 4);
+    assert_eq!(run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0, 0);
+}
+
+#[test]
+fn log_commands_read_a_directory_of_apache_kafka() {
+    let log_dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../storage/testdata/kafka-log");
+    assert_eq!(run_json(&["log", "verify", log_dir]), (0, json!([])));
+    let args = ["log", "dump", log_dir, "--from", "20", "--records", "-o", "ndjson"];
+    let output = Command::new(env!("CARGO_BIN_EXE_ottla")).args(args).output().unwrap();
+    let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>().map(Result::unwrap);
+    let offsets = lines.filter(|it| it["type"] == "record").map(|it| it["offset"].as_i64().unwrap());
+    assert_eq!(Vec::from_iter(offsets), Vec::from_iter(20..42));
+    assert!(!std::fs::exists(format!("{log_dir}/.lock")).unwrap());
 }

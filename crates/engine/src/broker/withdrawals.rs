@@ -100,6 +100,7 @@ impl Withdrawals {
         self.states.iter().filter_map(|(log, state)| match state {
             State::HandingOver { .. } | State::AwaitingSpace { .. } => Some((*log, "the disk is full")),
             State::Corrupt { .. } => Some((*log, "the log is corrupt, and is replaced once another replica leads")),
+            State::Repairing { .. } => Some((*log, "damaged records are being repaired")),
             State::Replacing | State::Refetching => Some((*log, "the log is being replicated again")),
             State::Restoring => None,
         })

@@ -196,7 +196,7 @@ impl<S: Shard> Runtime<S> {
 
     /// Loads a shard again if its log could not be replayed. Called once the log has no known damage.
     pub(crate) fn retry_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
-        if self.slots.get(&log).is_some_and(|slot| matches!(slot.phase, Phase::Failed)) {
+        if self.slots.get(&log).is_some_and(|slot| matches!(slot.phase, Phase::Failed(_))) {
             self.load(log, replicas, cx);
         }
     }

@@ -5,7 +5,7 @@ use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
 use ottla_client::admin::Diagnostic;
 use ottla_engine::effect::Response;
 use ottla_engine::input::{ConnectionId, Origin, Request};
-use ottla_engine::problem::{Problem, ReplicaProblem};
+use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use serde_json::{Value, json};
@@ -78,6 +78,14 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
         Problem::CoordinatorFailed(it) => of_replica("coordinator_failed", it),
         Problem::ReplicaOffline(it) => of_replica("offline_replica", it),
         Problem::ReplicaWithdrawn(it) => of_replica("withdrawn_replica", it),
+        Problem::Damage(DamageProblem { name, offsets, outlook, .. }) => {
+            let kind = match outlook {
+                Outlook::Repairing => "damaged_records",
+                Outlook::Unrepairable => "unrepairable_records",
+                Outlook::Lost => "lost_records",
+            };
+            (kind, Some(name.clone()), Some(format!("offsets {} to {}", offsets.start, offsets.end.get() - 1)))
+        }
     };
     json!({
         "kind": kind,

@@ -39,7 +39,7 @@ use crate::error::{into_fatal, is_disk_full};
 use crate::{Disk, DiskFile, FileMode};
 
 /// The journal's file name within a log directory.
-const NAME: &str = "ottla.journal";
+pub(crate) const NAME: &str = "ottla.journal";
 /// The file name used while the journal is being created.
 const TMP_NAME: &str = "ottla.journal.tmp";
 /// Maximum number of segment files with entries in one area. Once it is reached, appends to other files bypass the

@@ -26,6 +26,7 @@ mod open_files;
 #[cfg(target_os = "linux")]
 mod page_cache;
 mod real_full_disk;
+mod stopped;
 mod support;
 mod time_index;
 mod transactions;

@@ -1,0 +1,133 @@
+//! `ottla log verify` and `repair`.
+
+use std::os::unix::fs::MetadataExt as _;
+
+use ottla_storage::RealDisk;
+use ottla_storage::damage::{Damage, Found};
+use ottla_storage::stopped::{StoppedLogs, StoredSegment};
+use serde::Serialize;
+
+use super::{Source, storage_error};
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::output::{Cell, Report, Table};
+use crate::units::plural;
+
+const METADATA_HINT: &str =
+    "start the node while a majority of the other voters is running, so that it fetches the metadata from them";
+
+#[derive(Debug, Serialize)]
+struct DamagedRange<'a> {
+    #[serde(skip)]
+    segment: &'a StoredSegment,
+    partition: &'a str,
+    file: String,
+    first_offset: i64,
+    /// `None` if the damaged bytes are not known to hold records.
+    last_offset: Option<i64>,
+    position: u64,
+    size_bytes: u64,
+    reason: String,
+}
+
+pub(super) fn verify(source: &Source, cx: &Context) -> Result<()> {
+    let logs = source.open(false)?;
+    let ranges = list(&logs, cx)?;
+    if ranges.is_empty() {
+        return Ok(());
+    }
+    Err(Error::new(Exit::CheckFailed, format!("found {}", plural(ranges.len(), "damaged range")))
+        .hint("start Ottla on this directory, which repairs the damage from the other replicas")
+        .hint("if no replica has an intact copy, give up the records with `ottla log repair`"))
+}
+
+pub(super) fn repair(source: &Source, confirm: Confirm, cx: &Context) -> Result<()> {
+    let is_writable = !confirm.dry_run.is_set();
+    if is_writable {
+        check_owner(source)?;
+    }
+    let logs = source.open(is_writable)?;
+    if logs.has_journal {
+        return Err(Error::new(Exit::Unsafe, "the node has crashed, and its journal may hold the missing records")
+            .hint("start the node, which replays the journal, and stop it again"));
+    }
+    let ranges = list(&logs, cx)?;
+    if ranges.is_empty() {
+        return Ok(());
+    }
+    if ranges.iter().any(|it| it.segment.is_metadata) {
+        return Err(Error::new(Exit::Unsafe, "records of the metadata log cannot be given up; nothing was changed")
+            .why("later records depend on them, and this node would disagree with the others about the cluster")
+            .hint(METADATA_HINT)
+            .hint("to repair the other logs, name their partition directories"));
+    }
+    let offsets: i64 = ranges.iter().filter_map(|it| Some(it.last_offset? - it.first_offset + 1)).sum();
+    cx.warn("Ottla repairs damage on its own if any replica has an intact copy. Continue only if none has.");
+    if !confirm.ask(cx, format!("Give up the records at these {offsets} offsets?"))? {
+        return Ok(());
+    }
+    for of_segment in ranges.chunk_by(|a, b| a.segment.path == b.segment.path) {
+        let kept = of_segment[0].segment.give_up_damage(&RealDisk).map_err(|error| storage_error(&error))?;
+        kept.iter().for_each(|path| cx.note(format!("Kept the removed bytes in {}.", path.display())));
+    }
+    cx.note("Start the node. It rebuilds the indexes, and consumers skip the offsets that were given up.");
+    Ok(())
+}
+
+/// Rejects a repair whose new files the node could not open, because they would belong to another user.
+fn check_owner(source: &Source) -> Result<()> {
+    let owner = source.path.metadata().map_err(|error| Error::file("open", &source.path, &error))?.uid();
+    if owner == rustix::process::geteuid().as_raw() {
+        return Ok(());
+    }
+    Err(Error::new(Exit::Unsafe, format!("{} belongs to another user", source.path.display()))
+        .hint(format!("run this command as the node's user, for example with `sudo -u '#{owner}'`")))
+}
+
+/// Scans all segments, and prints and returns their damaged ranges.
+fn list<'a>(logs: &'a StoppedLogs, cx: &Context) -> Result<Vec<DamagedRange<'a>>> {
+    let (mut ranges, mut batches) = (Vec::new(), 0_usize);
+    let progress = cx.progress("Verifying segments", Some(logs.segments.len() as u64));
+    for (done, segment) in (1..).zip(&logs.segments) {
+        for found in segment.scan(&RealDisk).map_err(|error| storage_error(&error))? {
+            match found {
+                Found::Batch(_) => batches += 1,
+                Found::Damage(damage) => ranges.push(DamagedRange::new(segment, damage)),
+            }
+        }
+        progress.set_position(done);
+    }
+    drop(progress);
+    let rows = ranges.iter().map(|it| {
+        let last = it.last_offset.map_or("unknown".into(), Cell::from);
+        [
+            it.partition.into(),
+            it.first_offset.into(),
+            last,
+            (&it.file).into(),
+            it.position.into(),
+            Cell::bytes(it.size_bytes),
+            (&it.reason).into(),
+        ]
+    });
+    let table = Table::new(["PARTITION", "FIRST", "LAST", "FILE", "POSITION", "SIZE", "REASON"], rows);
+    let summary = format!("No damage in {} with {batches} batches.", plural(logs.segments.len(), "file"));
+    cx.print(&Report::new("DamagedRange", &ranges).table(table).if_empty(summary).with_warnings(&logs.warnings))?;
+    Ok(ranges)
+}
+
+impl<'a> DamagedRange<'a> {
+    fn new(segment: &'a StoredSegment, Damage { bytes, offsets, reason, .. }: Damage) -> Self {
+        Self {
+            segment,
+            partition: &segment.partition,
+            file: segment.path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+            first_offset: offsets.start.get(),
+            last_offset: (!offsets.is_empty()).then(|| offsets.end.get() - 1),
+            position: bytes.start,
+            size_bytes: bytes.end - bytes.start,
+            reason,
+        }
+    }
+}

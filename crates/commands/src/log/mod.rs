@@ -1,0 +1,88 @@
+//! `ottla log`: works on the files of a stopped node instead of connecting to a cluster.
+
+mod damage;
+mod dump;
+
+use std::io;
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use ottla_protocol::log::StorageError;
+use ottla_storage::RealDisk;
+use ottla_storage::stopped::{OpenOptions, StoppedLogs};
+
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+
+#[derive(Debug, Args)]
+pub(crate) struct LogArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Check every record batch, and list the damaged offsets. Exits with 10 if there are any.
+    #[command(after_help = examples(&["ottla log verify /var/lib/ottla", "ottla log verify /var/lib/ottla/orders-0 -o json"]))]
+    Verify(Source),
+    /// Print the record batches and the damaged ranges, one per line.
+    #[command(after_help = examples(&["ottla log dump /var/lib/ottla/orders-0 --from 1200 --records"]))]
+    Dump(dump::DumpArgs),
+    /// Give up damaged records, so that consumers can read past them. Use it only if no replica has an intact copy.
+    #[command(after_help = examples(&[
+        "ottla log repair /var/lib/ottla/orders-0 --dry-run",
+        "ottla log repair /var/lib/ottla/orders-0",
+    ]))]
+    Repair {
+        #[command(flatten)]
+        source: Source,
+        #[command(flatten)]
+        confirm: Confirm,
+    },
+}
+
+#[derive(Debug, Args)]
+struct Source {
+    /// A log directory, a partition directory or a segment file.
+    path: PathBuf,
+    /// Accept gaps between offsets, even in logs that this node has not compacted itself.
+    #[arg(long)]
+    compacted: bool,
+}
+
+pub(crate) fn run(args: LogArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::Verify(source) => damage::verify(&source, cx),
+        Command::Dump(args) => dump::run(&args, cx),
+        Command::Repair { source, confirm } => damage::repair(&source, confirm, cx),
+    }
+}
+
+impl Source {
+    fn open(&self, is_writable: bool) -> Result<StoppedLogs> {
+        let options = OpenOptions { is_writable, is_compacted: self.compacted };
+        let opened = self.path.canonicalize().and_then(|path| StoppedLogs::open(&RealDisk, &path, options));
+        let mut logs = opened.map_err(|error| {
+            if error.kind() != io::ErrorKind::WouldBlock {
+                return Error::file("open", &self.path, &error);
+            }
+            Error::new(Exit::Conflict, format!("a running node is using {}", self.path.display()))
+                .hint("stop the node first, or run `ottla cluster health` to see the damage that it has found")
+        })?;
+        if logs.segments.is_empty() {
+            return Err(Error::new(Exit::NotFound, format!("there is no segment at {}", self.path.display()))
+                .hint("name a directory of log.dirs, a partition directory such as orders-0, or a .log file"));
+        }
+        if logs.has_journal {
+            let warning = "the node has crashed, so the newest records may be only in its journal, and appear damaged";
+            logs.warnings.push(warning.into());
+        }
+        Ok(logs)
+    }
+}
+
+fn storage_error(error: &StorageError) -> Error {
+    Error::new(Exit::Failure, &error.detail)
+}

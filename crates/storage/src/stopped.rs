@@ -1,0 +1,246 @@
+//! Reads and repairs the logs of a stopped node, without recovering them. The node may be Ottla or Apache Kafka.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::log::{EpochCache, StorageError};
+
+use crate::damage::{self, BatchInfo, Boundary, Damage, Expected, Found, Verifier};
+use crate::error::IoResultExt;
+use crate::files::checkpoint::{self, CLEANER_OFFSETS, LEADER_EPOCHS, LOG_STARTS, Offsets, RECOVERY_POINTS};
+use crate::files::clean_shutdown;
+use crate::files::names::{self, DirName, FileKind, METADATA_TOPIC};
+use crate::segment::MAX_RELATIVE_OFFSET;
+use crate::{Disk, DiskLock, FileMode, journal};
+
+/// How to open the logs of a stopped node.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct OpenOptions {
+    /// Whether the logs may be repaired. Otherwise no file is created or changed.
+    pub is_writable: bool,
+    /// Whether to assume that compaction has left offset gaps, even in logs that this node has not compacted itself.
+    pub is_compacted: bool,
+}
+
+/// The segments at a path. The log directory stays locked while this value exists.
+#[derive(Debug)]
+pub struct StoppedLogs {
+    /// The segments and metadata snapshots, sorted by partition directory and offset.
+    pub segments: Vec<StoredSegment>,
+    /// Whether a crash has left a journal. The segments then lack the records that only the journal has.
+    pub has_journal: bool,
+    /// Describes the checkpoint files that could not be read.
+    pub warnings: Vec<String>,
+    _lock: Option<Box<dyn DiskLock>>,
+}
+
+/// A segment or a metadata snapshot.
+#[derive(Debug, Clone)]
+pub struct StoredSegment {
+    /// The file. It does not exist if only its indexes are left.
+    pub path: PathBuf,
+    /// The name of the partition directory, such as `orders-0`.
+    pub partition: String,
+    /// Whether the file belongs to the metadata log.
+    pub is_metadata: bool,
+    base: Offset,
+    expected: Expected,
+    /// Set for the last file of a log, whose end no other file reveals.
+    tail: Option<Tail>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Tail {
+    /// The records below this offset were flushed.
+    recovery_point: Offset,
+    /// Whether a crash may have left an incomplete write, which the next start truncates.
+    may_be_torn: bool,
+}
+
+/// What a log directory records about its logs.
+#[derive(Debug, Default)]
+struct Checkpoints {
+    starts: Offsets,
+    recovery_points: Offsets,
+    compacted: Offsets,
+    is_unclean: bool,
+}
+
+impl StoppedLogs {
+    /// Lists the segments of a log directory, of a partition directory, or one segment. `path` must be absolute.
+    ///
+    /// # Errors
+    /// [`io::ErrorKind::WouldBlock`] if a process is using the log directory. Fails if a directory cannot be read.
+    pub fn open(disk: &dyn Disk, path: &Path, options: OpenOptions) -> io::Result<Self> {
+        let exists = |path: &Path| disk.file_len(path).is_ok();
+        let log_dir = path.ancestors().take(3).find(|dir| exists(&dir.join("meta.properties")));
+        // Do not create the lock file only to read. It would belong to this user, who may not be the node's.
+        let lock_file = log_dir.map(|dir| dir.join(".lock")).filter(|file| options.is_writable || exists(file));
+        let lock = match lock_file.map(|file| disk.lock(&file)).transpose() {
+            Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem && !options.is_writable => None,
+            other => other?,
+        };
+        let has_journal = log_dir.is_some_and(|dir| exists(&dir.join(journal::NAME)));
+        let mut logs = Self { segments: Vec::new(), has_journal, warnings: Vec::new(), _lock: lock };
+        let checkpoints = log_dir.map(|dir| logs.read_checkpoints(disk, dir)).transpose()?;
+        // Without the checkpoints, nothing shows that a log is not compacted.
+        let (is_compacted, checkpoints) = (options.is_compacted || log_dir.is_none(), checkpoints.unwrap_or_default());
+        if log_dir == Some(path) {
+            let dirs = disk.list(path)?.into_iter().filter(|entry| entry.is_dir).map(|entry| entry.name);
+            for name in BTreeSet::from_iter(dirs.filter(|it| matches!(names::parse_dir(it), DirName::Partition(..)))) {
+                logs.add_log(disk, &path.join(name), &checkpoints, is_compacted)?;
+            }
+        } else if let (Err(_), Some(dir)) = (disk.list(path), path.parent()) {
+            logs.add_log(disk, dir, &checkpoints, is_compacted)?;
+            logs.segments.retain(|segment| segment.path == path);
+        } else {
+            logs.add_log(disk, path, &checkpoints, is_compacted)?;
+        }
+        Ok(logs)
+    }
+
+    fn read_checkpoints(&mut self, disk: &dyn Disk, log_dir: &Path) -> io::Result<Checkpoints> {
+        let [starts, recovery_points, compacted] = [LOG_STARTS, RECOVERY_POINTS, CLEANER_OFFSETS].map(|name| {
+            let path = log_dir.join(name);
+            self.or_warn(checkpoint::read_offsets(disk, &path), &path)
+        });
+        Ok(Checkpoints { starts, recovery_points, compacted, is_unclean: !clean_shutdown::exists(disk, log_dir)? })
+    }
+
+    fn or_warn<T: Default>(&mut self, result: io::Result<T>, path: &Path) -> T {
+        result.map_err(|error| self.warnings.push(format!("ignoring {}: {error}", path.display()))).unwrap_or_default()
+    }
+
+    fn add_log(&mut self, disk: &dyn Disk, dir: &Path, known: &Checkpoints, is_compacted: bool) -> io::Result<()> {
+        let partition = dir.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        let key = match names::parse_dir(&partition) {
+            DirName::Partition(topic, index) => Some((Arc::from(topic), index)),
+            DirName::Deleted | DirName::Stray | DirName::Other => None,
+        };
+        let lookup = |offsets: &Offsets| offsets.get(key.as_ref()?).copied();
+        let is_metadata = key.as_ref().is_some_and(|(topic, _)| &**topic == METADATA_TOPIC);
+        let has_gaps = !is_metadata && (is_compacted || key.is_none() || lookup(&known.compacted).is_some());
+        let [start, recovery_point] = [&known.starts, &known.recovery_points].map(|it| lookup(it).unwrap_or_default());
+        let epochs_path = dir.join(LEADER_EPOCHS);
+        let epochs = EpochCache::from_entries(self.or_warn(checkpoint::read_epochs(disk, &epochs_path), &epochs_path));
+        let files = BTreeSet::from_iter(disk.list(dir)?.into_iter().map(|entry| entry.name));
+        let segment = |path: PathBuf, base: Offset, end: Option<Offset>, tail| {
+            let size_bytes = disk.file_len(&path);
+            let is_marked = disk.file_len(&FileKind::DamageMarker.path(dir, base)).is_ok();
+            let expected = Expected {
+                end_offset: end.unwrap_or(Offset::new(base.get().saturating_add(MAX_RELATIVE_OFFSET + 1))),
+                // Apache Kafka's compaction can remove the last batches of a segment.
+                is_end_exact: end.is_some() && (!has_gaps || is_marked || size_bytes.is_err()),
+                size_bytes: size_bytes.unwrap_or(0),
+                allows_gaps: has_gaps,
+                epochs: epochs.clone(),
+                epochs_end: recovery_point,
+            };
+            let tail = end.is_none().then_some(tail);
+            StoredSegment { path, partition: partition.clone(), is_metadata, base, expected, tail }
+        };
+        let bases = segment_bases(&files);
+        for (index, base) in bases.iter().enumerate() {
+            let end = bases.get(index + 1).copied();
+            if end.is_none_or(|end| end > start) {
+                let tail = Tail { recovery_point, may_be_torn: known.is_unclean };
+                self.segments.push(segment(FileKind::Log.path(dir, *base), *base, end, tail));
+            }
+        }
+        for name in files.iter().filter(|name| names::parse_metadata_snapshot(name).is_some()) {
+            let tail = Tail { recovery_point: Offset::ZERO, may_be_torn: false };
+            let mut snapshot = segment(dir.join(name), Offset::ZERO, None, tail);
+            snapshot.expected.epochs_end = Offset::ZERO;
+            self.segments.push(snapshot);
+        }
+        Ok(())
+    }
+}
+
+/// Returns the base offsets of a log's segments, including those whose file has disappeared and left its indexes.
+fn segment_bases(files: &BTreeSet<String>) -> Vec<Offset> {
+    let parsed = || files.iter().filter_map(|name| names::parse_segment_file(name));
+    // A suffix shows that retention or compaction was removing or replacing the segment.
+    let in_transition = BTreeSet::from_iter(parsed().filter(|(_, _, suffix)| !suffix.is_empty()).map(|it| it.0));
+    let bases = parsed().filter(|(base, kind, suffix)| {
+        let is_index = FileKind::OF_SEGMENT.contains(kind) && !in_transition.contains(base);
+        is_index || (*kind == FileKind::Log && suffix.is_empty())
+    });
+    BTreeSet::from_iter(bases.map(|(base, ..)| base)).into_iter().collect()
+}
+
+impl StoredSegment {
+    /// Returns the intact batches and the damaged ranges, in order. An incomplete write that a crash has left at the end
+    /// of the log is omitted. If it is unknown where damage at the end of a log ends, its offsets are empty.
+    ///
+    /// # Errors
+    /// Fails if the file exists but cannot be opened. A failed read counts as damage.
+    pub fn scan(&self, disk: &dyn Disk) -> Result<impl Iterator<Item = Found> + use<>, StorageError> {
+        let verifier = match disk.open(&self.path, FileMode::Read) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            file => {
+                let file = file.context("open", &self.path)?;
+                Some(Verifier::new(file, self.expected.clone(), Boundary::new(0, self.base)))
+            }
+        };
+        let Expected { size_bytes, end_offset, .. } = self.expected;
+        let (tail, mut next_offset) = (self.tail, self.base);
+        let required_end = tail.map_or(if verifier.is_some() { self.base } else { end_offset }, |it| it.recovery_point);
+        let reason =
+            if verifier.is_some() { "the file ends before its flushed records" } else { "the file is missing" };
+        let mut found = verifier.into_iter().flatten().fuse();
+        Ok(std::iter::from_fn(move || {
+            let mut item = found.next().or_else(|| {
+                let (bytes, offsets) = (size_bytes..size_bytes, next_offset..required_end);
+                let missing = Damage { bytes, offsets, reason: reason.into(), is_unreadable: false };
+                (next_offset < required_end).then_some(Found::Damage(missing))
+            })?;
+            if let (Found::Damage(damage), Some(tail)) = (&mut item, tail)
+                && damage.offsets.end == end_offset
+            {
+                if tail.may_be_torn && damage.offsets.start >= tail.recovery_point {
+                    return None;
+                }
+                damage.offsets.end = tail.recovery_point.max(damage.offsets.start);
+            }
+            next_offset = match &item {
+                Found::Batch(batch) => batch.header.next_offset(),
+                Found::Damage(damage) => damage.offsets.end,
+            };
+            Some(item)
+        }))
+    }
+
+    /// Returns a function that reads the batches that [`Self::scan`] finds.
+    pub fn reader<'a>(&'a self, disk: &'a dyn Disk) -> impl FnMut(&BatchInfo) -> Result<Vec<u8>, StorageError> + 'a {
+        let mut opened = None;
+        move |batch| {
+            let file = opened.take().map_or_else(|| disk.open(&self.path, FileMode::Read), Ok);
+            let mut bytes = vec![0; batch.header.size_bytes as usize];
+            let file = opened.insert(file.context("open", &self.path)?);
+            file.read_exact_at(batch.position, &mut bytes).context("read", &self.path).map(|()| bytes)
+        }
+    }
+
+    /// Gives up the records of all damaged ranges. Returns the files that keep the removed bytes.
+    ///
+    /// # Errors
+    /// See [`damage::give_up`]. The ranges that were given up before the error stay given up.
+    pub fn give_up_damage(&self, disk: &dyn Disk) -> Result<Vec<PathBuf>, StorageError> {
+        let (mut ranges, mut epoch) = (Vec::new(), None);
+        for found in self.scan(disk)? {
+            match found {
+                Found::Batch(batch) => epoch = batch.header.leader_epoch,
+                Found::Damage(damage) => {
+                    let epoch = epoch.or_else(|| self.expected.epochs.epoch_at(damage.offsets.start));
+                    ranges.push((damage, epoch.unwrap_or(LeaderEpoch::new(0))));
+                }
+            }
+        }
+        let dir = self.path.parent().unwrap_or(&self.path);
+        ranges.iter().rev().map(|(range, epoch)| damage::give_up(disk, dir, self.base, range, *epoch)).collect()
+    }
+}
