@@ -28,6 +28,7 @@ mod open_files;
 mod page_cache;
 mod real_full_disk;
 mod reserve;
+mod stopped;
 mod support;
 mod takeover;
 mod time_index;
