@@ -10,6 +10,9 @@ use core::fmt;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiVersionsRequest, RequestBody};
 
+/// The replica id for reading from a replica that need not be the leader. Tools, unclean recovery and repairs use it.
+pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
+
 /// Where a node listens for other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Endpoint {

@@ -14,6 +14,8 @@ pub enum Problem {
     NoController,
     /// The node is a voter, and may not vote until it has recovered its metadata log.
     VoterRecovering,
+    /// A file of the node's metadata log is damaged, and has not been replaced yet.
+    MetadataDamaged,
     /// The log directory with this id rejects writes for lack of space.
     LogDirFull(Uuid),
     /// The node leads this partition of an internal topic, but cannot load its groups or transactions.
@@ -67,7 +69,7 @@ impl Problem {
     pub const fn fails_requests(&self) -> bool {
         match self {
             Self::NoController | Self::LogDirFull(_) | Self::CoordinatorFailed(_) => true,
-            Self::VoterRecovering | Self::ReplicaWithdrawn(_) => false,
+            Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) => false,
             Self::ReplicaOffline(replica) => replica.is_leader,
             Self::Damage(damage) => damage.is_leader || !matches!(damage.outlook, Outlook::Repairing),
         }

@@ -63,6 +63,12 @@ pub(crate) const KINDS: &[Kind] = &[
         next_step: "Keep a majority of the other voters running until the node logs `voter.recovered`.",
     },
     Kind {
+        name: "metadata_damaged",
+        check: "metadata_files",
+        problem: "has a damaged metadata file, and is replacing it",
+        next_step: "Check the disk. If this lasts, free space in the metadata log directory, and read the node's log.",
+    },
+    Kind {
         name: "log_dir_full",
         check: "disk_space",
         problem: "full",

@@ -5,7 +5,7 @@ use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::FIRST_BATCHED_ADD_PARTITIONS;
 use crate::input::Request;
-use crate::query::DEBUGGING_REPLICA_ID;
+use crate::peer::DEBUGGING_REPLICA_ID;
 
 /// Returns whether a request on a broker listener claims to come from another broker. Client quotas do not apply to
 /// such a request, unless it [is denied](is_inter_node_denial).
@@ -22,11 +22,13 @@ pub const fn is_inter_broker_request(request: &Request) -> bool {
 }
 
 /// Returns whether a request on a broker listener claims to come from a broker or a controller. Besides inter-broker
-/// requests, these are the queries with which a follower finds where to truncate, and a controller compares logs.
+/// requests, these are repairs, and the queries with which a follower finds where to truncate and a controller compares
+/// logs.
 #[must_use]
 #[expect(clippy::wildcard_enum_match_arm, reason = "no other request has a replica id")]
 pub const fn is_node_request(request: &Request) -> bool {
     match &request.body {
+        RequestBody::Fetch(it) if it.replica_state.replica_id == DEBUGGING_REPLICA_ID => true,
         RequestBody::ListOffsets(it) => it.replica_id >= 0,
         RequestBody::OffsetForLeaderEpoch(it) => it.replica_id >= 0 || it.replica_id == DEBUGGING_REPLICA_ID,
         _ => is_inter_broker_request(request),

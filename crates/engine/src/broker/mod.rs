@@ -84,7 +84,6 @@ use heartbeats::Heartbeats;
 use isr::IsrProposals;
 use lifecycle::BrokerState;
 use markers::PendingMarkers;
-pub use repairs::DamageReport;
 use repairs::Repairs;
 use responses::DelayedResponse;
 use retention::RetentionRound;

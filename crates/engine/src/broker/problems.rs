@@ -7,8 +7,7 @@ use core::iter;
 use ottla_protocol::log::LogId;
 
 use super::Broker;
-use crate::problem::{DamageProblem, Outlook, Problem, ReplicaProblem};
-use crate::replica::Replica;
+use crate::problem::{Outlook, Problem, ReplicaProblem};
 
 /// The maximum number of replicas that are listed per kind of problem. This bounds how long the core lock is held.
 const MAX_PER_KIND: usize = 1000;
@@ -23,21 +22,13 @@ impl Broker {
             .chain(self.describe(coordinators).map(Problem::CoordinatorFailed))
             .chain(self.describe(offline).map(Problem::ReplicaOffline))
             .chain(self.describe(self.withdrawals.reasons()).map(Problem::ReplicaWithdrawn))
-            .chain(iter::once_with(|| self.damage_problems()).flatten())
+            .chain(iter::once_with(|| self.worst_damage()).flatten())
     }
 
-    fn damage_problems(&self) -> impl Iterator<Item = Problem> {
-        let (unrepairable, repairing): (Vec<_>, Vec<_>) =
-            self.damage_reports().into_iter().partition(|it| it.is_unrepairable);
-        [unrepairable, repairing].into_iter().flat_map(|reports| reports.into_iter().take(MAX_PER_KIND)).map(|report| {
-            let outlook = match (report.is_lost, report.is_unrepairable) {
-                (true, _) => Outlook::Lost,
-                (false, true) => Outlook::Unrepairable,
-                (false, false) => Outlook::Repairing,
-            };
-            let is_leader = self.replicas.get(report.log).is_some_and(Replica::is_leader);
-            Problem::Damage(DamageProblem { name: report.name, is_leader, offsets: report.offsets, outlook })
-        })
+    fn worst_damage(&self) -> impl Iterator<Item = Problem> {
+        let (repairing, others): (Vec<_>, Vec<_>) =
+            self.damage_problems().into_iter().partition(|it| it.outlook == Outlook::Repairing);
+        [others, repairing].into_iter().flat_map(|found| found.into_iter().take(MAX_PER_KIND)).map(Problem::Damage)
     }
 
     /// Keeps the set of offline replicas current. Must be called when a replica may have changed.

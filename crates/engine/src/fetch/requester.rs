@@ -15,7 +15,7 @@ use crate::authorization::{Access, Guard};
 use crate::context::Context;
 use crate::event::Isolation;
 use crate::input::{Origin, Request};
-use crate::query::DEBUGGING_REPLICA_ID;
+use crate::peer::DEBUGGING_REPLICA_ID;
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
 /// The first version that lets consumers read from a follower (KIP-392).

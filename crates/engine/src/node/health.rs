@@ -48,7 +48,8 @@ impl Node {
     pub fn problems(&self) -> impl Iterator<Item = Problem> {
         let no_controller = self.leaderless.is_overdue().then_some(Problem::NoController);
         let recovering = self.raft.is_recovering().then_some(Problem::VoterRecovering);
-        no_controller.into_iter().chain(recovering).chain(self.broker.problems())
+        let damaged = self.metadata_status().quorum.is_damaged.then_some(Problem::MetadataDamaged);
+        no_controller.into_iter().chain(recovering).chain(damaged).chain(self.broker.problems())
     }
 
     /// Returns the cluster's health, or `None` if this node is not the active controller. Only one node reports these
@@ -65,11 +66,6 @@ impl Node {
             active_brokers: image.brokers.len() - fenced_brokers,
             fenced_brokers,
         })
-    }
-
-    /// Lists the records that this node's replicas cannot serve, because they are damaged or lost (ADR 0019).
-    pub fn damage(&self) -> impl Iterator<Item = super::DamageReport> {
-        self.broker.damage_reports().into_iter()
     }
 
     /// Returns how far this node has followed the metadata log.

@@ -57,7 +57,6 @@ use broker_connections::BrokerConnections;
 use leaderless::Leaderless;
 use remote_controller::RemoteController;
 
-pub use crate::broker::DamageReport;
 pub use crate::replica::{LeaderReport, ReplicaReport, ReplicationReport};
 pub use crate::transaction::TransactionReport;
 pub use catch_up::{CatchUp, CatchUpStatus};

@@ -8,10 +8,8 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset,
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use crate::metadata::{Image, TopicRef, locate};
+use crate::peer::DEBUGGING_REPLICA_ID;
 use crate::replica::Replicas;
-
-/// The replica id that tools and Ottla's controller use to inspect replicas other than the leader.
-pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
 
 /// A leader epoch and the offset after its last record. Each value is `None` if it is unknown.
 type EpochEnd = (Option<LeaderEpoch>, Option<Offset>);

@@ -21,12 +21,13 @@ use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse, ResponseBody};
 
-use super::{DEBUGGING_REPLICA_ID, Queries, ResponseIndex};
+use super::{Queries, ResponseIndex};
 use crate::context::Context;
 use crate::effect::Effect;
 use crate::event::Isolation;
 use crate::input::RequestId;
 use crate::metadata::{TopicRef, locate};
+use crate::peer::DEBUGGING_REPLICA_ID;
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
 /// The replica id of ordinary consumers, which see only records below the high watermark.

@@ -23,7 +23,7 @@ use crate::input::RequestId;
 use crate::replica::Replicas;
 use crate::time::Mono;
 
-pub(crate) use leader_epoch::{DEBUGGING_REPLICA_ID, offset_for_leader_epoch};
+pub(crate) use leader_epoch::offset_for_leader_epoch;
 pub(crate) use producers::describe_producers;
 
 use delete_records::Deletion;

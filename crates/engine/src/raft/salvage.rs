@@ -19,11 +19,9 @@ use super::peers::RequestState;
 use super::{Fatal, Raft, Role};
 use crate::effect::Effects;
 use crate::input::RequestId;
-use crate::peer::CallId;
+use crate::peer::{CallId, DEBUGGING_REPLICA_ID};
 use crate::time::{Mono, Now};
 
-/// Kafka's replica id for reading from a replica that is not the leader.
-const DEBUGGING_REPLICA_ID: i32 = -2;
 /// The pause after a fetch that returned nothing, in ms.
 const RETRY_MS: i64 = 100;
 

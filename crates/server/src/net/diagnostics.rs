@@ -72,6 +72,7 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
     let (kind, name, detail) = match problem {
         Problem::NoController => ("no_controller", None, None),
         Problem::VoterRecovering => ("voter_recovering", None, None),
+        Problem::MetadataDamaged => ("metadata_damaged", None, None),
         Problem::LogDirFull(id) => {
             ("log_dir_full", None, net.driver.storage().log_dir_path(*id).map(|path| path.display().to_string()))
         }

@@ -17,8 +17,7 @@ use crate::broker::Broker;
 use crate::context::Context;
 use crate::effect::Effect;
 use crate::event::DamageChange;
-use crate::peer::{Call, CallId, Link};
-use crate::query::DEBUGGING_REPLICA_ID;
+use crate::peer::{Call, CallId, DEBUGGING_REPLICA_ID, Link};
 use crate::replica::Replica;
 
 /// The maximum size of one fetch, in bytes.

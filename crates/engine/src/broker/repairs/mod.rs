@@ -20,7 +20,8 @@ use self::attempt::Attempt;
 use super::Broker;
 use super::lifecycle::BrokerState;
 use crate::context::{Context, Timer};
-use crate::event::{Cause, DamageChange, EventKind, PartitionName};
+use crate::event::{Cause, DamageChange, EventKind};
+use crate::problem::{DamageProblem, Outlook};
 use crate::replica::Replica;
 use crate::time::Mono;
 
@@ -30,23 +31,6 @@ const HANDOVER_MS: i64 = 1_000;
 const RETRY_MS: i64 = 1_000;
 /// The backoff if no replica has an intact copy of any range.
 const UNREPAIRABLE_RETRY_MS: i64 = 5_000;
-
-/// Records that a replica cannot serve.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DamageReport {
-    /// The replica's log.
-    pub log: LogId,
-    /// The partition.
-    pub name: PartitionName,
-    /// The offsets of the records. While the transaction indexes are being rebuilt, only `read_committed` consumers
-    /// cannot read them.
-    pub offsets: Range<Offset>,
-    /// Whether no other replica has an intact copy.
-    pub is_unrepairable: bool,
-    /// Whether the records were missing from the end of the log when the broker started, and this replica has become
-    /// the leader without getting them back. Their offsets are in use again. Implies `is_unrepairable`.
-    pub is_lost: bool,
-}
 
 /// The damaged logs and their repairs.
 #[derive(Debug, Default)]
@@ -101,33 +85,30 @@ impl Repairs {
 }
 
 impl Broker {
-    /// Lists the records that this broker's replicas cannot serve.
-    pub(crate) fn damage_reports(&self) -> Vec<DamageReport> {
-        let mut reports = Vec::new();
-        let mut report = |log: &LogId, offsets: &Range<Offset>, is_unrepairable, is_lost| {
+    /// Lists the records that this broker's replicas cannot serve. While the transaction indexes are being rebuilt, that
+    /// applies only to `read_committed` consumers.
+    pub(super) fn damage_problems(&self) -> Vec<DamageProblem> {
+        let mut problems = Vec::new();
+        let mut report = |log: &LogId, offsets: &Range<Offset>, outlook| {
             let Some(replica) = self.replicas.get(*log).filter(|replica| replica.is_online()) else { return };
-            let (name, offsets) = (replica.name.clone(), offsets.start.max(replica.log_start_offset())..offsets.end);
-            let offsets = offsets.start..if is_lost { offsets.end } else { offsets.end.min(replica.log_end_offset()) };
-            reports.extend((!offsets.is_empty()).then_some(DamageReport {
-                log: *log,
-                name,
-                offsets,
-                is_unrepairable,
-                is_lost,
-            }));
+            let end = if outlook == Outlook::Lost { offsets.end } else { offsets.end.min(replica.log_end_offset()) };
+            let offsets = offsets.start.max(replica.log_start_offset())..end;
+            let (name, is_leader) = (replica.name.clone(), replica.is_leader());
+            problems.extend((!offsets.is_empty()).then_some(DamageProblem { name, is_leader, offsets, outlook }));
         };
         for (log, DamagedLog { damage, unrepairable, .. }) in &self.repairs.logs {
             for range in &damage.ranges {
-                report(log, &range.offsets, unrepairable.contains(&range.offsets.start), false);
+                let is_unrepairable = unrepairable.contains(&range.offsets.start);
+                report(log, &range.offsets, if is_unrepairable { Outlook::Unrepairable } else { Outlook::Repairing });
             }
             if let Some(from) = damage.rebuild_from.filter(|_| damage.ranges.is_empty()) {
-                report(log, &(from..Offset::new(i64::MAX)), false, false);
+                report(log, &(from..Offset::new(i64::MAX)), Outlook::Repairing);
             }
         }
         for (log, (offsets, _)) in self.repairs.missing_ends.iter().filter(|(_, (_, is_lost))| *is_lost) {
-            report(log, offsets, true, true);
+            report(log, offsets, Outlook::Lost);
         }
-        reports
+        problems
     }
 
     /// Reads a log's damage from the storage. Reports new ranges and starts to repair them.

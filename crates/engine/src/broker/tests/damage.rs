@@ -7,6 +7,7 @@ use ottla_protocol::log::{DamagedRange, DerivedStateWriter, FlushReport, LogDama
 
 use super::*;
 use crate::peer::Link;
+use crate::problem::{Outlook, Problem};
 
 const DAMAGED: Range<Offset> = Offset::new(4)..Offset::new(6);
 
@@ -32,7 +33,9 @@ impl Fixture {
     }
 
     fn reports(&self) -> Vec<(Range<Offset>, bool)> {
-        self.cluster.node.node.damage().map(|report| (report.offsets, report.is_unrepairable)).collect()
+        let damage = |problem| if let Problem::Damage(it) = problem { Some(it) } else { None };
+        let reports = self.cluster.node.node.problems().filter_map(damage);
+        reports.map(|it| (it.offsets, it.outlook == Outlook::Unrepairable)).collect()
     }
 
     fn leader(&self) -> Option<i32> {

@@ -16,8 +16,7 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::choice::{LogEnd, ReplicaLog};
-use crate::peer::{CallId, Link};
-use crate::query::DEBUGGING_REPLICA_ID;
+use crate::peer::{CallId, DEBUGGING_REPLICA_ID, Link};
 use crate::time::Mono;
 
 /// The initial backoff, in ms. A query usually fails because the broker's metadata lags briefly.

@@ -1,6 +1,6 @@
 //! The metrics of log directories, disk jobs and open files.
 
-use ottla_engine::problem::{Outlook, Problem};
+use ottla_engine::problem::{DamageProblem, Outlook, Problem};
 use ottla_protocol::log::LogDirUsage;
 
 use super::definition::{Metric, counter, gauge};
@@ -79,9 +79,18 @@ pub(super) const METRICS: &[Metric] = &[
         "Rebuilds of damaged indexes, producer snapshots or leader epochs",
         |s, out| out.value(&s.node.counters.rebuilds),
     ),
-    gauge("ottla_log_damaged_ranges", "Ranges of damaged records on this node that are being repaired", |s, out| {
-        out.value(s.count(|it| matches!(it, Problem::Damage(it) if it.outlook == Outlook::Repairing)))
-    }),
+    gauge(
+        "ottla_log_damaged_ranges",
+        "Ranges of damaged records or metadata on this node that are being repaired",
+        |s, out| {
+            out.value(s.count(|it| {
+                matches!(
+                    it,
+                    Problem::MetadataDamaged | Problem::Damage(DamageProblem { outlook: Outlook::Repairing, .. })
+                )
+            }))
+        },
+    ),
     gauge(
         "ottla_log_unrepairable_ranges",
         "Ranges of damaged or lost records on this node of which no running replica has an intact copy",

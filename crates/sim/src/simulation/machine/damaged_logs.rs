@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use ottla_engine::event::{DamageChange, PartitionName};
+use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 use ottla_storage::MemDisk;
@@ -27,10 +28,16 @@ impl Machine {
     }
 
     /// Returns whether the node's health reports that it cannot serve some records of a log.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "no other problem concerns the records of a replica")]
     pub(crate) fn reports_problem_with(&self, log: LogId) -> bool {
-        self.node().is_some_and(|node| {
-            node.damage().any(|report| report.log == log && !report.is_lost)
-                || node.replicas(None).any(|replica| replica.log == log && !replica.is_online)
+        let Some(node) = self.node() else { return false };
+        let topic = node.image().topics.by_id(log.topic_id).map(|topic| &topic.name);
+        node.problems().any(|problem| match problem {
+            Problem::Damage(DamageProblem { name, outlook: Outlook::Repairing | Outlook::Unrepairable, .. })
+            | Problem::ReplicaOffline(ReplicaProblem { name, .. }) => {
+                (Some(&name.topic), name.partition) == (topic, log.partition)
+            }
+            _ => false,
         })
     }
 
