@@ -214,6 +214,12 @@ class Ottla(Broker):
             lines = page.read().decode().splitlines()
         return next(float(line.split()[1]) for line in lines if line.startswith(f"{name} "))
 
+    def producer_latency(self, linger_ms, rate=2000, seconds=3):
+        """Produces `rate` records per second to the topic `latency`."""
+        load = ["--rate", str(rate), "--records", str(rate * seconds), "-X", f"linger.ms={linger_ms}"]
+        command = [self.binary(), "bench", "produce", "latency", "-b", f"127.0.0.1:{self.port}", "-o", "json", *load]
+        return {"p99 ms": json.loads(subprocess.check_output(command))["items"][0]["latency_us"]["p99"] / 1000}
+
     @staticmethod
     def prepare():
         if not os.environ.get("OTTLA_BINARY"):
