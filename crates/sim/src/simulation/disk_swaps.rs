@@ -77,11 +77,16 @@ impl Simulation {
             self.crash_for(machine, downtime_us);
         }
         if self.disk_swaps.random.chance(1, 3) || !self.machines[at].restore_old_disk(self.now) {
-            self.machines[at].log_fault(self.now, format_args!("the disk is empty"));
-            self.machines[at].replace_disk();
-            self.disk_swaps.emptied.insert(at, true);
+            self.empty_disk(at);
         }
         self.disk_swaps.emptied.entry(at).and_modify(|is_gone| *is_gone = true);
+    }
+
+    /// Gives a stopped machine an empty disk.
+    pub(super) fn empty_disk(&mut self, at: usize) {
+        self.machines[at].log_fault(self.now, format_args!("the disk is empty"));
+        self.machines[at].replace_disk();
+        self.disk_swaps.emptied.insert(at, true);
     }
 
     /// Counts a log directory that is gone as a failed disk, until the node has re-created its logs. Those replicas are

@@ -86,7 +86,7 @@ fn without_elr_a_last_leader_that_returns_with_an_outdated_disk_truncates_no_fol
 fn a_static_voter_with_an_empty_disk_does_not_elect_a_voter_that_is_behind() {
     let mut sim = Simulation::under_load(1, MACHINES, MACHINES);
     let committed = sim.commit_without(0);
-    sim.machines[1].replace_disk();
+    sim.empty_disk(1);
     sim.assert_waits_for_intact_voter([0, 1, 2], committed);
 }
 

@@ -16,7 +16,7 @@ use ottla_storage::CrashKind;
 
 use super::super::network::{Fault, Host};
 use super::{Plan, Simulation};
-use crate::history::{FaultWindow, MachineFault, OpKind, Outcome};
+use crate::history::{MachineFault, OpKind, Outcome};
 use crate::simulation::PlannedTopic;
 
 pub(super) const SECOND_US: u64 = 1_000_000;
@@ -219,14 +219,11 @@ fn all_nodes_crash_and_one_returns_with_an_empty_disk() {
             let mut sim =
                 Simulation::under_load(u64::try_from(position * MACHINES + wiped).unwrap(), MACHINES, MACHINES);
             (0..MACHINES).for_each(|at| sim.crash(at));
-            sim.machines[wiped].replace_disk();
+            sim.empty_disk(wiped);
             for (index, seconds) in (0..MACHINES).zip(1..) {
                 sim.boot_in((wiped + MACHINES + index - position) % MACHINES, seconds * SECOND_US);
             }
-            // The lost replicas are offline, and return KAFKA_STORAGE_ERROR, until the node has re-created them.
-            let (from, until) = (sim.now, sim.now + 5 * SECOND_US);
-            sim.run_for(until - from);
-            sim.history.fault_windows.push(FaultWindow { machine: wiped, kind: MachineFault::DiskFailed, from, until });
+            sim.run_for(5 * SECOND_US);
             sim.finish_and_verify();
         }
     }
