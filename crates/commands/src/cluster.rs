@@ -31,7 +31,7 @@ enum Command {
     /// Show the cluster's id, size and feature levels.
     #[command(after_help = examples(&["ottla cluster info", "ottla cluster info -o json"]))]
     Info(Watch),
-    /// Check the brokers, the quorum, the partitions and their replicas. Exits with 10 if the cluster is degraded or failing.
+    /// Check the brokers, the quorum and the partitions. Exits with 10 if the cluster is degraded or failing.
     #[command(after_help = examples(&[
         "ottla cluster health  # exits with 10 if a check fails",
         "ottla cluster health --watch",

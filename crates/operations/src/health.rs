@@ -208,13 +208,17 @@ impl Snapshot {
         [
             Check::new("offline_partitions", Status::Failing, "no leader", offline).advise(
                 "Start the brokers that `ottla topic describe` lists as replicas. If they are lost for good, run \
-                 `ottla partition elect --unclean`, which loses the records that only they had."),
+                 `ottla partition elect --unclean`, which loses the records that only they had.",
+            ),
             min_isr,
             Check::new("replication", Status::Degraded, "under-replicated", under_replicated).advise(
-                "Wait if a broker has just returned. Otherwise read the logs of the brokers that `ottla topic describe` \
-                 shows outside the ISR."),
-            Check::new("preferred_leaders", Status::Notice, "led by another replica", misplaced).advise("Run `ottla partition elect`, or wait for the automatic election."),
-            Check::new("reassignments", Status::Notice, "moving", self.reassignments.keys()).advise("Follow the moves with `ottla partition status`."),
+                "Wait if a broker has just returned. Otherwise read the logs of the brokers that \
+                 `ottla topic describe` shows outside the ISR.",
+            ),
+            Check::new("preferred_leaders", Status::Notice, "led by another replica", misplaced)
+                .advise("Run `ottla partition elect`, or wait for the automatic election."),
+            Check::new("reassignments", Status::Notice, "moving", self.reassignments.keys())
+                .advise("Follow the moves with `ottla partition status`."),
         ]
     }
 }

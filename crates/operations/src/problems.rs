@@ -73,8 +73,8 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "coordinator_failed",
         check: "coordinators",
         problem: "cannot be loaded, so its groups or transactions are unavailable",
-        next_step: "If the records are damaged, follow the next step for them. Otherwise move the leadership to another \
-                    replica with `ottla partition move`.",
+        next_step: "If the records are damaged, follow the next step for them. Otherwise move the leadership to \
+                    another replica with `ottla partition move`.",
     },
     Kind {
         name: "offline_replica",
@@ -86,7 +86,7 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "withdrawn_replica",
         check: "withdrawn_replicas",
         problem: "withdrawn from the ISR",
-        next_step: "If the disk is full, free space. The replica rejoins on its own; watch it with `ottla topic describe`.",
+        next_step: "If the disk is full, free space. The replica rejoins on its own once it can.",
     },
     Kind {
         name: "damaged_records",

@@ -113,10 +113,11 @@ pub struct PartitionDetails {
 }
 
 impl Conditions {
-    /// Reads the problems of the live brokers that host the topics of `metadata`, and the reassignments if a replica is out of sync.
+    /// Reads the problems of the live brokers that host the topics of `metadata`, and the reassignments if a replica is
+    /// out of sync.
     ///
-    /// `forwarder` is the client for requests to the controller. Pass `None` if the user is known to lack DESCRIBE on the
-    /// cluster, so that polling does not fill the audit log.
+    /// `forwarder` is the client for requests to the controller. Pass `None` if the user is known to lack DESCRIBE on
+    /// the cluster, so that polling does not fill the audit log.
     pub async fn read(admin: &Admin, forwarder: Option<&Admin>, metadata: &Metadata) -> Self {
         let Metadata { brokers, topics, .. } = metadata;
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);

@@ -173,8 +173,8 @@ fn segment_bases(files: &BTreeSet<String>) -> Vec<Offset> {
 }
 
 impl StoredSegment {
-    /// Returns the intact batches and the damaged ranges, in order. An incomplete write that a crash has left at the end
-    /// of the log is omitted. If it is unknown where damage at the end of a log ends, its offsets are empty.
+    /// Returns the intact batches and the damaged ranges, in order. An incomplete write that a crash has left at the
+    /// end of the log is omitted. If it is unknown where damage at the end of a log ends, its offsets are empty.
     ///
     /// # Errors
     /// Fails if the file exists but cannot be opened. A failed read counts as damage.

@@ -89,7 +89,11 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
     assert_eq!(run_json(&["log", "verify", &segment]).0, 0);
     let node = Node::start_on(&data, &[]);
     assert_eq!(Client::connect(node.kafka).fetch_all("orders").unwrap().len(), 4);
-    assert_eq!(run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0, 0);
+    // The node first rebuilds the partition's producer state, which it reports as a repair in progress.
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    while run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0 != 0 {
+        assert!(Instant::now() < deadline, "the cluster did not become healthy");
+    }
 }
 
 #[test]

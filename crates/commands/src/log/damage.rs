@@ -64,7 +64,7 @@ pub(super) fn repair(source: &Source, confirm: Confirm, cx: &Context) -> Result<
     }
     let offsets: i64 = ranges.iter().filter_map(|it| Some(it.last_offset? - it.first_offset + 1)).sum();
     cx.warn("Ottla repairs damage on its own if any replica has an intact copy. Continue only if none has.");
-    if !confirm.ask(cx, format!("Give up the records at these {offsets} offsets?"))? {
+    if !confirm.ask(cx, format!("Give up the records at {}?", plural(offsets, "offset")))? {
         return Ok(());
     }
     for of_segment in ranges.chunk_by(|a, b| a.segment.path == b.segment.path) {

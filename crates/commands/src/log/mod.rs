@@ -25,7 +25,10 @@ pub(crate) struct LogArgs {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Check every record batch, and list the damaged offsets. Exits with 10 if there are any.
-    #[command(after_help = examples(&["ottla log verify /var/lib/ottla", "ottla log verify /var/lib/ottla/orders-0 -o json"]))]
+    #[command(after_help = examples(&[
+        "ottla log verify /var/lib/ottla",
+        "ottla log verify /var/lib/ottla/orders-0 -o json",
+    ]))]
     Verify(Source),
     /// Print the record batches and the damaged ranges, one per line.
     #[command(after_help = examples(&["ottla log dump /var/lib/ottla/orders-0 --from 1200 --records"]))]

@@ -21,8 +21,8 @@ impl Readiness {
     /// Checks that the node serves clients, that it takes part in a working quorum, and that its replicas have rejoined
     /// their ISRs.
     ///
-    /// Damaged records and full disks are ignored. They can affect all nodes at once, and a load balancer would then cut
-    /// clients off from the intact partitions too.
+    /// Damaged records and full disks are ignored. They can affect all nodes at once, and a load balancer would then
+    /// cut clients off from the intact partitions too.
     ///
     /// # Errors
     /// Fails if the node is not ready. The message names no topic, because the probe is unauthenticated.
