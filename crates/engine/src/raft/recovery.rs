@@ -4,9 +4,9 @@
 //! become a candidate, and fetches without a replica id so that no leader counts it toward a majority.
 //!
 //! Recovery ends when the member has a committed record that was appended after this process started. The leader was
-//! therefore not stale, and this member's log now has everything that was committed earlier. By then, any vote that this
-//! member cast before the loss is harmless: the candidate that got the vote lacks the new record, so the majority that
-//! has the record rejects that candidate.
+//! therefore not stale, and this member's log now has everything that was committed earlier. By then, any vote that
+//! this member cast before the loss is harmless: the candidate that got the vote lacks the new record, so the majority
+//! that has the record rejects that candidate.
 //!
 //! If the other voters cannot elect a leader by themselves, they all send Vote requests, which reveal where their logs
 //! end. Once the member has received one from every other voter, it takes part again, but only in later epochs and only

@@ -109,8 +109,8 @@ impl Raft {
 
 fn missing_log() -> Fatal {
     Fatal(format!(
-        "the log directories belong to a cluster, but {TOPIC}-0 is missing or incomplete: add the directory that has it \
-         to log.dirs. If that directory is lost and the cluster has other controllers, point --join or \
+        "the log directories belong to a cluster, but {TOPIC}-0 is missing or incomplete: add the directory that has \
+         it to log.dirs. If that directory is lost and the cluster has other controllers, point --join or \
          controller.quorum.bootstrap.servers at one of them to fetch the log"
     ))
 }

@@ -79,8 +79,8 @@ impl LogManager {
         self.trim_metadata_below(below).map_err(|error| self.handle_error(log_dir, error))
     }
 
-    /// Reads batches of the metadata log. A read error counts as damage, which the quorum repairs, and does not take the
-    /// log directory offline. If the disk has failed, so does the repair.
+    /// Reads batches of the metadata log. A read error counts as damage, which the quorum repairs, and does not take
+    /// the log directory offline. If the disk has failed, so does the repair.
     pub(super) fn load_metadata(&self, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
         self.with_log(LogId::METADATA, |_, log| {
             log.load(from, max_bytes).map_err(|error| match error.kind {

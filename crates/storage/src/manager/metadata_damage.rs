@@ -22,7 +22,7 @@ use crate::files::{checkpoint, partition_metadata};
 use crate::log::Checkpointed;
 use crate::segment::remove_if_exists;
 
-/// Suffix of a file that was set aside. Apache Kafka ignores such a file, but would not start with an unknown directory.
+/// Suffix of a file that was set aside. Apache Kafka ignores such a file, but rejects an unknown directory.
 const DAMAGED: &str = ".damaged";
 /// Suffix of a complete segment that has yet to replace all other segments.
 const REBUILT: &str = ".rebuilt";
@@ -279,8 +279,8 @@ fn segments_from(bases: &[Offset], offset: Offset) -> &[Offset] {
 
 /// Works out which records survive. Returns the damage, if any, and the intact batches beyond the first lost record.
 ///
-/// `snapshot` is the epoch and end offset of the latest intact snapshot, `known_end` is a position that the log is known
-/// to have reached, and `details` describes the damage to files other than the segments.
+/// `snapshot` is the epoch and end offset of the latest intact snapshot, `known_end` is a position that the log is
+/// known to have reached, and `details` describes the damage to files other than the segments.
 fn assess(
     Segments { batches, holes }: Segments,
     snapshot: (i32, Offset),
