@@ -17,7 +17,7 @@ pub use crate::segment::{BatchInfo, Boundary, Damage, Expected, Found, Verifier}
 use crate::{Disk, DiskFile, FileMode};
 
 /// The smallest unit that a device writes atomically.
-const SECTOR_BYTES: u64 = 512;
+const SECTOR_BYTES: usize = 512;
 /// The size of each read when a file is copied.
 const COPY_BYTES: u64 = 256 << 10;
 
@@ -60,10 +60,10 @@ pub(crate) fn gap_batch(offsets: &Range<Offset>, epoch: Option<LeaderEpoch>) -> 
 pub(crate) fn is_torn_write(file: &dyn DiskFile, damage: &Damage, batch_bytes: Option<u32>) -> bool {
     let base_offset = damage.offsets.start.get().to_be_bytes();
     let batch_end = damage.bytes.end.min(damage.bytes.start + batch_bytes.map_or(HEADER_BYTES as u64, u64::from));
-    let mut sector = [0; SECTOR_BYTES as usize];
+    let mut sector = [0; SECTOR_BYTES];
     let mut start = damage.bytes.start;
     while start < batch_end {
-        let end = ((start / SECTOR_BYTES + 1) * SECTOR_BYTES).min(batch_end);
+        let end = (start + 1).next_multiple_of(SECTOR_BYTES as u64).min(batch_end);
         let bytes = sector.get_mut(..usize::try_from(end - start).unwrap_or(0)).unwrap_or_default();
         // An intact batch starts with the high bytes of its base offset, and usually ends with one zero.
         let is_telling = match base_offset.get(..bytes.len()).filter(|_| start == damage.bytes.start) {
@@ -152,10 +152,11 @@ fn copy(from: &dyn DiskFile, range: Range<u64>, to: &dyn DiskFile, position: u64
         if from.read_at(start, &mut buffer).is_err() {
             // Fail if the whole device has stopped working, instead of replacing the file with zeros.
             from.len()?;
-            let first = usize::try_from(SECTOR_BYTES - start % SECTOR_BYTES).map_err(io::Error::other)?;
+            let first =
+                usize::try_from((start + 1).next_multiple_of(SECTOR_BYTES as u64) - start).map_err(io::Error::other)?;
             let (head, rest) = buffer.split_at_mut(first.min(usize::try_from(end - start).unwrap_or(first)));
             let mut at = start;
-            for sector in [head].into_iter().chain(rest.chunks_mut(SECTOR_BYTES as usize)) {
+            for sector in [head].into_iter().chain(rest.chunks_mut(SECTOR_BYTES)) {
                 if from.read_at(at, sector).is_err() {
                     sector.fill(0);
                 }

@@ -203,7 +203,7 @@ impl Harm {
             3 => Self::BadSector(position),
             4 if is_sealed => Self::Truncation(*random.pick(&[position, batch.bytes.start])),
             5 if is_sealed => Self::Delete,
-            6 | 7 if is_sealed => Self::Derived(*random.pick(&["index", "timeindex", "txnindex"])),
+            6 | 7 if is_sealed => Self::Derived(random.pick::<&str>(&["index", "timeindex", "txnindex"])),
             _ => Self::BitRot {
                 position: position.max(batch.bytes.start + 17),
                 bit: u8::try_from(random.below(8)).unwrap_or(0),

@@ -107,7 +107,7 @@ pub struct LogManager {
     /// See [`LogManager::take_new_strays`].
     new_strays: Mutex<Vec<PathBuf>>,
     /// The logs that the scrubber examines before it continues its pass.
-    suspects: Mutex<BTreeSet<LogId>>,
+    suspects: Mutex<scrubbing::Suspects>,
     pass: Mutex<scrubbing::Pass>,
 }
 

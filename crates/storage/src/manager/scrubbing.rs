@@ -3,6 +3,7 @@
 //! The background pass visits the logs in the order of their ids. Its position is saved in `ottla.scrub`, so that a
 //! restart does not make it start over.
 
+use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -20,6 +21,21 @@ const FILE_NAME: &str = "ottla.scrub";
 const SAVE_INTERVAL_MS: i64 = 60_000;
 /// The minimum that a step counts as, in bytes. It limits the files opened per second if the segments are small.
 const MIN_STEP_BYTES: u64 = 64 << 10;
+
+/// The logs that wait to be examined. They take turns, so that one log's long rebuild does not delay the others.
+#[derive(Debug, Default)]
+pub(super) struct Suspects {
+    logs: BTreeSet<LogId>,
+    last: Option<LogId>,
+}
+
+impl Suspects {
+    fn pop(&mut self) -> Option<LogId> {
+        let mut later = self.logs.range((self.last.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded));
+        self.last = later.next().or(self.logs.first()).copied();
+        self.logs.take(&self.last?)
+    }
+}
 
 /// The state of the background pass.
 #[derive(Debug, Default)]
@@ -67,13 +83,13 @@ impl LogManager {
     /// # Errors
     /// Fails on an I/O error, or if the disk is too full for a rebuilt file. The next step then tries again.
     pub fn scrub(&self, job: &LogScrub) -> Result<ScrubReport, StorageError> {
-        let suspect = self.suspects.lock().pop_first();
+        let suspect = self.suspects.lock().pop();
         let report = match suspect {
             Some(log) => ScrubReport { examined: Some(log), rebuilt: self.examine(log)?, ..ScrubReport::default() },
             None if job.max_bytes > 0 => self.continue_pass(job)?,
             None => ScrubReport::default(),
         };
-        Ok(ScrubReport { is_urgent: !self.suspects.lock().is_empty(), ..report })
+        Ok(ScrubReport { is_urgent: !self.suspects.lock().logs.is_empty(), ..report })
     }
 
     /// Replaces damaged records with another replica's. Returns the number of bytes written, which is 0 if the batches
@@ -96,7 +112,7 @@ impl LogManager {
     pub(super) fn track_suspicion(&self, log: &Log) {
         // The quorum verifies and repairs the metadata log.
         if log.id != LogId::METADATA && log.needs_examination() {
-            self.suspects.lock().insert(log.id);
+            self.suspects.lock().logs.insert(log.id);
         }
     }
 

@@ -8,6 +8,9 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use crate::index::TimeEntry;
 use crate::segment::{BatchInfo, Segment};
 
+/// Apache Kafka may write only one index entry for an append, which by default has at most this size.
+const MAX_APPEND_BYTES: u64 = 1 << 20;
+
 /// The state of a comparison, which must see the segment's batches in order.
 #[derive(Debug)]
 pub(super) struct IndexCheck {
@@ -20,6 +23,8 @@ pub(super) struct IndexCheck {
     /// The distance from the last offset index entry to the last batch, in bytes.
     unindexed_bytes: u64,
     indexed_position: u64,
+    /// The largest distance between two offset index entries, in bytes.
+    max_distance: Option<u64>,
     /// Whether the indexes have matched so far.
     pub(super) is_valid: bool,
 }
@@ -37,6 +42,7 @@ impl IndexCheck {
             newest_indexed: Timestamp::new(-1),
             unindexed_bytes: 0,
             indexed_position: 0,
+            max_distance: None,
             is_valid,
         }
     }
@@ -46,6 +52,7 @@ impl IndexCheck {
     pub(super) fn observe(&mut self, batch: &BatchInfo) {
         while let Some((offset, position)) = self.offsets.next_if(|(_, position)| *position < batch.end()) {
             self.is_valid &= position == batch.position && offset >= batch.header.base_offset;
+            self.max_distance = self.max_distance.max(Some(batch.position - self.indexed_position));
             self.indexed_position = batch.position;
         }
         self.unindexed_bytes = batch.position - self.indexed_position;
@@ -60,8 +67,9 @@ impl IndexCheck {
     pub(super) fn finish(&mut self, is_sealed: bool, index_interval_bytes: u32) {
         self.is_valid &= self.offsets.peek().is_none() && self.times.peek().is_none();
         // The distance to the next entry is measured anew after a restart, so allow for more than one interval.
+        let usual_distance = self.max_distance.unwrap_or(MAX_APPEND_BYTES);
         let is_complete = self.newest_indexed == self.newest
-            && self.unindexed_bytes <= 4 * u64::from(index_interval_bytes) + (2 << 20);
+            && self.unindexed_bytes <= 2 * (u64::from(index_interval_bytes) + usual_distance);
         self.is_valid &= is_complete || !is_sealed;
     }
 }
