@@ -185,8 +185,11 @@ impl Broker {
         self.state = BrokerState::Recovering;
         let hosted = HostedPartition::all(cx.image, self.node);
         let hosted_logs: BTreeSet<LogId> = hosted.iter().map(|hosted| hosted.log).collect();
+        // The storage decides about a directory that a hosted log needs, because its topic id may just be damaged.
+        let needed: BTreeSet<_> = hosted.iter().map(|it| (it.log_dir, &*it.topic, it.log.partition)).collect();
         for found in core::mem::take(&mut self.found_logs) {
-            if found.log != LogId::METADATA && !hosted_logs.contains(&found.log) {
+            let is_needed = needed.contains(&(Some(found.log_dir), &*found.topic, found.log.partition));
+            if found.log != LogId::METADATA && !hosted_logs.contains(&found.log) && !is_needed {
                 cx.effects.push(Effect::Disk(DiskJob::MarkStray(found.log)));
             }
         }

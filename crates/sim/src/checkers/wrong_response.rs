@@ -66,11 +66,11 @@ fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
 }
 
 /// Returns whether the partition may be offline. A replica corrupted by a dropped fsync may be elected leader before it
-/// leaves the ISR, or may be the last ISR member. Without replication, reads fail with a storage error only until the
-/// broker has located the damage.
+/// leaves the ISR, or may be the last ISR member. Without replication, only the operations that read the damaged
+/// batches can fail with a storage error.
 fn may_be_offline(op: &Operation, history: &History) -> bool {
     let mut losses = op.kind.tp().into_iter().flat_map(|tp| history.losses_of(tp));
-    (history.is_replicated || matches!(op.kind, OpKind::Poll { .. }))
+    (history.is_replicated || matches!(op.kind, OpKind::Poll { .. } | OpKind::OffsetForTime { .. }))
         && losses.any(|loss| loss.observed_until <= op.completed)
 }
 

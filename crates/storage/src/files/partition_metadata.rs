@@ -24,8 +24,20 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> io::Result<Option<TopicId>> {
     Ok(if field("version") == Some("0") { field("topic_id").and_then(Uuid::parse) } else { None })
 }
 
+/// Returns whether the file differs in exactly one byte from that of the topic `id`. Topic ids are random, so the file
+/// is then damaged rather than another topic's.
+pub(crate) fn is_damaged_copy(disk: &dyn Disk, dir: &Path, id: TopicId) -> bool {
+    // Only ids that a tool or a test has numbered have this few bits set.
+    let is_random = id.as_u128().count_ones() > 20;
+    let (expected, found) = (encode(id), read_file(disk, &dir.join(NAME), 4096).ok().flatten().unwrap_or_default());
+    is_random && found.len() == expected.len() && expected.bytes().zip(found).filter(|(a, b)| a != b).count() == 1
+}
+
+pub(crate) fn encode(id: TopicId) -> String {
+    format!("version: 0\ntopic_id: {id}")
+}
+
 /// Writes the file. It becomes durable with the first flush of the log.
 pub(crate) fn write(disk: &dyn Disk, dir: &Path, id: TopicId) -> io::Result<()> {
-    let text = format!("version: 0\ntopic_id: {id}");
-    disk.open(&dir.join(NAME), FileMode::CreateEmpty)?.write_at(0, &[IoSlice::new(text.as_bytes())])
+    disk.open(&dir.join(NAME), FileMode::CreateEmpty)?.write_at(0, &[IoSlice::new(encode(id).as_bytes())])
 }

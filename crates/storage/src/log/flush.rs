@@ -204,6 +204,19 @@ impl Log {
         }
     }
 
+    /// Rewrites the leader epoch checkpoint if it is damaged, or if `is_corrected` says that the epochs in it were wrong.
+    /// An idle log has no flush that would do so.
+    pub(super) fn repair_epochs_file(&self, is_corrected: bool) -> Result<(), StorageError> {
+        let _flushing = self.flushing.read();
+        let saved = checkpoint::read_epochs(self.disk(), &self.file(checkpoint::LEADER_EPOCHS));
+        let is_intact = |saved: Vec<_>| self.epochs_file.is_dirty_or_writing() || saved == self.epochs().entries();
+        if !is_corrected && saved.is_ok_and(is_intact) {
+            return Ok(());
+        }
+        self.epochs_file.mark_dirty();
+        self.save_epochs()
+    }
+
     /// Writes the leader epoch checkpoint if it is dirty.
     fn save_epochs(&self) -> Result<(), StorageError> {
         self.epochs_file.persist(|| {

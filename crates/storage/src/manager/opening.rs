@@ -10,6 +10,7 @@ use ottla_protocol::log::{LogId, LogOpen, LogState, ScannedLog, StartupScan, Sto
 use super::LogManager;
 use super::log_dir::LogDir;
 use super::reserve::Share;
+use crate::disk::replace_file;
 use crate::error::{IoResultExt, corrupt, missing};
 use crate::files::names::{self, DirName};
 use crate::files::partition_metadata;
@@ -225,6 +226,11 @@ impl LogManager {
             let found = partition_metadata::read(self.disk.as_ref(), &path).context("read", &path)?;
             match found {
                 Some(id) if id == open.log.topic_id => {}
+                _ if partition_metadata::is_damaged_copy(self.disk.as_ref(), &path, open.log.topic_id) => {
+                    let (file, content) =
+                        (path.join(partition_metadata::NAME), partition_metadata::encode(open.log.topic_id));
+                    replace_file(self.disk.as_ref(), &file, content.as_bytes()).context("write", &file)?;
+                }
                 // The directory belongs to a deleted topic with the same name, and must not be served for the new
                 // topic.
                 Some(id) => {
@@ -240,6 +246,10 @@ impl LogManager {
                 // must not be served. If a recovery point was checkpointed for it, report the flushed data as lost.
                 None => {
                     lost_below = log_dir.checkpointed(&key).recovery_point.filter(|reached| *reached > Offset::ZERO);
+                    // After a clean shutdown the file is damaged, and this directory may hold the only copy.
+                    if lost_below.is_some() && log_dir.clean_shutdown.is_some() && !open.has_remote_leader {
+                        return Err(unidentified(&path, open));
+                    }
                     self.clear_dir_without_topic_id(log_dir, name)?;
                     exists = false;
                 }
@@ -285,6 +295,16 @@ impl LogManager {
         );
         Err(StorageError { kind: StorageErrorKind::Offline, log_dir: None, detail })
     }
+}
+
+fn unidentified(dir: &Path, open: &LogOpen) -> StorageError {
+    let reason = format!(
+        "{} is missing or damaged. Unless the topic was re-created while this node was down, write the lines \
+         `version: 0` and `topic_id: {}` to that file. Otherwise remove the directory",
+        partition_metadata::NAME,
+        open.log.topic_id
+    );
+    corrupt("open", dir.display(), &reason)
 }
 
 pub(super) fn state_of(log_dir: &LogDir, log: &Log) -> LogState {

@@ -3,9 +3,10 @@
 mod fixture;
 
 use std::io::IoSlice;
+use std::path::Path;
 
 use ottla_protocol::ids::{LeaderEpoch, Timestamp};
-use ottla_protocol::log::{CleanupPolicy, LogConfig, LogRepair, LogScrub, StorageErrorKind};
+use ottla_protocol::log::{CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogWrite, StorageErrorKind};
 use ottla_protocol::records::patch;
 use ottla_storage::damage::{Boundary, Expected, Found, Verifier, give_up};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, MemDisk, Operation};
@@ -62,6 +63,9 @@ fn damage_to_any_other_file_is_repaired_without_another_replica() {
                     replica.assert_reads_are_right(&source, &context);
                     replica.heal(&[]);
                     replica.assert_matches(&source, &context);
+                    if suffix == "leader-epoch-checkpoint" && matches!(harm, Harm::Zero(_)) {
+                        assert_eq!(replica.content(file), source.content(file), "{context}");
+                    }
                 }
             }
         }
@@ -268,4 +272,33 @@ fn recovery_accepts_a_gap_between_segments_only_from_a_killed_kafka_follower() {
             if is_from_kafka { (at(52), 0) } else { (at(4), 1) }
         );
     }
+}
+
+#[test]
+fn a_damaged_topic_id_never_empties_the_only_copy_of_a_log() {
+    let log = log_id(0x9f3c_77d1_5be2_4a68_b7f0_13cd_e9a5_86f3);
+    let request = |has_remote_leader| LogOpen {
+        log,
+        topic: "t".into(),
+        config: config().into(),
+        log_dir: None,
+        has_remote_leader,
+    };
+    let original = MemDisk::new(1);
+    let node = Harness::on(&original).start();
+    node.open(&request(false)).unwrap();
+    node.append(&LogWrite { log, batches: vec![batch(0, &[1, 2])], now: Timestamp::new(0) }).unwrap();
+    node.stop(1).unwrap();
+    let path = Path::new("/data/d0/t-0/partition.metadata");
+    let end_after = |has_remote_leader, harm: &dyn Fn(&MemDisk)| {
+        let disk = original.copy();
+        harm(&disk);
+        let state = Harness::on(&disk).start().open(&request(has_remote_leader));
+        state.map(|state| state.log_end_offset).map_err(|error| error.kind)
+    };
+    for position in 0..original.file_len(path).unwrap() {
+        assert_eq!(end_after(false, &|disk| disk.flip_bit(path, position, 2).unwrap()), Ok(at(2)), "{position}");
+    }
+    let remove = |disk: &MemDisk| disk.remove_file(path).unwrap();
+    assert_eq!((end_after(false, &remove), end_after(true, &remove)), (Err(StorageErrorKind::Corrupt), Ok(at(0))));
 }

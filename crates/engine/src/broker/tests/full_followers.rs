@@ -49,10 +49,9 @@ fn withdrawn_follower_deletes_the_records_that_its_leader_has_deleted() {
         f.cluster.node.advance_with_ticks(5000);
         let call = f.call();
         f.respond_to_list_offsets(&call, log_start_offset);
-        assert!(f.has_job(|job| match job {
-            DiskJob::AdvanceLogStart(_, to) => (to.get(), log_start_offset) == (7, 7),
-            DiskJob::TruncateFully(_, at) => (at.get(), log_start_offset) == (25, 25),
-            _ => false,
-        }));
+        assert!(f.has_job(|job| matches!(
+            (job, log_start_offset),
+            (DiskJob::AdvanceLogStart(_, to), 7) | (DiskJob::TruncateFully(_, to), 25) if to.get() == log_start_offset
+        )));
     }
 }

@@ -332,6 +332,7 @@ fn a_follower_that_cannot_truncate_its_corrupt_log_replicates_it_again() {
     sim.apply_network_fault(old_leader, &links, Fault::Blocked, sim.now + 12 * SECOND_US);
     sim.run_for(SECOND_US);
     sim.machines[old_leader].corrupt_batches(&directory);
+    sim.machines[old_leader].on_damaged(log, Offset::ZERO);
     sim.run_until("the log is renamed to a stray", |sim| {
         sim.machines[old_leader].count_sibling_strays(&directory) == 1
     });

@@ -86,6 +86,9 @@ impl LogScrubber {
             self.transactions = TransactionCheck::default();
         }
         self.next_offset = next_offset;
+        if self.is_done() || scan.has_corrected_epochs {
+            ignore_full_disk(log.repair_epochs_file(scan.has_corrected_epochs))?;
+        }
         Ok(read_bytes)
     }
 }
@@ -176,6 +179,7 @@ impl Log {
         }
         let was_marked = segment.health().is_marked;
         let scan = self.scan_segment(segment)?;
+        ignore_full_disk(self.repair_epochs_file(scan.has_corrected_epochs))?;
         let mut rebuilt = Vec::from_iter(scan.has_corrected_epochs.then_some("the leader epochs"));
         if self.has_corrupt_snapshot(segment)? && self.rebuild_snapshot(segment.base)? {
             rebuilt.push("the producer snapshot");

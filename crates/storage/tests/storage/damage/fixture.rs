@@ -130,11 +130,15 @@ impl Replica {
         self.disk.file_len(&self.path(name)).unwrap()
     }
 
-    /// Returns the position of each batch in a segment file.
-    pub(super) fn boundaries(&self, name: &str) -> Vec<u64> {
+    pub(super) fn content(&self, name: &str) -> Vec<u8> {
         let mut content = vec![0; usize::try_from(self.len(name)).unwrap()];
         self.disk.open(&self.path(name), FileMode::Read).unwrap().read_exact_at(0, &mut content).unwrap();
-        let sizes = headers(&content).into_iter().map(|header| u64::from(header.size_bytes));
+        content
+    }
+
+    /// Returns the position of each batch in a segment file.
+    pub(super) fn boundaries(&self, name: &str) -> Vec<u64> {
+        let sizes = headers(&self.content(name)).into_iter().map(|header| u64::from(header.size_bytes));
         sizes.scan(0, |end, size| Some(std::mem::replace(end, *end + size))).collect()
     }
 
