@@ -127,8 +127,8 @@ def apply(cell, nodes, quorum_leader, snapshot_offset):
     for directory, batches in logs.items():
         remaining = b"".join(path.read_bytes() for path in directory.glob("*.log"))
         intact |= {base for base, batch in batches.items() if batch in remaining}
-    # Each node's snapshot and vote are its own, so the others are no copies of them.
-    is_unique = cell.place == "all" and cell.kind in ("metadata-snapshot", "quorum-state")
+    # No other file proves which topic a log belongs to. Each node's snapshot and vote are its own.
+    is_unique = cell.place == "all" and cell.kind in ("partition.metadata", "metadata-snapshot", "quorum-state")
     return Damage(files, not is_unique and intact >= set.intersection(*map(set, logs.values())))
 
 

@@ -16,7 +16,7 @@ from .client import Client, Unavailable, offsets_of
 REPAIRED, UNREPAIRED, NODE_DOWN = "repaired", "unrepaired", "node down"
 UNAVAILABLE, LOST, WRONG = "unavailable", "lost", "wrong"
 # The outcomes are final once none has changed for this many seconds.
-PATIENCE = 15
+SETTLE_SECONDS = 15
 
 
 @dataclasses.dataclass
@@ -93,7 +93,7 @@ def watch(fixture, damage):
                 pending.remove(cell)
         # Count from the end of a round. The first read of damage starts its repair, and a round can take long.
         if outcomes != before or is_first_round:
-            deadline = time.monotonic() + (PATIENCE if len(views) == len(running) else brokers.START_TIMEOUT)
+            deadline = time.monotonic() + (SETTLE_SECONDS if len(views) == len(running) else brokers.START_TIMEOUT)
         is_first_round = False
     return outcomes
 

@@ -105,7 +105,7 @@ pub(crate) const KINDS: &[Kind] = &[
         check: "unrepairable_records",
         problem: "damaged, and no running replica has an intact copy",
         next_step: "Start any replica of the partition that is down. As a last resort, stop the broker and run \
-                    `ottla log repair` on its log directory, which gives up these records.",
+                    `ottla log repair PARTITION_DIRECTORY --offset OFFSET`, which gives up these records.",
     },
     Kind {
         name: "lost_records",

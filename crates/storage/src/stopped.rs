@@ -225,15 +225,20 @@ impl StoredSegment {
         }
     }
 
-    /// Gives up the records of all damaged ranges. Returns the files that keep the removed bytes.
+    /// Gives up the records of the damaged ranges that `is_selected` accepts. Returns the files that keep the removed bytes.
     ///
     /// # Errors
     /// See [`damage::give_up`]. The ranges that were given up before the error stay given up.
-    pub fn give_up_damage(&self, disk: &dyn Disk) -> Result<Vec<PathBuf>, StorageError> {
+    pub fn give_up_damage(
+        &self,
+        disk: &dyn Disk,
+        is_selected: impl Fn(&Damage) -> bool,
+    ) -> Result<Vec<PathBuf>, StorageError> {
         let (mut ranges, mut epoch) = (Vec::new(), None);
         for found in self.scan(disk)? {
             match found {
                 Found::Batch(batch) => epoch = batch.header.leader_epoch,
+                Found::Damage(damage) if !is_selected(&damage) => {}
                 Found::Damage(damage) => {
                     let epoch = epoch.or_else(|| self.expected.epochs.epoch_at(damage.offsets.start));
                     ranges.push((damage, epoch.unwrap_or(LeaderEpoch::new(0))));

@@ -37,7 +37,13 @@ impl Consumer {
             }
             let result = results.take(name, partition.topic_id);
             if let Err(error) = result.and_then(|it| self.handle_partition_response(slot, number, call.peer, it)) {
-                self.handle_partition_error(slot, call.api, error);
+                let partition = self.partitions.at_mut(slot).1;
+                if error == ErrorCode::CorruptMessage && partition.has_records() {
+                    // Deliver the intact records first. The next fetch then fails again.
+                    partition.must_drain = true;
+                } else {
+                    self.handle_partition_error(slot, call.api, error);
+                }
             }
         }
     }

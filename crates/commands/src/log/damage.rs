@@ -42,7 +42,7 @@ pub(super) fn verify(source: &Source, cx: &Context) -> Result<()> {
         .hint("if no replica has an intact copy, give up the records with `ottla log repair`"))
 }
 
-pub(super) fn repair(source: &Source, confirm: Confirm, cx: &Context) -> Result<()> {
+pub(super) fn repair(source: &Source, selected: &[i64], confirm: Confirm, cx: &Context) -> Result<()> {
     let is_writable = !confirm.dry_run.is_set();
     if is_writable {
         check_owner(source)?;
@@ -52,7 +52,7 @@ pub(super) fn repair(source: &Source, confirm: Confirm, cx: &Context) -> Result<
         return Err(Error::new(Exit::Unsafe, "the node has crashed, and its journal may hold the missing records")
             .hint("start the node, which replays the journal, and stop it again"));
     }
-    let ranges = list(&logs, cx)?;
+    let mut ranges = list(&logs, cx)?;
     if ranges.is_empty() {
         return Ok(());
     }
@@ -62,13 +62,26 @@ pub(super) fn repair(source: &Source, confirm: Confirm, cx: &Context) -> Result<
             .hint(METADATA_HINT)
             .hint("to repair the other logs, name their partition directories"));
     }
+    if ranges.len() > 1 || !selected.is_empty() {
+        let contains = |it: &DamagedRange<'_>, offset| {
+            (it.first_offset..=it.last_offset.unwrap_or(it.first_offset)).contains(offset)
+        };
+        ranges.retain(|it| selected.iter().any(|offset| contains(it, offset)));
+    }
+    if ranges.is_empty() || ranges.iter().any(|it| it.partition != ranges[0].partition) {
+        return Err(Error::new(Exit::Unsafe, "select the ranges of one partition to give up; nothing was changed")
+            .why("another replica may still have the records of the other ranges")
+            .hint("name the partition directory, and pass --offset for each range that the health check calls unrepairable"));
+    }
     let offsets: i64 = ranges.iter().filter_map(|it| Some(it.last_offset? - it.first_offset + 1)).sum();
     cx.warn("Ottla repairs damage on its own if any replica has an intact copy. Continue only if none has.");
     if !confirm.ask(cx, format!("Give up the records at {}?", plural(offsets, "offset")))? {
         return Ok(());
     }
     for of_segment in ranges.chunk_by(|a, b| a.segment.path == b.segment.path) {
-        let kept = of_segment[0].segment.give_up_damage(&RealDisk).map_err(|error| storage_error(&error))?;
+        let is_selected = |damage: &Damage| of_segment.iter().any(|it| it.position == damage.bytes.start);
+        let kept =
+            of_segment[0].segment.give_up_damage(&RealDisk, is_selected).map_err(|error| storage_error(&error))?;
         kept.iter().for_each(|path| cx.note(format!("Kept the removed bytes in {}.", path.display())));
     }
     cx.note("Start the node. It rebuilds the indexes, and consumers skip the offsets that were given up.");

@@ -36,11 +36,15 @@ enum Command {
     /// Give up damaged records, so that consumers can read past them. Use it only if no replica has an intact copy.
     #[command(after_help = examples(&[
         "ottla log repair /var/lib/ottla/orders-0 --dry-run",
-        "ottla log repair /var/lib/ottla/orders-0",
+        "ottla log repair /var/lib/ottla/orders-0 --offset 1200",
     ]))]
     Repair {
         #[command(flatten)]
         source: Source,
+        /// Give up only the range that contains this offset. Required if there are several, because another replica may
+        /// still have some of them.
+        #[arg(long)]
+        offset: Vec<i64>,
         #[command(flatten)]
         confirm: Confirm,
     },
@@ -59,7 +63,7 @@ pub(crate) fn run(args: LogArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::Verify(source) => damage::verify(&source, cx),
         Command::Dump(args) => dump::run(&args, cx),
-        Command::Repair { source, confirm } => damage::repair(&source, confirm, cx),
+        Command::Repair { source, offset, confirm } => damage::repair(&source, &offset, confirm, cx),
     }
 }
 

@@ -197,7 +197,7 @@ impl Broker {
         self.unfence_if_recovered(cx);
     }
 
-    /// Handles a log that is missing or too short. After a clean shutdown the replica may still be in the ELR. If it
+    /// Handles a missing, short or corrupt log. After a clean shutdown the replica may still be in the ELR. If it
     /// were elected, the intact replicas would truncate their logs. So if the replica is in the ELR, the recovering
     /// broker registers a second time. The second registration reports an unclean shutdown, so the controller removes
     /// the replica from the ELR before it unfences the broker.

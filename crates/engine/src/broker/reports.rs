@@ -103,7 +103,7 @@ impl Broker {
             // CreateTopics.
             return self.finish_opening(log, cx);
         };
-        match result {
+        match result.and_then(|state| check_epochs(replica, state)) {
             Err(error) if error.kind == StorageErrorKind::Full => {
                 replica.on_open_disk_full();
                 cx.timers.set(cx.now.mono.plus_ms(OPEN_RETRY_MS), Timer::Open(log));
@@ -136,6 +136,10 @@ impl Broker {
                     self.missing_log_dir.insert(log);
                 } else {
                     replica.on_storage_error(&error, &mut Vec::new(), &mut cx.events);
+                }
+                if error.kind == StorageErrorKind::Corrupt {
+                    // As the only ISR member, this replica would keep the intact ones from rejoining.
+                    self.retract_clean_shutdown(log, cx);
                 }
                 self.on_replica_failed(log, cx);
                 self.on_storage_error(&error, cx);
@@ -259,4 +263,20 @@ impl Broker {
             Err(error) => (Advance::default(), Some(error)),
         });
     }
+}
+
+/// Rejects a log with a leader epoch that its partition has not reached, because no leader would accept its fetches. No
+/// checksum covers a batch's epoch, and the storage cannot judge that of the last batch.
+fn check_epochs(replica: &Replica, state: LogState) -> Result<LogState, StorageError> {
+    let latest = state.derived.with_epochs(|epochs| epochs.latest());
+    let Some(latest) = latest.filter(|it| *it > replica.leader_epoch() && replica.replica_count() > 1) else {
+        return Ok(state);
+    };
+    let detail = alloc::format!(
+        "the log of {} ends with leader epoch {latest}, but the partition is in epoch {}. The log is replicated again \
+         once another replica leads",
+        replica.name,
+        replica.leader_epoch()
+    );
+    Err(StorageError { kind: StorageErrorKind::Corrupt, log_dir: None, detail })
 }

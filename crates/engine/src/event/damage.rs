@@ -9,9 +9,9 @@ use super::Level;
 use super::field::FieldValue;
 
 const NO_INTACT_COPY: &str = "no other replica has these records. The broker keeps asking, and the rest of the \
-    partition stays readable. Restore the segment from a backup, or stop the broker and run `ottla log repair` to give \
-    them up";
-const CUT: &str = "recovery has truncated the log at a lost write, and has kept the bytes after it. Delete the file \
+    partition stays readable. Stop the broker, and either restore the segment from a backup or give the records up \
+    with `ottla log repair --offset`";
+const CUT: &str = "recovery has truncated the log at an invalid batch, and has kept the bytes from there. Delete the file \
     once the partition is in sync";
 
 /// A step from finding damage in a log to repairing it.

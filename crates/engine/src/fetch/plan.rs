@@ -148,7 +148,8 @@ impl Requester {
             .map_err(|code| if is_unknown(code) { ErrorCode::NotLeaderOrFollower } else { code })?;
         // Do not serve reads from a follower that is withdrawn because its disk is full or its log is corrupt.
         // DeleteRecords does not wait for such a follower, so the follower could return deleted records. Apache Kafka
-        // does not serve an offline replica either. A repair may need such a follower, and drops deleted records itself.
+        // does not serve an offline replica either. A repair may need such a follower, and drops deleted records
+        // itself.
         let partition = || view.image.topics.by_id(log.topic_id)?.partition(log.partition);
         let is_withdrawn = || partition().is_some_and(|partition| partition.is_lost(view.config.node_id));
         if !replica.is_leader() && !self.is_repair && is_withdrawn() {

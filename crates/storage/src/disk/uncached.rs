@@ -6,7 +6,8 @@ use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt as _;
 
-/// Direct I/O needs buffers, positions and lengths that are multiples of the device's block size, which is at most this.
+/// Direct I/O needs buffers, positions and lengths that are multiples of the device's block size, which is at most
+/// this.
 const ALIGNMENT: usize = 4096;
 
 /// Like [`DiskFile::read_at`](super::DiskFile::read_at), for a file that was opened for direct I/O.

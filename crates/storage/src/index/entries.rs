@@ -29,6 +29,8 @@ pub(crate) struct EntryFile<const N: usize> {
 struct State<const N: usize> {
     /// Number of entries in the file.
     written: usize,
+    /// Whether the file ends with part of an entry.
+    has_partial_entry: bool,
     /// Entries that have not been written yet.
     buffered: Vec<[u8; N]>,
     /// Counts changes to the file. Truncations count too, because a power loss can undo an unsynced truncation.
@@ -48,7 +50,8 @@ impl<const N: usize> EntryFile<N> {
     /// Creates an empty index. The file is created on the first write.
     pub(crate) fn new(shared: &Shared, path: PathBuf) -> Self {
         let file = LazyFile::new(shared, path, FileMode::Create);
-        Self { file, state: Mutex::new(State { written: 0, buffered: Vec::new(), changes: 0, synced: 0 }) }
+        let state = State { written: 0, has_partial_entry: false, buffered: Vec::new(), changes: 0, synced: 0 };
+        Self { file, state: Mutex::new(state) }
     }
 
     /// Loads an existing file, ignoring a partial last entry. Returns `None` if the file does not exist.
@@ -62,6 +65,7 @@ impl<const N: usize> EntryFile<N> {
         {
             let mut state = entries.state.lock();
             state.written = usize::try_from(len).unwrap_or(0) / N;
+            state.has_partial_entry = !len.is_multiple_of(N as u64);
             // Treat the file as dirty, because the previous process may not have synced it.
             state.changes = 1;
         }
@@ -97,10 +101,10 @@ impl<const N: usize> EntryFile<N> {
         let mut state = self.state.lock();
         let kept_buffered = count.saturating_sub(state.written);
         state.buffered.truncate(kept_buffered);
-        if count < state.written {
-            let file = self.file.get()?;
-            file.set_len((count * N) as u64)?;
-            state.written = count;
+        if count < state.written || state.has_partial_entry {
+            let count = count.min(state.written);
+            self.file.get()?.set_len((count * N) as u64)?;
+            (state.written, state.has_partial_entry) = (count, false);
             state.changes += 1;
         }
         Ok(())
@@ -110,7 +114,7 @@ impl<const N: usize> EntryFile<N> {
     pub(crate) fn clear_durably(&self) -> io::Result<()> {
         let mut state = self.state.lock();
         state.buffered.clear();
-        state.written = 0;
+        (state.written, state.has_partial_entry) = (0, false);
         let file = self.file.get()?;
         file.set_len(0)?;
         file.sync_data().map_err(into_fatal)?;
@@ -163,8 +167,11 @@ impl<const N: usize> EntryFile<N> {
         Ok(Entries { file, written: state.written, buffered: state.buffered.clone() })
     }
 
-    /// Reads all entries.
+    /// Reads all entries. Fails if the file was cut off within an entry, unless recovery has removed that part.
     pub(crate) fn read_all(&self) -> io::Result<Vec<[u8; N]>> {
+        if self.state.lock().has_partial_entry {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
         let entries = self.snapshot()?;
         let mut all = Vec::with_capacity(entries.len());
         while all.len() < entries.len() {
@@ -219,6 +226,7 @@ impl<const N: usize> EntryFile<N> {
                 return Err(error);
             }
             state.written += state.buffered.len();
+            state.has_partial_entry = false;
             state.buffered.clear();
         }
         Ok(file)

@@ -204,8 +204,8 @@ impl Log {
         }
     }
 
-    /// Rewrites the leader epoch checkpoint if it is damaged, or if `is_corrected` says that the epochs in it were wrong.
-    /// An idle log has no flush that would do so.
+    /// Rewrites the leader epoch checkpoint if it is damaged, or if `is_corrected` says that the epochs in it were
+    /// wrong. An idle log has no flush that would do so.
     pub(super) fn repair_epochs_file(&self, is_corrected: bool) -> Result<(), StorageError> {
         let _flushing = self.flushing.read();
         let saved = checkpoint::read_epochs(self.disk(), &self.file(checkpoint::LEADER_EPOCHS));

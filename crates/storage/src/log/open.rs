@@ -181,8 +181,8 @@ fn prepare_dir(
     let mut listing = Listing::read(disk, dir)?;
     // Snapshots, not the checkpoints, determine where the metadata log starts.
     if id != LogId::METADATA {
-        // After a clean shutdown, the first leader epoch starts at the log start offset. Neither file has a checksum. If
-        // they differ, the lower offset cannot delete records by mistake.
+        // After a clean shutdown, the first leader epoch starts at the log start offset. Neither file has a checksum.
+        // If they differ, the lower offset cannot delete records by mistake.
         let first_base = listing.bases.first().copied().unwrap_or(Offset::ZERO);
         let is_in_doubt = checkpointed.is_clean && checkpointed.start.unwrap_or(Offset::ZERO) != first_base;
         let epochs = is_in_doubt.then(|| checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)));

@@ -249,8 +249,8 @@ impl Log {
         Ok(Some(range))
     }
 
-    /// Called when no batch at `position` contains `from`. Succeeds if compaction or retention may have removed that offset, and
-    /// reports corruption otherwise.
+    /// Called when no batch at `position` contains `from`. Succeeds if compaction or retention may have removed that
+    /// offset, and reports corruption otherwise.
     fn check_gap(&self, segment: &Segment, from: Offset, position: u64) -> Result<(), StorageError> {
         if self.allows_gaps() || from < self.offsets().start {
             return Ok(());

@@ -72,8 +72,9 @@ impl Segment {
         corrupt("read", self.path().display(), &format!("{reason} at byte {position}"))
     }
 
-    /// Adds context to the result of reading the segment's file at `path`. If the read has failed although the directory
-    /// can still be listed, only the file is damaged, for example by a bad sector. The log directory then stays online.
+    /// Adds context to the result of reading the segment's file at `path`. If the read has failed although the
+    /// directory can still be listed, only the file is damaged, for example by a bad sector. The log directory then
+    /// stays online.
     pub(crate) fn check_read<T>(&self, result: io::Result<T>, path: &Path) -> Result<T, StorageError> {
         match result {
             Err(error) if self.shared.disk.list(&self.dir).is_ok() => {

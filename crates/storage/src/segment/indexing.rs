@@ -38,8 +38,8 @@ impl Segment {
         state.bytes_since_index_entry = AFTER_DAMAGE_BYTES;
     }
 
-    /// Rebuilds the indexes of a segment that needs no recovery, skipping any corrupt batches. `next` is the base offset
-    /// of the next segment.
+    /// Rebuilds the indexes of a segment that needs no recovery, skipping any corrupt batches. `next` is the base
+    /// offset of the next segment.
     pub(crate) fn rebuild_indexes(&self, next: Option<Offset>, index_interval_bytes: u32) -> Result<(), StorageError> {
         let mut cursor = self.cursor()?.with_end_offset(next.unwrap_or(Offset::new(i64::MAX)));
         let mut index_all = || {

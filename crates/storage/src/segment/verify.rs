@@ -220,7 +220,8 @@ impl Verifier {
         }
         while let Some(candidate) = self.find_header(from) {
             let start = Boundary::new(candidate.position, candidate.header.base_offset);
-            // A gap without damaged bytes needs a second batch to confirm it, because the base offset may be what is damaged.
+            // A gap without damaged bytes needs a second batch to confirm it, because the base offset may be what is
+            // damaged.
             let is_confirmed = candidate.end() < self.expected.size_bytes
                 || candidate.header.next_offset() == self.expected.end_offset;
             match self.check_run(start) {

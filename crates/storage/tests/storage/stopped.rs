@@ -51,7 +51,11 @@ fn missing_records_are_found_and_can_be_given_up() {
             assert_eq!(damage(&disk), []);
             len_bytes.map_or_else(|| disk.remove_file(Path::new(path)).unwrap(), |len| truncate(&disk, path, len));
             assert_eq!(damage(&disk), std::slice::from_ref(&offsets), "{path} with {len_bytes:?} bytes");
-            let kept = open(&disk).segments.iter().flat_map(|it| it.give_up_damage(&disk).unwrap()).collect::<Vec<_>>();
+            let kept = open(&disk)
+                .segments
+                .iter()
+                .flat_map(|it| it.give_up_damage(&disk, |_| true).unwrap())
+                .collect::<Vec<_>>();
             assert_eq!(Vec::from_iter(kept.iter().map(|it| disk.file_len(it).unwrap())), [len_bytes.unwrap_or(0)]);
             assert_eq!(damage(&disk), []);
         }

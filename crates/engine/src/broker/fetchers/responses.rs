@@ -132,9 +132,7 @@ impl Broker {
                 (replica.on_leader_high_watermark(high_watermark, cx.now, done, cx.effects, &mut cx.events), None)
             });
             self.restore_if_caught_up(log, high_watermark, cx);
-            if sent.from >= high_watermark {
-                self.repairs.on_end_decided(log, false);
-            }
+            self.repairs.on_end_decided(log, false);
         }
     }
 

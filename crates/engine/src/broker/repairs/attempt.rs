@@ -12,6 +12,7 @@ use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::{DamagedRange, DiskJob, LogId, LogRepair, StorageError};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
+use ottla_protocol::records::{BatchHeader, batches};
 
 use crate::broker::Broker;
 use crate::context::Context;
@@ -40,13 +41,16 @@ pub(super) struct Attempt {
     call: Option<CallId>,
     /// Whether all replicas that were asked have reported that they lack the range.
     is_lacking: bool,
+    /// A replica on which an operator has given the records up, and the empty batch that it has in their place.
+    given_up: Option<(NodeId, Bytes)>,
 }
 
 impl Broker {
     pub(super) fn start_attempt(&mut self, log: LogId, range: DamagedRange, cx: &mut Context<'_>) {
         let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
         let Some((partition, replica)) = partition.zip(self.replicas.get(log)) else { return };
-        let mut attempt = Attempt { log, range, sources: Vec::new(), source: None, call: None, is_lacking: true };
+        let mut attempt =
+            Attempt { log, range, sources: Vec::new(), source: None, call: None, is_lacking: true, given_up: None };
         let offsets = &attempt.range.offsets;
         if offsets.end <= offsets.start.max(replica.log_start_offset()) || offsets.start >= replica.log_end_offset() {
             // No record has to be fetched, so the storage only removes the damaged bytes.
@@ -75,7 +79,10 @@ impl Broker {
             self.repairs.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
             return;
         }
-        self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, cx);
+        match attempt.given_up.take().filter(|_| attempt.is_lacking) {
+            Some((source, batch)) => self.write_repair(Attempt { source: Some(source), ..attempt }, batch, cx),
+            None => self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, cx),
+        }
     }
 
     /// Handles a replica's response, or the request's failure (`None`).
@@ -94,7 +101,7 @@ impl Broker {
                 .is_some_and(|replica| replica.is_leader() || attempt.range.offsets.end <= replica.high_watermark());
         match records {
             _ if !is_current => {}
-            Some(records) => self.write_repair(attempt, records.clone(), cx),
+            Some(records) => self.on_batches_fetched(attempt, records, cx),
             None => {
                 let code = data.and_then(|data| ErrorCode::from_code(data.error_code));
                 attempt.is_lacking &= matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::OffsetOutOfRange));
@@ -102,6 +109,20 @@ impl Broker {
             }
         }
         self.continue_repairs(cx);
+    }
+
+    /// Writes the batches before the first empty one. Unless the topic is compacted, that one stands for records that
+    /// were given up, and is used only if no other replica has them.
+    fn on_batches_fetched(&mut self, mut attempt: Attempt, records: &Bytes, cx: &mut Context<'_>) {
+        let is_compacted = self.replicas.get(attempt.log).is_some_and(|it| it.config.log.cleanup_policy.compact);
+        let is_empty = |header: &BatchHeader| !is_compacted && header.record_count == 0 && header.producer_id.is_none();
+        let mut headers = batches(records).map_while(Result::ok).map(|batch| *batch.header()).peekable();
+        if let Some(empty) = headers.next_if(is_empty) {
+            attempt.given_up = attempt.source.map(|source| (source, records.slice(..empty.size_bytes as usize)));
+            return self.ask_next_source(attempt, cx);
+        }
+        let len: usize = headers.take_while(|header| !is_empty(header)).map(|it| it.size_bytes as usize).sum();
+        self.write_repair(attempt, records.slice(..len), cx);
     }
 
     fn write_repair(&mut self, attempt: Attempt, records: Bytes, cx: &mut Context<'_>) {

@@ -74,7 +74,7 @@ impl Repairs {
         self.missing_ends.insert(log, (offsets, false));
     }
 
-    /// Records that a replica leads its partition, or has caught up with the leader.
+    /// Records that a replica leads its partition, or follows a leader, which then supplies the missing records.
     pub(super) fn on_end_decided(&mut self, log: LogId, is_leader: bool) {
         match self.missing_ends.get_mut(&log) {
             Some((_, is_lost)) if is_leader || *is_lost => *is_lost = true,
@@ -85,8 +85,8 @@ impl Repairs {
 }
 
 impl Broker {
-    /// Lists the records that this broker's replicas cannot serve. While the transaction indexes are being rebuilt, that
-    /// applies only to `read_committed` consumers.
+    /// Lists the records that this broker's replicas cannot serve. While the transaction indexes are being rebuilt,
+    /// that applies only to `read_committed` consumers.
     pub(super) fn damage_problems(&self) -> Vec<DamageProblem> {
         let mut problems = Vec::new();
         let mut report = |log: &LogId, offsets: &Range<Offset>, outlook| {

@@ -3,6 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::log::{DamagedRange, DerivedStateWriter, FlushReport, LogDamage};
 
 use super::*;
@@ -24,11 +25,10 @@ impl Fixture {
     }
 
     /// Responds to the pending repair fetch with an error, or with batches.
-    fn respond_to_repair(&mut self, result: Result<&'static [u8], ErrorCode>) {
+    fn respond_to_repair(&mut self, result: Result<Bytes, ErrorCode>) {
         let calls = &mut self.cluster.node.calls;
         let call = calls.remove(calls.iter().position(|call| call.id.link == Link::Repair).expect("a repair fetch"));
-        let records = result.ok().map(|bytes| Records::Memory(Bytes::from_static(bytes)));
-        let error_code = result.err().map_or(0, ErrorCode::code);
+        let (error_code, records) = (result.as_ref().err().map_or(0, |it| it.code()), result.ok().map(Records::Memory));
         self.respond_to_fetch(&call, PartitionData { error_code, records, ..partition_data(10, 0) });
     }
 
@@ -43,13 +43,63 @@ impl Fixture {
     }
 }
 
+fn batch_at(offset: i64) -> Bytes {
+    let mut batch = BatchBuilder::new().base_offset(Offset::new(offset));
+    batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
+    batch.build()
+}
+
+#[test]
+fn records_are_given_up_like_another_replicas_only_if_no_replica_has_them() {
+    let empty = BatchBuilder::new().base_offset(DAMAGED.start).last_offset_delta(1).build();
+    for (other, written) in [
+        (Ok(batch_at(4)), Some(batch_at(4))),
+        (Err(ErrorCode::CorruptMessage), Some(empty.clone())),
+        (Err(ErrorCode::KafkaStorageError), None),
+    ] {
+        let (mut f, _storage) = Fixture::damaged(&[1, 2, 3]);
+        f.respond_to_repair(Ok(empty.clone()));
+        f.respond_to_repair(other);
+        let repair = |job: &DiskJob| if let DiskJob::Repair(it) = job { Some(it.records.clone()) } else { None };
+        assert_eq!(f.cluster.node.jobs.iter().find_map(repair), written);
+    }
+}
+
+#[test]
+fn log_with_a_future_leader_epoch_is_replaced() {
+    let mut f = Fixture::unopened(&[2, 3, 1], &[]);
+    let storage = DerivedStateWriter::default();
+    storage.update_epochs(|epochs| epochs.assign(LeaderEpoch::new(4), Offset::ZERO));
+    f.report(DiskReport::Opened(f.log, Ok(LogState { derived: storage.state().clone(), ..Disk::default().state() })));
+    assert!(f.has_job(|job| matches!(job, DiskJob::MarkStray(_))));
+}
+
+#[test]
+fn missing_end_of_a_log_is_lost_only_if_the_replica_leads_before_it_follows() {
+    for follows in [true, false] {
+        let mut f = Fixture::unopened(&[2, 1], &[]);
+        f.report(DiskReport::Opened(
+            f.log,
+            Ok(LogState { lost_below: Some(Offset::new(1)), ..Disk::default().state() }),
+        ));
+        if follows {
+            let (call, records) = (f.call(), Some(Records::Memory(batch_at(0))));
+            f.respond_to_fetch(&call, PartitionData { records, ..partition_data(1, 0) });
+        }
+        f.fence(2);
+        assert_eq!(f.reports().is_empty(), follows);
+    }
+}
+
 #[test]
 fn repair_moves_on_to_the_next_replica_if_one_is_damaged_too() {
     let (mut f, storage) = Fixture::damaged(&[1, 2, 3]);
     assert_eq!(f.reports(), [(DAMAGED, false)]);
     f.respond_to_repair(Err(ErrorCode::CorruptMessage));
-    f.respond_to_repair(Ok(b"batch"));
-    assert!(f.has_job(|job| matches!(job, DiskJob::Repair(it) if it.from == DAMAGED.start && it.records == "batch")));
+    f.respond_to_repair(Ok(batch_at(4)));
+    assert!(
+        f.has_job(|job| matches!(job, DiskJob::Repair(it) if it.from == DAMAGED.start && it.records == batch_at(4)))
+    );
     storage.update_damage(|damage| *damage = LogDamage::default());
     f.report(DiskReport::Repaired(f.log, Ok(5)));
     f.cluster.node.advance_with_ticks(2000);
@@ -89,9 +139,7 @@ fn re_added_replica_does_not_take_the_flush_of_its_predecessor_for_its_own() {
     let mut f = Fixture::unopened(&[2, 3, 1], &[("log.flush.interval.messages", "1")]);
     let is_flushed_after_append = |f: &mut Fixture| {
         f.opened();
-        let mut batch = BatchBuilder::new().base_offset(Offset::new(10));
-        batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
-        let (call, records) = (f.call(), Some(Records::Memory(batch.build())));
+        let (call, records) = (f.call(), Some(Records::Memory(batch_at(10))));
         f.respond_to_fetch(&call, PartitionData { records, ..partition_data(10, 0) });
         f.has_job(|job| matches!(job, DiskJob::Flush(..)))
     };

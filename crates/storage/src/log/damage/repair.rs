@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{LogRepair, StorageError};
-use ottla_protocol::records::{BatchHeader, HEADER_BYTES, batches};
+use ottla_protocol::records::{BatchHeader, BatchView, HEADER_BYTES, batches};
 
 use super::SaveCheckpoint;
 use crate::FileMode;
@@ -118,7 +118,16 @@ impl Log {
         if offsets.end <= log_start {
             skip_to(&mut replacement, offsets.end);
         }
-        for batch in batches(records).map_while(Result::ok).take_while(|batch| batch.check_crc().is_ok()) {
+        // A Kafka broker does not verify what it sends, and the CRC does not cover the leader epoch.
+        let epoch_at = |offset| self.derived().with_epochs(|epochs| epochs.epoch_at(offset));
+        let (lowest, highest) = (epoch_at(Offset::new(offsets.start.get() - 1)), epoch_at(offsets.end));
+        let highest = highest.filter(|_| offsets.end < self.offsets().end);
+        let is_intact = |batch: &BatchView<'_>| {
+            let epoch = batch.header().leader_epoch.filter(|_| batch.header().base_offset < offsets.end);
+            let is_plausible = epoch.is_none() || (lowest <= epoch && highest.is_none_or(|it| epoch <= Some(it)));
+            is_plausible && batch.check_crc().is_ok()
+        };
+        for batch in batches(records).map_while(Result::ok).take_while(is_intact) {
             let header = *batch.header();
             if allows_gaps || header.base_offset <= log_start {
                 skip_to(&mut replacement, header.base_offset);

@@ -75,8 +75,12 @@ impl LogScrubber {
         let is_missing = segment.is_file_missing()?;
         let read_bytes = if is_missing { 0 } else { scan.advance(log, &mut self.transactions, max_bytes)? };
         let known = segment.health().damage;
-        let has_news = !known.starts_with(&scan.damage) || (scan.is_done && known.len() != scan.damage.len());
-        if is_missing || has_news || !scan.indexes.is_valid || (is_first_step && log.has_corrupt_snapshot(segment)?) {
+        let has_changed = !known.starts_with(&scan.damage) || (scan.is_done && known.len() != scan.damage.len());
+        if is_missing
+            || has_changed
+            || !scan.indexes.is_valid
+            || (is_first_step && log.has_corrupt_snapshot(segment)?)
+        {
             segment.suspect_anywhere();
         } else if !scan.is_done {
             self.scan = Some(scan);

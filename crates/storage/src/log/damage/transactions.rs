@@ -30,8 +30,8 @@ struct Ended {
     producer_id: ProducerId,
     /// The first offset seen. The transaction may have begun earlier.
     first_offset: Offset,
-    /// The offset of the marker, if it aborted the transaction.
-    aborted_at: Option<Offset>,
+    marker_offset: Offset,
+    is_aborted: bool,
 }
 
 impl TransactionCheck {
@@ -46,8 +46,8 @@ impl TransactionCheck {
             && let ControlBatch::Marker(_, result) = ControlBatch::parse(&segment.cursor()?.load(batch)?)
         {
             self.open.remove(&producer_id);
-            let aborted_at = (result == TransactionResult::Abort).then_some(header.base_offset);
-            self.ended.push(Ended { producer_id, first_offset, aborted_at });
+            let (marker_offset, is_aborted) = (header.base_offset, result == TransactionResult::Abort);
+            self.ended.push(Ended { producer_id, first_offset, marker_offset, is_aborted });
         }
         Ok(())
     }
@@ -99,8 +99,10 @@ impl TransactionCheck {
         let is_wrong = |ended: &Ended| {
             let later = first_offsets.range((ended.producer_id, ended.first_offset)..);
             let mut own = later.take_while(|((id, _), _)| *id == ended.producer_id);
-            let covering = own.find(|(_, first_offset)| **first_offset <= ended.first_offset);
-            covering.map(|((_, marker), _)| *marker) != ended.aborted_at
+            // An entry that starts anywhere in a committed transaction makes a consumer drop the batches from there on.
+            let reach = if ended.is_aborted { ended.first_offset } else { ended.marker_offset };
+            let covering = own.find(|(_, first_offset)| **first_offset <= reach);
+            covering.map(|((_, marker), _)| *marker) != ended.is_aborted.then_some(ended.marker_offset)
         };
         self.ended.drain(..).filter(is_wrong).map(|ended| ended.first_offset).min()
     }

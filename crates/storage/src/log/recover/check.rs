@@ -209,6 +209,29 @@ impl Recovery<'_> {
         Ok(())
     }
 
+    /// Returns the end offset of the damaged batches at the end of a file, if their headers show it, and records their
+    /// leader epochs. A header counts only if its last offset agrees with its record count.
+    fn follow_headers(&mut self, segment: &Segment, damage: &Damage) -> Result<Option<Offset>, StorageError> {
+        let mut scanner = BatchScanner::new(segment.file()?, damage.bytes.start, damage.bytes.end);
+        let (mut end, mut epochs) = (damage.offsets.start, self.epochs.clone());
+        while scanner.position() < damage.bytes.end {
+            let Ok(Step::Batch { header, .. }) = scanner.next_header() else { return Ok(None) };
+            let count = header.next_offset().get() - header.base_offset.get();
+            if count != i64::from(header.record_count) || (self.allows_gaps() && header.base_offset != end) {
+                return Ok(None);
+            }
+            // If the CRC matches, the epoch may be what is damaged.
+            let position = scanner.position() - u64::from(header.size_bytes);
+            let is_crc_wrong = matches!(scanner.checked(Step::Batch { position, header }), Ok(Step::Corrupt { .. }));
+            if let Some(epoch) = header.leader_epoch.filter(|it| is_crc_wrong && Some(*it) > epochs.latest()) {
+                epochs.assign(epoch, end);
+            }
+            end = Offset::new(end.get() + count);
+        }
+        self.epochs = epochs;
+        Ok(Some(end))
+    }
+
     /// Returns whether `damage` stays in the log. Otherwise the segment is truncated at its start.
     fn keep_damage(&mut self, segment: &Segment, damage: &Damage) -> Result<bool, StorageError> {
         let (file, path) = (segment.file()?, segment.path());
@@ -225,13 +248,18 @@ impl Recovery<'_> {
         // Damage at the end of a file can stay only if it is known where its offsets end.
         let next_base = self.bases.iter().copied().find(|base| *base > segment.base);
         let is_one_batch = batch_bytes.is_some_and(|size| damage.bytes.start + u64::from(size) == len);
-        let end = next_base.or(Some(self.recovery_point())).filter(|end| *end > damage.offsets.start);
+        let by_headers = (is_last && !is_torn && next_base.is_none()).then(|| self.follow_headers(segment, damage));
+        let end = next_base.or(by_headers.transpose()?.flatten().max(Some(self.recovery_point())));
+        let end = end.filter(|end| *end > damage.offsets.start);
         if let Some(next_offset) = end.filter(|_| is_last && (!is_torn || (is_flushed && is_one_batch))) {
             segment.extend_over_damage(len, next_offset);
             return Ok(true);
         }
         if damage.is_unreadable {
             return Err(corrupt("recover", path.display(), &damage.reason));
+        }
+        if !is_torn {
+            self.lost_below = Some(damage.offsets.start.next());
         }
         if !is_last || !is_torn || is_flushed {
             let disk = self.shared.disk.as_ref();

@@ -51,6 +51,8 @@ pub(super) struct Recovery<'a> {
     pub(super) snapshot: Option<Offset>,
     truncated_bytes: u64,
     kept_files: Vec<PathBuf>,
+    /// Set if a batch that was not torn had to be truncated. The log had reached at least this offset.
+    lost_below: Option<Offset>,
 }
 
 /// The result of a log recovery.
@@ -61,7 +63,7 @@ pub(super) struct Recovered {
     pub(super) truncated_bytes: u64,
     /// The files that keep truncated bytes.
     pub(super) kept_files: Vec<PathBuf>,
-    /// The checkpointed recovery point, if the log ends below it.
+    /// An offset that the log is known to have reached, if it now ends below it.
     pub(super) lost_below: Option<Offset>,
     /// Whether the log is unchanged since a clean shutdown.
     pub(super) is_clean: bool,
@@ -94,6 +96,7 @@ impl<'a> Recovery<'a> {
             snapshot: None,
             truncated_bytes: 0,
             kept_files: Vec::new(),
+            lost_below: None,
         }
     }
 }
@@ -168,7 +171,7 @@ impl Recovery<'_> {
         self.producers.prune_completed_transactions(high_watermark);
         let recovery_point = if self.checkpointed.is_clean { end } else { self.recovery_point().min(end) };
         Ok(Recovered {
-            lost_below: self.checkpointed.recovery_point.filter(|reached| *reached > end),
+            lost_below: self.checkpointed.recovery_point.max(self.lost_below).filter(|reached| *reached > end),
             offsets: LogOffsets { start, high_watermark, recovery_point: recovery_point.max(start), end },
             derived: DerivedStateWriter::new(self.producers, self.epochs),
             is_clean: self.checkpointed.is_clean,

@@ -283,7 +283,7 @@ impl Replica {
 fn visible((bytes, aborted): &Read) -> (Bytes, bool) {
     let header = *batches(bytes).next().unwrap().unwrap().header();
     let is_own =
-        |it: &AbortedTransaction| Some(it.producer_id) == header.producer_id && it.first_offset <= header.base_offset;
+        |it: &AbortedTransaction| Some(it.producer_id) == header.producer_id && it.first_offset <= header.last_offset();
     (bytes.clone(), !header.attributes.is_control() && header.record_count > 0 && aborted.iter().any(is_own))
 }
 
