@@ -59,7 +59,9 @@ fn ten_cluster_seeds_have_no_anomalies_and_are_deterministic() {
 const fn expected_codes(bug: InjectedBug) -> &'static [&'static str] {
     match bug {
         InjectedBug::None => &[],
-        InjectedBug::FlushIsSkipped | InjectedBug::AppendIsSkipped => &["I5"],
+        InjectedBug::FlushIsSkipped => &["I5"],
+        // The node finds the gap that the append has left, and reports it as damage.
+        InjectedBug::AppendIsSkipped => &["A36"],
         InjectedBug::ReadIsCorrupted => &["A16"],
         InjectedBug::SearchOvershoots => &["A32"],
         InjectedBug::LogStartIsForgotten | InjectedBug::WatermarkRegresses => &["A18"],

@@ -1,7 +1,9 @@
 //! Log behaviour in the absence of disk faults.
 
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, ProducerId, Timestamp, Uuid};
-use ottla_protocol::log::{CleanupPolicy, LogConfig, LogId, LogRead, OffsetQuery, RemovalReason, StorageErrorKind};
+use ottla_protocol::log::{
+    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, OffsetQuery, RemovalReason, StorageErrorKind,
+};
 use ottla_protocol::records::{BatchBuilder, BatchView, Compression, Records, TransactionResult};
 use ottla_storage::FileMode;
 use std::io::IoSlice;
@@ -469,7 +471,8 @@ fn dir_without_topic_id_is_never_served(harness: &Harness) {
     node.stop(1).unwrap();
     drop(node);
     lose_topic_id();
-    let state = open(&harness.start(), config());
+    let request = LogOpen { has_remote_leader: true, ..open_request(LOG, "t", config()) };
+    let state = harness.start().open(&request).unwrap();
     assert_eq!((state.log_end_offset, state.lost_below), (at(0), Some(at(end))));
 }
 
