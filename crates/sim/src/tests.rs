@@ -60,8 +60,7 @@ const fn expected_codes(bug: InjectedBug) -> &'static [&'static str] {
     match bug {
         InjectedBug::None => &[],
         InjectedBug::FlushIsSkipped => &["I5"],
-        // The node finds the gap that the append has left, and reports it as damage.
-        InjectedBug::AppendIsSkipped => &["A36"],
+        InjectedBug::AppendIsSkipped => &["A3", "A4"],
         InjectedBug::ReadIsCorrupted => &["A16"],
         InjectedBug::SearchOvershoots => &["A32"],
         InjectedBug::LogStartIsForgotten | InjectedBug::WatermarkRegresses => &["A18"],
