@@ -196,7 +196,7 @@ fn read_many(node: &LogManager, state: &LogState, max_bytes: u32, gaps: bool) {
 }
 
 /// Reads batches at `from`, and returns them with their reported end offset. Returns `None` on an error, which is
-/// allowed only for corruption below the recovery point.
+/// allowed only for corruption below the recovery point, and for damage that recovery has reported.
 fn read(node: &LogManager, state: &LogState, from: Offset, max_bytes: u32) -> Option<(Bytes, Offset)> {
     let upper = state.log_end_offset;
     let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
@@ -206,7 +206,8 @@ fn read(node: &LogManager, state: &LogState, from: Offset, max_bytes: u32) -> Op
         Ok(slice) => slice,
         Err(error) => {
             assert_eq!(error.kind, StorageErrorKind::Corrupt, "{error}");
-            assert!(from < state.recovery_point, "{error} in {state:?}");
+            let is_known = state.derived.damage().ranges.iter().any(|range| range.offsets.contains(&from));
+            assert!(from < state.recovery_point || is_known, "{error} in {state:?}");
             return None;
         }
     };
@@ -300,6 +301,7 @@ pub(crate) fn start(disk: &MemDisk, journal: JournalConfig) -> Result<LogManager
     let setup = LogManagerConfig {
         log_dirs: vec![Path::new(LOG_DIR).to_owned()],
         metadata_log_dir: None,
+        reserve_bytes: 0,
         node_id: NodeId::new(1),
         cluster_id: None,
         journal,
