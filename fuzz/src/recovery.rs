@@ -301,7 +301,6 @@ pub(crate) fn start(disk: &MemDisk, journal: JournalConfig) -> Result<LogManager
     let setup = LogManagerConfig {
         log_dirs: vec![Path::new(LOG_DIR).to_owned()],
         metadata_log_dir: None,
-        reserve_bytes: 0,
         node_id: NodeId::new(1),
         cluster_id: None,
         journal,
@@ -325,7 +324,7 @@ pub(crate) fn open_request(gaps: bool) -> LogOpen {
         flush_messages: Some(1),
         ..LogConfig::default()
     };
-    LogOpen { log: LOG, topic: Arc::from("t"), config: Arc::new(config), log_dir: None, has_remote_leader: false }
+    LogOpen { log: LOG, topic: Arc::from("t"), config: Arc::new(config), log_dir: None, has_remote_leader: true }
 }
 
 fn disks() -> Disks {
