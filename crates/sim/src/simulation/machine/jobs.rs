@@ -147,6 +147,10 @@ impl Machine {
     fn clean(&mut self, clean: &LogClean, original: LogId) -> Option<DiskReport> {
         let process = self.process.as_ref()?;
         let before = (!self.plan.is_manual).then(|| dump::load(&process.manager, clean.log));
+        let is_partial = before.iter().filter(|_| self.log_history.damaged.contains_key(&original)).any(|before| {
+            let ends = dump::headers(clean.log, before).0.into_iter().map(|header| header.next_offset());
+            ends.chain([Default::default()]).any(|offset| self.read_error(clean.log, offset).is_some())
+        });
         let done = process.manager.clean(clean);
         if done.is_err() {
             self.log_history.half_cleaned.insert(original);
@@ -157,6 +161,8 @@ impl Machine {
             self.log_history.cleaned.insert(original);
             let after = dump::load(&process.manager, clean.log);
             match before {
+                // The contents lack a damaged batch, which may be a key's latest record or a marker.
+                Some(_) if is_partial => {}
                 Some(before) => {
                     self.anomalies.extend(compaction::compare(original, &before, &after, round.first_dirty_offset))
                 }
