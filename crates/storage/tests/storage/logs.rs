@@ -538,7 +538,7 @@ fn logs_are_balanced_across_log_dirs(harness: &Harness) {
     assert_eq!(usage.iter().map(|log_dir| log_dir.logs.len()).collect::<Vec<_>>(), [3, 3]);
     assert!(usage.iter().all(|log_dir| log_dir.is_online && log_dir.total_bytes > Some(0)));
     // A requested log directory is honoured.
-    let request = ottla_protocol::log::LogOpen { log_dir: Some(usage[1].id), ..open_request(log(6), "many", config()) };
+    let request = LogOpen { log_dir: Some(usage[1].id), ..open_request(log(6), "many", config()) };
     assert_eq!(node.open(&request).unwrap().log_dir, usage[1].id);
     drop(node);
     // Each log is found in its directory, regardless of the order of `log.dirs`.
