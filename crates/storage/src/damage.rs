@@ -4,16 +4,17 @@
 use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
-use ottla_protocol::records::{BatchBuilder, HEADER_BYTES};
+use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES};
 
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::names::{CLEANED, FileKind, REBUILD_MARKER, append_suffix};
-use crate::segment::remove_if_exists;
 pub use crate::segment::{BatchInfo, Boundary, Damage, Expected, Found, Verifier};
+use crate::segment::{BatchScanner, Step, remove_if_exists};
 use crate::{Disk, DiskFile, FileMode};
 
 /// The smallest unit that a device writes atomically.
@@ -55,9 +56,16 @@ pub(crate) fn gap_batch(offsets: &Range<Offset>, epoch: Option<LeaderEpoch>) -> 
     epoch.into_iter().fold(builder, BatchBuilder::leader_epoch).build()
 }
 
-/// Returns whether a power loss can explain damage to unflushed batches. A write that did not reach the device leaves
-/// zeros in one of the sectors of the first damaged batch, whose size is `batch_bytes` if its header is readable.
-pub(crate) fn is_torn_write(file: &dyn DiskFile, damage: &Damage, batch_bytes: Option<u32>) -> bool {
+/// Returns whether a crash can explain damage to unflushed batches. Either the file ends within the first damaged
+/// batch, or a write that did not reach the device has left zeros in one of that batch's sectors.
+pub(crate) fn is_torn_write(file: &Arc<dyn DiskFile>, file_bytes: u64, damage: &Damage) -> bool {
+    let batch_bytes = match BatchScanner::new(Arc::clone(file), damage.bytes.start, file_bytes).next_header() {
+        Ok(Step::Corrupt { reason: BatchError::Incomplete { .. }, .. }) if damage.bytes.end >= file_bytes => {
+            return true;
+        }
+        Ok(Step::Batch { header, .. }) => Some(header.size_bytes),
+        Ok(Step::Corrupt { .. } | Step::End) | Err(_) => None,
+    };
     let base_offset = damage.offsets.start.get().to_be_bytes();
     let batch_end = damage.bytes.end.min(damage.bytes.start + batch_bytes.map_or(HEADER_BYTES as u64, u64::from));
     let mut sector = [0; SECTOR_BYTES];

@@ -179,13 +179,11 @@ impl StoredSegment {
     /// # Errors
     /// Fails if the file exists but cannot be opened. A failed read counts as damage.
     pub fn scan(&self, disk: &dyn Disk) -> Result<impl Iterator<Item = Found> + use<>, StorageError> {
-        let verifier = match disk.open(&self.path, FileMode::Read) {
+        let file = match disk.open(&self.path, FileMode::Read) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            file => {
-                let file = file.context("open", &self.path)?;
-                Some(Verifier::new(file, self.expected.clone(), Boundary::new(0, self.base)))
-            }
+            file => Some(file.context("open", &self.path)?),
         };
+        let verifier = file.clone().map(|file| Verifier::new(file, self.expected.clone(), Boundary::new(0, self.base)));
         let Expected { size_bytes, end_offset, .. } = self.expected;
         let (tail, mut next_offset) = (self.tail, self.base);
         let required_end = tail.map_or(if verifier.is_some() { self.base } else { end_offset }, |it| it.recovery_point);
@@ -201,7 +199,8 @@ impl StoredSegment {
             if let (Found::Damage(damage), Some(tail)) = (&mut item, tail)
                 && damage.offsets.end == end_offset
             {
-                if tail.may_be_torn && damage.offsets.start >= tail.recovery_point {
+                let is_unflushed = tail.may_be_torn && damage.offsets.start >= tail.recovery_point;
+                if is_unflushed && file.as_ref().is_some_and(|file| damage::is_torn_write(file, size_bytes, damage)) {
                     return None;
                 }
                 damage.offsets.end = tail.recovery_point.max(damage.offsets.start);
@@ -225,7 +224,8 @@ impl StoredSegment {
         }
     }
 
-    /// Gives up the records of the damaged ranges that `is_selected` accepts. Returns the files that keep the removed bytes.
+    /// Gives up the records of the damaged ranges that `is_selected` accepts. Returns the files that keep the removed
+    /// bytes.
     ///
     /// # Errors
     /// See [`damage::give_up`]. The ranges that were given up before the error stay given up.

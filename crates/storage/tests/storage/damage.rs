@@ -9,6 +9,7 @@ use ottla_protocol::ids::{LeaderEpoch, Timestamp};
 use ottla_protocol::log::{CleanupPolicy, LogConfig, LogOpen, LogRepair, LogScrub, LogWrite, StorageErrorKind};
 use ottla_protocol::records::patch;
 use ottla_storage::damage::{Boundary, Expected, Found, Verifier, give_up};
+use ottla_storage::stopped::{OpenOptions, StoppedLogs};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, FileMode, MemDisk, Operation};
 
 use self::fixture::{END, Harm, Moment, Replica, Topic};
@@ -301,4 +302,22 @@ fn a_damaged_topic_id_never_empties_the_only_copy_of_a_log() {
     }
     let remove = |disk: &MemDisk| disk.remove_file(path).unwrap();
     assert_eq!((end_after(false, &remove), end_after(true, &remove)), (Err(StorageErrorKind::Corrupt), Ok(at(0))));
+}
+
+#[test]
+fn a_stopped_log_is_verified_by_the_same_rule_for_torn_writes_as_in_recovery() {
+    let original = MemDisk::new(1);
+    let node = Harness::on(&original).start();
+    open(&node, config());
+    fill(&node, 0, 2);
+    let path = Path::new("/data/d0/t-0/00000000000000000000.log");
+    let len = original.file_len(path).unwrap();
+    let has_damage = |harm: &dyn Fn(&MemDisk)| {
+        let disk = original.crash(CrashKind::Process);
+        harm(&disk);
+        let logs = StoppedLogs::open(&disk, path, OpenOptions::default()).unwrap();
+        logs.segments[0].scan(&disk).unwrap().any(|found| matches!(found, Found::Damage(_)))
+    };
+    assert!(has_damage(&|disk| disk.flip_bit(path, len - 5, 0).unwrap()));
+    assert!(!has_damage(&|disk| disk.open(path, FileMode::Write).unwrap().set_len(len - 5).unwrap()));
 }

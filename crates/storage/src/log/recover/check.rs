@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
-use ottla_protocol::records::{BatchError, BatchHeader};
+use ottla_protocol::records::BatchHeader;
 
 use super::Recovery;
 use super::producers::{apply, replay};
@@ -238,9 +238,8 @@ impl Recovery<'_> {
         let len = file.len().context("stat", path)?;
         let first = BatchScanner::new(Arc::clone(&file), damage.bytes.start, len).next_header();
         let is_last = damage.bytes.end >= len;
-        let is_incomplete = is_last && matches!(first, Ok(Step::Corrupt { reason: BatchError::Incomplete { .. }, .. }));
         let batch_bytes = if let Ok(Step::Batch { header, .. }) = first { Some(header.size_bytes) } else { None };
-        let is_torn = is_incomplete || is_torn_write(&*file, damage, batch_bytes);
+        let is_torn = is_torn_write(&file, len, damage);
         let is_flushed = damage.offsets.start < self.recovery_point();
         if !is_last && (is_flushed || !is_torn) {
             return Ok(true);
