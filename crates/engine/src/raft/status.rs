@@ -21,8 +21,6 @@ pub struct QuorumStatus {
     pub leader_high_watermark: Offset,
     /// Whether this controller may have lost votes or records, and so does not count toward a majority by default.
     pub is_recovering: bool,
-    /// While this controller lacks records that it once had, the offset that its log had reached.
-    pub lost_end_offset: Option<Offset>,
     /// Whether a metadata file is known to be damaged and has not been replaced yet.
     pub is_damaged: bool,
 }
@@ -39,7 +37,6 @@ impl Raft {
             high_watermark: self.high_watermark,
             leader_high_watermark: self.leader_high_watermark.max(self.high_watermark),
             is_recovering: self.is_recovering(),
-            lost_end_offset: Some(self.claimed_log_end()).filter(|end| *end > self.log.end()).map(|(_, offset)| offset),
             is_damaged: !self.repair.damaged.is_empty(),
         }
     }
