@@ -9,7 +9,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
-use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES};
+use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, parse_header};
 
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::names::{CLEANED, FileKind, REBUILD_MARKER, append_suffix};
@@ -19,6 +19,8 @@ use crate::{Disk, DiskFile, FileMode};
 
 /// The smallest unit that a device writes atomically.
 const SECTOR_BYTES: usize = 512;
+/// The position in a batch of the first byte that its CRC covers.
+pub(crate) const CHECKSUMMED_FROM: usize = 21;
 /// The size of each read when a file is copied.
 const COPY_BYTES: u64 = 256 << 10;
 
@@ -76,7 +78,7 @@ pub(crate) fn is_torn_write(file: &Arc<dyn DiskFile>, file_bytes: u64, damage: &
         // An intact batch starts with the high bytes of its base offset, and usually ends with one zero.
         let is_telling = match base_offset.get(..bytes.len()).filter(|_| start == damage.bytes.start) {
             Some(expected) => expected.iter().any(|byte| *byte != 0),
-            None => bytes.len() > 1,
+            None => bytes.len() > 1 || is_only_last_byte_wrong(file.as_ref(), damage.bytes.start..end),
         };
         if is_telling && file.read_exact_at(start, bytes).is_ok() && bytes.iter().all(|byte| *byte == 0) {
             return true;
@@ -84,6 +86,15 @@ pub(crate) fn is_torn_write(file: &Arc<dyn DiskFile>, file_bytes: u64, damage: &
         start = end;
     }
     damage.bytes.is_empty()
+}
+
+/// Returns whether the damaged batch in `range` would have a valid checksum with another last byte.
+fn is_only_last_byte_wrong(file: &dyn DiskFile, range: Range<u64>) -> bool {
+    let mut bytes = vec![0; usize::try_from(range.end - range.start).unwrap_or(0)];
+    let header = file.read_exact_at(range.start, &mut bytes).ok().and_then(|()| parse_header(&bytes).ok());
+    let Some((header, [rest @ .., _])) = header.zip(bytes.get(CHECKSUMMED_FROM..)) else { return false };
+    let crc = crc32c::crc32c(rest);
+    (1..=u8::MAX).any(|last| crc32c::crc32c_append(crc, &[last]) == header.crc)
 }
 
 /// Durably copies `bytes` of `file`, which held the records from `offset` on, to a new file in `dir`. Returns its path.
@@ -175,4 +186,31 @@ fn copy(from: &dyn DiskFile, range: Range<u64>, to: &dyn DiskFile, position: u64
         start = end;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::Timestamp;
+    use ottla_protocol::records::{NewRecord, RecordHeader};
+
+    use super::*;
+    use crate::MemDisk;
+
+    #[test]
+    fn a_batch_is_torn_if_its_last_byte_is_alone_in_a_sector_and_was_not_written() {
+        // A record without headers ends with a zero.
+        for (headers, is_torn) in [(&[RecordHeader { key: b"k", value: Some(b"v") }][..], true), (&[], false)] {
+            let mut batch = BatchBuilder::new().base_offset(Offset::new(7));
+            batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: Some(b"value"), headers });
+            let mut batch = batch.build().to_vec();
+            let damaged = if is_torn { batch.len() - 1 } else { batch.len() - 2 };
+            batch[damaged] = 0;
+            let bytes = (SECTOR_BYTES + 1 - batch.len()) as u64..SECTOR_BYTES as u64 + 1;
+            let file = MemDisk::new(0).open(Path::new("/log"), FileMode::Create).unwrap();
+            file.write_at(bytes.start, &[IoSlice::new(&batch)]).unwrap();
+            let offsets = Offset::new(7)..Offset::new(8);
+            let damage = Damage { bytes, offsets, reason: String::new(), is_unreadable: false };
+            assert_eq!(is_torn_write(&file, damage.bytes.end, &damage), is_torn);
+        }
+    }
 }

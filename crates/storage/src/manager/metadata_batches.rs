@@ -9,14 +9,13 @@ use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
 use ottla_protocol::records::{BatchHeader, BatchView, ControlType, HEADER_BYTES, batches, parse_header};
 
+use crate::damage::CHECKSUMMED_FROM;
 use crate::error::IoResultExt;
 use crate::files::names::FileKind;
 use crate::{Disk, FileMode};
 
 /// A disk writes sectors of this many bytes atomically.
 const SECTOR_BYTES: u64 = 512;
-/// The position in a batch of the first byte that its CRC covers.
-const CHECKSUMMED_FROM: usize = 21;
 /// The end of a hole that no intact batch or later segment follows.
 pub(super) const UNBOUNDED: Offset = Offset::new(i64::MAX);
 

@@ -225,6 +225,9 @@ impl Verifier {
             let is_confirmed = candidate.end() < self.expected.size_bytes
                 || candidate.header.next_offset() == self.expected.end_offset;
             match self.check_run(start) {
+                // Damaged bytes held at least one offset. A batch that leaves them none has a damaged base offset too,
+                // which only a log with gaps cannot tell from the next batch.
+                Ok(()) if start.next_offset == next_offset && self.expected.allows_gaps => from = start.position + 1,
                 Ok(()) if start.position > position || (start.next_offset > next_offset && is_confirmed) => {
                     return Some(start);
                 }

@@ -90,6 +90,24 @@ fn replicas_that_are_damaged_in_different_places_repair_each_other() {
     }
 }
 
+/// A Kafka broker sends its batches without verifying them.
+#[test]
+fn a_copy_that_is_damaged_too_is_not_written() {
+    let intact = Replica::new(Topic::Plain);
+    let file = &intact.files(".log")[1];
+    let mut replica = intact.damaged(Moment::Running, |it| it.harm(file, Harm::Flip(intact.boundaries(file)[1] + 65)));
+    replica.heal(&[]);
+    let from = replica.damage()[0].start;
+    let (copy, _) = intact.read(from, false).unwrap();
+    // The base offset, the leader epoch, which the CRC does not cover either, and a record.
+    for (position, is_written) in [(Some(6), false), (Some(14), false), (Some(65), false), (None, true)] {
+        let mut records = copy.to_vec();
+        position.into_iter().for_each(|position| records[position] ^= 4);
+        let written = replica.node().repair(&LogRepair { log: LOG, from: at(from), records: records.into() }).unwrap();
+        assert_eq!(written > 0, is_written, "byte {position:?}");
+    }
+}
+
 #[test]
 fn segments_that_are_missing_with_all_their_files_are_fetched_again() {
     let source = Replica::new(Topic::Plain);
@@ -123,6 +141,33 @@ fn a_replica_that_has_compacted_more_or_less_can_be_the_source() {
     }
     dirty.heal(&[]);
     assert_eq!(dirty.damage(), []);
+}
+
+/// Where offset gaps are normal, nothing else shows that the second batch has lost its base offset.
+#[test]
+fn a_lost_write_that_ends_in_the_base_offset_of_a_compacted_batch_loses_no_record() {
+    let source = Replica::new(Topic::Compacted);
+    let file = &source.files(".log")[0];
+    for boundary in source.boundaries(file).into_iter().skip(1) {
+        let mut content = source.content(file);
+        content[30..usize::try_from(boundary).unwrap() + 8].fill(0);
+        let mut replica = source.damaged(Moment::Running, |it| it.overwrite(file, &content));
+        replica.heal(&[&source]);
+        replica.assert_matches(&source, &format!("byte {boundary}"));
+    }
+}
+
+#[test]
+fn a_bad_sector_does_not_prevent_the_start_after_a_failed_flush() {
+    let source = Replica::new(Topic::Plain);
+    let file = source.files(".log").pop().unwrap();
+    let mut replica = source.damaged(Moment::Crashed, |it| {
+        it.overwrite("../ottla.flush.failed", b"");
+        it.harm(&file, Harm::Unreadable(70));
+    });
+    replica.heal(&[&source]);
+    replica.catch_up(&source);
+    replica.assert_matches(&source, "");
 }
 
 #[test]

@@ -323,7 +323,8 @@ fn pages_of_a_failed_flush_are_rewritten_on_restart() {
         let node = Harness::on(&disk).journaled_if(seed % 2 == 1).start();
         open(&node, config());
         let first = fill(&node, 0, 2);
-        let failing = vec![(Operation::Sync, "/t-0/".to_owned()), (Operation::Sync, "ottla.journal".to_owned())];
+        let files = if seed % 4 == 0 { "/t-0/partition.metadata" } else { "/t-0/" };
+        let failing = vec![(Operation::Sync, files.to_owned()), (Operation::Sync, "ottla.journal".to_owned())];
         disk.set_faults(FaultPlan { failing, ..FaultPlan::default() });
         assert_eq!(node.flush(LOG, at(first)).unwrap_err().kind, StorageErrorKind::Io);
         drop(node);
