@@ -3,9 +3,10 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use ottla_protocol::ErrorCode;
 use serde_json::{Value, json};
 
-use super::client::{Client, batch};
+use super::client::{Client, batch, error_codes, fetch_request};
 use super::cluster::{create_topic, join, start_first_node};
 use super::process::{Node, TEST_TIMEOUT, TempDir, run_json};
 
@@ -53,7 +54,7 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
     let node = Node::start_on(&data, &[]);
     let mut client = Client::connect(node.kafka);
     create_topic(&mut client, "orders", &[1]);
-    for values in [["a", "b"], ["damaged", "d"], ["e", "f"]] {
+    for values in [["a", "b"], ["damaged", "d"], ["e", "f"], ["rotten", "h"], ["i", "j"]] {
         client.produce("orders", batch(&values)).unwrap().unwrap();
     }
     assert_eq!(run_json(&["log", "verify", &data]).0, 8, "the node holds the lock");
@@ -61,34 +62,49 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
     assert_eq!(run_json(&["log", "verify", &data]), (0, json!([])));
     let segment = dir.join("data/orders-0/00000000000000000000.log");
     let mut bytes = std::fs::read(&segment).unwrap();
-    let position = bytes.windows(7).position(|it| it == b"damaged").unwrap();
-    bytes[position] ^= 1;
+    for value in [&b"damaged"[..], b"rotten"] {
+        let position = bytes.windows(value.len()).position(|it| it == value).unwrap();
+        bytes[position] ^= 1;
+    }
     std::fs::write(&segment, &bytes).unwrap();
 
     let node = Node::start_on(&data, &["--set", "ottla.log.scrub.interval.ms=100"]);
     let deadline = Instant::now() + TEST_TIMEOUT;
-    while node.metrics()["ottla_log_unrepairable_ranges"] == 0.0 {
+    while node.metrics()["ottla_log_unrepairable_ranges"] < 2.0 {
         assert!(Instant::now() < deadline, "the damage was not found");
         std::thread::sleep(Duration::from_millis(10));
     }
     let check = failed_check(&node, "unrepairable_records");
-    assert_eq!(
-        (&check["status"], &check["subjects"]),
-        (&json!("failing"), &json!(["orders-0 on broker 1 (offsets 2 to 3)"]))
-    );
+    let subjects = json!(["orders-0 on broker 1 (offsets 2 to 3)", "orders-0 on broker 1 (offsets 6 to 7)"]);
+    assert_eq!((&check["status"], &check["subjects"]), (&json!("failing"), &subjects));
+    let mut client = Client::connect(node.kafka);
+    for offset in [0, 4, 8] {
+        assert_eq!(client.fetch("orders", offset).unwrap().len(), 2, "a fetch ends before the damage");
+    }
+    let response = client.request(12, &fetch_request("orders", 3, 0)).unwrap();
+    assert_eq!(error_codes(&response), [ErrorCode::CorruptMessage.code()]);
     assert_eq!(run_json(&["topic", "list", "-b", &node.kafka.to_string()]).1[0]["impaired_partitions"], 1);
     assert_eq!(node.get("/readyz").1, "ready\n", "the other partitions must stay reachable");
     assert_eq!(node.stop().code(), Some(0));
 
-    for (command, expected) in [(&["verify"][..], 10), (&["repair"], 11), (&["repair", "--dry-run"], 0)] {
+    for (command, expected) in [
+        (&["verify"][..], 10),
+        (&["repair", "--yes"], 11),
+        (&["repair", "--offset=4", "--yes"], 11),
+        (&["repair", "--offset=3"], 11),
+        (&["repair", "--offset=3", "--dry-run"], 0),
+    ] {
         let (code, ranges) = run_json(&[&["log"], command, &[&data]].concat());
         assert_eq!((code, &ranges[0]["first_offset"], &ranges[0]["last_offset"]), (expected, &json!(2), &json!(3)));
         assert_eq!(std::fs::read(&segment).unwrap(), bytes, "{command:?} must change nothing");
     }
+    assert_eq!(run_json(&["log", "repair", &data, "--offset=7", "--yes"]).0, 0);
+    let (_, left) = run_json(&["log", "verify", &data]);
+    assert_eq!((left.as_array().unwrap().len(), &left[0]["first_offset"]), (1, &json!(2)));
     assert_eq!(run_json(&["log", "repair", &data, "--yes"]).0, 0);
     assert_eq!(run_json(&["log", "verify", &segment]).0, 0);
     let node = Node::start_on(&data, &[]);
-    assert_eq!(Client::connect(node.kafka).fetch_all("orders").unwrap().len(), 4);
+    assert_eq!(Client::connect(node.kafka).fetch_all("orders").unwrap().len(), 6);
     // The node first rebuilds the partition's producer state, which it reports as a repair in progress.
     let deadline = Instant::now() + TEST_TIMEOUT;
     while run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0 != 0 {
