@@ -8,10 +8,20 @@ use alloc::string::String;
 use core::fmt;
 
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::{ApiVersionsRequest, RequestBody};
+use ottla_protocol::messages::{ApiVersionsRequest, FetchRequest, RequestBody};
 
 /// The replica id for reading from a replica that need not be the leader. Tools, unclean recovery and repairs use it.
 pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
+
+/// The tagged field with which a replica that unclean recovery inspects reports the leader epoch of its last committed
+/// record, as an `int32`. Apache Kafka numbers its tags from 0, and ignores unknown ones (KIP-482).
+pub(crate) const COMMITTED_EPOCH_TAG: u32 = 20_300;
+
+/// Returns whether a fetch claims to come from a broker that repairs its log (ADR 0019). Tools use the same replica id,
+/// but have no broker epoch.
+pub(crate) const fn is_repair(request: &FetchRequest) -> bool {
+    request.replica_state.replica_id == DEBUGGING_REPLICA_ID && request.replica_state.replica_epoch >= 0
+}
 
 /// Where a node listens for other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,5 +1,6 @@
 //! OffsetForLeaderEpoch: returns the end offset of a leader epoch (API key 23; KIP-101, KIP-279, KIP-320).
 
+use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::LogId;
@@ -8,8 +9,8 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset,
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use crate::metadata::{Image, TopicRef, locate};
-use crate::peer::DEBUGGING_REPLICA_ID;
-use crate::replica::Replicas;
+use crate::peer::{COMMITTED_EPOCH_TAG, DEBUGGING_REPLICA_ID};
+use crate::replica::{Replica, Replicas};
 
 /// A leader epoch and the offset after its last record. Each value is `None` if it is unknown.
 type EpochEnd = (Option<LeaderEpoch>, Option<Offset>);
@@ -29,7 +30,8 @@ pub(crate) fn offset_for_leader_epoch(
     let is_inspection = body.replica_id == DEBUGGING_REPLICA_ID;
     let topics = body.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|requested| {
-            let found = locate(image, TopicRef::Name(&topic.topic), requested.partition).and_then(|log| {
+            let log = locate(image, TopicRef::Name(&topic.topic), requested.partition);
+            let found = log.and_then(|log| {
                 if is_inspection {
                     inspect(log, requested, replicas, is_lost(log))
                 } else {
@@ -37,13 +39,19 @@ pub(crate) fn offset_for_leader_epoch(
                 }
             });
             let (epoch, end) = found.unwrap_or_default();
-            EpochEndOffset {
+            let mut entry = EpochEndOffset {
                 partition: requested.partition,
                 error_code: found.err().unwrap_or(ErrorCode::None).code(),
                 leader_epoch: epoch.map_or(-1, LeaderEpoch::get),
                 end_offset: end.map_or(-1, Offset::get),
                 ..Default::default()
+            };
+            let inspected = log.ok().filter(|_| is_inspection && found.is_ok()).and_then(|log| replicas.get(log));
+            if let Some(epoch) = inspected.filter(|it| it.leader().is_none()).and_then(Replica::committed_epoch) {
+                let field = Bytes::copy_from_slice(&epoch.get().to_be_bytes());
+                entry.unknown_tagged_fields.push(COMMITTED_EPOCH_TAG, field);
             }
+            entry
         });
         let partitions = partitions.collect();
         OffsetForLeaderTopicResult { topic: topic.topic, partitions, ..Default::default() }

@@ -61,6 +61,17 @@ impl Replica {
         found.map_or((None, self.log_end_offset), |found| (Some(found.leader_epoch), found.end_offset))
     }
 
+    /// Returns the leader epoch of the last record that this replica knows to be committed.
+    pub(crate) fn committed_epoch(&self) -> Option<LeaderEpoch> {
+        self.epoch_below(self.high_watermark)
+    }
+
+    /// Returns the leader epoch of the record before `end`, unless that record is below the log start offset.
+    pub(super) fn epoch_below(&self, end: Offset) -> Option<LeaderEpoch> {
+        let last = Offset::from_wire(end.get() - 1).filter(|last| *last >= self.log_start_offset)?;
+        self.derived.with_epochs(|epochs| epochs.epoch_at(last))
+    }
+
     fn with_leader_epochs<T>(&self, read: impl FnOnce(&EpochCache) -> T) -> T {
         // Clamp the start of the current epoch, because the log start offset may have advanced past it.
         let start = self.leader_epoch_start.max(self.log_start_offset);

@@ -5,6 +5,9 @@
 //! own (figure 8 of the Raft paper). Members of the last known ELR had every committed record when they crashed. So the
 //! best log among those members takes precedence. Another replica's log wins only if it contains that whole log and
 //! more.
+//!
+//! A member loses that precedence if it ends in an earlier epoch than a record that another replica knows to be
+//! committed. Its disk may be outdated, and hold records that it had truncated long ago.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -39,6 +42,8 @@ pub(super) enum ReplicaLog {
         end: LogEnd,
         /// The result of a follow-up query, if any: an earlier leader epoch, and where that epoch ends in this log.
         prefix: Option<(LeaderEpoch, LogEnd)>,
+        /// The leader epoch of the last record below the replica's high watermark.
+        committed_epoch: Option<LeaderEpoch>,
     },
     /// The broker has restarted without the log directory.
     Lost,
@@ -82,7 +87,14 @@ pub(super) enum Choice {
 /// Among equal logs, the first candidate with `was_complete` wins, because an out-of-sync replica may have missed a
 /// DeleteRecords request.
 pub(super) fn choose(candidates: &[Candidate]) -> Option<Choice> {
-    let (complete, mut others): (Vec<Candidate>, Vec<Candidate>) = candidates.iter().partition(|it| it.was_complete);
+    let committed_epoch = |it: &Candidate| match it.log {
+        ReplicaLog::Online { committed_epoch, .. } => committed_epoch,
+        ReplicaLog::Lost | ReplicaLog::Unreported => None,
+    };
+    let committed = candidates.iter().filter_map(committed_epoch).max();
+    let is_outdated = |it: &Candidate| matches!(it.log, ReplicaLog::Online { end, .. } if end.epoch.is_some() && end.epoch < committed);
+    let (complete, mut others): (Vec<Candidate>, Vec<Candidate>) =
+        candidates.iter().partition(|it| it.was_complete && !is_outdated(it));
     let Some((fallback, base)) = best(&complete) else {
         let unreported = complete.iter().find(|it| it.log == ReplicaLog::Unreported).copied();
         return unreported.or_else(|| Some(best(&others)?.0)).map(|it| Choice::Leader(it.node));
@@ -108,7 +120,7 @@ fn best(candidates: &[Candidate]) -> Option<(Candidate, LogEnd)> {
 /// Returns whether `log` extends the log that ends at `base`. Returns `Err(epoch)` if the caller must first query where
 /// `epoch` ends in `log`.
 fn extends(log: ReplicaLog, base: LogEnd) -> Result<bool, LeaderEpoch> {
-    let ReplicaLog::Online { end, prefix } = log else { return Ok(false) };
+    let ReplicaLog::Online { end, prefix, .. } = log else { return Ok(false) };
     if end.offset <= base.offset || !end.is_ahead_of(base) {
         return Ok(false);
     }
@@ -136,9 +148,17 @@ mod tests {
 
     /// Runs the comparison to completion and returns the index of the elected log.
     fn elect(logs: &[(&[i32], bool)]) -> usize {
+        elect_with(logs, |_| None)
+    }
+
+    fn elect_with(logs: &[(&[i32], bool)], committed_epoch: impl Fn(&[i32]) -> Option<i32>) -> usize {
         let candidate = |(id, (log, was_complete)): (i32, &(&[i32], bool))| Candidate {
             node: NodeId::new(id),
-            log: ReplicaLog::Online { end: end_up_to(log, i32::MAX), prefix: None },
+            log: ReplicaLog::Online {
+                end: end_up_to(log, i32::MAX),
+                prefix: None,
+                committed_epoch: committed_epoch(log).map(LeaderEpoch::new),
+            },
             was_complete: *was_complete,
         };
         let mut candidates: Vec<Candidate> = (0..).zip(logs).map(candidate).collect();
@@ -173,6 +193,13 @@ mod tests {
     }
 
     #[test]
+    fn an_outdated_member_of_the_last_known_elr_loses_to_committed_records_of_a_later_epoch() {
+        let logs = [(&[1, 1][..], true), (&[1, 2, 2, 2], false)];
+        assert_eq!(elect_with(&logs, |log| log.get(2).copied()), 1);
+        assert_eq!(elect_with(&logs, |log| log.first().copied()), 0);
+    }
+
+    #[test]
     fn a_lost_log_is_never_elected() {
         let candidate = |id, log, was_complete| Candidate { node: NodeId::new(id), log, was_complete };
         let lost = candidate(1, ReplicaLog::Lost, true);
@@ -189,6 +216,7 @@ mod tests {
             mut committed in prop::collection::vec((0..4).prop_map(|epoch| epoch * 10), 0..8),
             shapes in prop::collection::vec((0..10usize, 0..4usize, 0..4i32, any::<bool>()), 1..5),
             intact in any::<prop::sample::Index>(),
+            known in 0..8usize,
         ) {
             committed.sort_unstable();
             let intact = intact.index(shapes.len());
@@ -204,7 +232,8 @@ mod tests {
                 (log, was_complete || is_intact)
             }).collect();
             let borrowed: Vec<(&[i32], bool)> = logs.iter().map(|(log, was)| (&log[..], *was)).collect();
-            prop_assert!(logs[elect(&borrowed)].0.starts_with(&committed), "{logs:?}");
+            let known = |log: &[i32]| log.iter().zip(&committed).take(known).take_while(|(a, b)| a == b).last().map(|it| *it.0);
+            prop_assert!(logs[elect_with(&borrowed, known)].0.starts_with(&committed), "{logs:?}");
         }
     }
 }

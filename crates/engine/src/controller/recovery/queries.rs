@@ -16,7 +16,7 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::choice::{LogEnd, ReplicaLog};
-use crate::peer::{CallId, DEBUGGING_REPLICA_ID, Link};
+use crate::peer::{COMMITTED_EPOCH_TAG, CallId, DEBUGGING_REPLICA_ID, Link};
 use crate::time::Mono;
 
 /// The initial backoff, in ms. A query usually fails because the broker's metadata lags briefly.
@@ -145,7 +145,10 @@ fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
     match ErrorCode::from_code(entry.error_code) {
         Some(ErrorCode::None) => {
             let (epoch, offset) = (LeaderEpoch::from_wire(entry.leader_epoch), Offset::from_wire(entry.end_offset)?);
-            Some(ReplicaLog::Online { end: LogEnd { epoch, offset }, prefix: None })
+            let field = entry.unknown_tagged_fields.iter().find(|(tag, _)| *tag == COMMITTED_EPOCH_TAG);
+            let committed_epoch =
+                field.and_then(|(_, it)| LeaderEpoch::from_wire(i32::from_be_bytes(*it.first_chunk()?)));
+            Some(ReplicaLog::Online { end: LogEnd { epoch, offset }, prefix: None, committed_epoch })
         }
         Some(ErrorCode::LogDirNotFound) => Some(ReplicaLog::Lost),
         Some(ErrorCode::NotLeaderOrFollower) => Some(ReplicaLog::Unreported),
