@@ -54,7 +54,7 @@ impl Replica {
         done: &mut impl Extend<Completion>,
         events: &mut Events<'_>,
     ) {
-        self.flush_in_flight = None;
+        self.end_flush();
         self.on_storage_error(error, done, events);
     }
 
@@ -67,7 +67,7 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        let requested = self.flush_in_flight.take();
+        let requested = self.end_flush();
         // A flush that covers less than requested would leave producers waiting forever, so it is treated as
         // unexpected.
         let requested = requested.filter(|requested| *requested <= report.up_to && self.is_online());
@@ -106,6 +106,12 @@ impl Replica {
         } else if self.flushed_offset < self.log_end_offset && self.flush_due.is_none() {
             self.flush_due = self.config.log.flush_ms.map(|ms| now.mono.plus_ms(ms));
         }
+    }
+
+    /// Returns the end offset of the flush that was in flight.
+    const fn end_flush(&mut self) -> Option<Offset> {
+        self.is_truncation_postponed = false;
+        self.flush_in_flight.take()
     }
 
     fn flush(&mut self, effects: &mut Effects) {

@@ -41,10 +41,14 @@ impl FetchPosition {
 
 impl Replica {
     /// Returns the position for the next fetch, or `None` until all previously fetched records are written and, if
-    /// required, flushed.
+    /// required, flushed. A flush that nothing waits for, such as that of `flush.ms`, does not delay the fetch.
     pub(crate) fn fetch_position(&self) -> Option<FetchPosition> {
-        let is_ready =
-            self.is_online() && !self.is_leader() && self.is_idle() && self.ackable_offset == self.next_offset;
+        let is_ready = self.is_online()
+            && !self.is_leader()
+            && self.in_flight.is_empty()
+            && self.ackable_offset == self.next_offset
+            && !self.is_reopening()
+            && !self.is_truncation_postponed;
         is_ready.then(|| FetchPosition {
             from: self.next_offset,
             last_epoch: self.last_epoch(),
@@ -55,8 +59,7 @@ impl Replica {
 
     /// Returns the epoch of the last record, ignoring epochs that have no records.
     fn last_epoch(&self) -> Option<LeaderEpoch> {
-        let last = Offset::from_wire(self.log_end_offset.get() - 1).filter(|last| *last >= self.log_start_offset)?;
-        self.derived.with_epochs(|epochs| epochs.epoch_at(last))
+        self.epoch_below(self.log_end_offset)
     }
 
     /// Appends batches fetched from the leader. A partial batch at the end is dropped. The batches must come from a
@@ -111,6 +114,9 @@ impl Replica {
         let Some(first) = pending.first() else { return Ok(()) };
         let base = first.base_offset;
         if let Some(start) = new_start {
+            if self.postpone_truncation() {
+                return Ok(());
+            }
             self.log_start_target.raise(self.log_start_offset);
             self.truncate_fully_and_start_at(start, effects);
         }

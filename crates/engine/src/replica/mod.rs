@@ -144,6 +144,8 @@ pub(crate) struct Replica {
     flush_in_flight: Option<Offset>,
     /// Whether the flush of a deleted log with the same id is still in flight. This replica starts none until then.
     pub(crate) is_flush_blocked: bool,
+    /// Whether this follower has stopped fetching until the flush in flight is reported, because it must truncate.
+    is_truncation_postponed: bool,
     /// The `flush.ms` deadline.
     flush_due: Option<Mono>,
     /// The log's producer state and leader epoch cache.
@@ -209,6 +211,7 @@ impl Replica {
             flushed_offset: Offset::ZERO,
             flush_in_flight: None,
             is_flush_blocked: false,
+            is_truncation_postponed: false,
             flush_due: None,
             derived: DerivedState::default(),
             in_flight: VecDeque::new(),

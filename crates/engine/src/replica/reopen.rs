@@ -28,16 +28,29 @@ pub(super) enum ReopenReason {
 }
 
 impl Replica {
-    /// Removes all records at or above `to`.
+    /// Removes all records at or above `to`, unless that must be [postponed](Self::postpone_truncation).
     pub(crate) fn truncate(&mut self, to: Offset, effects: &mut Effects) {
-        self.reopening = Some(ReopenReason::Truncation);
-        effects.push(Effect::Disk(DiskJob::Truncate(self.log, to)));
+        self.start_truncation(DiskJob::Truncate(self.log, to), effects);
     }
 
-    /// Deletes all records and restarts the log at `at`, like Kafka's `truncateFullyAndStartAt`.
+    /// Deletes all records and restarts the log at `at`, like Kafka's `truncateFullyAndStartAt`, unless that must be
+    /// [postponed](Self::postpone_truncation).
     pub(crate) fn truncate_fully_and_start_at(&mut self, at: Offset, effects: &mut Effects) {
-        self.reopening = Some(ReopenReason::Truncation);
-        effects.push(Effect::Disk(DiskJob::TruncateFully(self.log, at)));
+        self.start_truncation(DiskJob::TruncateFully(self.log, at), effects);
+    }
+
+    fn start_truncation(&mut self, job: DiskJob, effects: &mut Effects) {
+        if !self.postpone_truncation() {
+            self.reopening = Some(ReopenReason::Truncation);
+            effects.push(Effect::Disk(job));
+        }
+    }
+
+    /// Returns whether a truncation must wait for the flush in flight, which could otherwise be reported after it. If
+    /// so, the follower fetches again after the flush, and the leader's response calls for the truncation again.
+    pub(super) const fn postpone_truncation(&mut self) -> bool {
+        self.is_truncation_postponed = self.is_flushing();
+        self.is_truncation_postponed
     }
 
     /// Adopts the state of the reopened log.

@@ -137,6 +137,43 @@ fn flush_timer_waits_for_a_truncation() {
     assert_eq!(b.flushes(), [2]);
 }
 
+/// Returns a follower whose `flush.ms` flush of `0..3` is in flight.
+fn flushing_follower() -> Harness {
+    let mut b = follower(log_of(&[1, 1, 1]));
+    Arc::make_mut(&mut b.replica.config.log).flush_ms = Some(100);
+    b.replica.flush_if_due(NOW, &mut b.effects);
+    b.replica.on_flush_timer(Now { mono: b.replica.flush_due().unwrap(), ..NOW }, &mut b.effects);
+    assert_eq!(b.flushes(), [3]);
+    b
+}
+
+/// Otherwise, a slow disk on one follower would delay every `acks=all` write.
+#[test]
+fn follower_fetches_during_a_flush_that_nothing_waits_for() {
+    let mut b = flushing_follower();
+    assert_eq!(b.replica.fetch_position().unwrap().from, Offset::new(3));
+    b.take(&batch(3, 1, 3)).unwrap();
+    assert_eq!(b.appends().len(), 1);
+}
+
+#[test]
+fn truncation_waits_for_a_flush() {
+    let truncations: [fn(&mut Harness); 3] = [
+        |b| b.replica.truncate(Offset::new(2), &mut b.effects),
+        |b| assert!(b.replica.reset_if_unverifiable(Offset::new(3), &mut b.effects)),
+        |b| assert!(b.take(&batch(1, 3, 1)).is_err()),
+    ];
+    for truncate in truncations {
+        let mut b = flushing_follower();
+        truncate(&mut b);
+        assert!(b.effects.is_empty() && b.replica.fetch_position().is_none(), "{:?}", b.effects);
+        b.flushed(3);
+        assert!(b.replica.fetch_position().is_some());
+        truncate(&mut b);
+        assert!(b.replica.is_truncating());
+    }
+}
+
 #[test]
 fn log_is_reset_only_if_the_leader_cannot_verify_its_uncommitted_records() {
     let is_reset = |epochs: &[i32], high_watermark, leader_log_start| {
