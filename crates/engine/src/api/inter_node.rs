@@ -5,7 +5,7 @@ use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::FIRST_BATCHED_ADD_PARTITIONS;
 use crate::input::Request;
-use crate::peer::DEBUGGING_REPLICA_ID;
+use crate::peer::{DEBUGGING_REPLICA_ID, is_repair};
 
 /// Returns whether a request on a broker listener claims to come from another broker. Client quotas do not apply to
 /// such a request, unless it [is denied](is_inter_node_denial).
@@ -28,7 +28,7 @@ pub const fn is_inter_broker_request(request: &Request) -> bool {
 #[expect(clippy::wildcard_enum_match_arm, reason = "no other request has a replica id")]
 pub const fn is_node_request(request: &Request) -> bool {
     match &request.body {
-        RequestBody::Fetch(it) if it.replica_state.replica_id == DEBUGGING_REPLICA_ID => true,
+        RequestBody::Fetch(it) if is_repair(it) => true,
         RequestBody::ListOffsets(it) => it.replica_id >= 0,
         RequestBody::OffsetForLeaderEpoch(it) => it.replica_id >= 0 || it.replica_id == DEBUGGING_REPLICA_ID,
         _ => is_inter_broker_request(request),

@@ -31,7 +31,7 @@ pub(super) struct Scrubber {
     is_urgent: bool,
     /// No step starts before this time.
     not_before: Mono,
-    is_running: bool,
+    pub(super) is_running: bool,
     timer: Option<Mono>,
 }
 

@@ -40,8 +40,9 @@ impl Broker {
     /// Scans all replicas for a missed change notification, and describes the first one found.
     pub(crate) fn find_lost_wakeup(&self, image: &Image, config: &NodeConfig) -> Option<String> {
         let in_session = self.fetches.find_lost_wakeup(View { replicas: &self.replicas, image, config });
+        let may_correct_epochs = self.scrubber.is_running || self.repairs.is_running();
         in_session
-            .or_else(|| self.fetchers.find_lost_wakeup(&self.replicas))
+            .or_else(|| self.fetchers.find_lost_wakeup(&self.replicas, may_correct_epochs))
             .or_else(|| self.isr_proposals.find_lost_wakeup(&self.replicas))
     }
 }

@@ -28,12 +28,8 @@ impl Follower {
     pub(super) fn of(version: i16, body: &FetchRequest) -> Option<Self> {
         let epoch = body.replica_state.replica_epoch;
         let broker_epoch = Some(BrokerEpoch::new(epoch)).filter(|_| version >= FIRST_VERSION_WITH_STATE && epoch >= 0);
-        NodeId::from_wire(Self::replica_id(version, body)).map(|node| Self { node, broker_epoch })
-    }
-
-    /// Returns the request's replica id, which is negative unless a follower sent the request.
-    pub(super) const fn replica_id(version: i16, body: &FetchRequest) -> i32 {
-        if version >= FIRST_VERSION_WITH_STATE { body.replica_state.replica_id } else { body.replica_id }
+        let id = if version >= FIRST_VERSION_WITH_STATE { body.replica_state.replica_id } else { body.replica_id };
+        NodeId::from_wire(id).map(|node| Self { node, broker_epoch })
     }
 
     /// Returns the position that the follower reports for one partition.

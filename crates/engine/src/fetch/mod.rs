@@ -29,7 +29,7 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use ottla_protocol::log::{DiskJob, LogId, ReadSlice, StorageError, Ticket};
+use ottla_protocol::log::{DiskJob, LogId, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 
 use crate::context::{Context, Timer};
@@ -170,8 +170,10 @@ impl Fetches {
             match result {
                 Ok(read) => slot.read = Some(read),
                 Err(error) => {
-                    slot.lookup =
-                        Err(plan::read_error_code(&error, slot.lookup.as_ref().ok(), &fetch.requester, replicas));
+                    let code = plan::read_error_code(&error, slot.lookup.as_ref().ok(), &fetch.requester, replicas);
+                    let found = core::mem::replace(&mut slot.lookup, Err(code)).ok();
+                    let is_follower = fetch.requester.follower.is_some();
+                    slot.before_damage = found.filter(|_| is_follower && error.kind == StorageErrorKind::Corrupt);
                     failed = true;
                 }
             }

@@ -67,6 +67,8 @@ pub(super) struct Slot {
     /// the request.
     pub(super) awaits: Option<LogId>,
     pub(super) read: Option<ReadSlice>,
+    /// What `lookup` held before a follower's read met damage.
+    pub(super) before_damage: Option<PartitionLookup>,
 }
 
 impl Slot {
@@ -123,7 +125,7 @@ impl Fetch {
         }
         let first = self.slots.len();
         let lookup = Err(ErrorCode::UnknownServerError);
-        let slot = |request| Slot { request, denial: None, lookup, awaits: None, read: None };
+        let slot = |request| Slot { request, denial: None, lookup, awaits: None, read: None, before_damage: None };
         self.slots.extend(partitions.into_iter().map(slot));
         self.requester.authorize(&mut self.slots[first..], cx);
     }

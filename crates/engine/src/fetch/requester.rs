@@ -15,7 +15,7 @@ use crate::authorization::{Access, Guard};
 use crate::context::Context;
 use crate::event::Isolation;
 use crate::input::{Origin, Request};
-use crate::peer::DEBUGGING_REPLICA_ID;
+use crate::peer::is_repair;
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
 /// The first version that lets consumers read from a follower (KIP-392).
@@ -29,7 +29,7 @@ pub(super) struct Requester {
     pub(super) isolation: Isolation,
     /// `None` for a consumer.
     pub(super) follower: Option<Follower>,
-    /// Whether the request claims to come from a follower, but its sender is not authorized to fetch as one.
+    /// Whether the request claims to come from a broker, but its sender is not authorized to fetch as one.
     pub(super) is_impostor: bool,
     /// Whether the request comes from a broker that repairs its log (ADR 0019). It reads like a consumer, but is
     /// authorized like a follower.
@@ -49,22 +49,18 @@ impl PartialEq for Requester {
 }
 
 impl Requester {
-    /// Identifies the sender of a request, and authorizes it if it claims to be a follower.
+    /// Identifies the sender of a request, and authorizes it if it claims to be a broker.
     pub(super) fn of(request: &Request, body: &mut FetchRequest, cx: &mut Context<'_>) -> Self {
         let follower = Follower::of(request.version, body);
-        let is_debugging = Follower::replica_id(request.version, body) == DEBUGGING_REPLICA_ID;
-        let is_broker = follower.is_some() || is_debugging;
+        let is_repair = is_repair(body);
+        let is_broker = follower.is_some() || is_repair;
         let access = is_broker.then(|| Access::of(&request.origin, cx.config, cx.image)).flatten();
-        let is_denied = access.is_some_and(|access| {
+        let is_impostor = access.is_some_and(|access| {
             let mut guard = Guard::new(access, cx.grants, ApiKey::Fetch);
             let is_denied = guard.on_cluster(Operation::ClusterAction).is_err();
-            // Tools use the debugging replica id too. They are authorized as consumers, so nothing has been denied.
-            if !is_debugging {
-                guard.finish(cx.effects);
-            }
+            guard.finish(cx.effects);
             is_denied
         });
-        let is_impostor = is_denied && follower.is_some();
         Self {
             origin: request.origin.clone(),
             version: request.version,
@@ -72,7 +68,7 @@ impl Requester {
             // Do not record an unauthorized request as progress of the follower that it claims to come from.
             follower: follower.filter(|_| !is_impostor),
             is_impostor,
-            is_repair: is_debugging && !is_denied,
+            is_repair,
             rack: core::mem::take(&mut body.rack_id),
         }
     }

@@ -81,9 +81,11 @@ fn partition_data(slot: &Slot, isolation: Isolation) -> PartitionData {
     match &slot.lookup {
         Err(code) => PartitionData {
             error_code: code.code(),
-            high_watermark: -1,
+            // A follower whose log ends within the damage may have the only intact copy of some records. It serves them
+            // for a repair only once it knows that they are committed.
+            high_watermark: slot.before_damage.as_ref().map_or(-1, |found| found.high_watermark.get()),
             last_stable_offset: -1,
-            log_start_offset: -1,
+            log_start_offset: slot.before_damage.as_ref().map_or(-1, |found| found.log_start_offset.get()),
             // For an unknown or denied partition, Kafka returns an empty list here. For other errors it returns null.
             aborted_transactions: if slot.denial.is_some()
                 || matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)

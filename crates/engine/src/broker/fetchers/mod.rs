@@ -184,8 +184,8 @@ impl Fetchers {
     }
 
     /// Checks that no fetcher has missed a change to one of its replicas. Returns a description of the first violation.
-    pub(super) fn find_lost_wakeup(&self, replicas: &Replicas) -> Option<String> {
-        self.by_id.values().find_map(|fetcher| fetcher.find_lost_wakeup(replicas))
+    pub(super) fn find_lost_wakeup(&self, replicas: &Replicas, may_correct_epochs: bool) -> Option<String> {
+        self.by_id.values().find_map(|fetcher| fetcher.find_lost_wakeup(replicas, may_correct_epochs))
     }
 }
 

@@ -93,7 +93,7 @@ impl Fetcher {
 
     /// Checks that the next request would not wrongly omit a partition or fetch it at the wrong position. Returns a
     /// description of the first violation.
-    pub(super) fn find_lost_wakeup(&self, replicas: &Replicas) -> Option<String> {
+    pub(super) fn find_lost_wakeup(&self, replicas: &Replicas, may_correct_epochs: bool) -> Option<String> {
         let retried: BTreeSet<LogId> = self.retries.iter().map(|(_, log)| *log).collect();
         let logs = self.partitions.keys().copied().chain(self.session.logs());
         logs.filter(|log| !self.changed.contains(log) && !retried.contains(log)).find_map(|log| {
@@ -101,7 +101,9 @@ impl Fetcher {
             let (actual, planned) = (replica.and_then(Replica::fetch_position), self.session.next_position(log));
             // Tolerate a missing `last_epoch`: the storage drops the epochs of deleted records before it reports the
             // deletion (ADR 0006). A missed report is still detected, because the log start offsets then differ.
-            let is_current = actual == planned || actual == planned.map(|it| FetchPosition { last_epoch: None, ..it });
+            // A scan or a repair likewise corrects an epoch before it is reported.
+            let last_epoch = actual.and_then(|it| it.last_epoch).filter(|_| may_correct_epochs);
+            let is_current = actual == planned || actual == planned.map(|it| FetchPosition { last_epoch, ..it });
             (!is_current).then(|| format!("{log} is at {actual:?}, but its fetcher has {planned:?}"))
         })
     }

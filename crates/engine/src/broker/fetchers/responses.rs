@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, PartitionId};
+use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId};
 use ottla_protocol::log::{LogId, OffsetAndEpoch};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
@@ -83,22 +83,24 @@ impl Broker {
         }
         let now = cx.now;
         let max_backoff_ms = cx.config.replication.fetch_backoff_ms;
-        match ErrorCode::from_code(data.error_code) {
-            Some(ErrorCode::None) => {}
-            Some(ErrorCode::OffsetOutOfRange) => {
-                fetcher.queries.push(BoundQuery { log, bound: LogBound::Latest, position: sent });
-                return;
+        let code = ErrorCode::from_code(data.error_code);
+        if code == Some(ErrorCode::OffsetOutOfRange) {
+            fetcher.queries.push(BoundQuery { log, bound: LogBound::Latest, position: sent });
+            return;
+        }
+        if code == Some(ErrorCode::CorruptMessage) {
+            let (part, leader, reason) = (replica.name.clone(), id.leader, "a batch is corrupt".into());
+            cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader, reason });
+        }
+        if code != Some(ErrorCode::None) {
+            backoff.record_failure(now.mono, max_backoff_ms);
+            // An Ottla leader that cannot read its log has still compared it with this one, and sends its offsets.
+            let is_damaged = matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::KafkaStorageError));
+            let is_verified = offset(data.log_start_offset).is_some_and(|start| start < sent.from);
+            if let Some(high_watermark) = offset(data.high_watermark).filter(|_| is_damaged && is_verified) {
+                self.adopt_high_watermark(log, high_watermark, cx);
             }
-            Some(ErrorCode::CorruptMessage) => {
-                backoff.record_failure(now.mono, max_backoff_ms);
-                let (part, leader, reason) = (replica.name.clone(), id.leader, "a batch is corrupt".into());
-                cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader, reason });
-                return;
-            }
-            _ => {
-                backoff.record_failure(now.mono, max_backoff_ms);
-                return;
-            }
+            return;
         }
         if let Some(end_offset) = offset(data.diverging_epoch.end_offset) {
             let leader_epoch = LeaderEpoch::new(data.diverging_epoch.epoch);
@@ -128,12 +130,16 @@ impl Broker {
         backoff.failures = 0;
         replica.on_leader_log_start(log_start_offset);
         if let Some(high_watermark) = offset(data.high_watermark) {
-            self.with_replica(log, cx, |replica, done, cx| {
-                (replica.on_leader_high_watermark(high_watermark, cx.now, done, cx.effects, &mut cx.events), None)
-            });
+            self.adopt_high_watermark(log, high_watermark, cx);
             self.restore_if_caught_up(log, high_watermark, cx);
             self.repairs.on_end_decided(log, false);
         }
+    }
+
+    fn adopt_high_watermark(&mut self, log: LogId, high_watermark: Offset, cx: &mut Context<'_>) {
+        self.with_replica(log, cx, |replica, done, cx| {
+            (replica.on_leader_high_watermark(high_watermark, cx.now, done, cx.effects, &mut cx.events), None)
+        });
     }
 
     /// Resolves `OFFSET_OUT_OF_RANGE`. If the local log extends past the leader's log end offset, it is truncated. If

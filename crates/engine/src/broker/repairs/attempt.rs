@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::{DamagedRange, DiskJob, LogId, LogRepair, StorageError};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
@@ -74,7 +74,7 @@ impl Broker {
             };
             self.repairs.last_call += 1;
             let id = CallId { link: Link::Repair, number: self.repairs.last_call };
-            let body = fetch_request(replica, &attempt.range).into();
+            let body = fetch_request(replica, &attempt.range, self.epoch.map_or(0, BrokerEpoch::get)).into();
             cx.effects.push(Effect::Call(Call { id, to: listener.to_peer(), timeout_ms: TIMEOUT_MS, body }.into()));
             self.repairs.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
             return;
@@ -152,7 +152,7 @@ impl Broker {
     }
 }
 
-fn fetch_request(replica: &Replica, range: &DamagedRange) -> FetchRequest {
+fn fetch_request(replica: &Replica, range: &DamagedRange, replica_epoch: i64) -> FetchRequest {
     let max_bytes = range.size_bytes.map_or(MAX_FETCH_BYTES, |size| MAX_FETCH_BYTES.min(size + EXTRA_FETCH_BYTES));
     let max_bytes = i32::try_from(max_bytes).expect("the size is at most `MAX_FETCH_BYTES`");
     let partition = FetchPartition {
@@ -163,7 +163,7 @@ fn fetch_request(replica: &Replica, range: &DamagedRange) -> FetchRequest {
         ..Default::default()
     };
     FetchRequest {
-        replica_state: ReplicaState { replica_id: DEBUGGING_REPLICA_ID, ..Default::default() },
+        replica_state: ReplicaState { replica_id: DEBUGGING_REPLICA_ID, replica_epoch, ..Default::default() },
         max_bytes,
         topics: Vec::from([FetchTopic {
             topic_id: replica.log.topic_id,

@@ -63,6 +63,10 @@ impl Repairs {
         self.logs.contains_key(&log)
     }
 
+    pub(super) const fn is_running(&self) -> bool {
+        self.attempt.is_some()
+    }
+
     /// Forgets a log that is deleted or replaced.
     pub(super) fn forget(&mut self, log: LogId) {
         self.logs.remove(&log);
@@ -113,7 +117,8 @@ impl Broker {
 
     /// Reads a log's damage from the storage. Reports new ranges and starts to repair them.
     pub(super) fn update_damage(&mut self, log: LogId, cx: &mut Context<'_>) {
-        let replica = self.replicas.get(log).filter(|replica| replica.is_online());
+        // `get_mut` wakes the fetcher, whose position changes if the storage has corrected the last leader epoch.
+        let replica = self.replicas.get_mut(log).filter(|replica| replica.is_online());
         let damage = replica.map(|replica| replica.derived().damage()).unwrap_or_default();
         if damage.is_empty() {
             if self.repairs.logs.remove(&log).is_some() {

@@ -106,6 +106,26 @@ fn repair_moves_on_to_the_next_replica_if_one_is_damaged_too() {
     assert_eq!((f.reports(), f.leader()), (vec![], Some(1)));
 }
 
+/// Otherwise the follower could never serve the records below its log end offset for the leader's repair.
+#[test]
+fn follower_learns_the_high_watermark_from_a_leader_that_cannot_read_its_log() {
+    let (mut leader, _storage) = Fixture::damaged(&[1, 2, 3]);
+    let request = FetchRequest { max_bytes: 1000, ..follower_request(&leader.cluster, 2, leader.log.topic_id, 0..5) };
+    let id = leader.cluster.node.send(17, request);
+    let ticket = |job: &DiskJob| if let DiskJob::Read(ticket, ..) = job { Some(*ticket) } else { None };
+    let ticket = leader.cluster.node.jobs.iter().find_map(ticket).unwrap();
+    let error = StorageError { kind: StorageErrorKind::Corrupt, log_dir: None, detail: String::new() };
+    leader.report(DiskReport::Read(ticket, vec![Err(error)]));
+    let Some(ResponseBody::Fetch(mut response)) = leader.cluster.node.take_response(id) else { panic!() };
+    let data = response.responses[0].partitions.remove(0);
+    assert_eq!(data.error_code, ErrorCode::KafkaStorageError.code());
+
+    let mut follower = Fixture::new(&[2, 1]);
+    let call = follower.call();
+    follower.respond_to_fetch(&call, data);
+    assert!(follower.has_job(|job| matches!(job, DiskJob::UpdateHighWatermark(_, to) if to.get() == 10)));
+}
+
 #[test]
 fn leader_hands_over_while_its_repair_takes_long() {
     let (mut f, _storage) = Fixture::damaged(&[1, 2, 3]);
