@@ -343,7 +343,9 @@ impl Raft {
             }
             DiskReport::SnapshotWritten(end_offset, report) if self.snapshots.is_being_written(end_offset) => {
                 match report {
-                    Err(full) if full.kind == StorageErrorKind::Full => self.snapshots.postpone(now),
+                    Err(full) if full.kind == StorageErrorKind::Full => {
+                        self.snapshots.postpone(now, self.needs_snapshot_for_repair())
+                    }
                     report => {
                         report.map_err(storage_error)?;
                         self.on_snapshot_written(now, effects);

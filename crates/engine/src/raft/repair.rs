@@ -55,6 +55,7 @@ impl Raft {
     /// Records damage, which [`Self::advance_repair`] then repairs.
     pub(super) fn on_damage(&mut self, file: MetadataFile, detail: String) {
         if self.repair.damaged.insert(file) {
+            self.snapshots.end_backoff();
             self.events.push_back(RaftEvent::Damaged(detail));
         }
     }

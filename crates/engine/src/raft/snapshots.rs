@@ -20,6 +20,8 @@ use crate::time::{Mono, Now};
 
 /// Backoff after a snapshot fails on a full disk, in ms.
 const RETRY_MS: i64 = 60_000;
+/// The same if a repair is waiting for the snapshot.
+const REPAIR_RETRY_MS: i64 = 2_000;
 
 /// The newest snapshot, and the triggers for the next one.
 #[derive(Debug)]
@@ -91,15 +93,20 @@ impl Snapshots {
         self.appended_bytes > 0 && (is_enough || is_time)
     }
 
+    /// Ends the backoff, so that a repair need not wait for it.
+    pub(super) const fn end_backoff(&mut self) {
+        self.postponed_until = None;
+    }
+
     fn can_begin(&self, now: Now) -> bool {
         self.being_written.is_none() && self.postponed_until.is_none_or(|until| until <= now.mono)
     }
 
     /// Schedules a retry, for example after a disk-full error. The previous snapshot and the log are retained.
-    pub(super) fn postpone(&mut self, now: Now) {
+    pub(super) fn postpone(&mut self, now: Now, is_for_repair: bool) {
         self.being_written = None;
         self.appended_bytes += core::mem::take(&mut self.covered_bytes);
-        self.postponed_until = Some(now.mono.plus_ms(RETRY_MS));
+        self.postponed_until = Some(now.mono.plus_ms(if is_for_repair { REPAIR_RETRY_MS } else { RETRY_MS }));
         self.due = self.postponed_until;
     }
 }
@@ -134,7 +141,7 @@ impl Raft {
 
     /// Declines a [`RaftEvent::SnapshotDue`]. The event is raised again after a backoff.
     pub fn postpone_snapshot(&mut self, now: Now) {
-        self.snapshots.postpone(now);
+        self.snapshots.postpone(now, self.needs_snapshot_for_repair());
     }
 
     /// Starts a snapshot of the committed state below `id.end_offset`. Returns the control records that the snapshot
@@ -180,5 +187,25 @@ impl Raft {
             }
             self.events.push_back(RaftEvent::SnapshotWritten(id));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::Timestamp;
+
+    use super::*;
+    use crate::config::NodeConfig;
+
+    #[test]
+    fn a_repair_does_not_wait_for_the_long_backoff() {
+        let at = |ms| Now { mono: Mono::default().plus_ms(ms), wall: Timestamp::new(0) };
+        let mut snapshots = Snapshots::new(NodeConfig::default().metadata_log);
+        snapshots.postpone(at(0), false);
+        assert!(!snapshots.can_begin(at(REPAIR_RETRY_MS)));
+        snapshots.end_backoff();
+        assert!(snapshots.can_begin(at(0)));
+        snapshots.postpone(at(0), true);
+        assert!(!snapshots.can_begin(at(0)) && snapshots.can_begin(at(REPAIR_RETRY_MS)));
     }
 }
