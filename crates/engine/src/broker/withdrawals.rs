@@ -316,6 +316,7 @@ impl Broker {
             let part = replica.name.clone();
             cx.events.report(Cause::Storage, || EventKind::ReplicaWithdrawn { part, reason });
             replica.resign(done);
+            replica.was_withdrawn = true;
             (Advance::default(), None)
         });
         self.on_leader_changed(log, cx);

@@ -147,12 +147,13 @@ impl Requester {
             .replica_for(log, request.current_leader_epoch, view.replicas)
             .map_err(|code| if is_unknown(code) { ErrorCode::NotLeaderOrFollower } else { code })?;
         // Do not serve reads from a follower that is withdrawn because its disk is full or its log is corrupt.
-        // DeleteRecords does not wait for such a follower, so the follower could return deleted records. Apache Kafka
-        // does not serve an offline replica either. A repair may need such a follower, and drops deleted records
-        // itself.
+        // DeleteRecords does not wait for such a follower, so until it is in sync again, it could return deleted
+        // records. Apache Kafka does not serve an offline replica either. A repair may need such a follower, and drops
+        // deleted records itself.
         let partition = || view.image.topics.by_id(log.topic_id)?.partition(log.partition);
         let is_withdrawn = || partition().is_some_and(|partition| partition.is_lost(view.config.node_id));
-        if !replica.is_leader() && !self.is_repair && is_withdrawn() {
+        let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&view.config.node_id));
+        if !replica.is_leader() && !self.is_repair && (is_withdrawn() || (replica.was_withdrawn && is_out_of_sync())) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let zstd = matches!(replica.config.log.compression, TargetCompression::Codec { codec: Compression::Zstd, .. });
@@ -166,7 +167,6 @@ impl Requester {
         // A consumer that sends no leader epoch may mistake an out-of-sync follower for the leader, and fetch beyond
         // the end of its log. Return NOT_LEADER_OR_FOLLOWER in that case. Apache Kafka returns OFFSET_OUT_OF_RANGE,
         // which makes the consumer reset a valid position just because this replica is behind.
-        let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&view.config.node_id));
         if from > replica.log_end_offset() && !replica.is_leader() && is_out_of_sync() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }

@@ -3,7 +3,7 @@
 use alloc::vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, LogState, StorageError, StorageErrorKind};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
@@ -163,5 +163,14 @@ fn follower_that_is_rebuilding_a_corrupt_log_does_not_serve_consumers() {
     f.opened();
     let report = f.cluster.node.node.replication();
     assert_eq!((report.withdrawn, report.offline), (1, 0), "the replacement log is online and catching up");
+    assert_eq!(consume(&mut f), ErrorCode::NotLeaderOrFollower.code());
+
+    // DeleteRecords has not waited for this replica, so it may have deleted records until it is in sync.
+    for _ in 0..2 {
+        let call = f.call();
+        f.respond_to_fetch(&call, super::partition_data(0, 0));
+    }
+    assert!(!f.cluster.partition("orders", 0).is_lost(NodeId::new(1)));
+    assert_eq!(f.cluster.state("orders", 0).1, [2]);
     assert_eq!(consume(&mut f), ErrorCode::NotLeaderOrFollower.code());
 }
