@@ -52,13 +52,21 @@ impl Listing {
     /// be durable from `start` to `recovery_point`. Otherwise its records would pass for deleted or compacted.
     ///
     /// Such a segment has left its indexes behind. If `is_start_exact`, the log must also begin at `start`.
+    ///
+    /// The first segment is restored even if it was not durable, and `recovery_point` is raised to its end. Otherwise
+    /// the log start offset would rise, and a leader would have its followers delete their intact copies.
     pub(super) fn restore_missing(
         &mut self,
         disk: &dyn Disk,
         dir: &Path,
-        (start, recovery_point): (Offset, Offset),
+        (start, recovery_point): (Offset, &mut Option<Offset>),
         is_start_exact: bool,
     ) -> Result<(), StorageError> {
+        let is_lost = |base: &Offset| self.indexed.contains(base) && !self.deleted.contains(base);
+        if self.bases.first().is_some_and(|first| start < *first) && is_lost(&start) {
+            *recovery_point = self.bases.first().copied().max(*recovery_point);
+        }
+        let recovery_point = recovery_point.unwrap_or(Offset::ZERO);
         let is_missing = |base: &Offset| {
             let next = self.bases.range(base..).next();
             !self.deleted.contains(base) && next.is_some_and(|next| start < *next && *next <= recovery_point)

@@ -191,8 +191,7 @@ fn prepare_dir(
             checkpointed.start = checkpointed.start.min(by_epochs);
         }
         let start = checkpointed.start.max(by_epochs).unwrap_or(Offset::ZERO);
-        let durable = (start, checkpointed.recovery_point.unwrap_or(Offset::ZERO));
-        listing.restore_missing(disk, dir, durable, by_epochs.is_some())?;
+        listing.restore_missing(disk, dir, (start, &mut checkpointed.recovery_point), by_epochs.is_some())?;
     }
     listing.remove_orphans(disk, dir)?;
     Ok(listing)

@@ -219,6 +219,10 @@ impl LogManager {
         self.with_log(log, |log_dir, log| {
             let result = job(log_dir, log);
             self.track_recovery_checkpoint(log);
+            // The job may have removed the last damaged range, which a rebuild was waiting for.
+            if log.derived().has_damage() {
+                self.track_suspicion(log);
+            }
             result
         })
     }

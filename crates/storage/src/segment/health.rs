@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::StorageError;
 
 use super::{Damage, Segment};
@@ -122,6 +122,17 @@ impl Segment {
         match self.shared.disk.file_len(self.path()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(true),
             other => other.map(|_| false).context("stat", self.path()),
+        }
+    }
+
+    /// Returns the file's modification time. A missing file is damage, not a failure of the log directory.
+    pub(super) fn modified(&self) -> Result<Timestamp, StorageError> {
+        match self.shared.disk.modified(self.path()) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                self.suspect_anywhere();
+                Err(corrupt("stat", self.path().display(), "the file is missing"))
+            }
+            other => other.context("stat", self.path()),
         }
     }
 

@@ -346,7 +346,7 @@ impl Segment {
     pub(crate) fn largest_timestamp(&self) -> Result<Timestamp, StorageError> {
         match self.newest()? {
             Some(newest) => Ok(newest.timestamp),
-            None => self.shared.disk.modified(self.path()).context("stat", self.path()),
+            None => self.modified(),
         }
     }
 }

@@ -8,7 +8,6 @@ use ottla_protocol::log::{StorageError, StorageErrorKind};
 use ottla_protocol::records::BatchHeader;
 
 use super::{BatchCursor, BatchInfo, Segment};
-use crate::error::IoResultExt;
 use crate::index::TimeEntry;
 
 impl Segment {
@@ -56,7 +55,7 @@ impl Segment {
         if !cursor.is_at_end() {
             // The rest of the segment is corrupt, so its timestamps are unknown. Use the file's modification time as an
             // upper bound.
-            let timestamp = self.shared.disk.modified(self.path()).context("stat", self.path())?;
+            let timestamp = self.modified()?;
             let offset = Offset::new(cursor.state.next_offset.get() - 1);
             newest = later(newest, TimeEntry { timestamp, offset });
         }

@@ -217,6 +217,37 @@ fn damage_without_a_copy_is_remembered_and_the_rest_stays_readable() {
 }
 
 #[test]
+fn derived_state_is_rebuilt_once_retention_has_deleted_the_damage() {
+    let intact = Replica::new(Topic::Plain);
+    let segments = intact.files(".log");
+    let mut replica = intact.damaged(Moment::Stopped, |it| {
+        it.harm(&segments[0], Harm::Flip(100));
+        it.files(".snapshot").iter().for_each(|snapshot| it.harm(snapshot, Harm::Delete));
+    });
+    replica.heal(&[]);
+    assert!(replica.state.derived.damage().rebuild_from.is_some());
+    replica.node().update_high_watermark(LOG, at(END));
+    replica.node().advance_log_start(LOG, at(segments[1][..20].parse().unwrap())).unwrap();
+    replica.node().apply_retention(LOG, Timestamp::new(0)).unwrap();
+    // The background pass is off.
+    let job = LogScrub { now: Timestamp::new(0), max_bytes: 0, interval_ms: 0 };
+    assert!((0..100).any(|_| !replica.node().scrub(&job).unwrap().is_urgent));
+    assert_eq!(replica.state.derived.damage(), Default::default());
+}
+
+#[test]
+fn missing_first_segment_is_damage_even_if_it_was_not_flushed() {
+    let source = Replica::new(Topic::Plain);
+    let mut replica = source.damaged(Moment::Crashed, |it| {
+        it.harm(&it.files(".log")[0], Harm::Delete);
+        it.overwrite("../recovery-point-offset-checkpoint", b"0\n1\nt 0 0\n");
+    });
+    assert_eq!(replica.state.log_start_offset, at(0));
+    replica.heal(&[&source]);
+    replica.assert_matches(&source, "after the repair");
+}
+
+#[test]
 fn records_that_were_given_up_leave_a_readable_log_and_a_copy_of_their_bytes() {
     let intact = Replica::new(Topic::Plain);
     let (files, at) = (intact.files(".log"), intact.boundaries(&intact.files(".log")[1]));
