@@ -75,6 +75,9 @@ impl Simulation {
             let candidates = self.damage.replicated.remove(0);
             if !self.is_draining && !candidates.is_empty() && self.damage.random.chance(1, 2) {
                 let (log, below) = *self.damage.random.pick(&candidates);
+                // A replica that has lost its disk or its log tail since then has written those batches again.
+                let later = self.damage.replicated.iter().flatten().filter(|(other, _)| *other == log);
+                let below = later.map(|(_, below)| *below).fold(below, Offset::min);
                 let first = usize::try_from(self.damage.random.below(3)).unwrap_or(0);
                 let count = *self.damage.random.pick(&[1, 1, 2, 3]);
                 (first..first + count).for_each(|at| self.damage_replica(at % self.machines.len(), log, below));
@@ -86,7 +89,8 @@ impl Simulation {
     fn damage_replica(&mut self, at: usize, log: LogId, below: Offset) {
         let is_replicated = self.machines.iter().all(|machine| machine.end_of(log).is_some_and(|end| end >= below));
         let (machine, random) = (&self.machines[at], &mut self.damage.random);
-        let Some((disk, dir)) = machine.files_of(log).filter(|_| is_replicated) else { return };
+        let has_aged = machine.started_at().is_none_or(|at| at + AGE_CHECKS as u64 * CHECK_INTERVAL_US <= self.now);
+        let Some((disk, dir)) = machine.files_of(log).filter(|_| is_replicated && has_aged) else { return };
         let outstanding: Vec<_> = self.damage.injections.iter().filter(|it| it.log == log && !it.is_repaired).collect();
         let start = self.machines.iter().filter_map(|machine| machine.start_of(log)).max().unwrap_or(below);
         let batches = raw::stored(disk, dir);

@@ -91,7 +91,9 @@ impl Simulation {
     /// Checks A23. Call it only in the drain phase.
     pub(super) fn find_hanging_transaction(&mut self) -> Option<Anomaly> {
         let is_writing = self.clients.iter().any(|entry| entry.client.is_writing());
-        if !is_writing && self.machines.iter().all(Machine::is_serving) {
+        // An unclean recovery may wait for a corrupt replica. L1 reports a partition that stays without a leader.
+        let has_leaders = self.metadata.partitions().all(|(.., partition)| partition.leader.is_some());
+        if !is_writing && has_leaders && self.machines.iter().all(Machine::is_serving) {
             self.ledger.quiet_since.get_or_insert(self.now);
         }
         self.ledger.quiet_since.filter(|since| self.now > since + ENDED_WITHIN_US)?;
