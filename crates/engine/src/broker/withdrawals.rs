@@ -316,7 +316,6 @@ impl Broker {
             let part = replica.name.clone();
             cx.events.report(Cause::Storage, || EventKind::ReplicaWithdrawn { part, reason });
             replica.resign(done);
-            replica.was_withdrawn = true;
             (Advance::default(), None)
         });
         self.on_leader_changed(log, cx);
@@ -337,6 +336,9 @@ impl Broker {
     fn restore(&mut self, log: LogId, cx: &mut Context<'_>) {
         let previous = self.withdrawals.states.get(&log).copied();
         self.enter(log, State::Restoring, cx);
+        if let Some(replica) = self.replicas.get_mut(log) {
+            replica.was_withdrawn = true;
+        }
         if let (
             Some(State::AwaitingSpace { .. } | State::Repairing { is_accepted: true } | State::Refetching),
             Some(replica),

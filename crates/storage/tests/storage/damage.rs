@@ -221,7 +221,7 @@ fn derived_state_is_rebuilt_once_retention_has_deleted_the_damage() {
     let intact = Replica::new(Topic::Plain);
     let segments = intact.files(".log");
     let mut replica = intact.damaged(Moment::Stopped, |it| {
-        it.harm(&segments[0], Harm::Flip(100));
+        it.harm(&segments[0], Harm::Delete);
         it.files(".snapshot").iter().for_each(|snapshot| it.harm(snapshot, Harm::Delete));
     });
     replica.heal(&[]);

@@ -168,7 +168,7 @@ fn follower_that_is_rebuilding_a_corrupt_log_does_not_serve_consumers() {
     // DeleteRecords has not waited for this replica, so it may have deleted records until it is in sync.
     for _ in 0..2 {
         let call = f.call();
-        f.respond_to_fetch(&call, super::partition_data(0, 0));
+        f.respond_to_fetch(&call, partition_data(0, 0));
     }
     assert!(!f.cluster.partition("orders", 0).is_lost(NodeId::new(1)));
     assert_eq!(f.cluster.state("orders", 0).1, [2]);
