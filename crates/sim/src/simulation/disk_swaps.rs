@@ -97,7 +97,10 @@ impl Simulation {
             self.open_fault_window(at, MachineFault::DiskFailed);
             let machine = &self.machines[at];
             if machine.is_serving() && self.metadata.partitions().all(|(log, ..)| machine.end_of(log).is_some()) {
-                self.close_fault_windows(at, MachineFault::DiskFailed, self.now + REPORTED_WITHIN_US);
+                // The new disk may have failed in the meantime, which lasts until the next restart.
+                if !machine.has_failed_disk() {
+                    self.close_fault_windows(at, MachineFault::DiskFailed, self.now + REPORTED_WITHIN_US);
+                }
                 self.disk_swaps.emptied.insert(at, false);
             }
         }

@@ -14,12 +14,12 @@ use crate::checkers::Anomaly;
 impl Machine {
     /// Returns the disk and the directory of an open log, unless a disk fault prevents access to its files.
     pub(crate) fn files_of(&self, log: LogId) -> Option<(&MemDisk, &Path)> {
-        Some((&self.disk, self.opened(log).filter(|_| self.disk_faults.failing.is_empty())?.path.as_path()))
+        Some((&self.disk, self.opened(log).filter(|_| !self.has_failed_disk())?.path.as_path()))
     }
 
     /// Returns whether the disk is full or fails.
     pub(crate) const fn has_disk_fault(&self) -> bool {
-        self.disk_faults.capacity_bytes.is_some() || !self.disk_faults.failing.is_empty()
+        self.disk_faults.capacity_bytes.is_some() || self.has_failed_disk()
     }
 
     /// Records that the files of a log were damaged from `offset` on.

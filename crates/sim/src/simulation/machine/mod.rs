@@ -280,6 +280,11 @@ impl Machine {
         self.disk.set_faults(self.disk_faults.clone());
     }
 
+    /// Returns whether some operations on the disk fail.
+    pub(crate) const fn has_failed_disk(&self) -> bool {
+        !self.disk_faults.failing.is_empty()
+    }
+
     /// Makes the disk skip each fsync of a topic file with a probability of `ppm` parts per million, while reporting
     /// success.
     pub(crate) fn drop_fsyncs(&mut self, now: u64, ppm: u32) {

@@ -167,7 +167,7 @@ impl Machine {
             LogBeforeRestart { first_lost: first_lost.into_iter().chain(damaged).min(), ..before_restart }
         });
         let contents = dump::load(&process.manager, self.log_aliases.resolve(log));
-        let (headers, broken) = dump::headers(log, &contents);
+        let (mut headers, broken) = dump::headers(log, &contents);
         // Damage or a dropped fsync can leave corrupt batches in the log, so these checks do not apply.
         if !self.log_history.has_fsync_loss(log) && damaged.is_none() {
             self.anomalies.extend(broken);
@@ -176,6 +176,9 @@ impl Machine {
             if !self.log_history.cleaned.contains(&log) {
                 self.anomalies.extend(dump::compare_state(state, log, &headers));
             }
+        } else if let Some(opened) = self.opened(log) {
+            // The log withholds an intact batch that contradicts an outdated leader epoch file, until it is repaired.
+            headers = raw::stored(&self.disk.copy(), &opened.path).into_iter().map(|stored| stored.header).collect();
         }
         if let Some(before_restart) = before_restart.filter(|_| !is_half_cleaned) {
             self.anomalies.extend(dump::compare(log, &before_restart, state.log_start_offset, &headers));

@@ -147,7 +147,15 @@ impl Inode {
         };
         surviving.resize(len, 0);
         let keep_ppm = rng.below(1_000_001);
-        for range in self.unflushed.iter().chain(&self.failed) {
+        // Overlapping writes must not split a sector, which the device writes as a whole.
+        let mut pending: Vec<Range<usize>> = self.unflushed.iter().chain(&self.failed).cloned().collect();
+        pending.sort_unstable_by_key(|range| range.start);
+        pending.dedup_by(|next, merged| {
+            let overlaps = next.start < merged.end;
+            merged.end = if overlaps { merged.end.max(next.end) } else { merged.end };
+            overlaps
+        });
+        for range in pending {
             let mut start = range.start;
             while start < range.end {
                 let end = ((start / SECTOR_BYTES + 1) * SECTOR_BYTES).min(range.end);
