@@ -114,7 +114,7 @@ def valid_requests():
     """Yields a few hand-built requests, then the golden requests that Apache Kafka's classes encoded."""
     yield from (metadata_names(20), metadata_ids(20), create_topics("damaged", 3, True))
     yield from (produce("target", batch_of(bytes(100))), request(*fetch("target", 0, 1 << 20)))
-    for line in (ROOT / "crates/protocol/testdata/golden/messages.txt").read_text().splitlines():
+    for line in (ROOT / "crates/core/protocol/testdata/golden/messages.txt").read_text().splitlines():
         name, version, body = line.split(" ")
         if name.endswith("Request") and name.removesuffix("Request") in CORRUPTED_APIS:
             key, flexible_from = CORRUPTED_APIS[name.removesuffix("Request")]

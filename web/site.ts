@@ -57,7 +57,7 @@ export function connectToEngine(): Connection {
   return new Connection((on) => ({ send: (text) => on.message(handle(text)), close() {} }));
 }
 
-export const scenarios = () => readdirSync("../crates/explorer/scenarios").map((file) => basename(file, ".json"));
+export const scenarios = () => readdirSync("../crates/apps/explorer/scenarios").map((file) => basename(file, ".json"));
 
 function routes(): string[] {
   const scenes = readdirSync("src/pages").filter(

@@ -15,9 +15,9 @@ use ottla_protocol::ids::{
     LeaderEpoch, NodeId, Offset, PartitionId, ProducerEpoch, ProducerId, Sequence, Timestamp, Uuid,
 };
 use ottla_protocol::log::{
-    CleanupPolicy, EndTxn, LogConfig, LogId, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind,
+    CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind,
 };
-use ottla_protocol::records::{
+use ottla_protocol::records::{EndTxn, 
     BatchBuilder, BatchError, BatchView, NewRecord, ProducerBatch, Records, TransactionResult, batches, end_txn_batch,
 };
 use ottla_storage::{

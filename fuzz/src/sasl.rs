@@ -8,8 +8,8 @@ use ottla_sasl::client::{AccessToken, ClientConfig, ClientSession};
 use ottla_sasl::server::{Environment, KeySet, ServerConfig, ServerSession, Step, verify_token};
 use ottla_sasl::{Mechanism, jaas};
 
-pub(crate) const JWKS: &str = include_str!("../../crates/sasl/testdata/jwks.json");
-pub(crate) const TOKENS: &str = include_str!("../../crates/sasl/testdata/tokens.txt");
+pub(crate) const JWKS: &str = include_str!("../../crates/core/sasl/testdata/jwks.json");
+pub(crate) const TOKENS: &str = include_str!("../../crates/core/sasl/testdata/tokens.txt");
 pub(crate) const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 
 /// # Panics

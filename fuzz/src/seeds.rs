@@ -7,7 +7,7 @@ use ottla_protocol::messages::ApiKey;
 use ottla_protocol::records::{BatchView, batches};
 
 fn testdata(dir: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/protocol/testdata").join(dir)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/core/protocol/testdata").join(dir)
 }
 
 /// Returns the batches captured from real clients, sorted by file name.
@@ -162,10 +162,10 @@ LOG {"keytype":"NOOP","magic":0}"#;
 /// Returns a certificate with an unusual subject, a key with its certificate, and mapping rules followed by a name to
 /// map.
 pub fn tls() -> Vec<Vec<u8>> {
-    let key = include_str!("../../crates/tls/testdata/ec.key");
-    let certificate = include_str!("../../crates/tls/testdata/ec.pem");
+    let key = include_str!("../../crates/drivers/tls/testdata/ec.key");
+    let certificate = include_str!("../../crates/drivers/tls/testdata/ec.pem");
     vec![
-        include_bytes!("../../crates/tls/testdata/names.der").to_vec(),
+        include_bytes!("../../crates/drivers/tls/testdata/names.der").to_vec(),
         [key, certificate].concat().into_bytes(),
         b"RULE:^CN=(.*?),OU=(?<unit>.*)$/$1@${unit}/L\nCN=alice,OU=Sales".to_vec(),
     ]

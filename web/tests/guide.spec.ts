@@ -138,7 +138,7 @@ test("a figure shows an error when its simulation cannot start, and can retry", 
 test("every link from the guide names an existing scenario step, and opens at that step", async ({ page }) => {
   for (const place of Object.values(SCENARIO_STEPS)) {
     const { steps = [], variants = [] } = JSON.parse(
-      readFileSync(`../crates/explorer/scenarios/${place[0]}.json`, "utf8"),
+      readFileSync(`../crates/apps/explorer/scenarios/${place[0]}.json`, "utf8"),
     ) as Spec;
     const [, id, variant = variants[0]?.id ?? ""] = place;
     expect(["", ...variants.map(({ id }) => id)], stepLink(place)).toContain(variant);

@@ -9,7 +9,7 @@ import { expect, test } from "./harness/test";
 const FIRST = THEMES[0]!.slugs;
 
 const specOf = (slug: string): Spec =>
-  JSON.parse(readFileSync(new URL(`../../crates/explorer/scenarios/${slug}.json`, import.meta.url), "utf8"));
+  JSON.parse(readFileSync(new URL(`../../crates/apps/explorer/scenarios/${slug}.json`, import.meta.url), "utf8"));
 const variantName = (slug: string, variant: string) => specOf(slug).variants!.find(({ id }) => id === variant)!.name;
 
 /** Steps through the scenario with the keyboard and checks that all expectations hold. */

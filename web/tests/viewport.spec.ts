@@ -15,7 +15,7 @@ const WINDOWS = [
 const SCENES = ["cluster", "produce", "groups", "offsets", "replication", "pipeline", "lifecycle", "sandbox"];
 
 function stageOf(slug: string) {
-  const spec: Spec = JSON.parse(readFileSync(`../crates/explorer/scenarios/${slug}.json`, "utf8"));
+  const spec: Spec = JSON.parse(readFileSync(`../crates/apps/explorer/scenarios/${slug}.json`, "utf8"));
   return spec.stage ?? "cluster";
 }
 const scenarioByStage = new Map(scenarios().map((slug) => [stageOf(slug), slug]));

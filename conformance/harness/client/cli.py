@@ -12,7 +12,7 @@ DESCRIPTION = """Tests Ottla's client library and commands on three nodes.
 
 parts:
   groups  `ottla consume` shares groups with a Java consumer and a librdkafka consumer
-  tests   the tests in crates/cli/tests/client, including those that kill brokers
+  tests   the tests in crates/apps/ottla/tests/client, including those that kill brokers
 
 Other arguments are test filters, as for `cargo test`. They imply `--only tests`."""
 

@@ -14,7 +14,7 @@ from .groups import MixedGroups
 
 # Without --workspace, Cargo would resolve a different set of features and build everything again.
 CARGO_TEST = ["cargo", "test", "--workspace", "--test", "client", "--"]
-QUICK_SETTINGS = ROOT / "crates" / "cli" / "tests" / "client" / "quick.properties"
+QUICK_SETTINGS = ROOT / "crates/apps/ottla/tests/client/quick.properties"
 EXCLUSIVE = "::exclusive_"
 SETTINGS = {
     # Restore Kafka's defaults, which cluster/nodes.py overrides for fault injection.
@@ -115,7 +115,7 @@ class Runner(Driver):
                 print(f"{len(names)} tests {text.format(kind=self.kind)}:", *names, sep="\n  ", flush=True)
 
     def execute(self, words):
-        """Executes a command from crates/cli/tests/client/harness.rs."""
+        """Executes a command from crates/apps/ottla/tests/client/harness.rs."""
         nodes = {str(node.number): node for node in self.cluster.nodes}
         match words:
             case ["uses", cluster, test]:

@@ -6,8 +6,11 @@ import type { MenuItem } from "../controls/menu";
 import { route } from "./route";
 import { THEMES } from "./themes";
 
-const NAMES = import.meta.glob<string>("../../../crates/explorer/scenarios/*.json", { eager: true, import: "name" });
-const SUMMARIES = import.meta.glob<string>("../../../crates/explorer/scenarios/*.json", {
+const NAMES = import.meta.glob<string>("../../../crates/apps/explorer/scenarios/*.json", {
+  eager: true,
+  import: "name",
+});
+const SUMMARIES = import.meta.glob<string>("../../../crates/apps/explorer/scenarios/*.json", {
   eager: true,
   import: "summary",
 });
@@ -20,7 +23,7 @@ export interface ListedScenario extends Omit<Scenario, "variants"> {
 export const scenarios = (): ListedScenario[] =>
   THEMES.flatMap(({ name: theme, slugs }) =>
     slugs.map((slug) => {
-      const file = `../../../crates/explorer/scenarios/${slug}.json`;
+      const file = `../../../crates/apps/explorer/scenarios/${slug}.json`;
       return { slug, theme, name: NAMES[file] ?? slug, summary: SUMMARIES[file] ?? "" };
     }),
   );

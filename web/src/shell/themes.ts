@@ -1,4 +1,4 @@
-/** The scenarios in `crates/explorer/scenarios`, grouped by theme, in menu order. */
+/** The scenarios in `crates/apps/explorer/scenarios`, grouped by theme, in menu order. */
 export const THEMES = [
   {
     name: "Start here",

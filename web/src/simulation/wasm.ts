@@ -1,4 +1,4 @@
-/** The exports of `crates/wasm`. */
+/** The exports of `crates/apps/wasm`. */
 interface Exports {
   memory: WebAssembly.Memory;
   ottla_resize(length: number): void;

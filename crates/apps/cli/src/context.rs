@@ -1,0 +1,210 @@
+//! The context that every command receives: the shared flags, the connection to the cluster, and terminal output.
+
+use std::cell::OnceCell;
+use std::io::{self, IsTerminal as _, stderr};
+use std::time::Duration;
+
+use clap::{ArgMatches, Args, ColorChoice, FromArgMatches as _};
+use indicatif::MultiProgress;
+use ottla_client::{Admin, ErrorCode};
+
+use crate::connection::{ClientKind, Connection, ConnectionArgs};
+use crate::error::{Error, Exit, Result, is_security_failure};
+use crate::interrupt::{Interrupt, Signals};
+use crate::output::{self, Report};
+use crate::progress::{Progress, ProgressMode};
+use crate::properties::Properties;
+use crate::terminal::{Format, printable_lines, warning_line, write_diagnostic};
+use crate::units::format_duration;
+
+// These structs have no doc comments, because clap would make them the description of every command.
+#[derive(Debug, Args)]
+pub(crate) struct GlobalArgs {
+    #[command(flatten)]
+    connection: ConnectionArgs,
+    #[command(flatten)]
+    output: OutputArgs,
+}
+
+impl GlobalArgs {
+    /// Reads the flags of a command that has only the [`OutputArgs`].
+    pub(crate) fn without_connection(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let defaults = ConnectionArgs::augment_args(clap::Command::new("ottla")).try_get_matches_from(["ottla"])?;
+        Ok(Self {
+            connection: ConnectionArgs::from_arg_matches(&defaults)?,
+            output: OutputArgs::from_arg_matches(matches)?,
+        })
+    }
+
+    pub(crate) const fn is_verbose(&self) -> bool {
+        self.output.verbose
+    }
+}
+
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Output")]
+pub(crate) struct OutputArgs {
+    /// The output format: table, json, ndjson, tsv or name.
+    #[arg(short, long, value_name = "FORMAT", default_value = "table", hide_possible_values = true)]
+    output: Format,
+    /// Print no notes and no progress.
+    #[arg(short, long)]
+    quiet: bool,
+    /// Log connections, retries and group events on standard error.
+    #[arg(short, long)]
+    verbose: bool,
+    /// How to show progress: auto (a bar on a terminal), plain, json or none.
+    #[arg(long, value_name = "MODE", default_value = "auto", hide_possible_values = true)]
+    progress: ProgressMode,
+    /// The same as --progress none.
+    #[arg(long)]
+    no_progress: bool,
+    /// When to use colours.
+    #[arg(long, value_name = "WHEN", default_value = "auto")]
+    color: ColorChoice,
+}
+
+#[derive(Debug)]
+pub(crate) struct Context {
+    args: GlobalArgs,
+    /// Resolved on first use, so that a broken profile does not prevent the command that repairs it.
+    connection: OnceCell<Result<Connection>>,
+    admin: OnceCell<Admin>,
+    signals: Signals,
+    progress: MultiProgress,
+}
+
+impl Context {
+    pub(crate) fn new(args: GlobalArgs) -> Self {
+        match args.output.color {
+            ColorChoice::Auto => {}
+            ColorChoice::Always => anstream::ColorChoice::Always.write_global(),
+            ColorChoice::Never => anstream::ColorChoice::Never.write_global(),
+        }
+        let progress = MultiProgress::new();
+        Self { args, connection: OnceCell::new(), admin: OnceCell::new(), signals: Signals::default(), progress }
+    }
+
+    pub(crate) fn connection_args(&self) -> &ConnectionArgs {
+        &self.args.connection
+    }
+
+    pub(crate) fn connection(&self) -> Result<&Connection> {
+        self.connection.get_or_init(|| self.args.connection.resolve()).as_ref().map_err(Error::clone)
+    }
+
+    /// Returns the properties for a builder's `set_all`, including `bootstrap.servers`.
+    pub(crate) fn properties(&self, client: ClientKind) -> Result<Properties> {
+        Ok(self.connection()?.properties_for(client, self.timeout()))
+    }
+
+    pub(crate) fn timeout(&self) -> Duration {
+        self.args.connection.timeout
+    }
+
+    /// Returns an admin client that has reached the cluster.
+    pub(crate) async fn admin(&self) -> Result<Admin> {
+        if let Some(admin) = self.admin.get() {
+            return Ok(admin.clone());
+        }
+        let admin = self.connect(Admin::builder("").set_all(self.properties(ClientKind::Admin)?).connect()).await?;
+        Ok(self.admin.get_or_init(|| admin).clone())
+    }
+
+    /// Waits for a builder's `connect`, and explains a failure.
+    pub(crate) async fn connect<T>(&self, connect: impl Future<Output = Result<T, ottla_client::Error>>) -> Result<T> {
+        let connection = self.connection()?;
+        let servers = connection.bootstrap();
+        let _progress = self.progress(format!("Connecting to {servers}"), None);
+        tracing::debug!(%servers, "Connecting to the cluster");
+        let (why, is_refused) = match tokio::time::timeout(self.timeout(), connect).await {
+            Ok(Ok(client)) => {
+                tracing::debug!(%servers, "Connected to the cluster");
+                return Ok(client);
+            }
+            Ok(Err(error)) => match error.connection_error() {
+                Some(cause) if !is_security_failure(cause) => (cause.to_string(), cause.is_refused()),
+                Some(_) | None => return Err(error.into()),
+            },
+            Err(_) => (format!("no response within {}", format_duration(self.timeout())), false),
+        };
+        let error = Error::new(Exit::CannotConnect, format!("no broker is reachable at {servers}")).why(why);
+        Err(match &connection.origin {
+            None if is_refused => error.hint("start a node with `ottla start`, or name a cluster with -b HOST:PORT"),
+            None => error.hint("name a cluster with -b HOST:PORT"),
+            Some(origin) => error.hint(format!("check that the broker is running, and the address in {origin}")),
+        })
+    }
+
+    /// Returns the error for a topic that does not exist, and suggests the most similar existing name.
+    pub(crate) async fn topic_not_found(&self, name: &str) -> Error {
+        // Ignore a failure to list the topics, because the list is needed only for the suggestion.
+        let metadata = async { self.admin().await.ok()?.metadata().await.ok() }.await;
+        let names = metadata.iter().flat_map(|metadata| &metadata.topics).map(|topic| &topic.name);
+        Error::not_found("topic", name, names).kafka(ErrorCode::UnknownTopicOrPartition)
+    }
+
+    pub(crate) fn format(&self) -> Format {
+        self.args.output.output
+    }
+
+    /// Prints a report in the format that the user chose. A closed pipe is ignored, because the command must still
+    /// execute the plan that it has printed, or exit with the result of its check.
+    pub(crate) fn print(&self, report: &Report) -> Result<()> {
+        self.print_to_reader(report).or_else(|error| if error.is_closed_pipe() { Ok(()) } else { Err(error) })
+    }
+
+    /// Like `print`, but fails on a closed pipe. Use it in commands that would otherwise never end.
+    pub(crate) fn print_to_reader(&self, report: &Report) -> Result<()> {
+        // Identify the cluster by its bootstrap address, because fetching the cluster id would cost another request.
+        let cluster = self.connection.get().and_then(|it| it.as_ref().ok()).map(Connection::bootstrap);
+        let text = report.render(self.format(), cluster, jiff::Timestamp::now());
+        self.progress.suspend(|| output::write(&text))?;
+        if let Some(note) = report.empty_note().filter(|_| self.format() == Format::Table) {
+            self.note(note);
+        }
+        if self.format() != Format::Json {
+            report.warnings().iter().for_each(|warning| self.warn(warning));
+        }
+        Ok(())
+    }
+
+    /// Prints a sentence on standard error, unless `--quiet` was given.
+    pub(crate) fn note(&self, note: impl AsRef<str>) {
+        if !self.args.output.quiet {
+            self.progress.suspend(|| write_diagnostic(&printable_lines(note.as_ref())));
+        }
+    }
+
+    /// Prints the command that reverses a change, with the flags that select the same cluster.
+    pub(crate) fn note_undo(&self, command: &str) {
+        if let Ok(connection) = self.connection() {
+            self.note(format!("To undo: {command} {}", self.args.connection.flags(connection)).trim_end());
+        }
+    }
+
+    /// Prints a warning on standard error.
+    pub(crate) fn warn(&self, warning: impl AsRef<str>) {
+        self.progress.suspend(|| write_diagnostic(&warning_line(warning.as_ref())));
+    }
+
+    /// Starts to show the progress of a task, in the mode that the user chose.
+    pub(crate) fn progress(&self, label: impl Into<String>, total: Option<u64>) -> Progress {
+        let OutputArgs { quiet, verbose, progress, no_progress, .. } = self.args.output;
+        // Draw no progress bar with `--verbose`, because log lines would break it up.
+        let can_draw_bar = stderr().is_terminal() && !verbose;
+        let is_hidden = quiet || no_progress || (progress == ProgressMode::Auto && !can_draw_bar);
+        Progress::start(if is_hidden { ProgressMode::None } else { progress }, &self.progress, label.into(), total)
+    }
+
+    /// Catches the first Ctrl-C or SIGTERM while the returned `Interrupt` exists. After that signal, the command has at
+    /// most `--timeout` to finish before the process exits. `risk` tells the user what may be left undone if that time
+    /// runs out.
+    pub(crate) fn catch_interrupt(&self, risk: &'static str) -> Interrupt {
+        self.signals.catch(risk)
+    }
+
+    pub(crate) fn listen_for_signals(&self) -> io::Result<()> {
+        self.signals.listen(self.timeout(), self.progress.clone(), self.args.output.quiet)
+    }
+}

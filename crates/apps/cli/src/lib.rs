@@ -1,0 +1,54 @@
+//! The commands of `ottla` that connect to a cluster as a client. They work with any Kafka cluster. Only `log`
+//! works on the files of a stopped node instead.
+//!
+//! Each command is a module with its arguments and a `run` function, listed in `command`. The function receives a
+//! `context::Context`, which holds the flags that all commands share. On failure it returns an `error::Error`, which
+//! determines the exit code. Standard output carries only data. Progress, notes and errors go to standard error.
+
+mod client_args;
+mod command;
+mod confirm;
+mod connection;
+mod context;
+mod error;
+mod help;
+mod interrupt;
+mod outcome;
+mod output;
+mod pace;
+mod producer_args;
+mod profile_store;
+mod progress;
+mod properties;
+mod registry;
+mod signal;
+mod terminal;
+mod units;
+mod watch;
+
+mod acl;
+mod bench;
+mod broker;
+mod cluster;
+mod completion;
+mod config;
+mod connector;
+mod consume;
+mod demo;
+mod doctor;
+mod group;
+mod log;
+mod partition;
+mod produce;
+mod profile;
+mod quota;
+mod schema;
+mod topic;
+mod txn;
+mod user;
+
+pub use client_args::{ClientArgs, Clients};
+pub use command::Command;
+pub use demo::run as run_demo;
+pub use profile::{read as read_profile, save as save_profile};
+pub use profile_store::format_properties;

@@ -1,0 +1,94 @@
+//! Rows of cells under a header.
+
+use std::iter;
+
+use unicode_width::UnicodeWidthStr as _;
+
+use super::Cell;
+use crate::terminal::HEADING;
+
+const COLUMN_GAP: &str = "  ";
+
+#[derive(Debug, Clone)]
+pub(crate) struct Table {
+    header: Vec<Cell>,
+    rows: Vec<Vec<Cell>>,
+}
+
+impl Table {
+    pub(crate) fn new<const N: usize>(header: [&str; N], rows: impl IntoIterator<Item = [Cell; N]>) -> Self {
+        let header = header.map(|title| Cell { style: HEADING, ..title.into() }).into();
+        Self { header, rows: rows.into_iter().map(Vec::from).collect() }
+    }
+
+    /// Returns aligned columns, or nothing if there are no rows.
+    pub(super) fn to_text(&self) -> String {
+        if self.rows.is_empty() { String::new() } else { align(&self.lines().collect::<Vec<_>>()) }
+    }
+
+    pub(super) fn to_tsv(&self) -> String {
+        let line = |row: &[Cell]| row.iter().map(|cell| cell.raw.as_str()).collect::<Vec<_>>().join("\t") + "\n";
+        self.lines().map(line).collect()
+    }
+
+    /// Returns the first column. A name that spans several consecutive rows appears once.
+    pub(super) fn to_names(&self) -> String {
+        let mut names: Vec<&str> = self.rows.iter().filter_map(|row| Some(row.first()?.raw.as_str())).collect();
+        names.dedup();
+        names.into_iter().flat_map(|name| [name, "\n"]).collect()
+    }
+
+    fn lines(&self) -> impl Iterator<Item = &[Cell]> {
+        iter::once(&self.header).chain(&self.rows).map(Vec::as_slice)
+    }
+}
+
+/// Aligns rows in columns. All rows must have the same number of cells. A column that contains numbers is aligned to
+/// the right.
+pub(super) fn align(rows: &[&[Cell]]) -> String {
+    let column = |index: usize| {
+        let width = rows.iter().map(|row| row[index].text.width()).max().unwrap_or(0);
+        (width, rows.iter().any(|row| row[index].is_number))
+    };
+    let columns: Vec<(usize, bool)> = (0..rows.first().map_or(0, |row| row.len())).map(column).collect();
+    let pad = |(Cell { text, style, .. }, (width, is_numeric)): (&Cell, &(usize, bool))| {
+        let padding = " ".repeat(width - text.width());
+        if *is_numeric {
+            format!("{padding}{style}{text}{style:#}")
+        } else {
+            format!("{style}{text}{style:#}{padding}")
+        }
+    };
+    let line = |row: &&[Cell]| row.iter().zip(&columns).map(pad).collect::<Vec<_>>().join(COLUMN_GAP);
+    rows.iter().map(|row| format!("{}\n", line(row).trim_end())).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use anstream::adapter::strip_str;
+
+    use super::*;
+
+    fn table() -> Table {
+        let rows = [
+            ["注文".into(), Cell::count(1_482), Cell::bytes(2048), "ok".into()],
+            ["a\tb\x1b".into(), None::<i64>.into(), Cell::bytes(1), Cell::from("offline").bad()],
+        ];
+        Table::new(["NAME", "LAG", "SIZE", "STATE"], rows)
+    }
+
+    #[test]
+    fn columns_are_aligned_by_display_width() {
+        let expected = [
+            r"NAME          LAG     SIZE  STATE",
+            r"注文        1,482  2.0 KiB  ok",
+            r"a\tb\u{1b}      -      1 B  offline",
+        ];
+        assert_eq!(strip_str(&table().to_text()).to_string().lines().collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn tsv_has_raw_values_and_no_stray_tabs() {
+        assert_eq!(table().to_tsv(), "NAME\tLAG\tSIZE\tSTATE\n注文\t1482\t2048\tok\na\\tb\\u{1b}\t\t1\toffline\n");
+    }
+}

@@ -1,0 +1,262 @@
+//! `ottla produce`: sends records from arguments, files or standard input.
+//!
+//! The command stops reading at the first record that fails, and succeeds only if every record was delivered.
+
+mod deliveries;
+mod encoding;
+mod input;
+mod layout;
+
+use std::ffi::OsString;
+use std::io::{IsTerminal as _, stdin};
+use std::num::NonZeroU64;
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::PathBuf;
+use std::time::Instant;
+
+use clap::Args;
+use ottla_client::admin::NewTopic;
+use ottla_client::{Acks, ErrorCode, Producer, Record};
+use serde::Serialize;
+
+use self::deliveries::{Deliveries, Totals};
+use self::encoding::{Encoders, EncodingArgs};
+use self::input::{Input, is_stdin};
+use self::layout::Layout;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report, Table};
+use crate::pace::{Pace, parse_rate};
+use crate::producer_args::ProducerArgs;
+use crate::progress::Progress;
+use crate::terminal::Format;
+use crate::topic;
+use crate::units::{format_bytes, format_duration, plural};
+
+#[derive(Debug, Args)]
+#[command(after_help = examples(&[
+    "ottla produce orders --key ann --header source=shop '{\"total\": 12}'",
+    "printf 'ann:1 tea\\nbob:2 cups\\n' | ottla produce orders --key-sep :",
+    "seq 1000 > numbers.txt",
+    "ottla produce numbers --create --file numbers.txt --compression zstd",
+    "echo '{\"key\": \"ann\", \"value\": {\"base64\": \"/wA=\"}}' | ottla produce orders --json",
+    "ottla produce orders --key ann --tombstone",
+    crate::schema::EXAMPLE_FILE,
+    "ottla produce sales --create --schema order.avsc '{\"total\": 12}'",
+    "ottla produce sales --schema latest '{\"total\": 7}'",
+]))]
+pub(crate) struct ProduceArgs {
+    /// The topic.
+    topic: String,
+    /// One record per argument. Without arguments or --file, one record per line of standard input.
+    #[arg(value_name = "VALUE", conflicts_with_all = ["files", "whole", "null_delimited", "tombstone"])]
+    values: Vec<OsString>,
+    /// Read one record per line of this file; may be repeated.
+    #[arg(short, long = "file", value_name = "FILE", conflicts_with = "tombstone")]
+    files: Vec<PathBuf>,
+    /// Send each file, or all of standard input, as one record.
+    #[arg(long, conflicts_with_all = ["null_delimited", "tombstone"])]
+    whole: bool,
+    /// Records end with a zero byte instead of a line break.
+    #[arg(short = '0', long, conflicts_with = "tombstone")]
+    null_delimited: bool,
+    #[command(flatten)]
+    layout: Layout,
+    #[command(flatten)]
+    encoding: EncodingArgs,
+    /// Create the topic with the cluster's defaults if it does not exist.
+    #[arg(long)]
+    create: bool,
+    /// Send at most this many records per second.
+    #[arg(long, value_name = "N", value_parser = parse_rate)]
+    rate: Option<NonZeroU64>,
+    /// Send all records in one transaction, which is aborted if a record fails or on Ctrl-C.
+    #[arg(long, value_name = "ID")]
+    transactional_id: Option<String>,
+    #[command(flatten)]
+    producer: ProducerArgs,
+}
+
+#[derive(Debug, Serialize)]
+struct Summary<'a> {
+    topic: &'a str,
+    #[serde(flatten)]
+    totals: &'a Totals,
+}
+
+pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
+    let id = args.transactional_id.as_ref().map(|id| ("transactional.id", id));
+    // Only `--create` creates the topic, so that a mistyped name is an error.
+    let builder = args.producer.builder(cx, &[("allow.auto.create.topics", "false")])?.set_all(id);
+    let producer = cx.connect(builder.connect()).await?;
+    let partition_count = find_topic(&args, cx).await?;
+    let encoders = Box::pin(args.encoding.load(&args.topic, cx)).await?;
+    let mut input = open_input(&args, cx)?;
+    let is_transactional = producer.config().transactional_id.is_some();
+    if is_transactional {
+        producer.init_transactions().await?;
+        producer.begin_transaction()?;
+    }
+
+    let (interrupt, started_at) = (cx.catch_interrupt("some records may not have been delivered"), Instant::now());
+    // Show no progress for interactive input, because it would overwrite what the user is typing.
+    let progress = (!is_typed(&args)).then(|| cx.progress(&args.topic, input.size_bytes));
+    let mut deliveries = Deliveries::new(&producer);
+    let sending =
+        send_all(&args, partition_count, &encoders, &mut input, &producer, &mut deliveries, progress.as_ref());
+    let sent = tokio::select! {
+        biased;
+        signal = interrupt.wait() => Err(signal.into()),
+        sent = sending => sent,
+    };
+    drop(progress);
+
+    let progress = cx.progress("Waiting for acknowledgements", None);
+    let (flushed, totals) = deliveries.finish(&producer).await;
+    // Check for Ctrl-C even after EOF. The signal also stops the program that writes the input, so the input may be
+    // incomplete.
+    let sent = sent.and(interrupt.check());
+    let mut result = if is_transactional {
+        // Prefer the error in `sent`: it came first, and any error in `flushed` is likely to be its consequence.
+        end_transaction(&producer, sent.and(flushed), started_at, cx).await
+    } else {
+        // Prefer the error in `flushed`, because a lost record matters more than the reason why sending stopped.
+        flushed.and(sent)
+    };
+    result = result.and(producer.close().await.map_err(Error::from));
+    drop(progress);
+
+    if result.is_err() && (is_transactional || totals.records == 0) {
+        return result;
+    }
+    let printed = print_summary(&args.topic, &totals, producer.config().acks, started_at, cx);
+    result.map_err(|error| error.with_exit(Exit::Partial)).and(printed)
+}
+
+/// Returns the topic's number of partitions.
+async fn find_topic(args: &ProduceArgs, cx: &Context) -> Result<usize> {
+    let name = &args.topic;
+    match topic::find(cx, name).await {
+        Err(error) if error.exit() == Exit::NotFound && !args.create => {
+            return Err(error.hint(format!("add --create, or run `ottla topic create {name}`")));
+        }
+        Err(error) if error.exit() == Exit::NotFound => {}
+        found => return Ok(found?.partitions.len()),
+    }
+    match cx.admin().await?.create_topic(NewTopic::new(name)).await {
+        Ok(_) => cx.note(format!("Created topic \"{name}\".")),
+        Err(error) if error.code() == Some(ErrorCode::TopicAlreadyExists) => {}
+        Err(error) => return Err(Error::from(error).context(format!("cannot create topic \"{name}\""))),
+    }
+    Ok(topic::find(cx, name).await?.partitions.len())
+}
+
+fn paths(args: &ProduceArgs) -> Vec<PathBuf> {
+    match (args.values.is_empty() && !args.layout.tombstone, args.files.is_empty()) {
+        (true, true) => vec!["-".into()],
+        (true, false) | (false, _) => args.files.clone(),
+    }
+}
+
+fn is_typed(args: &ProduceArgs) -> bool {
+    paths(args).iter().any(|path| is_stdin(path)) && stdin().is_terminal()
+}
+
+fn open_input(args: &ProduceArgs, cx: &Context) -> Result<Input> {
+    if args.layout.tombstone {
+        return Ok(Input::from_arguments([&b""[..]].into_iter()));
+    }
+    if !args.values.is_empty() {
+        return Ok(Input::from_arguments(args.values.iter().map(|value| value.as_bytes())));
+    }
+    if is_typed(args) {
+        cx.note("Reading records from the terminal. Press Ctrl-D to finish.");
+    }
+    let delimiter = if args.null_delimited { b'\0' } else { b'\n' };
+    Input::from_files(paths(args), (!args.whole).then_some(delimiter))
+}
+
+/// Hands the input to the producer, until it ends or a record fails.
+async fn send_all(
+    args: &ProduceArgs,
+    partition_count: usize,
+    encoders: &Encoders,
+    input: &mut Input,
+    producer: &Producer,
+    deliveries: &mut Deliveries,
+    progress: Option<&Progress>,
+) -> Result<()> {
+    let mut pace = args.rate.map(Pace::new);
+    let mut read_bytes = 0;
+    loop {
+        let chunk = tokio::select! {
+            biased;
+            chunk = input.next() => chunk?,
+            error = deliveries.failure() => return Err(error),
+        };
+        let Some(chunk) = chunk else { return Ok(()) };
+        for (location, entry) in chunk.entries() {
+            let invalid = |error: Error| error.context(format!("{location} is invalid"));
+            let Some(parsed) = args.layout.parse(entry).map_err(invalid)? else { continue };
+            let record = args.layout.record(&args.topic, partition_count, &parsed)?;
+            let encoded = encoders.encode(record.key, record.value).map_err(invalid)?;
+            let (key, value) = (encoded.key.as_deref().or(record.key), encoded.value.as_deref().or(record.value));
+            let record = Record { key, value, ..record };
+            if let Some(pace) = &mut pace {
+                pace.forget_backlog();
+                pace.next().await;
+            }
+            deliveries.send(producer, record, location).await?;
+            read_bytes += entry.len() as u64 + 1;
+            progress.inspect(|progress| progress.update(|| (read_bytes, deliveries.totals().to_string())));
+        }
+    }
+}
+
+async fn end_transaction(producer: &Producer, sent: Result<()>, started_at: Instant, cx: &Context) -> Result<()> {
+    let result = match sent {
+        Ok(()) => producer.commit_transaction().await.map_err(|error| {
+            let unknown = "the transaction may or may not have been committed";
+            let message = if error.is_retriable() { unknown } else { "cannot commit the transaction" };
+            Error::from(error).context(message)
+        }),
+        Err(error) => {
+            match producer.abort_transaction().await {
+                Ok(()) => cx.note("Aborted the transaction."),
+                Err(error)
+                    if matches!(error.code(), Some(ErrorCode::ProducerFenced | ErrorCode::InvalidProducerEpoch)) =>
+                {
+                    cx.note("The producer was fenced, so the transaction has already been aborted.");
+                }
+                Err(error) => cx.warn(format!("cannot abort the transaction, so it is left to time out: {error}")),
+            }
+            Err(error)
+        }
+    };
+    let limit_ms = producer.config().transaction_timeout_ms;
+    if started_at.elapsed().as_millis() < limit_ms.into() {
+        return result;
+    }
+    result.map_err(|error| {
+        error.hint(format!("the transaction took too long; raise -X transaction.timeout.ms={limit_ms}"))
+    })
+}
+
+fn print_summary(topic: &str, totals: &Totals, acks: Acks, started_at: Instant, cx: &Context) -> Result<()> {
+    if cx.format() != Format::Table {
+        let row = [topic.into(), Cell::count(totals.records), Cell::bytes(totals.bytes)];
+        let table = Table::new(["TOPIC", "RECORDS", "BYTES"], [row]);
+        return cx.print(&Report::new("Produced", [Summary { topic, totals }]).table(table));
+    }
+    let (records, size) = (plural(totals.records, "record"), format_bytes(totals.bytes));
+    let elapsed = format_duration(started_at.elapsed());
+    cx.note(match (totals.records, totals.last_partition, totals.last_offset) {
+        _ if acks == Acks::None => format!("Sent {records} ({size}) to {topic}, without waiting for acknowledgements."),
+        (1, Some(partition), Some(offset)) => {
+            format!("Produced 1 record to {topic}, partition {partition}, offset {offset}.")
+        }
+        _ => format!("Produced {records} ({size}) to {topic} in {elapsed}."),
+    });
+    Ok(())
+}

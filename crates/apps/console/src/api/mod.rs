@@ -1,0 +1,106 @@
+//! The console's JSON API.
+//!
+//! A handler receives a [`User`], whose Kafka clients have the identity of the request's sender. It is registered with
+//! [`Routes`], which also describes it in the OpenAPI document. A handler that modifies anything is a [`Change`].
+
+mod backend;
+mod change;
+mod command;
+mod delegation;
+mod error;
+mod json;
+mod openapi;
+mod policy;
+mod routes;
+mod runtime;
+mod sampler;
+mod session;
+mod session_info;
+mod user;
+
+mod acls;
+mod brokers;
+mod configs;
+mod connect;
+mod groups;
+mod overview;
+mod records;
+mod schemas;
+mod throughput;
+mod topics;
+mod transactions;
+mod users;
+
+use std::sync::Arc;
+
+use axum::Router;
+use tokio::sync::Semaphore;
+
+pub(crate) use self::backend::Backend;
+pub use self::backend::{Clients, Remote, Settings};
+use self::change::{Change, Mode};
+use self::command::Command;
+use self::error::{ApiError, Code, Needs, Result};
+use self::json::{Int64, List, Named, NoQuery};
+pub use self::policy::AnonymousAccess;
+use self::routes::Routes;
+use self::session::{Session, Sessions};
+use self::user::User;
+
+/// The state of the API on one node, or in `ottla console`.
+pub(crate) struct Api {
+    backend: Backend,
+    settings: Settings,
+    runtime: runtime::HandlerRuntime,
+    sessions: Arc<Sessions>,
+    /// One permit per POST request whose body has arrived.
+    posts: Semaphore,
+    /// One permit per large body that is being read.
+    large_bodies: Semaphore,
+    groups: Arc<groups::GroupMonitor>,
+    scans: records::ScanPool,
+}
+
+impl Api {
+    /// Starts the background tasks on the current runtime.
+    pub(crate) fn new(backend: Backend, settings: Settings) -> Arc<Self> {
+        Arc::new(Self {
+            groups: groups::GroupMonitor::start(backend.node()),
+            scans: records::ScanPool::default(),
+            runtime: runtime::HandlerRuntime::default(),
+            backend,
+            settings,
+            sessions: Sessions::start(),
+            posts: Semaphore::new(routes::MAX_POSTS),
+            large_bodies: Semaphore::new(routes::MAX_POSTS),
+        })
+    }
+
+    pub(crate) fn router(self: Arc<Self>) -> Router {
+        routes().into_router(&self)
+    }
+}
+
+/// Returns the OpenAPI 3.1 description of the console's API.
+#[must_use]
+pub fn openapi() -> serde_json::Value {
+    routes().describe()
+}
+
+fn routes() -> Routes {
+    let mut routes = Routes::default();
+    session_info::routes(&mut routes);
+    overview::routes(&mut routes);
+    throughput::routes(&mut routes);
+    topics::routes(&mut routes);
+    configs::routes(&mut routes);
+    records::routes(&mut routes);
+    groups::routes(&mut routes);
+    brokers::routes(&mut routes);
+    transactions::routes(&mut routes);
+    schemas::routes(&mut routes);
+    users::routes(&mut routes);
+    acls::routes(&mut routes);
+    connect::routes(&mut routes);
+    routes
+}

@@ -1,0 +1,120 @@
+//! The connections and measurements that successive requests with the same credentials share.
+//!
+//! A session grants nothing: the node authenticates every request before its session is looked up.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Weak};
+use std::time::{Duration, Instant};
+
+use ottla_access::Principal;
+use ottla_client::Admin;
+use ottla_sasl::client::Login;
+use parking_lot::Mutex;
+
+use super::sampler::Sampler;
+use super::{Clients, Result};
+
+/// The time limit of one call to a broker, a registry or a Connect worker.
+pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(10);
+const CLIENT_ID: &str = "ottla-console";
+/// Limits the open sessions, because each connects to every broker. At the limit, the least recently used session is
+/// closed.
+const MAX_SESSIONS: usize = 32;
+const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Identifies a session. It includes the credentials, so that a new password or token gets new connections.
+pub(super) type Key = (Principal, Option<Login>);
+
+pub(super) struct Session {
+    pub(super) clients: Clients,
+    pub(super) admin: Admin,
+    /// A separate client for polled requests that brokers forward to the controller. If there is no active controller,
+    /// these requests hang and block all later requests on their connection.
+    pub(super) controller_admin: Admin,
+    pub(super) throughput: Sampler,
+}
+
+/// The open sessions, most recently used first.
+#[derive(Default)]
+pub(super) struct Sessions(Mutex<VecDeque<Entry>>);
+
+struct Entry {
+    key: Key,
+    used_at: Instant,
+    session: Arc<Session>,
+}
+
+impl Session {
+    fn open(clients: Clients) -> Result<Self> {
+        let clients = Clients {
+            admin: clients.admin.client_id(CLIENT_ID).api_timeout(CALL_TIMEOUT).request_timeout(CALL_TIMEOUT),
+            producer: clients.producer.client_id(CLIENT_ID),
+            ..clients
+        };
+        Ok(Self {
+            admin: clients.admin.clone().build()?,
+            controller_admin: clients.admin.clone().build()?,
+            clients,
+            throughput: Sampler::default(),
+        })
+    }
+}
+
+impl Sessions {
+    /// Also starts the task that closes idle sessions.
+    pub(super) fn start() -> Arc<Self> {
+        let sessions = Arc::default();
+        tokio::spawn(Self::expire(Arc::downgrade(&sessions)));
+        sessions
+    }
+
+    /// Returns the session for `key`. Calls `clients` only if there is none yet.
+    pub(super) fn get(&self, key: Key, clients: impl FnOnce() -> Result<Clients>) -> Result<Arc<Session>> {
+        let mut entries = self.0.lock();
+        let session = match entries.iter().position(|it| it.key == key).and_then(|index| entries.remove(index)) {
+            Some(entry) => entry.session,
+            None => Arc::new(Session::open(clients()?)?),
+        };
+        // Close the user's sessions that use a different password, because the password may have been changed outside
+        // this console.
+        let has_password = |key: &Key| matches!(key.1, Some(Login::Password { .. }));
+        entries.retain(|it| !(it.key.0 == key.0 && has_password(&it.key) && has_password(&key)));
+        entries.truncate(MAX_SESSIONS - 1);
+        entries.push_front(Entry { key, used_at: Instant::now(), session: Arc::clone(&session) });
+        Ok(session)
+    }
+
+    /// Closes the sessions of a user whose password has changed. Otherwise they would reconnect with the old password,
+    /// which counts as a failed login.
+    pub(super) fn close(&self, principal: &Principal) {
+        self.0.lock().retain(|entry| entry.key.0 != *principal);
+    }
+
+    async fn expire(sessions: Weak<Self>) {
+        loop {
+            tokio::time::sleep(EXPIRY_INTERVAL).await;
+            let Some(sessions) = sessions.upgrade() else { return };
+            sessions.0.lock().retain(|entry| entry.used_at.elapsed() < IDLE_TIMEOUT);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_client::Builder;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn least_recently_used_session_is_closed() {
+        let (sessions, address) = (Sessions::default(), "127.0.0.1:1");
+        let (admin, producer) = (Builder::new(address), Builder::new(address));
+        let clients = Clients { admin, producer, bootstrap: String::new(), flags: String::new() };
+        let open = |user: usize| {
+            Arc::downgrade(&sessions.get((Principal::user(&user.to_string()), None), || Ok(clients.clone())).unwrap())
+        };
+        let opened: Vec<_> = (0..MAX_SESSIONS).chain([0, MAX_SESSIONS]).map(open).collect();
+        assert_eq!([0, 1, 2].map(|user| opened[user].strong_count()), [1, 0, 1]);
+    }
+}

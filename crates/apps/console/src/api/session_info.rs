@@ -1,0 +1,41 @@
+//! The endpoint that describes the user and the console.
+
+use ottla_access::Principal;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::user::User;
+use super::{NoQuery, Routes};
+
+/// Who the user is, and what the console offers them. ACLs may restrict them further.
+#[derive(Serialize, JsonSchema)]
+struct SessionInfo {
+    /// Null unless the user has authenticated.
+    principal: Option<String>,
+    /// The node that serves the console. Null in `ottla console`.
+    node_id: Option<i32>,
+    bootstrap: String,
+    version: &'static str,
+    can_read_records: bool,
+    can_change: bool,
+    /// Why the user cannot make changes.
+    restriction: Option<String>,
+    has_registry: bool,
+    has_connect: bool,
+}
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.get("session", "Describes the user and the console", async |user: User, _: NoQuery| {
+        Ok(SessionInfo {
+            principal: user.principal().map(Principal::to_string),
+            node_id: user.node().map(|node| node.addresses.node_id),
+            bootstrap: user.session.clients.bootstrap.clone(),
+            version: env!("CARGO_PKG_VERSION"),
+            can_read_records: user.require_records().is_ok(),
+            can_change: user.require_changes().is_ok(),
+            restriction: user.require_changes().err().map(|error| error.to_string()),
+            has_registry: user.node().is_none_or(|node| node.config.registry.listener.is_some()),
+            has_connect: user.api.settings.connect.is_some(),
+        })
+    });
+}

@@ -1,0 +1,143 @@
+//! The sender of a request, and the clients that act for them.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+
+use axum::extract::ConnectInfo;
+use axum::http::request::Parts;
+use axum::http::{Request, StatusCode};
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use ottla_access::Principal;
+use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
+use ottla_client::{Admin, AdminBuilder, ProducerBuilder};
+use ottla_operations::registry::{InProcess, Registry};
+use ottla_server::http::{Client, NodeView};
+
+use super::session::CALL_TIMEOUT;
+use super::{AnonymousAccess, Api, ApiError, Backend, Code, Result, Session, delegation};
+
+/// The sender of one request.
+#[derive(Clone)]
+pub(super) struct User {
+    pub(super) api: Arc<Api>,
+    pub(super) session: Arc<Session>,
+    pub(super) address: IpAddr,
+    /// `None` in `ottla console`.
+    sender: Option<Client>,
+    /// The user's access level. An authenticated user always has the highest level.
+    access: AnonymousAccess,
+}
+
+impl User {
+    pub(super) fn identify(api: Arc<Api>, request: &Parts) -> Result<Self> {
+        let (sender, address, session) = match &api.backend {
+            Backend::Node(node) => {
+                let sender: &Client = request.extensions.get().expect("the node authenticates the console's routes");
+                delegation::check_host(node, sender)?;
+                let login = sender.login(&request.headers);
+                let key = (sender.principal().clone(), login.clone());
+                let session = api.sessions.get(key, || delegation::clients(node, sender, login.as_ref()))?;
+                (Some(sender.clone()), sender.address(), session)
+            }
+            Backend::Remote(remote) => {
+                let peer: &ConnectInfo<SocketAddr> = request.extensions.get().expect("`serve` adds the peer's address");
+                (None, peer.ip(), api.sessions.get((Principal::anonymous(), None), || Ok(remote.clients.clone()))?)
+            }
+        };
+        let access = if sender.as_ref().is_none_or(Client::is_anonymous) {
+            api.settings.anonymous_access.for_visitor(address, &request.headers)
+        } else {
+            AnonymousAccess::Write
+        };
+        Ok(Self { api, session, address, sender, access })
+    }
+
+    /// Returns `None` unless the user has authenticated.
+    pub(super) fn principal(&self) -> Option<&Principal> {
+        self.sender.as_ref().filter(|it| !it.is_anonymous()).map(Client::principal)
+    }
+
+    /// Returns the session's admin client. A slow request delays the user's other requests to the same broker.
+    pub(super) fn admin(&self) -> &Admin {
+        &self.session.admin
+    }
+
+    pub(super) fn new_admin(&self) -> AdminBuilder {
+        self.session.clients.admin.clone()
+    }
+
+    pub(super) fn producer(&self) -> ProducerBuilder {
+        self.session.clients.producer.clone()
+    }
+
+    /// Returns a client for the schema registry, without connecting to it.
+    pub(super) fn registry(&self) -> Result<Registry> {
+        match (&self.api.backend, self.sender.clone()) {
+            (Backend::Remote(it), _) => {
+                Ok(Registry::locate(it.registry.as_deref(), &it.clients.bootstrap, &it.properties, CALL_TIMEOUT)?)
+            }
+            (Backend::Node(node), Some(sender)) if node.config.registry.listener.is_some() => {
+                Ok(Registry::in_process(Box::new(NodeRegistry { node: Arc::clone(node), sender })))
+            }
+            (Backend::Node(..), _) => Err(ApiError::new(Code::Unsupported, "this node's schema registry is disabled")),
+        }
+    }
+
+    /// Returns the node, or `None` in `ottla console`. Anything read from the node must be filtered with [`Self::may`].
+    pub(super) fn node(&self) -> Option<&NodeView> {
+        self.api.backend.node().map(|node| &**node)
+    }
+
+    /// Checks a permission with the node's authorizer. Always returns true in `ottla console`, which has no node and
+    /// leaves authorization to the brokers.
+    pub(super) fn may(&self, operation: Operation, resource_type: ResourceType, name: &str) -> bool {
+        self.sender.as_ref().is_none_or(|sender| sender.may(operation, resource_type, name))
+    }
+
+    pub(super) fn may_on_cluster(&self, operation: Operation) -> bool {
+        self.may(operation, ResourceType::Cluster, CLUSTER_NAME)
+    }
+
+    /// Requires a permission on the cluster, for an action that no broker checks. A denial is audited.
+    pub(super) fn require_on_cluster(&self, operation: Operation) -> Result<()> {
+        if self.sender.as_ref().is_none_or(|sender| sender.authorize(operation, ResourceType::Cluster, CLUSTER_NAME)) {
+            return Ok(());
+        }
+        Err(ApiError::new(Code::Forbidden, format!("this needs {operation} on the cluster")))
+    }
+
+    /// Must succeed before a response includes the contents of records.
+    pub(super) fn require_records(&self) -> Result<()> {
+        self.require(AnonymousAccess::Read, "shows records", "read")
+    }
+
+    pub(super) fn require_changes(&self) -> Result<()> {
+        self.require(AnonymousAccess::Write, "allows changes", "write")
+    }
+
+    fn require(&self, level: AnonymousAccess, action: &str, value: &str) -> Result<()> {
+        if self.access >= level {
+            return Ok(());
+        }
+        let setting = if self.node().is_some() { "ottla.console.anonymous.access" } else { "--anonymous-access" };
+        let message =
+            format!("without authentication, the console {action} only on loopback, unless {setting}={value} is set");
+        Err(ApiError::new(Code::LocalOnly, message))
+    }
+}
+
+#[derive(Debug)]
+struct NodeRegistry {
+    node: Arc<NodeView>,
+    sender: Client,
+}
+
+impl InProcess for NodeRegistry {
+    fn call(&self, request: Request<Bytes>) -> BoxFuture<'_, (StatusCode, Bytes)> {
+        Box::pin(async {
+            let response = self.node.call_registry(self.sender.clone(), request).await;
+            (StatusCode::from_u16(response.status).unwrap_or(StatusCode::BAD_GATEWAY), response.body.into())
+        })
+    }
+}

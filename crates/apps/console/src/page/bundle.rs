@@ -1,0 +1,39 @@
+//! The web bundle: the files that Vite builds from `web/`.
+
+use std::borrow::Cow;
+use std::path::PathBuf;
+
+pub(super) const INDEX: &str = "index.html";
+
+#[derive(rust_embed::Embed)]
+#[folder = "../../../web/dist"]
+#[allow_missing = true]
+struct BuiltIn;
+
+/// The source of the page's files.
+#[derive(Debug, Clone)]
+pub enum Bundle {
+    /// `web/dist`, which may be empty. Release builds embed it; debug builds read it from the source tree.
+    BuiltIn,
+    /// A directory that is read on every request.
+    Dir(PathBuf),
+}
+
+impl Bundle {
+    /// Returns whether the bundle contains `index.html`.
+    #[must_use]
+    pub fn has_page(&self) -> bool {
+        self.file(INDEX).is_some()
+    }
+
+    /// Returns a file by its relative path. Rejects hidden files and paths that would escape the bundle.
+    pub(super) fn file(&self, path: &str) -> Option<Cow<'static, [u8]>> {
+        if path.split(['/', '\\']).any(|name| name.is_empty() || name.starts_with('.')) {
+            return None;
+        }
+        match self {
+            Self::BuiltIn => BuiltIn::get(path).map(|file| file.data),
+            Self::Dir(dir) => std::fs::read(dir.join(path)).ok().map(Cow::Owned),
+        }
+    }
+}

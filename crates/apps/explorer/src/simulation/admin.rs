@@ -1,0 +1,183 @@
+//! The admin client. Like Kafka's command-line tools, it changes topics and triggers elections through the Kafka
+//! protocol.
+
+use std::ops::Range;
+
+use ottla_client_core::{Admin, Client, Now, Target};
+use ottla_engine::metadata::ResourceType;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
+use ottla_protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
+use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
+use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_protocol::messages::{
+    CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest, FindCoordinatorRequest,
+    IncrementalAlterConfigsRequest, InitProducerIdRequest, RequestBody, ResponseBody,
+};
+
+use super::app::ClientApp;
+use super::context::Context;
+use super::settings::TRANSACTION_TIMEOUT_MS;
+use crate::contract::{Detail, Id, State, Topic, TopicSpec};
+
+const TIMEOUT_MS: i32 = 10_000;
+
+pub(super) struct AdminApp(pub(super) Admin);
+
+impl AdminApp {
+    /// Sends a request to the running, unfenced broker with the fewest faults, or to any broker if none qualifies.
+    pub(super) fn send(&mut self, request: RequestBody, state: &State, now: Now) {
+        let broker = state.brokers.iter().filter(|it| it.is_running && !it.is_fenced).min_by_key(|it| it.faults.len());
+        self.0.send(now, 0, broker.map_or(Target::Any, |it| Target::Broker(NodeId::new(it.id))), request);
+    }
+
+    /// Aborts the open transaction of `id` by taking over the id, like `kafka-transactions forceTerminateTransaction`.
+    pub(super) fn terminate_transaction(&mut self, id: &str, coordinator: i32, now: Now) {
+        let request = InitProducerIdRequest {
+            transactional_id: Some(id.to_owned()),
+            transaction_timeout_ms: TRANSACTION_TIMEOUT_MS.cast_signed(),
+            ..Default::default()
+        };
+        self.0.send(now, 0, Target::Broker(NodeId::new(coordinator)), request.into());
+    }
+}
+
+impl ClientApp for AdminApp {
+    fn id(&self) -> Id {
+        Id::Cluster
+    }
+
+    fn clients(&mut self) -> Vec<&mut dyn Client> {
+        vec![&mut self.0]
+    }
+
+    fn work(&mut self, cx: &mut Context<'_>) -> Option<u64> {
+        while let Some(event) = self.0.poll_event() {
+            let rejection = match event.result {
+                Ok(response) => first_error(response),
+                Err(error) => Some(format!("No broker responded: {}.", error.name())),
+            };
+            if let Some(reason) = rejection {
+                cx.recording.record(Id::Cluster, Detail::CommandRejected { reason });
+            }
+        }
+        None
+    }
+
+    fn has_exited(&self) -> bool {
+        false
+    }
+}
+
+/// Builds a request that makes the brokers create `__consumer_offsets`.
+pub(super) fn find_coordinator() -> RequestBody {
+    RequestBody::FindCoordinator(FindCoordinatorRequest {
+        coordinator_keys: vec!["any".to_owned()],
+        ..Default::default()
+    })
+}
+
+pub(super) fn create_topic(spec: &TopicSpec, state: &State) -> RequestBody {
+    let count = spec.partitions as usize;
+    let replicas = spec
+        .replicas
+        .iter()
+        .cloned()
+        .chain(assign_replicas(spec.replicas.len()..count, spec.rf as usize, state))
+        .take(count);
+    let assignment = |(partition_index, broker_ids)| CreatableReplicaAssignment {
+        partition_index,
+        broker_ids,
+        ..Default::default()
+    };
+    let config = |(name, value)| CreatableTopicConfig { name, value: Some(value), ..Default::default() };
+    let topic = CreatableTopic {
+        name: spec.id.to_string(),
+        num_partitions: -1,
+        replication_factor: -1,
+        assignments: (0..).zip(replicas).map(assignment).collect(),
+        configs: spec.config.clone().into_iter().map(config).collect(),
+        ..Default::default()
+    };
+    RequestBody::CreateTopics(CreateTopicsRequest { topics: vec![topic], timeout_ms: TIMEOUT_MS, ..Default::default() })
+}
+
+pub(super) fn create_partitions(topic: &Topic, count: u32, state: &State) -> RequestBody {
+    let assignment = |broker_ids| CreatePartitionsAssignment { broker_ids, ..Default::default() };
+    let assignments =
+        Some(assign_replicas(topic.partitions.len()..count as usize, topic.rf, state).map(assignment).collect());
+    let topic = CreatePartitionsTopic {
+        name: topic.id.to_string(),
+        count: count.cast_signed(),
+        assignments,
+        ..Default::default()
+    };
+    RequestBody::CreatePartitions(CreatePartitionsRequest {
+        topics: vec![topic],
+        timeout_ms: TIMEOUT_MS,
+        ..Default::default()
+    })
+}
+
+pub(super) fn alter_config(topic: &str, key: &str, value: String) -> RequestBody {
+    let resource = AlterConfigsResource {
+        resource_type: ResourceType::Topic.code(),
+        resource_name: topic.to_owned(),
+        configs: vec![AlterableConfig { name: key.to_owned(), value: Some(value), ..Default::default() }],
+        ..Default::default()
+    };
+    RequestBody::IncrementalAlterConfigs(IncrementalAlterConfigsRequest {
+        resources: vec![resource],
+        ..Default::default()
+    })
+}
+
+/// Builds an ElectLeaders request for every partition that `of` covers.
+pub(super) fn elect_leaders(of: &Id, is_unclean: bool, state: &State) -> RequestBody {
+    let selected = state.partitions().map(|(part, _)| part).filter(|part| of.contains(&Id::Partition(part.clone())));
+    let named = selected.map(|it| TopicPartitions {
+        topic: it.topic.to_string(),
+        partitions: vec![it.partition],
+        ..Default::default()
+    });
+    let (election_type, topic_partitions) = (is_unclean.into(), Some(named.collect()));
+    RequestBody::ElectLeaders(ElectLeadersRequest {
+        election_type,
+        topic_partitions,
+        timeout_ms: TIMEOUT_MS,
+        ..Default::default()
+    })
+}
+
+/// Assigns replicas round-robin, starting each partition at the next broker. The assignment is explicit because the
+/// controller would start at a random broker, which would make the layout depend on the seed.
+fn assign_replicas(partitions: Range<usize>, rf: usize, state: &State) -> impl Iterator<Item = Vec<i32>> {
+    partitions.map(move |partition| state.brokers.iter().map(|it| it.id).cycle().skip(partition).take(rf).collect())
+}
+
+fn first_error(response: ResponseBody) -> Option<String> {
+    let results: Vec<(i16, Option<String>)> = match response {
+        ResponseBody::CreateTopics(it) => it.topics.into_iter().map(|it| (it.error_code, it.error_message)).collect(),
+        ResponseBody::CreatePartitions(it) => {
+            it.results.into_iter().map(|it| (it.error_code, it.error_message)).collect()
+        }
+        ResponseBody::IncrementalAlterConfigs(it) => {
+            it.responses.into_iter().map(|it| (it.error_code, it.error_message)).collect()
+        }
+        ResponseBody::ElectLeaders(it) => {
+            let partitions = it.replica_election_results.into_iter().flat_map(|it| it.partition_result);
+            partitions.map(|it| (it.error_code, it.error_message)).chain([(it.error_code, None)]).collect()
+        }
+        ResponseBody::InitProducerId(it) => vec![(it.error_code, None)],
+        _ => Vec::new(),
+    };
+    // CONCURRENT_TRANSACTIONS counts as success: it means that the coordinator has started to abort the transaction.
+    let successes =
+        [ErrorCode::None, ErrorCode::ElectionNotNeeded, ErrorCode::ConcurrentTransactions].map(ErrorCode::code);
+    let (code, message) = results.into_iter().find(|(code, _)| !successes.contains(code))?;
+    let name = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError).name();
+    Some(message.unwrap_or_else(|| format!("The cluster responded with {name}.")))
+}

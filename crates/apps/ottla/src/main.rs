@@ -1,0 +1,62 @@
+//! The `ottla` command-line tool.
+
+mod banner;
+mod console;
+mod demo;
+mod explorer;
+mod exposure;
+mod join;
+mod logging;
+mod nodes;
+mod platform;
+mod secure;
+mod settings;
+mod signals;
+mod sim;
+mod start;
+mod start_args;
+mod stdin;
+mod urls;
+
+use std::process::ExitCode;
+
+use clap::{CommandFactory as _, Parser, Subcommand};
+
+/// mimalloc is built with its `no_thp` feature, because transparent huge pages would double the memory of an idle node.
+/// Buffers for large request frames opt in to huge pages explicitly.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+/// A Kafka-compatible event streaming platform.
+#[derive(Debug, Parser)]
+#[command(name = "ottla", version, propagate_version = true, arg_required_else_help = true)]
+struct Cli {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Start a node.
+    Start(start_args::StartArgs),
+    #[command(flatten)]
+    Client(ottla_cli::Command),
+    /// Serve the web console for any Kafka cluster.
+    Console(console::ConsoleArgs),
+    /// Run simulated clusters (explorer scenarios or random faults) and check the results.
+    Sim(sim::SimArgs),
+}
+
+fn main() -> ExitCode {
+    match Cli::parse().command {
+        Command::Start(args) => start::run(&args),
+        Command::Client(command) => {
+            if command.is_verbose() {
+                logging::init_for_client();
+            }
+            command.run(Cli::command)
+        }
+        Command::Console(args) => console::run(args),
+        Command::Sim(args) => sim::run(&args),
+    }
+}

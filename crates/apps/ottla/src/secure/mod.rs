@@ -1,0 +1,136 @@
+//! `--secure`: TLS, authentication and authorization with generated credentials.
+//!
+//! The flag only creates files and sets ordinary properties, so a cluster that is secured by hand behaves the same.
+//! [`properties::enable`] runs before the settings are validated, and [`Secure::prepare`] after, so that invalid
+//! settings leave no files behind.
+
+mod certificate;
+mod clients;
+mod credentials;
+mod files;
+pub(crate) mod marker;
+pub(crate) mod properties;
+
+use std::path::{self, Path, PathBuf};
+
+use anyhow::{Context as _, ensure};
+use ottla_server::Addresses;
+use ottla_server::config::{NodeConfig, Sources};
+use ottla_server::join::log_dir_owner;
+
+pub(crate) use self::clients::AdminAccess;
+use self::credentials::Credentials;
+use crate::start_args::StartArgs;
+
+/// The user with which clients administer the cluster.
+const ADMIN_USER: &str = "admin";
+/// The user with which nodes log in to each other.
+const NODE_USER: &str = "ottla-node";
+/// Kept inside the data directory, so that a container needs only one volume. The storage layer ignores it.
+const DEFAULT_DIR: &str = "security";
+
+/// The credentials of a node that runs with `--secure`.
+pub(crate) struct Secure {
+    /// An absolute path.
+    dir: PathBuf,
+    credentials: Credentials,
+    tls_names: Vec<String>,
+    is_temporary: bool,
+}
+
+impl Secure {
+    /// Loads or creates the credentials, issues the node's certificate if necessary, and adds both to `sources`.
+    ///
+    /// # Errors
+    /// Fails if the data directory cannot be secured, if credentials are missing, or if a file is unusable.
+    pub(crate) async fn prepare(args: &StartArgs, node: &NodeConfig, sources: &mut Sources) -> anyhow::Result<Self> {
+        properties::check_http(node)?;
+        let dir = args.secure.secure_dir.clone().unwrap_or_else(|| Path::new(&node.metadata_log_dir).join(DEFAULT_DIR));
+        let dir = path::absolute(dir).context("invalid --secure-dir")?;
+        ensure!(dir.to_str().is_some(), "{} is not valid UTF-8; pass a different --secure-dir", dir.display());
+        let bundle = args.secure.join_bundle.as_deref();
+        check_start(node, &dir, bundle, !args.join.is_empty())?;
+
+        let _lock = files::create_and_lock(&dir)?;
+        let credentials = Credentials::load_or_create(&dir, bundle)?;
+        let tls_names = args.secure.tls_names.clone();
+        let secure = Self { dir, credentials, tls_names, is_temporary: args.is_temporary() };
+        secure.renew_certificate(node).await?;
+        marker::write(node)?;
+        properties::add_credentials(sources, &secure.dir, &secure.credentials);
+        Ok(secure)
+    }
+
+    /// Issues a new certificate unless the current one covers all names of `node` and does not expire soon.
+    ///
+    /// # Errors
+    /// Fails if the certificate cannot be issued or written.
+    pub(crate) async fn renew_certificate(&self, node: &NodeConfig) -> anyhow::Result<()> {
+        let mut names = ottla_server::own_names(node).await;
+        names.extend(self.tls_names.iter().cloned());
+        certificate::renew(&self.dir, &self.credentials.authority, names)
+    }
+
+    /// Writes the admin's client settings for the addresses that `nodes` have bound. Returns `None` if the node has no
+    /// client listener, or if it joined the cluster and therefore does not know the admin's password.
+    ///
+    /// # Errors
+    /// Fails if a file cannot be written.
+    pub(crate) fn write_client_settings(&self, nodes: &[&Addresses]) -> anyhow::Result<Option<AdminAccess>> {
+        let has_clients = nodes.iter().any(|node| node.kafka().is_some());
+        let Some(password) = self.credentials.admin_password.as_ref().filter(|_| has_clients) else {
+            tracing::info!(
+                ca = %self.dir.join(files::AUTHORITY).display(),
+                "Clients need TLS and a login; the admin's credentials are on the node that created the cluster"
+            );
+            return Ok(None);
+        };
+        let mut admin = AdminAccess::write(&self.dir, password, nodes)?;
+        if !self.is_temporary {
+            admin.save_profile(self.credentials.authority.certificate_pem());
+        }
+        Ok(Some(admin))
+    }
+
+    /// Returns the file that another node needs in order to join.
+    pub(crate) fn join_bundle(&self) -> PathBuf {
+        self.dir.join(files::JOIN_BUNDLE)
+    }
+}
+
+/// Rejects a start that would separate the node from its cluster or lock out its clients.
+fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining: bool) -> anyhow::Result<()> {
+    let has_credentials = bundle.is_some() || Credentials::exist(dir)?;
+    let data = &node.metadata_log_dir;
+    if marker::find(node).is_some() {
+        ensure!(
+            has_credentials,
+            "{data} was secured with --secure, but {} does not contain its credentials; restore that directory, or \
+             pass the previous --secure-dir",
+            dir.display()
+        );
+        return Ok(());
+    }
+    // Existing data can be secured only if the node has no peers. Such a node can safely change the names and protocols
+    // of its listeners, because it registers them again at every start.
+    let may_have_peers = node.quorum.endpoints().next().is_some() || node.listeners.iter().any(|it| it.is_controller);
+    ensure!(
+        !may_have_peers || log_dir_owner(node)?.is_none(),
+        "{data} was created without --secure and may belong to a cluster with other nodes, which could no longer \
+         reach this one. To secure a running cluster, see the section on migration in docs/security.md"
+    );
+    ensure!(
+        has_credentials || !is_joining,
+        "--secure --join needs the cluster's credentials; copy {DEFAULT_DIR}/{} from the data directory of one of its \
+         nodes, and add --join-bundle FILE",
+        files::JOIN_BUNDLE
+    );
+    // The voters must share one certificate authority. If each created its own, none would trust the others.
+    let has_other_voters = node.quorum.endpoints().count() > usize::from(node.is_controller);
+    ensure!(
+        has_credentials || !has_other_voters,
+        "--secure cannot create credentials for a quorum of several nodes; start the first node without other \
+         controllers in its settings, and add the others with --join and --join-bundle"
+    );
+    Ok(())
+}

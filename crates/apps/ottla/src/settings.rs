@@ -1,0 +1,132 @@
+//! Builds a node's settings from the config file, the environment and the arguments of `ottla start`.
+
+use std::path::PathBuf;
+
+use anyhow::anyhow;
+use ottla_server::config::{
+    NodeConfig, Origin, Settings, Sources, advertised, controller_listener, host_with_port, resolve,
+};
+
+use crate::secure;
+use crate::start_args::StartArgs;
+
+/// The default data directory.
+const DEFAULT_DATA: &str = "ottla-data";
+
+/// Returns the raw configuration sources and the settings resolved from them, or a list of configuration errors.
+pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources, Settings), Vec<String>> {
+    let mut sources = Sources::default();
+    if let Some(path) = &args.config {
+        sources.file(path).map_err(|error| vec![format!("{:#}", anyhow!(error))])?;
+    }
+    read_environment(&mut sources);
+    for (position, setting) in (1..).zip(&args.settings) {
+        // Keep the text out of the error: it may be a password that was separated from its key.
+        let malformed = || vec![format!("--set argument {position} has no '='; expected KEY=VALUE")];
+        let (key, value) = setting.split_once('=').ok_or_else(malformed)?;
+        sources.put(key.trim(), value.trim(), Origin::Set);
+    }
+    if let Some(data) = data {
+        sources.put("log.dirs", data.display().to_string(), Origin::Flag("--data"));
+    } else if sources.get("log.dirs").is_none() && sources.get("log.dir").is_none() {
+        sources.put("log.dirs", DEFAULT_DATA, Origin::Flag("--data"));
+    }
+    if !args.join.is_empty() {
+        // `join::complete_config` adds the remaining settings after it has queried the cluster.
+        sources.take("controller.quorum.voters");
+        let roles = if args.controller_port.is_some() { "broker,controller" } else { "broker" };
+        sources.put("process.roles", roles, Origin::Flag("--join"));
+        // A controller started with --join should become a voter.
+        sources.put("controller.quorum.auto.join.enable", "true", Origin::Flag("--join"));
+        sources.put("controller.quorum.bootstrap.servers", args.join.join(","), Origin::Flag("--join"));
+    }
+    if args.no_registry {
+        sources.put("ottla.registry.enable", "false", Origin::Flag("--no-registry"));
+    }
+    sources.image_defaults();
+    if args.secure.is_enabled {
+        secure::properties::enable(&mut sources)?;
+    }
+    let settings = match args.controller_port {
+        Some(_) => resolve(&without_quorum(&sources))?,
+        None => resolve(&sources)?,
+    };
+    let ports = [args.port, args.http_port, args.registry_port, args.controller_port];
+    if args.listen.is_none() && ports.iter().all(Option::is_none) {
+        return Ok((sources, settings));
+    }
+    apply_listener_flags(args, settings.node, &mut sources);
+    let settings = resolve(&sources)?;
+    Ok((sources, settings))
+}
+
+/// Adds the environment's settings, and logs only the names of the variables, because their values may be secrets.
+fn read_environment(sources: &mut Sources) {
+    let report = sources.environment(
+        std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?))),
+    );
+    if !report.applied.is_empty() {
+        tracing::info!(variables = report.applied.join(", "), "Applied environment variables");
+    }
+    if !report.ignored.is_empty() {
+        tracing::info!(
+            variables = report.ignored.join(", "),
+            "Ignored environment variables that do not configure a broker"
+        );
+    }
+    for warning in &report.warnings {
+        tracing::warn!("{warning}");
+    }
+}
+
+/// Removes the quorum settings, which are not valid until the `--controller-port` listener has been added.
+fn without_quorum(sources: &Sources) -> Sources {
+    let mut node_sources = sources.clone();
+    node_sources.take("controller.quorum.voters");
+    node_sources.take("controller.quorum.bootstrap.servers");
+    node_sources
+}
+
+/// Applies `--listen` and the port flags to the configured listeners. A host or port that no flag specifies stays
+/// unchanged.
+fn apply_listener_flags(args: &StartArgs, node: NodeConfig, sources: &mut Sources) {
+    let mut listeners = node.listeners;
+    let mut for_clients: Vec<_> = listeners.iter_mut().filter(|listener| !listener.is_controller).collect();
+    if let Some(host) = &args.listen {
+        for_clients.iter_mut().for_each(|listener| listener.host.clone_from(host));
+    }
+    if let (Some(port), Some(listener)) = (args.port, for_clients.first_mut()) {
+        // The advertised port follows the listener's port, unless the two already differ (for example, behind a proxy).
+        if let Some((_, advertised)) =
+            listener.advertised.as_mut().filter(|(_, advertised_port)| *advertised_port == listener.port)
+        {
+            *advertised = port;
+        }
+        listener.port = port;
+    }
+    if let Some(port) = args.controller_port {
+        match listeners.iter_mut().find(|listener| listener.is_controller) {
+            Some(listener) => listener.port = port,
+            None => listeners.push(controller_listener(port, &listeners, sources)),
+        }
+    }
+    let advertised: Vec<String> = listeners.iter().filter_map(advertised).collect();
+    if args.port.is_some() && !advertised.is_empty() {
+        sources.put("advertised.listeners", advertised.join(","), Origin::Flag("--port"));
+    }
+    if args.listen.is_some() || args.port.is_some() || args.controller_port.is_some() {
+        let listeners: Vec<String> = listeners.iter().map(ToString::to_string).collect();
+        sources.put("listeners", listeners.join(","), Origin::Flag("--listen, --port or --controller-port"));
+    }
+    if let Some((host, port)) = &node.registry.listener
+        && (args.registry_port.is_some() || node.registry.is_listener_explicit)
+    {
+        let listener = host_with_port(args.listen.as_ref().unwrap_or(host), args.registry_port.unwrap_or(*port));
+        sources.put("ottla.registry.listener", listener, Origin::Flag("--listen or --registry-port"));
+    }
+    let configured = node.http_listener.or_else(|| Some(("localhost".to_owned(), args.http_port?)));
+    if let Some((host, port)) = configured {
+        let listener = host_with_port(args.listen.as_ref().unwrap_or(&host), args.http_port.unwrap_or(port));
+        sources.put("ottla.http.listener", listener, Origin::Flag("--listen or --http-port"));
+    }
+}

@@ -1,0 +1,122 @@
+//! The fault simulator commands: random faults, determined by a seed. Each command returns `true` if it found no
+//! anomaly.
+
+use std::io::{self, Write as _};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use anyhow::{Context as _, Result};
+use ottla_sim::history::Exemptions;
+use ottla_sim::simulation::PlannedTransactions;
+use ottla_sim::{Plan, Report, Simulation};
+
+/// A shorter sweep does not fail because of its exemptions, whose share varies too much from seed to seed.
+const MIN_SEEDS_FOR_LIMITS: u64 = 400;
+
+/// The flags that modify the simulation plan generated from a seed.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct PlanOptions {
+    pub(super) replicas: Option<i16>,
+    pub(super) transactions: bool,
+}
+
+impl PlanOptions {
+    fn plan(self, seed: u64) -> Plan {
+        let plan = self.replicas.map_or_else(|| Plan::of(seed), |replicas| Plan::of_cluster(seed, replicas));
+        if self.transactions { plan.with_transactions(PlannedTransactions::of(seed)) } else { plan }
+    }
+}
+
+pub(super) fn run_seed(seed: u64, options: PlanOptions, events: bool, history: bool) -> Result<bool> {
+    let plan = Plan { keeps_events: events, ..options.plan(seed) };
+    let report = Simulation::new(seed, plan).run();
+    let mut out = io::BufWriter::new(io::stdout().lock());
+    for event in &report.events {
+        writeln!(out, "{event}").context("writing the events")?;
+    }
+    if history {
+        for operation in &report.history.operations {
+            writeln!(out, "{operation}").context("writing the history")?;
+        }
+    }
+    out.flush().context("writing to standard output")?;
+    let mut err = io::stderr().lock();
+    print_report(&mut err, seed, &report)?;
+    writeln!(
+        err,
+        "seed {seed}: {} operations, {} crashes, {} s of simulated time, {} anomalies",
+        report.history.operations.len(),
+        report.crashes,
+        report.elapsed_us / 1_000_000,
+        report.anomalies.len()
+    )?;
+    Ok(report.anomalies.is_empty())
+}
+
+fn print_report(out: &mut impl io::Write, seed: u64, report: &Report) -> Result<()> {
+    for anomaly in &report.anomalies {
+        writeln!(out, "seed {seed}: {anomaly}")?;
+    }
+    Ok(())
+}
+
+pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<usize>) -> Result<bool> {
+    let cores = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let jobs = jobs.unwrap_or(cores).max(1);
+    let next = AtomicU64::new(from);
+    let end = from.saturating_add(seeds);
+    let [failed_seeds, operations, crashes] = [const { AtomicU64::new(0) }; 3];
+    let exemptions = Mutex::new(Exemptions::default());
+    std::thread::scope(|scope| {
+        for _ in 0..jobs {
+            scope.spawn(|| {
+                loop {
+                    let seed = next.fetch_add(1, Ordering::Relaxed);
+                    if seed >= end {
+                        break;
+                    }
+                    let report = Simulation::new(seed, options.plan(seed)).run();
+                    operations.fetch_add(report.history.operations.len() as u64, Ordering::Relaxed);
+                    crashes.fetch_add(u64::from(report.crashes), Ordering::Relaxed);
+                    let mut total = exemptions.lock().unwrap_or_else(PoisonError::into_inner);
+                    report.history.exemptions.borrow().iter().for_each(|(code, tally, _)| total.add(code, tally));
+                    if !report.anomalies.is_empty() {
+                        failed_seeds.fetch_add(1, Ordering::Relaxed);
+                        let _ = print_report(&mut io::stderr().lock(), seed, &report);
+                    }
+                }
+            });
+        }
+    });
+    let failed_seeds = failed_seeds.into_inner();
+    writeln!(
+        io::stdout(),
+        "{seeds} seeds starting at {from}: {} operations, {} crashes, {failed_seeds} seeds with anomalies",
+        operations.into_inner(),
+        crashes.into_inner()
+    )?;
+    if failed_seeds > 0 {
+        let replicas = options.replicas.map_or_else(String::new, |replicas| format!(" --replicas {replicas}"));
+        let transactions = if options.transactions { " --transactions" } else { "" };
+        writeln!(
+            io::stderr(),
+            "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{transactions} --events"
+        )?;
+    }
+    let exemptions = exemptions.into_inner().unwrap_or_else(PoisonError::into_inner);
+    Ok(print_exemptions(&exemptions, seeds >= MIN_SEEDS_FOR_LIMITS)? && failed_seeds == 0)
+}
+
+/// Prints what each checker has exempted. Returns `false` if `has_limits` and a checker has exempted too much.
+fn print_exemptions(exemptions: &Exemptions, has_limits: bool) -> Result<bool> {
+    let mut is_within_limits = true;
+    for (code, tally, limit) in exemptions.iter().filter(|(_, tally, _)| tally.exempted > 0) {
+        let (exempted, examined, percent) = (tally.exempted, tally.examined, tally.percent());
+        writeln!(io::stdout(), "{code} exempted {exempted} of {examined} operations ({percent:.2}%)")?;
+        if has_limits && percent > limit {
+            is_within_limits = false;
+            writeln!(io::stderr(), "{code} may exempt at most {limit}% of its operations; narrow its exemption")?;
+        }
+    }
+    Ok(is_within_limits)
+}

@@ -1,0 +1,254 @@
+//! `ottla start`: runs a node until it receives a shutdown signal.
+
+use std::io::{ErrorKind, Write as _, stderr};
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::slice;
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use ottla_console::Console;
+use ottla_server::config::{NodeConfig, Settings, Sources, resolve};
+use ottla_server::{ListenError, NodeError, RunningNode, TempDir, cluster_configs};
+use tokio::runtime::{Builder, Runtime};
+
+use crate::banner::Banner;
+use crate::demo::Demo;
+use crate::secure::{self, Secure};
+use crate::signals::{EXIT_INTERRUPTED, Signals};
+use crate::start_args::StartArgs;
+use crate::{explorer, exposure, join, logging, nodes, platform, settings};
+
+/// Exit code for an invalid setting or config file.
+const EXIT_SETTINGS: u8 = 2;
+
+/// Everything that is decided before a node starts.
+struct Plan {
+    sources: Sources,
+    settings: Settings,
+    secure: Option<Secure>,
+}
+
+/// Runs the command.
+pub(crate) fn run(args: &StartArgs) -> ExitCode {
+    let started_at = Instant::now();
+    if let Err(error) = logging::init(args.log_format, &args.log_level) {
+        let _ = writeln!(stderr(), "ottla start: cannot start the logging thread: {error}");
+        return ExitCode::FAILURE;
+    }
+    let code = run_logged(args, started_at);
+    logging::flush();
+    code
+}
+
+fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
+    platform::disable_forced_huge_pages();
+    // Install the signal handlers first, so that a signal cannot leave the temporary directory behind.
+    let (runtime, signals) = match init_runtime() {
+        Ok(initialized) => initialized,
+        Err(error) => return log_failure(&error),
+    };
+    let temporary = match args.is_temporary().then(TempDir::create).transpose() {
+        Ok(dir) => dir,
+        Err(error) => return log_failure(&error.into()),
+    };
+    let data = temporary.as_ref().map(|dir| &dir.path).or(args.data.as_ref());
+    let plan = match runtime.block_on(plan(args, data)) {
+        Ok(plan) => plan,
+        Err(errors) => {
+            for error in errors {
+                tracing::error!("{error}");
+            }
+            return ExitCode::from(EXIT_SETTINGS);
+        }
+    };
+    for warning in &plan.settings.warnings {
+        tracing::warn!("{warning}");
+    }
+    platform::raise_open_file_limit();
+    if let Some(path) = &args.ready_file {
+        // Remove any ready file from an earlier run, because it would signal readiness too early.
+        let _ = std::fs::remove_file(path);
+    }
+    if let Some(count) = args.nodes.filter(|count| *count > 1) {
+        return run_cluster(&runtime, signals, args, &plan, count, started_at);
+    }
+    let node = &plan.settings.node;
+    let log_dirs = [node.log_dirs.as_slice(), slice::from_ref(&node.metadata_log_dir)].concat();
+    let result = runtime.block_on(run_node(signals, args, plan, started_at));
+    // Do not wait for a host name lookup that Ctrl-C has interrupted.
+    runtime.shutdown_background();
+    match result {
+        Ok(code) => code,
+        Err(error) if matches!(error.downcast_ref(), Some(NodeError::IdTaken)) => {
+            drop(temporary);
+            log_failure(&join::restart_with_new_id(&log_dirs))
+        }
+        Err(error) if error.is::<NodeError>() => {
+            let hint = error.downcast_ref().and_then(port_in_use_hint);
+            let code = log_failure(&error.context("Node failed"));
+            if let Some(hint) = hint {
+                tracing::error!("{hint}");
+            }
+            code
+        }
+        Err(error) => log_failure(&error),
+    }
+}
+
+/// Reads the settings and, with `--secure`, completes them with the node's credentials.
+async fn plan(args: &StartArgs, data: Option<&PathBuf>) -> Result<Plan, Vec<String>> {
+    let describe = |error: anyhow::Error| vec![format!("{error:#}")];
+    let (mut sources, settings) = settings::read(args, data)?;
+    if !args.secure.is_enabled {
+        secure::marker::check_absent(&settings.node).map_err(describe)?;
+        return Ok(Plan { sources, settings, secure: None });
+    }
+    let secure = Secure::prepare(args, &settings.node, &mut sources).await.map_err(describe)?;
+    Ok(Plan { settings: resolve(&sources)?, sources, secure: Some(secure) })
+}
+
+/// Runs an in-process cluster of `count` nodes.
+fn run_cluster(
+    runtime: &Runtime,
+    signals: Signals,
+    args: &StartArgs,
+    plan: &Plan,
+    count: u16,
+    started_at: Instant,
+) -> ExitCode {
+    let configs = match cluster_configs(&plan.sources, &plan.settings.node, count) {
+        Ok(configs) => configs,
+        Err(errors) => {
+            errors.iter().for_each(|error| tracing::error!("{error}"));
+            return ExitCode::from(EXIT_SETTINGS);
+        }
+    };
+    match runtime.block_on(nodes::run(signals, configs, args, plan.secure.as_ref(), started_at)) {
+        Ok(code) => code,
+        Err(error) => {
+            let hint = error.downcast_ref().and_then(port_in_use_hint);
+            let code = log_failure(&error.context("Cluster failed"));
+            if let Some(hint) = hint {
+                tracing::error!("{hint}. With --nodes, the nodes use consecutive ports");
+            }
+            code
+        }
+    }
+}
+
+/// Returns advice for the operator if `error` means that a port is already in use.
+fn port_in_use_hint(error: &NodeError) -> Option<&'static str> {
+    let NodeError::Listen(ListenError { what, error, .. }) = error else { return None };
+    let hint = match what.as_str() {
+        "HTTP" => "The port is in use; choose another with --http-port N, or pick a free port with --http-port 0",
+        "the schema registry" => "The port is in use; choose another with --registry-port N, or pass --no-registry",
+        "CONTROLLER" => "The port is in use; choose another with --controller-port N",
+        _ => "The port is in use; choose another with --port N, or pick a free port with --port 0",
+    };
+    (error.kind() == ErrorKind::AddrInUse).then_some(hint)
+}
+
+/// A controlled shutdown normally finishes within this time if a controller is reachable.
+const SLOW_SHUTDOWN_THRESHOLD: Duration = Duration::from_secs(4);
+
+/// Starts the main thread's runtime, which runs no node, and installs the signal handlers.
+fn init_runtime() -> anyhow::Result<(Runtime, Signals)> {
+    let runtime = Builder::new_current_thread().enable_all().build().context("cannot start the runtime")?;
+    let signals = runtime.block_on(async { Signals::new() }).context("cannot install signal handlers")?;
+    Ok((runtime, signals))
+}
+
+fn log_failure(error: &anyhow::Error) -> ExitCode {
+    tracing::error!("{error:#}");
+    ExitCode::FAILURE
+}
+
+/// Runs a single node from startup to shutdown.
+async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at: Instant) -> anyhow::Result<ExitCode> {
+    let console = args.explorer.console();
+    let (config, secure) = (&plan.settings.node, plan.secure.as_ref());
+    let mut node = tokio::select! {
+        node = start_node(args, &plan, &console) => node?,
+        signal = signals.next() => {
+            tracing::info!("Received {signal} during startup; exiting");
+            return Ok(ExitCode::SUCCESS);
+        }
+    };
+    let early = tokio::select! {
+        ready = node.ready() => { ready?; None }
+        signal = signals.next() => Some(signal),
+    };
+    // Check readiness again, because the node may have started serving clients just as the signal arrived. In that case
+    // it needs a graceful shutdown.
+    if let Some(signal) = early.filter(|_| !node.is_ready()) {
+        tracing::info!("Received {signal} before the node was ready; exiting");
+        return Ok(ExitCode::SUCCESS);
+    }
+    let addresses = node.addresses();
+    // Write the files before the log line, so that a script waiting for the line can rely on them.
+    let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&[addresses]))?;
+    if let Some(path) = &args.ready_file {
+        addresses.write(path)?;
+    }
+    tracing::info!(
+        kafka = addresses.kafka().map(display),
+        http = addresses.http.first().map(display),
+        registry = addresses.registry.first().map(display),
+        node_id = addresses.node_id,
+        cluster_id = addresses.cluster_id,
+        after_ms = started_at.elapsed().as_secs_f64() * 1000.0,
+        "Node is ready"
+    );
+    exposure::log(&[addresses], config);
+    join::hint::log(addresses, config, secure);
+    explorer::announce(&console, addresses);
+    let banner = Banner::new(&[addresses], &config.log_dirs, &console, admin.as_ref(), args.demo);
+    let demo = Demo::start_if(args.demo, &[addresses], admin, banner);
+    let signal = match early {
+        Some(signal) => signal,
+        None => tokio::select! {
+            error = node.failed() => return Err(error.into()),
+            signal = signals.next() => signal,
+        },
+    };
+    drop(demo);
+    tracing::info!("Received {signal}; shutting down");
+    let slow_shutdown_notice = async {
+        tokio::time::sleep(SLOW_SHUTDOWN_THRESHOLD).await;
+        tracing::info!(
+            "Controlled shutdown is still waiting for a controller, for at most one broker session timeout. A second \
+             Ctrl-C exits immediately"
+        );
+        std::future::pending::<()>().await;
+    };
+    tokio::select! {
+        () = slow_shutdown_notice => unreachable!("this future never completes"),
+        stopped = node.stop() => {
+            stopped?;
+            tracing::info!("Shutdown complete");
+            Ok(ExitCode::SUCCESS)
+        }
+        () = signals.second_interrupt() => {
+            tracing::warn!("Received a second Ctrl-C; exiting immediately. The node will recover its logs on the next start");
+            Ok(ExitCode::from(EXIT_INTERRUPTED))
+        }
+    }
+}
+
+async fn start_node(args: &StartArgs, plan: &Plan, console: &Console) -> anyhow::Result<RunningNode> {
+    let config = &plan.settings.node;
+    if args.join.is_empty() {
+        return Ok(RunningNode::start(join::defaults::apply(plan.sources.clone(), config)?, console.routes()).await?);
+    }
+    let completed = join::complete_config(plan.sources.clone(), config).await?;
+    let config = NodeConfig { requires_cluster_listeners: true, ..completed };
+    if let Some(secure) = &plan.secure {
+        // Check the certificate again: the advertised address depends on the route to the controllers, which have only
+        // just been discovered.
+        secure.renew_certificate(&config).await?;
+    }
+    let node = RunningNode::start(config.clone(), console.routes()).await?;
+    join::saved_controllers::write(&config);
+    Ok(node)
+}

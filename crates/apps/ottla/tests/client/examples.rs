@@ -1,0 +1,121 @@
+//! Runs the examples in `--help` and in the documentation, with `sh` in an empty directory.
+//!
+//! An example must exit with 0, with two exceptions. An example that ends with a comment such as
+//! `# exits with 10 if ...` may exit with that code. An example with `--watch` or the comment `# until Ctrl-C` is
+//! interrupted after its first line of output.
+//!
+//! The examples use fixed names and `ottla start`, so they always run on their own nodes.
+
+use std::path::Path;
+use std::process::Command;
+use std::sync::Mutex;
+
+use crate::demo::wait_for_groups;
+use crate::harness::{Cluster, Running, Signal, environment, test_name};
+use crate::help::HelpPage;
+use crate::process::TempDir;
+
+/// How many help pages are tested at once, each on its own cluster. This saves time, because a cluster
+/// mostly waits for elections and rebalances.
+const CONCURRENT_CLUSTERS: usize = 4;
+
+/// The setup commands that run before the examples of a help page, on a new cluster with the brokers 1 to 3.
+///
+/// The group reads to the end, because with `--limit` it could stop before it has an offset for every partition.
+const FIXTURE: [&str; 4] = [
+    "ottla topic create orders --partitions 3",
+    "seq 20 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",
+    "ottla consume orders --group billing --from @earliest --exit-at-end",
+    "seq 21 30 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",
+];
+
+/// The examples of these commands run on a single node with an authorizer, so each change is visible at once.
+const SECURITY_COMMANDS: [&str; 3] = ["ottla acl", "ottla quota", "ottla user"];
+const AUTHORIZER: [&str; 4] = [
+    "--set",
+    "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "--set",
+    "super.users=User:ANONYMOUS",
+];
+
+#[test]
+fn help_examples_run() {
+    let is_client_command = |page: &HelpPage| page.subcommands().count() == 0 && page.text.contains("--bootstrap");
+    let pages = Mutex::new(HelpPage::all().into_iter().filter(is_client_command).collect::<Vec<_>>());
+    assert!(!pages.lock().unwrap().is_empty());
+    let next_page = || pages.lock().unwrap().pop();
+    std::thread::scope(|scope| {
+        for _ in 0..CONCURRENT_CLUSTERS {
+            let thread = std::thread::Builder::new().name(test_name());
+            thread.spawn_scoped(scope, || std::iter::from_fn(next_page).for_each(|page| run_page(&page))).unwrap();
+        }
+    });
+}
+
+fn run_page(page: &HelpPage) {
+    let examples: Vec<&str> = page.section("Examples:").collect();
+    assert!(examples.iter().any(|example| example.contains(&page.command)), "`{}` has no example", page.command);
+    let is_local = ["ottla profile", "ottla completion"].iter().any(|prefix| page.command.starts_with(prefix));
+    let is_security = SECURITY_COMMANDS.iter().any(|prefix| page.command.starts_with(prefix));
+    let start = || if is_security { Cluster::own_with(1, &AUTHORIZER) } else { Cluster::own(3) };
+    let (dir, cluster) = (TempDir::new("examples"), (!is_local).then(start));
+    let fixture = FIXTURE.into_iter().filter(|_| !is_local && !is_security);
+    fixture.chain(examples).for_each(|example| run(example, &dir, cluster.as_ref()));
+}
+
+#[test]
+fn readme_examples_run() {
+    run_document("README.md");
+}
+
+#[test]
+fn getting_started_examples_run() {
+    run_document("docs/getting-started.md");
+}
+
+#[test]
+fn command_line_guide_examples_run() {
+    run_document("docs/cli.md");
+}
+
+/// Runs every line in the document's `sh` blocks that calls `ottla`. The cluster is initially one empty node. An
+/// `ottla start` line replaces it with a new cluster.
+fn run_document(path: &str) {
+    let text = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path)).unwrap();
+    let lines = text.split("```sh\n").skip(1).flat_map(|block| block.lines().take_while(|line| *line != "```"));
+    let examples: Vec<&str> = lines.filter(|line| line.starts_with("ottla ") || line.contains("| ottla ")).collect();
+    assert!(!examples.is_empty(), "{path} has no examples");
+    let (dir, mut cluster) = (TempDir::new("examples"), Cluster::own(1));
+    for example in examples {
+        let words: Vec<&str> = example.split_whitespace().take_while(|word| *word != "#").collect();
+        match words[..] {
+            ["ottla", "start", "--nodes", count] => cluster = Cluster::own(count.parse().unwrap()),
+            ["ottla", "start", "--demo"] => {
+                cluster = Cluster::own_with(3, &["--demo"]);
+                wait_for_groups(&cluster);
+            }
+            ["ottla", "start", ref args @ ..] => cluster = Cluster::own_with(1, args),
+            _ => run(example, &dir, Some(&cluster)),
+        }
+    }
+}
+
+fn run(example: &str, dir: &TempDir, cluster: Option<&Cluster>) {
+    let is_endless = example.contains("--watch") || example.ends_with("# until Ctrl-C");
+    let binaries = Path::new(env!("CARGO_BIN_EXE_ottla")).parent().unwrap();
+    let mut shell = Command::new("/bin/sh");
+    // With `exec`, the signal reaches the command instead of the shell.
+    shell.args(["-c", &format!("{}{example}", if is_endless { "exec " } else { "" })]).current_dir(&dir.0);
+    shell.env_clear().envs(environment()).env("XDG_CONFIG_HOME", &dir.0);
+    shell.env("PATH", format!("{}:{}", binaries.display(), std::env::var("PATH").unwrap()));
+    shell.envs(cluster.map(|cluster| ("OTTLA_BOOTSTRAP", cluster.bootstrap())));
+    shell.envs(cluster.and_then(Cluster::registry).map(|url| ("OTTLA_REGISTRY", url)));
+    let mut running = Running::spawn(&mut shell);
+    if is_endless && running.try_read_line().is_some() {
+        running.signal(Signal::INT);
+    }
+    let outcome = running.wait();
+    let announced = example.split_once("# exits with ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
+    let is_expected = outcome.code == if is_endless { 130 } else { 0 } || Some(outcome.code) == announced;
+    assert!(is_expected, "`{example}` exited with {}:\n{}{}", outcome.code, outcome.text(), outcome.stderr);
+}

@@ -1,0 +1,125 @@
+//! The probes, the metrics and the commands agree about a node's problems, and `ottla log` resolves the last of them.
+
+use std::process::Command;
+use std::time::{Duration, Instant};
+
+use ottla_protocol::ErrorCode;
+use serde_json::{Value, json};
+
+use super::client::{Client, batch, error_codes, fetch_request};
+use super::cluster::{create_topic, join, start_first_node};
+use super::process::{Node, TEST_TIMEOUT, TempDir, run_json};
+
+/// Returns one check of `ottla cluster health`, which must fail.
+fn failed_check(node: &Node, name: &str) -> Value {
+    let (code, checks) = run_json(&["cluster", "health", "-b", &node.kafka.to_string()]);
+    assert_eq!(code, 10, "{checks}");
+    let check = checks.as_array().unwrap().iter().find(|it| it["check"] == name);
+    check.unwrap_or_else(|| panic!("no check {name} in {checks}")).clone()
+}
+
+#[test]
+fn node_without_a_quorum_is_alive_but_not_ready_until_the_quorum_returns() {
+    let dir = TempDir::new("health");
+    let first = start_first_node(&dir);
+    let second = join(&first, &dir, "2");
+    first.signal(rustix::process::Signal::STOP);
+    assert!(second.lines.find("ctrl.missing").is_some());
+    assert_eq!(second.get("/readyz").1, "no active controller\n");
+    assert!(second.get("/healthz").0.contains("200"), "a restart would not bring the quorum back");
+    assert_eq!(second.metrics()["ottla_controller_missing"], 1.0);
+
+    first.signal(rustix::process::Signal::CONT);
+    assert!(second.lines.find("ctrl.found").is_some());
+    assert_ne!(second.get("/readyz").1, "no active controller\n");
+    assert_eq!(second.metrics()["ottla_controller_missing"], 0.0);
+}
+
+#[test]
+fn health_check_names_the_broker_that_has_lost_the_controller() {
+    let dir = TempDir::new("health");
+    let first = start_first_node(&dir);
+    let second = join(&first, &dir, "2");
+    first.kill();
+    assert!(second.lines.find("ctrl.missing").is_some());
+    let check = failed_check(&second, "controller_contact");
+    assert_eq!((&check["status"], &check["subjects"][0]), (&"failing".into(), &"broker 2".into()));
+    assert!(check["next_step"].is_string());
+}
+
+#[test]
+fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
+    let dir = TempDir::new("health");
+    let data = dir.join("data");
+    let node = Node::start_on(&data, &[]);
+    let mut client = Client::connect(node.kafka);
+    create_topic(&mut client, "orders", &[1]);
+    for values in [["a", "b"], ["damaged", "d"], ["e", "f"], ["rotten", "h"], ["i", "j"]] {
+        client.produce("orders", batch(&values)).unwrap().unwrap();
+    }
+    assert_eq!(run_json(&["log", "verify", &data]).0, 8, "the node holds the lock");
+    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(run_json(&["log", "verify", &data]), (0, json!([])));
+    let segment = dir.join("data/orders-0/00000000000000000000.log");
+    let mut bytes = std::fs::read(&segment).unwrap();
+    for value in [&b"damaged"[..], b"rotten"] {
+        let position = bytes.windows(value.len()).position(|it| it == value).unwrap();
+        bytes[position] ^= 1;
+    }
+    std::fs::write(&segment, &bytes).unwrap();
+
+    let node = Node::start_on(&data, &["--set", "ottla.log.scrub.interval.ms=100"]);
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    while node.metrics()["ottla_log_unrepairable_ranges"] < 2.0 {
+        assert!(Instant::now() < deadline, "the damage was not found");
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    let check = failed_check(&node, "unrepairable_records");
+    let subjects = json!(["orders-0 on broker 1 (offsets 2 to 3)", "orders-0 on broker 1 (offsets 6 to 7)"]);
+    assert_eq!((&check["status"], &check["subjects"]), (&json!("failing"), &subjects));
+    let mut client = Client::connect(node.kafka);
+    for offset in [0, 4, 8] {
+        assert_eq!(client.fetch("orders", offset).unwrap().len(), 2, "a fetch ends before the damage");
+    }
+    let response = client.request(12, &fetch_request("orders", 3, 0)).unwrap();
+    assert_eq!(error_codes(&response), [ErrorCode::CorruptMessage.code()]);
+    assert_eq!(run_json(&["topic", "list", "-b", &node.kafka.to_string()]).1[0]["impaired_partitions"], 1);
+    assert_eq!(node.get("/readyz").1, "ready\n", "the other partitions must stay reachable");
+    assert_eq!(node.stop().code(), Some(0));
+
+    for (command, expected) in [
+        (&["verify"][..], 10),
+        (&["repair", "--yes"], 11),
+        (&["repair", "--offset=4", "--yes"], 11),
+        (&["repair", "--offset=3"], 11),
+        (&["repair", "--offset=3", "--dry-run"], 0),
+    ] {
+        let (code, ranges) = run_json(&[&["log"], command, &[&data]].concat());
+        assert_eq!((code, &ranges[0]["first_offset"], &ranges[0]["last_offset"]), (expected, &json!(2), &json!(3)));
+        assert_eq!(std::fs::read(&segment).unwrap(), bytes, "{command:?} must change nothing");
+    }
+    assert_eq!(run_json(&["log", "repair", &data, "--offset=7", "--yes"]).0, 0);
+    let (_, left) = run_json(&["log", "verify", &data]);
+    assert_eq!((left.as_array().unwrap().len(), &left[0]["first_offset"]), (1, &json!(2)));
+    assert_eq!(run_json(&["log", "repair", &data, "--yes"]).0, 0);
+    assert_eq!(run_json(&["log", "verify", &segment]).0, 0);
+    let node = Node::start_on(&data, &[]);
+    assert_eq!(Client::connect(node.kafka).fetch_all("orders").unwrap().len(), 6);
+    // The node first rebuilds the partition's producer state, which it reports as a repair in progress.
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    while run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0 != 0 {
+        assert!(Instant::now() < deadline, "the cluster did not become healthy");
+    }
+}
+
+#[test]
+fn log_commands_read_a_directory_of_apache_kafka() {
+    let log_dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../drivers/storage/testdata/kafka-log");
+    assert_eq!(run_json(&["log", "verify", log_dir]), (0, json!([])));
+    let args = ["log", "dump", log_dir, "--from", "20", "--records", "-o", "ndjson"];
+    let output = Command::new(env!("CARGO_BIN_EXE_ottla")).args(args).output().unwrap();
+    let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>().map(Result::unwrap);
+    let offsets = lines.filter(|it| it["type"] == "record").map(|it| it["offset"].as_i64().unwrap());
+    assert_eq!(Vec::from_iter(offsets), Vec::from_iter(20..42));
+    assert!(!std::fs::exists(format!("{log_dir}/.lock")).unwrap());
+}

@@ -1,0 +1,144 @@
+//! Routes client requests to their handlers.
+
+use alloc::boxed::Box;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::{FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, RequestBody};
+
+use super::Broker;
+use crate::api::{GroupBody, ReplicaBody, Route, TransactionBody};
+use crate::context::Context;
+use crate::controller::{ControllerRequest, Requester};
+use crate::describe;
+use crate::describe::View;
+use crate::event::{self, Caller};
+use crate::input::{Request, RequestId};
+use crate::metadata::{Cause, Image};
+use crate::query::{self, LogDirsRequest};
+use crate::replica::Replica;
+
+const SAME_ROUTE: &str = "the API table routes a request only to a handler that accepts it";
+
+impl Broker {
+    /// Passes a request from a broker listener to the handler of its route.
+    pub(crate) fn handle_request(&mut self, route: Route, mut request: Box<Request>, cx: &mut Context<'_>) {
+        // Swap in a placeholder, so that a handler can take the body by value and borrow the rest of the request.
+        let mut take_body = || core::mem::replace(&mut request.body, RequestBody::ApiVersions(Default::default()));
+        match route {
+            Route::Replicas => {
+                let body = ReplicaBody::of(take_body()).expect(SAME_ROUTE);
+                self.serve_from_replicas(&request, body, cx);
+            }
+            Route::Groups => {
+                let body = GroupBody::of(take_body()).expect(SAME_ROUTE);
+                self.groups.handle(&request, body, &mut self.replicas, &mut self.verifier, cx);
+            }
+            Route::Transactions => {
+                let body = TransactionBody::of(take_body()).expect(SAME_ROUTE);
+                self.serve_transaction(&request, body, cx);
+            }
+            Route::Metadata => self.look_up(request, cx),
+            Route::Controller => {
+                let (from, cause) = (Requester::Client(request.id), cause_of(&request));
+                let Request { version, body, .. } = *request;
+                self.channel.forward(ControllerRequest { from, cause, version, body });
+            }
+            Route::Quorum | Route::Authentication | Route::Envelope => {
+                unreachable!("the node serves the {route:?} route")
+            }
+        }
+    }
+
+    fn serve_from_replicas(&mut self, request: &Request, body: ReplicaBody, cx: &mut Context<'_>) {
+        let id = request.id;
+        match body {
+            ReplicaBody::Produce(body) => self.produces.begin(request, body, &self.replicas, cx),
+            ReplicaBody::Fetch(body) => self.fetch(request, body, cx),
+            ReplicaBody::ListOffsets(body) => self.queries.list_offsets(id, request.version, body, &self.replicas, cx),
+            ReplicaBody::DeleteRecords(body) => self.queries.delete_records(id, body, &self.replicas, cx),
+            ReplicaBody::DescribeLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Describe(body), cx),
+            ReplicaBody::AlterReplicaLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Alter(body), cx),
+            ReplicaBody::OffsetForLeaderEpoch(body) => {
+                cx.respond(id, self.offset_for_leader_epoch(body, cx.image).into());
+            }
+            ReplicaBody::DescribeProducers(body) => {
+                cx.respond(id, query::describe_producers(body, &self.replicas, cx.image).into());
+            }
+            ReplicaBody::WriteTxnMarkers(body) => self.write_markers(request, &body, cx),
+        }
+    }
+
+    /// Serves OffsetForLeaderEpoch for a client or for the local controller.
+    pub(crate) fn offset_for_leader_epoch(
+        &self,
+        request: OffsetForLeaderEpochRequest,
+        image: &Image,
+    ) -> OffsetForLeaderEpochResponse {
+        query::offset_for_leader_epoch(request, &self.replicas, |log| self.missing_log_dir.contains(&log), image)
+    }
+
+    /// Serves a Fetch from a consumer or follower. A follower's fetch also updates its replication progress.
+    fn fetch(&mut self, request: &Request, body: FetchRequest, cx: &mut Context<'_>) {
+        self.propagate_replica_changes();
+        if let Some(id) = self.fetches.begin(request, body, cx) {
+            self.serve_fetch(id, cx);
+        }
+    }
+
+    /// Resumes parked fetches from followers that learned of a partition or leader epoch before this broker did.
+    pub(super) fn serve_early_followers(&mut self, log: LogId, cx: &mut Context<'_>) {
+        for id in self.fetches.take_awaiting(log, &self.replicas, cx) {
+            self.serve_fetch(id, cx);
+        }
+    }
+
+    fn serve_fetch(&mut self, id: RequestId, cx: &mut Context<'_>) {
+        for (log, position) in self.fetches.positions(id, &self.replicas, cx) {
+            let is_in_sync = self.replicas.get(log).is_some_and(|replica| replica.isr().contains(&position.node));
+            self.with_replica(log, cx, |replica, done, cx| {
+                let cause = event::Cause::Follower(position.node);
+                (replica.on_follower_fetch(position, cause, cx.now, done, cx.effects, &mut cx.events), None)
+            });
+            self.maybe_complete_delete_records(log, cx);
+            if !is_in_sync {
+                self.maybe_propose_isr(log, cx);
+            }
+        }
+        self.fetches.serve(id, &self.replicas, cx);
+    }
+
+    /// Completes each DeleteRecords request once all live followers have advanced their log start offset to the
+    /// requested offset.
+    pub(super) fn maybe_complete_delete_records(&mut self, log: LogId, cx: &mut Context<'_>) {
+        if self.queries.awaits_followers(log) {
+            let lowest = self.replicas.get(log).map(Replica::lowest_log_start).unwrap_or_default();
+            self.queries.on_low_watermark_changed(log, lowest, cx);
+        }
+    }
+
+    /// Serves a request from the metadata image, after auto-creating the topics that it needs.
+    fn look_up(&mut self, request: Box<Request>, cx: &mut Context<'_>) {
+        let missing = self.create_needed_topics(&request, cx);
+        if missing.is_empty() {
+            self.respond_from_image(&request, Vec::new(), cx);
+        } else {
+            self.auto_create.wait(request, missing);
+        }
+    }
+
+    pub(super) fn respond_from_image(&mut self, request: &Request, after_open: Vec<LogId>, cx: &mut Context<'_>) {
+        if after_open.is_empty() && describe::try_defer(request, &self.properties, cx) {
+            return;
+        }
+        let view = View { image: cx.image, config: &self.properties, request };
+        let body = describe::handle_read_request(view).expect(SAME_ROUTE);
+        self.respond_after_open(request.id, body, after_open, cx);
+    }
+}
+
+/// Returns the cause to record for the changes that a request makes.
+pub(super) fn cause_of(request: &Request) -> Cause {
+    Cause::Request(Arc::new(Caller::from_request(request)))
+}

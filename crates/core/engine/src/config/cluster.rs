@@ -1,0 +1,204 @@
+//! Cluster-related settings of a node: the KRaft quorum, the broker lifecycle, leader balancing and replication.
+
+use alloc::borrow::ToOwned as _;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::NodeId;
+
+use super::error::ConfigError;
+use super::listener::{Listener, host_and_port};
+use super::reader::Reader;
+use super::value::RACK_AWARE;
+use crate::peer::Endpoint;
+
+/// Settings of the KRaft quorum.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct QuorumConfig {
+    /// `controller.quorum.voters`: the voters of a static quorum.
+    pub voters: Vec<(NodeId, Endpoint)>,
+    /// `controller.quorum.bootstrap.servers`: the endpoints used to discover the leader.
+    pub bootstrap: Vec<Endpoint>,
+    /// `controller.quorum.auto.join.enable`: whether a non-voting controller adds itself as a voter (KIP-1186).
+    pub auto_join: bool,
+    /// `controller.quorum.election.timeout.ms`.
+    pub election_timeout_ms: i64,
+    /// `controller.quorum.fetch.timeout.ms`.
+    pub fetch_timeout_ms: i64,
+    /// `controller.quorum.election.backoff.max.ms`.
+    pub election_backoff_max_ms: i64,
+    /// `controller.quorum.request.timeout.ms`.
+    pub request_timeout_ms: i64,
+    /// `controller.quorum.retry.backoff.ms`.
+    pub retry_backoff_ms: i64,
+}
+
+impl QuorumConfig {
+    /// Returns all configured controller endpoints.
+    pub fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
+        self.voters.iter().map(|(_, endpoint)| endpoint).chain(&self.bootstrap)
+    }
+}
+
+/// Settings for broker registration, heartbeats and shutdown (KIP-631).
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct LifecycleConfig {
+    /// `broker.heartbeat.interval.ms`.
+    pub heartbeat_interval_ms: i64,
+    /// `broker.session.timeout.ms`. The controller uses it to fence brokers, and a broker uses it to limit its wait for
+    /// controlled shutdown.
+    pub session_timeout_ms: i64,
+    /// `initial.broker.registration.timeout.ms`.
+    pub registration_timeout_ms: i64,
+    /// `controlled.shutdown.enable`.
+    pub has_controlled_shutdown: bool,
+}
+
+/// Settings for automatic preferred leader election.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct RebalanceConfig {
+    /// `auto.leader.rebalance.enable`.
+    pub is_enabled: bool,
+    /// `leader.imbalance.check.interval.seconds`, in ms.
+    pub check_interval_ms: i64,
+}
+
+/// Settings for replica fetchers and ISR maintenance.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct ReplicationConfig {
+    /// The listener used for connections between brokers: `inter.broker.listener.name`, or its default.
+    pub listener: String,
+    /// `replica.lag.time.max.ms`.
+    pub lag_time_max_ms: i64,
+    /// `replica.fetch.max.bytes`: the limit per partition.
+    pub fetch_max_bytes: i32,
+    /// `replica.fetch.response.max.bytes`.
+    pub fetch_response_max_bytes: i32,
+    /// `replica.fetch.min.bytes`.
+    pub fetch_min_bytes: i32,
+    /// `replica.fetch.wait.max.ms`.
+    pub fetch_wait_max_ms: i32,
+    /// `replica.fetch.backoff.ms`: the maximum backoff after an error.
+    pub fetch_backoff_ms: i64,
+    /// `num.replica.fetchers`: the number of connections over which a follower fetches from each leader.
+    pub fetchers_per_leader: u32,
+    /// `replica.socket.timeout.ms`.
+    pub socket_timeout_ms: i64,
+    /// Whether `replica.selector.class` is Kafka's `RackAwareReplicaSelector`, which lets a consumer fetch from a
+    /// follower in its own rack (KIP-392).
+    pub has_rack_aware_selector: bool,
+    /// `leader.replication.throttled.rate`, in bytes per second (KIP-73).
+    pub leader_throttled_rate: i64,
+    /// `follower.replication.throttled.rate`, in bytes per second.
+    pub follower_throttled_rate: i64,
+}
+
+impl Reader<'_> {
+    /// Returns whether `process.roles` contains `role`.
+    pub(super) fn has_role(&self, role: &str) -> bool {
+        self.list("process.roles").iter().any(|configured| configured == role)
+    }
+
+    pub(super) fn quorum(
+        &self,
+        node_id: NodeId,
+        is_controller: bool,
+        listeners: &[Listener],
+    ) -> Result<QuorumConfig, ConfigError> {
+        const VOTERS: &str = "controller.quorum.voters";
+        const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
+        let voters = self.list(VOTERS);
+        let voters: Vec<_> = voters.iter().map(|text| voter(text)).collect::<Result<_, _>>()?;
+        let bootstrap = self.list(BOOTSTRAP);
+        let server = |text: &String| {
+            let (host, port) = host_and_port(text).ok_or_else(|| {
+                ConfigError::new(
+                    BOOTSTRAP,
+                    format!("'{text}' is invalid; expected host:port, for example controller-1:9093"),
+                )
+            })?;
+            Ok(Endpoint { host, port })
+        };
+        let bootstrap: Vec<Endpoint> = bootstrap.iter().map(server).collect::<Result<_, _>>()?;
+        let is_voter = voters.iter().any(|(id, _)| *id == node_id);
+        if is_controller && !voters.is_empty() && !is_voter {
+            let message = format!(
+                "node {node_id} has the controller role but is not a voter; add {node_id}@host:port, or use \
+                 controller.quorum.bootstrap.servers"
+            );
+            return Err(ConfigError::new(VOTERS, message));
+        }
+        let has_others = voters.len() > 1 || bootstrap.len() > 1;
+        if is_controller && has_others && !listeners.iter().any(|listener| listener.is_controller) {
+            let message = "a quorum of several controllers requires a controller listener; add CONTROLLER://:9093";
+            return Err(ConfigError::new("listeners", message.to_owned()));
+        }
+        if !is_controller && is_voter {
+            let message = format!("node {node_id} is listed as a voter, but process.roles does not include controller");
+            return Err(ConfigError::new(VOTERS, message));
+        }
+        if !is_controller && voters.is_empty() && bootstrap.is_empty() {
+            let message = "required on a broker-only node; list the controllers as host:port, separated by commas";
+            return Err(ConfigError::new(BOOTSTRAP, message.to_owned()));
+        }
+        Ok(QuorumConfig {
+            voters,
+            bootstrap,
+            auto_join: self.boolean("controller.quorum.auto.join.enable"),
+            election_timeout_ms: self.integer("controller.quorum.election.timeout.ms"),
+            fetch_timeout_ms: self.integer("controller.quorum.fetch.timeout.ms"),
+            election_backoff_max_ms: self.integer("controller.quorum.election.backoff.max.ms"),
+            request_timeout_ms: self.integer("controller.quorum.request.timeout.ms"),
+            retry_backoff_ms: self.integer("controller.quorum.retry.backoff.ms"),
+        })
+    }
+
+    pub(super) fn lifecycle(&self) -> LifecycleConfig {
+        LifecycleConfig {
+            heartbeat_interval_ms: self.integer("broker.heartbeat.interval.ms"),
+            session_timeout_ms: self.integer("broker.session.timeout.ms"),
+            registration_timeout_ms: self.integer("initial.broker.registration.timeout.ms"),
+            has_controlled_shutdown: self.boolean("controlled.shutdown.enable"),
+        }
+    }
+
+    pub(super) fn leader_rebalance(&self) -> RebalanceConfig {
+        RebalanceConfig {
+            is_enabled: self.boolean("auto.leader.rebalance.enable"),
+            check_interval_ms: self.integer("leader.imbalance.check.interval.seconds").saturating_mul(1000),
+        }
+    }
+
+    pub(super) fn replication(&self, listener: String) -> ReplicationConfig {
+        let int = |name| i32::try_from(self.integer(name)).unwrap_or(i32::MAX);
+        ReplicationConfig {
+            listener,
+            lag_time_max_ms: self.integer("replica.lag.time.max.ms"),
+            fetch_max_bytes: int("replica.fetch.max.bytes"),
+            fetch_response_max_bytes: int("replica.fetch.response.max.bytes"),
+            fetch_min_bytes: int("replica.fetch.min.bytes"),
+            fetch_wait_max_ms: int("replica.fetch.wait.max.ms"),
+            fetch_backoff_ms: self.integer("replica.fetch.backoff.ms"),
+            fetchers_per_leader: self.unsigned("num.replica.fetchers"),
+            socket_timeout_ms: self.integer("replica.socket.timeout.ms"),
+            has_rack_aware_selector: self.text("replica.selector.class").as_deref() == Some(RACK_AWARE),
+            leader_throttled_rate: self.integer("leader.replication.throttled.rate"),
+            follower_throttled_rate: self.integer("follower.replication.throttled.rate"),
+        }
+    }
+}
+
+/// Parses `id@host:port`.
+fn voter(text: &str) -> Result<(NodeId, Endpoint), ConfigError> {
+    let parsed = text.split_once('@').and_then(|(id, address)| {
+        let (host, port) = host_and_port(address)?;
+        Some((NodeId::new(id.trim().parse().ok().filter(|id| *id >= 0)?), Endpoint { host, port }))
+    });
+    parsed.ok_or_else(|| {
+        ConfigError::new(
+            "controller.quorum.voters",
+            format!("'{text}' is invalid; expected id@host:port, for example 1@controller-1:9093"),
+        )
+    })
+}

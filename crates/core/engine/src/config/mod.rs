@@ -1,0 +1,66 @@
+//! Definitions of all broker, topic, group and client metrics configs: name, type, default, validator, update mode and
+//! support status.
+//!
+//! The same tables drive `server.properties` parsing, CreateTopics, the config-altering APIs, DescribeConfigs and the
+//! node's typed settings. Values stay unparsed until [`ConfigKey::check`] validates them.
+
+pub mod broker;
+pub(crate) mod classic_group;
+mod client_metrics;
+mod cluster;
+pub mod cluster_defaults;
+pub(crate) mod consumer_group;
+mod dynamic;
+mod error;
+mod group;
+mod groups;
+mod key;
+mod layers;
+mod listener;
+mod node;
+mod outbound;
+mod reader;
+mod registry;
+mod security;
+mod security_keys;
+mod throttled_replicas;
+pub mod topic;
+mod topic_config;
+mod transactions;
+mod value;
+
+pub use client_metrics::CLIENT_METRICS;
+pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
+pub(crate) use dynamic::{
+    OFFSETS_AUTO_REPLICATION, SCHEMAS_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION, is_reconfigurable,
+};
+pub use error::ConfigError;
+pub use group::GROUP;
+pub use groups::GroupsConfig;
+pub use key::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
+pub use layers::{ConfigMap, LayerValue, Layers, Properties, Source, format_value};
+pub use listener::Listener;
+pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
+pub use registry::RegistryConfig;
+pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
+pub use security_keys::is_security_property;
+pub use throttled_replicas::ThrottledReplicas;
+pub use transactions::TransactionsConfig;
+pub use value::ConfigValue;
+
+pub use crate::peer::host_with_port;
+pub(crate) use topic_config::check_consistency;
+pub use topic_config::{ElectionConfig, TopicConfig};
+
+/// Maximum length of a config value, in bytes.
+pub const MAX_VALUE_BYTES: usize = 32_767;
+
+/// Returns the names of all broker, topic, group and client metrics configs. A name can appear more than once.
+pub fn names() -> impl Iterator<Item = &'static str> {
+    broker::keys()
+        .chain([topic::KEYS, topic::EXTENSIONS, CLIENT_METRICS, GROUP].into_iter().flatten())
+        .map(|key| key.name)
+}
+
+#[cfg(test)]
+mod tests;

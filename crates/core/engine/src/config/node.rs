@@ -1,0 +1,449 @@
+//! The typed configuration of a node, built from its properties.
+
+use alloc::borrow::ToOwned as _;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+use ottla_access::SecurityProtocol;
+use ottla_protocol::ids::NodeId;
+
+use super::classic_group;
+use super::cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
+use super::consumer_group::{self, Assignor, Migration};
+use super::error::ConfigError;
+use super::groups::{GroupsConfig, codec};
+use super::key::Status;
+use super::layers::{ConfigMap, Layers, Properties};
+use super::listener::{self, Listener, controller_names};
+use super::reader::Reader;
+use super::registry::RegistryConfig;
+use super::security::SecurityConfig;
+use super::security_keys::{self, is_security_property};
+use super::transactions::TransactionsConfig;
+use super::{GROUP, broker, names, topic};
+
+/// The errors and warnings from validating each property individually.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct PropertyReport {
+    /// Problems that prevent the node from starting.
+    pub errors: Vec<ConfigError>,
+    /// Problems that do not prevent the node from starting: unknown properties, and unsupported values that are safe to
+    /// ignore.
+    pub warnings: Vec<ConfigError>,
+}
+
+/// Validates each property individually, without cross-property checks.
+#[must_use]
+pub fn check_properties(properties: &Properties) -> PropertyReport {
+    let mut report = PropertyReport::default();
+    for (name, value) in properties {
+        let error = |message: String| ConfigError { key: name.clone(), message };
+        let unprefixed = security_keys::unprefixed(name);
+        let Some(key) = broker::find(unprefixed) else {
+            if is_security_property(name) && !broker::is_not_applicable(unprefixed) {
+                let message = "is not a security property that Ottla supports, and ignoring it could be unsafe";
+                report.errors.push(error(format!("{name} {message}; correct or remove it")));
+            } else {
+                report.warnings.push(error(unknown(name)));
+            }
+            continue;
+        };
+        match (key.check(value), key.check_supported(value), key.status) {
+            (Err(message), _, _) | (_, Err(message), Status::UnsupportedFatal) => report.errors.push(error(message)),
+            (_, Err(message), _) => report.warnings.push(error(message)),
+            (Ok(_), Ok(_), _) => {}
+        }
+    }
+    report
+}
+
+fn unknown(name: &str) -> String {
+    if let Some(default) = broker_synonym(name) {
+        format!("{name} is a topic or group config and is ignored here; to change the default, set {default}")
+    } else if names().any(|known| known == name) {
+        format!("{name} is a topic, group or client metrics config and is ignored here")
+    } else if broker::is_not_applicable(name) || name.starts_with("listener.name.") {
+        format!("{name} does not apply to Ottla and is ignored")
+    } else {
+        format!("{name} is not a Kafka 4.4 or Ottla property and is ignored")
+    }
+}
+
+/// Returns the broker property that supplies the default of a topic or group config.
+#[must_use]
+pub fn broker_synonym(name: &str) -> Option<&'static str> {
+    let key = topic::find(name).or_else(|| GROUP.iter().find(|key| key.name == name))?;
+    key.synonyms.first().map(|synonym| synonym.name)
+}
+
+/// Settings of the metadata log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MetadataLogConfig {
+    /// `metadata.log.max.record.bytes.between.snapshots`.
+    pub max_record_bytes_between_snapshots: u64,
+    /// `metadata.log.max.snapshot.interval.ms`. `None` disables time-based snapshots.
+    pub max_snapshot_interval_ms: Option<i64>,
+    /// `metadata.log.segment.bytes`.
+    pub segment_bytes: u32,
+    /// `metadata.log.segment.ms`.
+    pub segment_ms: i64,
+    /// `ottla.metadata.log.verify.interval.ms`. `None` disables the verification.
+    pub verify_interval_ms: Option<i64>,
+}
+
+/// The configuration of a node. `Debug` omits the values of `properties`, which include secrets.
+#[derive(Clone, PartialEq)]
+pub struct NodeConfig {
+    /// `node.id`.
+    pub node_id: NodeId,
+    /// Whether `node.id` was just auto-assigned, in which case another new node may have picked the same id. Set by the
+    /// driver.
+    pub is_id_provisional: bool,
+    /// Whether a new broker must have every listener that all other brokers have. The driver sets this for `--join`,
+    /// because an operator who uses that flag may not know the cluster's listeners.
+    pub requires_cluster_listeners: bool,
+    /// Whether `--join` found no broker with which to [compare defaults](super::cluster_defaults). A new broker may
+    /// then start only as the cluster's first broker.
+    pub has_unchecked_defaults: bool,
+    /// Whether `process.roles` includes `broker`.
+    pub is_broker: bool,
+    /// Whether `process.roles` includes `controller`.
+    pub is_controller: bool,
+    /// KRaft quorum settings.
+    pub quorum: QuorumConfig,
+    /// Broker heartbeat and session settings.
+    pub lifecycle: LifecycleConfig,
+    /// Replica fetcher and ISR settings.
+    pub replication: ReplicationConfig,
+    /// Preferred leader election settings.
+    pub leader_rebalance: RebalanceConfig,
+    /// `ottla.unclean.recovery.timeout.ms`.
+    pub unclean_recovery_timeout_ms: i64,
+    /// `broker.rack`.
+    pub rack: Option<String>,
+    /// The cluster id. The driver generates it on the first start and reads it from `meta.properties` afterwards. Until
+    /// the driver sets it, this is `ottla.cluster.id` or empty.
+    pub cluster_id: String,
+    /// `listeners` combined with `advertised.listeners`. The driver replaces port 0 with the bound port.
+    pub listeners: Vec<Listener>,
+    /// `log.dirs`, or `log.dir`.
+    pub log_dirs: Vec<String>,
+    /// `metadata.log.dir`, or the first of `log_dirs`.
+    pub metadata_log_dir: String,
+    /// Metadata log settings.
+    pub metadata_log: MetadataLogConfig,
+    /// `num.partitions`.
+    pub num_partitions: i32,
+    /// `default.replication.factor`.
+    pub default_replication_factor: i16,
+    /// `auto.create.topics.enable`.
+    pub auto_create_topics_enable: bool,
+    /// `delete.topic.enable`.
+    pub delete_topic_enable: bool,
+    /// `socket.request.max.bytes`.
+    pub socket_request_max_bytes: u32,
+    /// `socket.send.buffer.bytes`. `None` uses the OS default.
+    pub socket_send_buffer_bytes: Option<u32>,
+    /// `socket.receive.buffer.bytes`. `None` uses the OS default.
+    pub socket_receive_buffer_bytes: Option<u32>,
+    /// `socket.listen.backlog.size`.
+    pub socket_listen_backlog_size: u32,
+    /// `max.connections`.
+    pub max_connections: u32,
+    /// `max.connections.per.ip`.
+    pub max_connections_per_ip: u32,
+    /// `connections.max.idle.ms`. `None` means no limit.
+    pub connections_max_idle_ms: Option<u64>,
+    /// `ottla.request.memory.max.bytes`, or `queued.max.request.bytes` if that is smaller and positive.
+    pub request_memory_max_bytes: u64,
+    /// `ottla.http.listener`, host and port.
+    pub http_listener: Option<(String, u16)>,
+    /// `ottla.http.allowed.hosts`.
+    pub http_allowed_hosts: Vec<String>,
+    /// `ottla.metrics.max.series`.
+    pub metrics_max_series: u32,
+    /// `fetch.max.bytes`.
+    pub fetch_max_bytes: u32,
+    /// `max.incremental.fetch.session.cache.slots`.
+    pub max_incremental_fetch_session_cache_slots: u32,
+    /// `max.request.partition.size.limit`.
+    pub max_request_partition_size_limit: u32,
+    /// `producer.id.expiration.ms`.
+    pub producer_id_expiration_ms: i64,
+    /// `log.retention.check.interval.ms`.
+    pub log_retention_check_interval_ms: i64,
+    /// `ottla.log.scrub.bytes.per.second`; 0 disables the background pass.
+    pub log_scrub_bytes_per_second: u64,
+    /// `ottla.log.scrub.interval.ms`.
+    pub log_scrub_interval_ms: i64,
+    /// `log.cleaner.enable`.
+    pub log_cleaner_enable: bool,
+    /// `log.cleaner.threads`: the number of logs compacted concurrently.
+    pub log_cleaner_threads: u32,
+    /// `log.cleaner.io.max.bytes.per.second`, shared by all cleaner threads.
+    pub log_cleaner_io_max_bytes_per_second: f64,
+    /// `log.cleaner.backoff.ms`.
+    pub log_cleaner_backoff_ms: i64,
+    /// `log.cleaner.dedupe.buffer.size`, in bytes, shared by all cleaner threads.
+    pub log_cleaner_dedupe_buffer_size: u64,
+    /// Group coordinator settings.
+    pub groups: GroupsConfig,
+    /// Transaction settings.
+    pub transactions: TransactionsConfig,
+    /// Schema registry settings.
+    pub registry: RegistryConfig,
+    /// Authentication, authorization and quota settings.
+    pub security: SecurityConfig,
+    /// The unparsed static properties, used by DescribeConfigs and as a layer of topic defaults.
+    pub properties: Properties,
+}
+
+impl fmt::Debug for NodeConfig {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("NodeConfig")
+            .field("node_id", &self.node_id)
+            .field("listeners", &self.listeners)
+            .field("security", &self.security)
+            .field("properties", &self.properties.keys())
+            .finish_non_exhaustive()
+    }
+}
+
+impl Default for NodeConfig {
+    /// Returns the configuration of a node with no properties set.
+    fn default() -> Self {
+        Self::from_properties(Properties::new()).expect("the default properties are valid, as a unit test verifies")
+    }
+}
+
+impl NodeConfig {
+    /// Builds a configuration from properties.
+    ///
+    /// # Errors
+    ///
+    /// Returns the properties that are invalid or conflict with each other. Use [`check_properties`] to get warnings.
+    pub fn from_properties(mut properties: Properties) -> Result<Self, Vec<ConfigError>> {
+        listener::apply_defaults(&mut properties);
+        let mut errors = check_properties(&properties).errors;
+        if !errors.is_empty() {
+            return Err(errors);
+        }
+        let none = ConfigMap::new();
+        let reader = Reader { layers: Layers { broker: &none, cluster: &none, properties: &properties } };
+        let node_id = reader.node_id().map_err(|error| errors.push(error)).unwrap_or_default();
+        let listeners = listener::read(&properties).map_err(|error| errors.push(error)).unwrap_or_default();
+        let http_listener = reader.host_and_port("ottla.http.listener");
+        let http_listener = http_listener.map_err(|error| errors.push(error)).unwrap_or_default();
+        let registry = reader.registry(&listeners, http_listener.as_ref().map(|(_, port)| *port));
+        let registry = registry.map_err(|error| errors.push(error)).unwrap_or_default();
+        let http_allowed_hosts = reader.http_allowed_hosts().map_err(|error| errors.push(error)).unwrap_or_default();
+        let (is_broker, is_controller) = (reader.has_role("broker"), reader.has_role("controller"));
+        if errors.is_empty() {
+            let checked = listener::check_roles(&listeners, is_broker, is_controller);
+            checked.unwrap_or_else(|error| errors.push(error));
+        }
+        let quorum = reader.quorum(node_id, is_controller, &listeners);
+        let quorum = quorum.map_err(|error| errors.push(error)).unwrap_or_default();
+        if !errors.is_empty() {
+            return Err(errors);
+        }
+        let security = reader.security(&listeners, &quorum).map_err(|error| Vec::from([error]))?;
+        let log_dirs = reader.log_dirs();
+        Ok(Self {
+            node_id,
+            is_id_provisional: false,
+            requires_cluster_listeners: false,
+            has_unchecked_defaults: false,
+            is_broker,
+            is_controller,
+            quorum,
+            lifecycle: reader.lifecycle(),
+            replication: reader.replication(security.to_brokers.listener.clone()),
+            leader_rebalance: reader.leader_rebalance(),
+            unclean_recovery_timeout_ms: reader.integer("ottla.unclean.recovery.timeout.ms"),
+            rack: reader.text("broker.rack"),
+            cluster_id: reader.text("ottla.cluster.id").unwrap_or_default(),
+            listeners,
+            metadata_log_dir: reader.text("metadata.log.dir").or_else(|| log_dirs.first().cloned()).unwrap_or_default(),
+            log_dirs,
+            metadata_log: reader.metadata_log(),
+            num_partitions: i32::try_from(reader.integer("num.partitions")).unwrap_or(1),
+            // As in Kafka, an impossibly large value is accepted here and causes an error when a topic is created.
+            default_replication_factor: i16::try_from(reader.integer("default.replication.factor")).unwrap_or(i16::MAX),
+            auto_create_topics_enable: reader.boolean("auto.create.topics.enable"),
+            delete_topic_enable: reader.boolean("delete.topic.enable"),
+            socket_request_max_bytes: reader.unsigned("socket.request.max.bytes"),
+            socket_send_buffer_bytes: u32::try_from(reader.integer("socket.send.buffer.bytes")).ok(),
+            socket_receive_buffer_bytes: u32::try_from(reader.integer("socket.receive.buffer.bytes")).ok(),
+            socket_listen_backlog_size: reader.unsigned("socket.listen.backlog.size"),
+            max_connections: reader.unsigned("max.connections"),
+            max_connections_per_ip: reader.unsigned("max.connections.per.ip"),
+            connections_max_idle_ms: u64::try_from(reader.integer("connections.max.idle.ms")).ok(),
+            request_memory_max_bytes: reader.request_memory_max_bytes(),
+            http_listener,
+            http_allowed_hosts,
+            metrics_max_series: reader.unsigned("ottla.metrics.max.series"),
+            fetch_max_bytes: reader.unsigned("fetch.max.bytes"),
+            max_incremental_fetch_session_cache_slots: reader.unsigned("max.incremental.fetch.session.cache.slots"),
+            max_request_partition_size_limit: reader.unsigned("max.request.partition.size.limit"),
+            producer_id_expiration_ms: reader.integer("producer.id.expiration.ms"),
+            log_retention_check_interval_ms: reader.integer("log.retention.check.interval.ms"),
+            log_cleaner_enable: reader.boolean("log.cleaner.enable"),
+            log_cleaner_threads: reader.unsigned("log.cleaner.threads"),
+            log_cleaner_io_max_bytes_per_second: reader.double("log.cleaner.io.max.bytes.per.second"),
+            log_scrub_bytes_per_second: reader.integer("ottla.log.scrub.bytes.per.second").unsigned_abs(),
+            log_scrub_interval_ms: reader.integer("ottla.log.scrub.interval.ms"),
+            log_cleaner_backoff_ms: reader.integer("log.cleaner.backoff.ms"),
+            log_cleaner_dedupe_buffer_size: reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs(),
+            groups: reader.groups(),
+            transactions: reader.transactions(),
+            registry,
+            security,
+            properties,
+        })
+    }
+
+    /// Returns the name of the listener through which this node connects to controllers.
+    #[must_use]
+    pub fn controller_listener_name(&self) -> String {
+        controller_names(&self.properties).into_iter().next().unwrap_or_default()
+    }
+
+    /// Returns a listener's `ssl.*`, `sasl.*` and `connections.max.reauth.ms` properties. Starts with the unprefixed
+    /// properties. Then, for each of `names` in order, applies the overrides with the prefix `listener.name.<name>.`.
+    /// The returned keys omit that prefix. The last name identifies the listener: a Kafka listener, `http` or
+    /// `registry`.
+    #[must_use]
+    pub fn listener_properties(&self, names: &[&str]) -> Properties {
+        let name = names.last().copied().unwrap_or_default();
+        let protocol = match name {
+            "http" => Some(self.security.http.protocol),
+            "registry" => Some(self.security.registry.protocol),
+            _ => self.listeners.iter().find(|it| it.name.eq_ignore_ascii_case(name)).map(|it| it.protocol),
+        };
+        security_keys::for_listener(&self.properties, names, protocol.unwrap_or(SecurityProtocol::Plaintext))
+    }
+
+    /// Returns the client properties with which this node connects to brokers.
+    #[must_use]
+    pub fn inter_broker_client_properties(&self) -> Properties {
+        self.security.to_brokers.client_properties(&self.properties)
+    }
+
+    /// Returns the client properties with which this node connects to controllers.
+    #[must_use]
+    pub fn controller_client_properties(&self) -> Properties {
+        self.security.to_controllers.client_properties(&self.properties)
+    }
+}
+
+impl Reader<'_> {
+    fn node_id(&self) -> Result<NodeId, ConfigError> {
+        let (node, legacy) = (self.integer("node.id"), self.integer("broker.id"));
+        let has_node_id = self.is_set("node.id");
+        if self.is_set("broker.id") && legacy >= 0 && has_node_id && legacy != node {
+            let message = format!("broker.id ({legacy}) conflicts with node.id ({node}); remove broker.id");
+            return Err(ConfigError { key: "broker.id".to_owned(), message });
+        }
+        let id = if has_node_id || legacy < 0 { node } else { legacy };
+        Ok(NodeId::new(i32::try_from(id).unwrap_or_default()))
+    }
+
+    fn log_dirs(&self) -> Vec<String> {
+        let dirs = self.list("log.dirs");
+        if dirs.is_empty() { self.list("log.dir") } else { dirs }
+    }
+
+    fn metadata_log(&self) -> MetadataLogConfig {
+        MetadataLogConfig {
+            max_record_bytes_between_snapshots: self
+                .integer("metadata.log.max.record.bytes.between.snapshots")
+                .unsigned_abs(),
+            max_snapshot_interval_ms: Some(self.integer("metadata.log.max.snapshot.interval.ms")).filter(|ms| *ms > 0),
+            segment_bytes: match self.unsigned("internal.metadata.log.segment.bytes") {
+                0 => self.unsigned("metadata.log.segment.bytes"),
+                internal => internal,
+            },
+            segment_ms: self.integer("metadata.log.segment.ms"),
+            verify_interval_ms: Some(self.integer("ottla.metadata.log.verify.interval.ms")).filter(|ms| *ms > 0),
+        }
+    }
+
+    fn groups(&self) -> GroupsConfig {
+        let int = |name| i32::try_from(self.integer(name)).unwrap_or(i32::MAX);
+        let classic = classic_group::Settings {
+            min_session_timeout_ms: int("group.min.session.timeout.ms"),
+            max_session_timeout_ms: int("group.max.session.timeout.ms"),
+            initial_rebalance_delay_ms: int("group.initial.rebalance.delay.ms"),
+            max_size: self.unsigned("group.max.size") as usize,
+        };
+        GroupsConfig {
+            classic,
+            consumer: consumer_group::Settings {
+                session_timeout_ms: int("group.consumer.session.timeout.ms"),
+                heartbeat_interval_ms: int("group.consumer.heartbeat.interval.ms"),
+                rebalance_heartbeat_interval_ms: int("ottla.group.rebalance.heartbeat.interval.ms"),
+                assignment_interval_ms: self.assignment_interval_ms(),
+                max_size: self.unsigned("group.consumer.max.size") as usize,
+                member_max_bytes: self.unsigned("message.max.bytes") as usize / 4 * 3,
+                assignors: self.list("group.consumer.assignors").iter().filter_map(|it| Assignor::parse(it)).collect(),
+                migration: match self
+                    .text("group.consumer.migration.policy")
+                    .unwrap_or_default()
+                    .to_lowercase()
+                    .as_str()
+                {
+                    "disabled" => Migration::Disabled,
+                    "upgrade" => Migration::Upgrade,
+                    "downgrade" => Migration::Downgrade,
+                    _ => Migration::Bidirectional,
+                },
+                classic,
+            },
+            consumer_session_timeouts_ms: int("group.consumer.min.session.timeout.ms")
+                ..=int("group.consumer.max.session.timeout.ms"),
+            consumer_heartbeat_intervals_ms: int("group.consumer.min.heartbeat.interval.ms")
+                ..=int("group.consumer.max.heartbeat.interval.ms"),
+            consumer_assignment_intervals_ms: int("group.consumer.min.assignment.interval.ms")
+                ..=int("group.consumer.max.assignment.interval.ms"),
+            memory_max_bytes: usize::try_from(self.integer("ottla.group.memory.max.bytes")).unwrap_or(usize::MAX),
+            lag_interval_ms: self.integer("ottla.group.lag.interval.ms"),
+            offset_metadata_max_bytes: self.unsigned("offset.metadata.max.bytes"),
+            offsets_commit_timeout_ms: self.integer("offsets.commit.timeout.ms"),
+            offsets_retention_ms: self.integer("offsets.retention.minutes").saturating_mul(60_000),
+            offsets_retention_check_interval_ms: self.integer("offsets.retention.check.interval.ms"),
+            offsets_topic_partitions: int("offsets.topic.num.partitions"),
+            offsets_topic_replication_factor: i16::try_from(self.integer("offsets.topic.replication.factor"))
+                .unwrap_or(1),
+            offsets_topic_segment_bytes: self.unsigned("offsets.topic.segment.bytes"),
+            offsets_topic_compression: codec(self.integer("offsets.topic.compression.codec")),
+        }
+    }
+
+    /// Returns `None` if the property is not set, in which case the coordinator derives the interval from the group
+    /// size.
+    pub(super) fn assignment_interval_ms(&self) -> Option<i32> {
+        const NAME: &str = "group.consumer.assignment.interval.ms";
+        self.is_set(NAME).then(|| i32::try_from(self.integer(NAME)).unwrap_or(i32::MAX))
+    }
+
+    fn request_memory_max_bytes(&self) -> u64 {
+        let own = self.integer("ottla.request.memory.max.bytes").unsigned_abs();
+        let queued_max = self.integer("queued.max.request.bytes");
+        if queued_max > 0 { own.min(queued_max.unsigned_abs()) } else { own }
+    }
+
+    fn http_allowed_hosts(&self) -> Result<Vec<String>, ConfigError> {
+        const KEY: &str = "ottla.http.allowed.hosts";
+        let hosts = self.list(KEY);
+        match hosts.iter().find(|host| *host != "*" && host.contains([':', '/', '*'])) {
+            None => Ok(hosts),
+            Some(host) => Err(ConfigError {
+                key: KEY.to_owned(),
+                message: format!("'{host}' can never match; use name.example or .example, without scheme or port"),
+            }),
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! The security settings of a node: the authorizer, quotas, and how listeners and outgoing connections authenticate.
+//!
+//! The engine only decides which properties apply where. The TLS and SASL crates interpret them.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use ottla_access::SecurityProtocol;
+use ottla_access::acl::Authorizer;
+use ottla_access::scram::ScramCredential;
+
+use super::outbound::{self, Outbound};
+use super::reader::Reader;
+use super::security_keys::{self, CLIENT_AUTH};
+use super::{ConfigError, Listener, QuorumConfig};
+
+/// The only `authorizer.class.name` that Ottla implements.
+pub const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+
+/// The security settings of a node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SecurityConfig {
+    /// `super.users` and `allow.everyone.if.no.acl.found`. `None` if `authorizer.class.name` is not set, in which case
+    /// every operation is allowed.
+    pub authorizer: Option<Authorizer>,
+    /// The burst that a previously idle client may use, in seconds of its quota. Derived from `quota.window.*`.
+    pub quota_burst_seconds: u32,
+    /// The same for the controller mutation quota. Derived from `controller.quota.window.*`.
+    pub controller_quota_burst_seconds: u32,
+    /// `max.connection.creation.rate`, per second. `None` means no limit.
+    pub max_connection_creation_rate: Option<u32>,
+    /// `ottla.authentication.timeout.ms`: the limit for the TLS and SASL handshakes together.
+    pub authentication_timeout_ms: u32,
+    /// `connection.failed.authentication.delay.ms`.
+    pub failed_authentication_delay_ms: u32,
+    /// `sasl.server.max.receive.size`.
+    pub sasl_max_receive_bytes: u32,
+    /// `ottla.ssl.reload.interval.ms`.
+    pub reload_interval_ms: u32,
+    /// The users in `ottla.sasl.scram.bootstrap.credentials`. Set by the driver, because salts are random.
+    pub bootstrap_credentials: Vec<(String, ScramCredential)>,
+    /// Whether `ottla.sasl.scram.bootstrap.credentials` is set. An empty value means that other nodes of the cluster
+    /// have the credentials.
+    pub uses_bootstrap_credentials: bool,
+    /// How the HTTP endpoint is secured.
+    pub http: HttpSecurity,
+    /// How the schema registry is secured.
+    pub registry: HttpSecurity,
+    /// `ottla.http.anonymous.access`: any of `metrics` and `explorer`.
+    pub http_anonymous: Vec<String>,
+    pub(super) to_brokers: Outbound,
+    pub(super) to_controllers: Outbound,
+}
+
+/// How an HTTP listener is secured.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HttpSecurity {
+    /// The security protocol. Defaults to the protocol of `mirrored_listener`, or to PLAINTEXT if that is `None`.
+    pub protocol: SecurityProtocol,
+    /// The listener whose TLS and SASL properties apply by default: the first broker listener that authenticates its
+    /// clients, or else the first with TLS. A controller-only node chooses among its controller listeners.
+    pub mirrored_listener: Option<String>,
+}
+
+impl Reader<'_> {
+    pub(super) fn security(
+        &self,
+        listeners: &[Listener],
+        quorum: &QuorumConfig,
+    ) -> Result<SecurityConfig, ConfigError> {
+        let properties = self.layers.properties;
+        security_keys::check_listener_names(properties, listeners)?;
+        listeners.iter().try_for_each(|listener| outbound::check_mechanisms(properties, listener))?;
+        self.check_early_start(listeners)?;
+        let window = |samples: u32, size| samples.max(1).saturating_mul(self.unsigned(size));
+        let rate = self.unsigned("max.connection.creation.rate");
+        Ok(SecurityConfig {
+            authorizer: self.authorizer()?,
+            quota_burst_seconds: window(self.unsigned("quota.window.num") - 1, "quota.window.size.seconds"),
+            controller_quota_burst_seconds: window(
+                self.unsigned("controller.quota.window.num"),
+                "controller.quota.window.size.seconds",
+            ),
+            max_connection_creation_rate: (rate != i32::MAX.unsigned_abs()).then_some(rate),
+            authentication_timeout_ms: self.unsigned("ottla.authentication.timeout.ms"),
+            failed_authentication_delay_ms: self.unsigned("connection.failed.authentication.delay.ms"),
+            sasl_max_receive_bytes: self.unsigned("sasl.server.max.receive.size"),
+            reload_interval_ms: self.unsigned("ottla.ssl.reload.interval.ms"),
+            bootstrap_credentials: Vec::new(),
+            uses_bootstrap_credentials: properties.contains_key("ottla.sasl.scram.bootstrap.credentials"),
+            http: self.http_security("ottla.http.security.protocol", listeners),
+            registry: self.http_security("ottla.registry.security.protocol", listeners),
+            http_anonymous: self.list("ottla.http.anonymous.access"),
+            to_brokers: self.outbound_to_brokers(listeners)?,
+            to_controllers: self.outbound_to_controllers(listeners, quorum)?,
+        })
+    }
+
+    fn authorizer(&self) -> Result<Option<Authorizer>, ConfigError> {
+        let Some(class) = self.text("authorizer.class.name") else { return Ok(None) };
+        if class != STANDARD_AUTHORIZER {
+            let message = format!("Ottla cannot load {class}; use {STANDARD_AUTHORIZER}");
+            return Err(ConfigError::new("authorizer.class.name", message));
+        }
+        let super_users =
+            Authorizer::parse_super_users(&self.text("super.users").unwrap_or_default()).map_err(|it| {
+                ConfigError::new(
+                    "super.users",
+                    format!("'{it}' is invalid; expected a list such as User:admin;User:broker"),
+                )
+            })?;
+        Ok(Some(Authorizer { super_users, allows_if_no_acl_found: self.boolean("allow.everyone.if.no.acl.found") }))
+    }
+
+    fn check_early_start(&self, listeners: &[Listener]) -> Result<(), ConfigError> {
+        let names = self.list("early.start.listeners");
+        let is_early = |listener: &Listener| names.iter().any(|name| name.eq_ignore_ascii_case(&listener.name));
+        let Some(listener) = listeners.iter().find(|it| !it.is_controller && is_early(it)) else { return Ok(()) };
+        let message = format!("a broker listener starts only after the ACLs are loaded; remove {}", listener.name);
+        Err(ConfigError::new("early.start.listeners", message))
+    }
+
+    fn http_security(&self, key: &str, listeners: &[Listener]) -> HttpSecurity {
+        let is_broker = self.has_role("broker");
+        let candidates = || listeners.iter().filter(|listener| listener.is_controller != is_broker);
+        let authenticates = |listener: &&Listener| {
+            let own = security_keys::for_listener(self.layers.properties, &[&listener.name], listener.protocol);
+            let requires_certificate = own.get(CLIENT_AUTH).is_some_and(|value| value.trim() == "required");
+            listener.protocol.uses_sasl() || (listener.protocol.uses_tls() && requires_certificate)
+        };
+        let mirrored = candidates().find(authenticates).or_else(|| candidates().find(|it| it.protocol.uses_tls()));
+        let configured = self.text(key).and_then(|name| SecurityProtocol::from_name(&name));
+        HttpSecurity {
+            protocol: configured.or(mirrored.map(|it| it.protocol)).unwrap_or(SecurityProtocol::Plaintext),
+            mirrored_listener: mirrored.map(|listener| listener.name.clone()),
+        }
+    }
+}

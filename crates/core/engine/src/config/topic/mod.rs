@@ -1,0 +1,417 @@
+//! All topic configs and the broker properties that supply their defaults.
+//!
+//! Source: "Topic Configs" in the Kafka 4.4 documentation.
+
+pub(super) mod schema_validation;
+
+use alloc::format;
+
+use super::ConfigType::{Boolean, Double, Int, List, Long, String};
+use super::Status::{Supported, Unsupported};
+use super::Validator::{Any, AtLeast, Between, BetweenOr, Fraction, ListOf, OneOf, ThrottledReplicas};
+use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
+
+/// The valid values of `compression.type`.
+pub(super) const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"];
+
+/// The topic configs that Apache Kafka does not have. DescribeConfigs lists them only if they are set or requested by
+/// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
+pub const EXTENSIONS: &[ConfigKey] = schema_validation::KEYS;
+
+/// Apache Kafka's topic configs, sorted by name.
+pub const KEYS: &[ConfigKey] = &[
+    key(
+        "cleanup.policy",
+        List,
+        "delete",
+        ListOf(&["compact", "delete"]),
+        Supported,
+        &[same("log.cleanup.policy")],
+        "How old data is removed. delete drops segments that exceed the retention limits, and compact keeps the \
+         latest record per key. List both to combine them, or neither to keep all data.",
+    ),
+    key(
+        "compression.gzip.level",
+        Int,
+        "-1",
+        BetweenOr(1, 9, -1),
+        Supported,
+        &[same("compression.gzip.level")],
+        "Compression level when the broker compresses batches with gzip. -1 selects gzip's default.",
+    ),
+    key(
+        "compression.lz4.level",
+        Int,
+        "9",
+        Between(1, 17),
+        Supported,
+        &[same("compression.lz4.level")],
+        "Compression level when the broker compresses batches with lz4.",
+    ),
+    key(
+        "compression.type",
+        String,
+        "producer",
+        OneOf(COMPRESSION_TYPES),
+        Supported,
+        &[same("compression.type")],
+        "Codec used to store record batches. If set to producer, batches keep their original codec; any other value \
+         makes the broker recompress as needed.",
+    ),
+    key(
+        "compression.zstd.level",
+        Int,
+        "3",
+        Between(-131_072, 22),
+        Supported,
+        &[same("compression.zstd.level")],
+        "Compression level when the broker compresses batches with zstd.",
+    ),
+    key(
+        "delete.retention.ms",
+        Long,
+        "86400000",
+        AtLeast(0),
+        Supported,
+        &[same("log.cleaner.delete.retention.ms")],
+        "How long a tombstone is retained after it is first compacted. A consumer that lags by more than this can \
+         miss the deletion.",
+    ),
+    key(
+        "errors.deadletterqueue.group.enable",
+        Boolean,
+        "false",
+        Any,
+        Unsupported,
+        &[],
+        "Whether share groups may use this topic as a dead-letter topic.",
+    ),
+    key(
+        "file.delete.delay.ms",
+        Long,
+        "60000",
+        AtLeast(0),
+        Supported,
+        &[same("log.segment.delete.delay.ms")],
+        "Delay before the files of a deleted segment are removed from disk.",
+    ),
+    key(
+        "flush.messages",
+        Long,
+        "9223372036854775807",
+        AtLeast(1),
+        Supported,
+        &[same("log.flush.interval.messages")],
+        "Number of unflushed records that triggers an fsync of a partition's log. 1 flushes before every \
+         acknowledgement.",
+    ),
+    key(
+        "flush.ms",
+        Long,
+        "9223372036854775807",
+        AtLeast(0),
+        Supported,
+        &[same("log.flush.interval.ms"), same("log.flush.scheduler.interval.ms")],
+        "Maximum time that a record stays unflushed before an fsync. 0 flushes before every acknowledgement.",
+    ),
+    key(
+        "follower.replication.throttled.replicas",
+        List,
+        "",
+        ThrottledReplicas,
+        Supported,
+        &[],
+        "Replicas that follower.replication.throttled.rate applies to, as partition:broker pairs or * for all.",
+    ),
+    key(
+        "index.interval.bytes",
+        Int,
+        "4096",
+        AtLeast(0),
+        Supported,
+        &[same("log.index.interval.bytes")],
+        "Bytes of log data between two entries in the offset index.",
+    ),
+    key(
+        "leader.replication.throttled.replicas",
+        List,
+        "",
+        ThrottledReplicas,
+        Supported,
+        &[],
+        "Replicas that leader.replication.throttled.rate applies to, as partition:broker pairs or * for all.",
+    ),
+    key(
+        "local.retention.bytes",
+        Long,
+        "-2",
+        AtLeast(-2),
+        Unsupported,
+        &[same("log.local.retention.bytes")],
+        "Bytes of a tiered partition that also remain on local disk. -2 uses retention.bytes.",
+    ),
+    key(
+        "local.retention.ms",
+        Long,
+        "-2",
+        AtLeast(-2),
+        Unsupported,
+        &[same("log.local.retention.ms")],
+        "How long tiered records also remain on local disk. -2 uses retention.ms.",
+    ),
+    key(
+        "max.compaction.lag.ms",
+        Long,
+        "9223372036854775807",
+        AtLeast(1),
+        Supported,
+        &[same("log.cleaner.max.compaction.lag.ms")],
+        "Age of an uncompacted record at which its log becomes eligible for compaction regardless of \
+         min.cleanable.dirty.ratio. On a compacted topic, it also caps segment.ms.",
+    ),
+    key(
+        "max.decompressed.message.bytes",
+        Int,
+        "2147483639",
+        Between(1, 2_147_483_639),
+        Supported,
+        &[same("max.decompressed.message.bytes")],
+        "Maximum size of a produced record batch after decompression. Ottla accepts at most 1 GiB.",
+    ),
+    key(
+        "max.message.bytes",
+        Int,
+        "1048588",
+        AtLeast(0),
+        Supported,
+        &[same("message.max.bytes")],
+        "Maximum size of a produced record batch after compression, including its header.",
+    ),
+    key(
+        "message.timestamp.after.max.ms",
+        Long,
+        "3600000",
+        AtLeast(0),
+        Supported,
+        &[same("log.message.timestamp.after.max.ms")],
+        "How far a CreateTime timestamp may be ahead of the broker's clock before the record is rejected.",
+    ),
+    key(
+        "message.timestamp.before.max.ms",
+        Long,
+        "9223372036854775807",
+        AtLeast(0),
+        Supported,
+        &[same("log.message.timestamp.before.max.ms")],
+        "How far a CreateTime timestamp may be behind the broker's clock before the record is rejected.",
+    ),
+    key(
+        "message.timestamp.type",
+        String,
+        "CreateTime",
+        OneOf(&["CreateTime", "LogAppendTime"]),
+        Supported,
+        &[same("log.message.timestamp.type")],
+        "Whether record timestamps are set by the producer (CreateTime) or by the leader (LogAppendTime).",
+    ),
+    key(
+        "min.cleanable.dirty.ratio",
+        Double,
+        "0.5",
+        Fraction(0.0, 1.0),
+        Supported,
+        &[same("log.cleaner.min.cleanable.ratio")],
+        "Fraction of a log that must be uncompacted before the log is eligible for compaction.",
+    ),
+    key(
+        "min.compaction.lag.ms",
+        Long,
+        "0",
+        AtLeast(0),
+        Supported,
+        &[same("log.cleaner.min.compaction.lag.ms")],
+        "Minimum age of a record before it can be compacted.",
+    ),
+    key(
+        "min.insync.replicas",
+        Int,
+        "1",
+        AtLeast(1),
+        Supported,
+        &[same("min.insync.replicas")],
+        "Minimum ISR size, including the leader, for a write with acks=all to succeed. Below it, such writes are \
+         rejected with NOT_ENOUGH_REPLICAS.",
+    ),
+    key(
+        "preallocate",
+        Boolean,
+        "false",
+        Any,
+        Supported,
+        &[same("log.preallocate")],
+        "Whether disk space for a whole segment is reserved when the segment is created.",
+    ),
+    key(
+        "remote.copy.lag.bytes",
+        Long,
+        "-1",
+        AtLeast(-1),
+        Unsupported,
+        &[same("log.remote.copy.lag.bytes")],
+        "Bytes of closed segments that accumulate before upload to tiered storage.",
+    ),
+    key(
+        "remote.copy.lag.ms",
+        Long,
+        "0",
+        AtLeast(-1),
+        Unsupported,
+        &[same("log.remote.copy.lag.ms")],
+        "Delay before a closed segment is uploaded to tiered storage.",
+    ),
+    key(
+        "remote.log.copy.disable",
+        Boolean,
+        "false",
+        Any,
+        Unsupported,
+        &[],
+        "Whether uploads to tiered storage are stopped. Segments already uploaded are kept.",
+    ),
+    key(
+        "remote.log.delete.on.disable",
+        Boolean,
+        "false",
+        Any,
+        Unsupported,
+        &[],
+        "Whether uploaded segments are deleted when tiered storage is disabled for the topic.",
+    ),
+    key(
+        "remote.storage.enable",
+        Boolean,
+        "false",
+        Any,
+        Unsupported,
+        &[],
+        "Whether the topic uses tiered storage, which moves closed segments to object storage.",
+    ),
+    key(
+        "retention.bytes",
+        Long,
+        "-1",
+        Any,
+        Supported,
+        &[same("log.retention.bytes")],
+        "Size per partition above which the delete cleanup policy removes the oldest segments. -1 means no size \
+         limit.",
+    ),
+    key(
+        "retention.ms",
+        Long,
+        "604800000",
+        AtLeast(-1),
+        Supported,
+        &[milliseconds("log.retention.ms"), minutes("log.retention.minutes"), hours("log.retention.hours")],
+        "How long records are retained before the delete cleanup policy removes their segment. -1 means no time \
+         limit.",
+    ),
+    key(
+        "segment.bytes",
+        Int,
+        "1073741824",
+        AtLeast(1_048_576),
+        Supported,
+        &[same("log.segment.bytes")],
+        "Size at which a partition's log rolls to a new segment. Retention and compaction work on whole segments.",
+    ),
+    key(
+        "segment.index.bytes",
+        Int,
+        "10485760",
+        AtLeast(4),
+        Supported,
+        &[same("log.index.size.max.bytes")],
+        "Maximum size of a segment's index file.",
+    ),
+    key(
+        "segment.jitter.ms",
+        Long,
+        "0",
+        AtLeast(0),
+        Supported,
+        &[same("log.roll.jitter.ms"), hours("log.roll.jitter.hours")],
+        "Maximum random time subtracted from segment.ms, so that partitions do not all roll at once.",
+    ),
+    key(
+        "segment.ms",
+        Long,
+        "604800000",
+        AtLeast(1),
+        Supported,
+        &[same("log.roll.ms"), hours("log.roll.hours")],
+        "Segment age at which a partition's log rolls to a new segment, even if the segment is not full.",
+    ),
+    key(
+        "unclean.leader.election.enable",
+        Boolean,
+        "false",
+        Any,
+        Supported,
+        &[same("unclean.leader.election.enable")],
+        "Whether an out-of-sync replica may become leader when no in-sync replica is available, which can lose \
+         acknowledged records.",
+    ),
+];
+
+/// Looks up a topic config by name.
+#[must_use]
+pub fn find(name: &str) -> Option<&'static ConfigKey> {
+    let standard = KEYS.binary_search_by(|key| key.name.cmp(name)).ok().map(|index| &KEYS[index]);
+    standard.or_else(|| EXTENSIONS.iter().find(|key| key.name == name))
+}
+
+/// Returns the configs to list when describing a topic that has these overrides.
+pub(crate) fn described(overrides: &super::ConfigMap) -> impl Iterator<Item = &'static ConfigKey> {
+    KEYS.iter().chain(EXTENSIONS.iter().filter(|key| overrides.contains_key(key.name)))
+}
+
+/// Validates a single topic override.
+///
+/// # Errors
+///
+/// Returns a message for the client if the name is unknown, or if the value is invalid or not supported yet.
+pub fn check(name: &str, value: &str) -> Result<(), alloc::string::String> {
+    let Some(key) = find(name) else {
+        return Err(format!("Unknown topic config name: {name}"));
+    };
+    key.check_supported(value).map(drop)
+}
+
+pub(super) const fn key(
+    name: &'static str,
+    kind: ConfigType,
+    default: &'static str,
+    validator: Validator,
+    status: Status,
+    synonyms: &'static [Synonym],
+    doc: &'static str,
+) -> ConfigKey {
+    ConfigKey { name, kind, default: Some(default), validator, update: UpdateMode::ClusterWide, status, doc, synonyms }
+}
+
+const fn same(name: &'static str) -> Synonym {
+    Synonym { name, unit: Unit::Same }
+}
+
+const fn milliseconds(name: &'static str) -> Synonym {
+    Synonym { name, unit: Unit::Milliseconds }
+}
+
+const fn minutes(name: &'static str) -> Synonym {
+    Synonym { name, unit: Unit::Minutes }
+}
+
+const fn hours(name: &'static str) -> Synonym {
+    Synonym { name, unit: Unit::Hours }
+}

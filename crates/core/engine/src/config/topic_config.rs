@@ -1,0 +1,221 @@
+//! The typed configuration of a topic, resolved from its layers.
+
+use alloc::borrow::ToOwned as _;
+use alloc::format;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::log::{CleanupPolicy, LogConfig};
+use ottla_protocol::records::{Compression, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType};
+
+use super::layers::{ConfigMap, Layers, Source};
+use super::topic::schema_validation;
+use super::value::ConfigValue;
+use super::{ThrottledReplicas, topic};
+
+/// The effective configuration of a topic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TopicConfig {
+    /// The configuration of each partition's log.
+    pub log: Arc<LogConfig>,
+    /// `min.insync.replicas`.
+    pub min_insync_replicas: u32,
+    /// `unclean.leader.election.enable`.
+    pub unclean_leader_election_enable: bool,
+    /// `remote.storage.enable`, which only an Apache Kafka controller can set.
+    pub is_tiered: bool,
+    /// `max.decompressed.message.bytes`.
+    pub max_decompressed_message_bytes: u32,
+    /// How keys are validated against the schema registry, if at all.
+    pub key_schema: Option<SchemaRule>,
+    /// How values are validated against the schema registry, if at all.
+    pub value_schema: Option<SchemaRule>,
+    /// `leader.replication.throttled.replicas`, or `None` if the list is empty.
+    pub leader_throttled_replicas: Option<Arc<ThrottledReplicas>>,
+    /// `follower.replication.throttled.replicas`, or `None` if the list is empty.
+    pub follower_throttled_replicas: Option<Arc<ThrottledReplicas>>,
+}
+
+/// The topic configs that the controller needs for leader election.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ElectionConfig {
+    /// `min.insync.replicas`.
+    pub min_insync_replicas: u32,
+    /// `unclean.leader.election.enable`.
+    pub unclean_leader_election_enable: bool,
+}
+
+impl ElectionConfig {
+    /// The names of these topic configs.
+    pub const KEYS: [&'static str; 2] = ["min.insync.replicas", "unclean.leader.election.enable"];
+}
+
+/// Reads one topic's settings through the layers.
+pub(super) struct TopicReader<'a> {
+    layers: &'a Layers<'a>,
+    overrides: &'a ConfigMap,
+}
+
+impl TopicReader<'_> {
+    fn read(&self) -> TopicConfig {
+        let policy = self.list("cleanup.policy");
+        let policy = CleanupPolicy {
+            delete: policy.iter().any(|item| item == "delete"),
+            compact: policy.iter().any(|item| item == "compact"),
+        };
+        let max_compaction_lag_ms = self.bounded("max.compaction.lag.ms");
+        // The active segment is never compacted, so in a compacted topic it must roll within `max.compaction.lag.ms`
+        // (KIP-354).
+        let segment_ms_max = max_compaction_lag_ms.filter(|_| policy.compact).unwrap_or(i64::MAX);
+        let log = LogConfig {
+            cleanup_policy: policy,
+            compression: self.compression(),
+            delete_retention_ms: self.integer("delete.retention.ms"),
+            file_delete_delay_ms: self.integer("file.delete.delay.ms"),
+            flush_messages: self.bounded("flush.messages").map(i64::unsigned_abs),
+            flush_ms: self.bounded("flush.ms"),
+            index_interval_bytes: self.unsigned("index.interval.bytes"),
+            max_compaction_lag_ms,
+            max_message_bytes: self.unsigned("max.message.bytes"),
+            timestamp_after_max_ms: self.integer("message.timestamp.after.max.ms"),
+            timestamp_before_max_ms: self.integer("message.timestamp.before.max.ms"),
+            timestamp_type: self.timestamp_type(),
+            min_cleanable_dirty_ratio_ppm: self.parts_per_million("min.cleanable.dirty.ratio"),
+            min_compaction_lag_ms: self.integer("min.compaction.lag.ms"),
+            preallocate: self.boolean("preallocate"),
+            retention_bytes: u64::try_from(self.integer("retention.bytes")).ok(),
+            retention_ms: Some(self.integer("retention.ms")).filter(|ms| *ms >= 0),
+            segment_bytes: self.unsigned("segment.bytes"),
+            segment_index_bytes: self.unsigned("segment.index.bytes"),
+            segment_jitter_ms: self.integer("segment.jitter.ms"),
+            segment_ms: self.integer("segment.ms").min(segment_ms_max),
+        };
+        TopicConfig {
+            log: Arc::new(log),
+            min_insync_replicas: self.unsigned("min.insync.replicas"),
+            unclean_leader_election_enable: self.boolean("unclean.leader.election.enable"),
+            is_tiered: self.boolean("remote.storage.enable"),
+            max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
+            key_schema: self.schema_rule(schema_validation::FOR_KEYS),
+            value_schema: self.schema_rule(schema_validation::FOR_VALUES),
+            leader_throttled_replicas: self.throttled_replicas("leader.replication.throttled.replicas"),
+            follower_throttled_replicas: self.throttled_replicas("follower.replication.throttled.replicas"),
+        }
+    }
+
+    fn throttled_replicas(&self, name: &str) -> Option<Arc<ThrottledReplicas>> {
+        let items = Some(self.list(name)).filter(|items| !items.is_empty())?;
+        Some(Arc::new(ThrottledReplicas::parse(&items).expect("the validator uses the same parser")))
+    }
+
+    fn schema_rule(&self, [id_validation, strategy, payload_validation]: [&str; 3]) -> Option<SchemaRule> {
+        let validates_payload = self.boolean(payload_validation);
+        if !validates_payload && !self.boolean(id_validation) {
+            return None;
+        }
+        let ConfigValue::Text(class) = self.value(strategy) else { unreachable!("the strategy is a string config") };
+        let strategy = SubjectNameStrategy::from_class_name(&class).expect("the validator accepts only class names");
+        Some(SchemaRule { strategy, validates_payload })
+    }
+
+    fn value(&self, name: &str) -> ConfigValue {
+        let key = topic::find(name).expect("callers pass only names from the topic config table");
+        let own = Some((self.overrides, Source::DynamicTopic));
+        self.layers.effective(key, own).expect("every topic config has a valid default, as a unit test verifies").0
+    }
+
+    fn integer(&self, name: &str) -> i64 {
+        match self.value(name) {
+            ConfigValue::Integer(value) => value,
+            ConfigValue::Boolean(_) | ConfigValue::Double(_) | ConfigValue::List(_) | ConfigValue::Text(_) => 0,
+        }
+    }
+
+    fn unsigned(&self, name: &str) -> u32 {
+        u32::try_from(self.integer(name)).unwrap_or(0)
+    }
+
+    /// Returns `None` for `i64::MAX`, which means no limit.
+    fn bounded(&self, name: &str) -> Option<i64> {
+        Some(self.integer(name)).filter(|value| *value != i64::MAX)
+    }
+
+    fn boolean(&self, name: &str) -> bool {
+        self.value(name) == ConfigValue::Boolean(true)
+    }
+
+    fn list(&self, name: &str) -> Vec<String> {
+        match self.value(name) {
+            ConfigValue::List(items) => items,
+            ConfigValue::Boolean(_) | ConfigValue::Double(_) | ConfigValue::Integer(_) | ConfigValue::Text(_) => {
+                Vec::new()
+            }
+        }
+    }
+
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the ratio is in 0..=1")]
+    fn parts_per_million(&self, name: &str) -> u32 {
+        match self.value(name) {
+            ConfigValue::Double(ratio) => (ratio * 1e6) as u32,
+            ConfigValue::Boolean(_) | ConfigValue::Integer(_) | ConfigValue::List(_) | ConfigValue::Text(_) => 0,
+        }
+    }
+
+    fn compression(&self) -> TargetCompression {
+        let level = |name| i32::try_from(self.integer(name)).ok();
+        let ConfigValue::Text(codec) = self.value("compression.type") else { return TargetCompression::Producer };
+        let (codec, level) = match codec.as_str() {
+            "uncompressed" => (Compression::None, None),
+            "gzip" => (Compression::Gzip, level("compression.gzip.level").filter(|level| *level != -1)),
+            "snappy" => (Compression::Snappy, None),
+            "lz4" => (Compression::Lz4, level("compression.lz4.level")),
+            "zstd" => (Compression::Zstd, level("compression.zstd.level")),
+            _ => return TargetCompression::Producer,
+        };
+        TargetCompression::Codec { codec, level }
+    }
+
+    fn timestamp_type(&self) -> TimestampType {
+        if self.value("message.timestamp.type") == ConfigValue::Text("LogAppendTime".to_owned()) {
+            TimestampType::LogAppendTime
+        } else {
+            TimestampType::CreateTime
+        }
+    }
+}
+
+/// Checks a topic's configs for conflicts with each other.
+///
+/// # Errors
+///
+/// Returns a message for the client if `min.compaction.lag.ms` exceeds `max.compaction.lag.ms`.
+pub(crate) fn check_consistency(config: &TopicConfig) -> Result<(), String> {
+    let log = &config.log;
+    if log.max_compaction_lag_ms.is_some_and(|max| log.min_compaction_lag_ms > max) {
+        return Err(format!(
+            "min.compaction.lag.ms ({}) must not exceed max.compaction.lag.ms ({})",
+            log.min_compaction_lag_ms,
+            log.max_compaction_lag_ms.unwrap_or(i64::MAX)
+        ));
+    }
+    Ok(())
+}
+
+impl Layers<'_> {
+    /// Returns the effective configuration of a topic with these overrides.
+    #[must_use]
+    pub fn topic_config(&self, overrides: &ConfigMap) -> TopicConfig {
+        TopicReader { layers: self, overrides }.read()
+    }
+
+    /// Returns the leader election settings of a topic with these overrides.
+    #[must_use]
+    pub fn election_config(&self, overrides: &ConfigMap) -> ElectionConfig {
+        let topic = TopicReader { layers: self, overrides };
+        ElectionConfig {
+            min_insync_replicas: topic.unsigned("min.insync.replicas"),
+            unclean_leader_election_enable: topic.boolean("unclean.leader.election.enable"),
+        }
+    }
+}

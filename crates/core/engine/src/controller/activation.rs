@@ -1,0 +1,74 @@
+//! Controller activation: the records that a newly elected controller writes first.
+
+use alloc::string::String;
+
+use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::messages::AbortTransactionRecord;
+
+use super::Controller;
+use super::requests::{Batches, to_api_error};
+use crate::effect::Effects;
+use crate::metadata::Cause;
+use crate::publisher::Publisher;
+use crate::raft::Raft;
+use crate::time::{Mono, Now};
+
+impl Controller {
+    /// Activates this controller: aborts an open metadata transaction, bootstraps a new cluster, and registers this
+    /// node as a controller. `metadata` must have replayed the whole log.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if the records cannot be appended.
+    pub(crate) fn activate(
+        &mut self,
+        incarnation_id: Uuid,
+        metadata: &Publisher,
+        now: Now,
+        raft: &mut Raft,
+        effects: &mut Effects,
+    ) -> Result<(), String> {
+        let base_offset = raft.log_end_offset();
+        let committed = metadata.image();
+        let mut append = |controller: &mut Self, raft: &mut Raft| {
+            let appended = controller.append_emitted(Batches::Several, committed, now, raft, effects);
+            appended.map_err(|reason| to_api_error(reason).message)
+        };
+        // Abort the metadata transaction that the previous leader left open (KIP-868).
+        if metadata.has_open_transaction() {
+            self.emit(AbortTransactionRecord::default());
+            append(self, raft)?;
+        }
+        if metadata.is_new_cluster() {
+            self.bootstrap();
+        } else {
+            self.finalize_unknown_features();
+        }
+        self.bootstrap_credentials();
+        self.register_controller(&Self::registration_request(&self.config, incarnation_id));
+        append(self, raft)?;
+        self.begin_sessions(now.mono, raft.log_end_offset());
+        // Retry elections for leaderless partitions, because this node's `unclean.leader.election.enable` may differ
+        // from the previous controller's setting, or may have changed while there was no active controller.
+        self.elect_missing_leaders(None);
+        self.has_imbalance = self.image.topics.partition_counts().leader_not_preferred > 0;
+        self.find_recoveries();
+        append(self, raft)?;
+        self.wait_for_commit(base_offset, Err(Cause::Node), raft);
+        Ok(())
+    }
+
+    /// Starts a fresh session for every unfenced broker on another node, because heartbeat times do not survive a
+    /// controller failover.
+    fn begin_sessions(&mut self, now: Mono, end_offset: Offset) {
+        let local_node = self.node();
+        for (node, broker) in self.image.brokers.iter().filter(|(_, broker)| !broker.is_fenced) {
+            if *node != local_node {
+                self.sessions.assume_alive(*node, now);
+            }
+            if broker.is_in_controlled_shutdown {
+                self.sessions.begin_shutdown(*node, end_offset);
+            }
+        }
+    }
+}

@@ -1,0 +1,425 @@
+//! IncrementalAlterConfigs and AlterConfigs (KIP-226, KIP-339).
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::ConfigRecord;
+use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;
+use ottla_protocol::messages::alter_configs_response::{self, AlterConfigsResponse};
+use ottla_protocol::messages::incremental_alter_configs_request::IncrementalAlterConfigsRequest;
+use ottla_protocol::messages::incremental_alter_configs_response::{self, IncrementalAlterConfigsResponse};
+
+use super::Controller;
+use super::features::MIN_INSYNC_REPLICAS;
+use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
+use crate::config::{
+    CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, Source, Status,
+    UpdateMode, broker, check_consistency, is_reconfigurable, is_security_property, topic,
+};
+use crate::metadata::{ConfigResource, ResourceType, names};
+
+/// An operation on one config key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Change {
+    Set(String),
+    Delete,
+    Append(String),
+    Subtract(String),
+}
+
+impl Change {
+    fn read(code: i8, name: &str, value: Option<&String>) -> Result<Self, ApiError> {
+        let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+        match (code, value.cloned()) {
+            (1, _) => Ok(Self::Delete),
+            (0, Some(value)) => Ok(Self::Set(value)),
+            (2, Some(value)) => Ok(Self::Append(value)),
+            (3, Some(value)) => Ok(Self::Subtract(value)),
+            (0 | 2 | 3, None) => reject(format!("Null value not supported for : {name}")),
+            (other, _) => reject(format!("Unknown operation {other} on {name}")),
+        }
+    }
+}
+
+/// The requested changes to one resource.
+struct ResourceUpdate<'a> {
+    resource_type: i8,
+    resource_name: &'a str,
+    changes: Result<Vec<(String, Change)>, ApiError>,
+    /// Whether keys missing from the request are deleted, as in AlterConfigs.
+    replaces_all: bool,
+}
+
+type Outcome = Result<(), ApiError>;
+
+impl Controller {
+    /// Handles IncrementalAlterConfigs. Resources succeed or fail independently; the changes to one resource are
+    /// atomic.
+    pub(crate) fn incremental_alter_configs(
+        &mut self,
+        request: &IncrementalAlterConfigsRequest,
+    ) -> IncrementalAlterConfigsResponse {
+        let updates = request.resources.iter().map(|resource| ResourceUpdate {
+            resource_type: resource.resource_type,
+            resource_name: &resource.resource_name,
+            changes: resource
+                .configs
+                .iter()
+                .map(|c| Ok((c.name.clone(), Change::read(c.config_operation, &c.name, c.value.as_ref())?)))
+                .collect(),
+            replaces_all: false,
+        });
+        let outcomes = self.alter_all(updates.collect(), request.validate_only);
+        let responses = request.resources.iter().zip(outcomes).map(|(resource, outcome)| {
+            let (error_code, error_message) = outcome_to_wire(outcome);
+            incremental_alter_configs_response::AlterConfigsResourceResponse {
+                error_code,
+                error_message,
+                resource_type: resource.resource_type,
+                resource_name: resource.resource_name.clone(),
+                ..Default::default()
+            }
+        });
+        IncrementalAlterConfigsResponse { responses: responses.collect(), ..Default::default() }
+    }
+
+    /// Handles AlterConfigs, which replaces all overrides of each resource. Kafka has deprecated this API, but old
+    /// tools still use it.
+    pub(crate) fn alter_configs(&mut self, request: &AlterConfigsRequest) -> AlterConfigsResponse {
+        let updates = request.resources.iter().map(|resource| ResourceUpdate {
+            resource_type: resource.resource_type,
+            resource_name: &resource.resource_name,
+            changes: resource
+                .configs
+                .iter()
+                .map(|c| Ok((c.name.clone(), Change::read(0, &c.name, c.value.as_ref())?)))
+                .collect(),
+            replaces_all: true,
+        });
+        let outcomes = self.alter_all(updates.collect(), request.validate_only);
+        let responses = request.resources.iter().zip(outcomes).map(|(resource, outcome)| {
+            let (error_code, error_message) = outcome_to_wire(outcome);
+            alter_configs_response::AlterConfigsResourceResponse {
+                error_code,
+                error_message,
+                resource_type: resource.resource_type,
+                resource_name: resource.resource_name.clone(),
+                ..Default::default()
+            }
+        });
+        AlterConfigsResponse { responses: responses.collect(), ..Default::default() }
+    }
+
+    fn alter_all(&mut self, updates: Vec<ResourceUpdate<'_>>, validate_only: bool) -> Vec<Outcome> {
+        let mut seen = BTreeSet::new();
+        let duplicates: BTreeSet<(i8, String)> = updates
+            .iter()
+            .map(|update| (update.resource_type, update.resource_name.to_string()))
+            .filter(|resource| !seen.insert(resource.clone()))
+            .collect();
+        let mut budget = MAX_RECORDS_PER_OPERATION;
+        let mut outcomes = Vec::with_capacity(updates.len());
+        for update in updates {
+            let is_duplicate = duplicates.contains(&(update.resource_type, update.resource_name.to_string()));
+            outcomes.push(if is_duplicate {
+                Err(ApiError::new(ErrorCode::InvalidRequest, "Each resource must appear at most once."))
+            } else {
+                self.alter(update, validate_only, &mut budget)
+            });
+        }
+        outcomes
+    }
+
+    fn alter(&mut self, update: ResourceUpdate<'_>, validate_only: bool, budget: &mut usize) -> Outcome {
+        let resource = self.check_resource(update.resource_type, update.resource_name)?;
+        let changes = update.changes?;
+        let mut seen = BTreeSet::new();
+        if let Some((name, _)) = changes.iter().find(|(name, _)| !seen.insert(name.as_str())) {
+            return Err(ApiError::new(
+                ErrorCode::InvalidRequest,
+                format!("Error due to duplicate config keys: {name}"),
+            ));
+        }
+        let current = self.image.configs.get(&resource);
+        let mut result = if update.replaces_all { ConfigMap::new() } else { current.clone() };
+        for (name, change) in changes {
+            match self.new_value(&resource, &name, change)? {
+                Some(value) => result.insert(name, value),
+                None => result.remove(&name),
+            };
+        }
+        self.check_combination(&resource, &result)?;
+        if resource.kind == ResourceType::Topic {
+            self.protect_registry_records(&resource.name, &result)?;
+            self.protect_remote_records(current, &result)?;
+        }
+        let removed = current.keys().filter(|name| !result.contains_key(*name)).map(|name| (name.clone(), None));
+        let set = result.iter().filter(|(name, value)| current.get(*name) != Some(*value));
+        let records: Vec<(String, Option<String>)> =
+            removed.chain(set.map(|(name, value)| (name.clone(), Some(value.clone())))).collect();
+        self.check_min_insync_replicas(&resource, &records)?;
+        let Some(remaining) = budget.checked_sub(records.len()) else {
+            let message = format!("The request changes more than {MAX_RECORDS_PER_OPERATION} values.");
+            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+        };
+        *budget = remaining;
+        if !validate_only {
+            let affects_elections = records.iter().any(|(name, _)| ElectionConfig::KEYS.contains(&name.as_str()));
+            for (name, value) in records {
+                self.emit(ConfigRecord {
+                    resource_type: resource.kind.code(),
+                    resource_name: resource.name.clone(),
+                    name,
+                    value,
+                    ..Default::default()
+                });
+            }
+            if affects_elections {
+                self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));
+            }
+        }
+        Ok(())
+    }
+
+    /// Rejects turning off tiered storage, which would make a topic's remote records unreachable (KIP-950).
+    fn protect_remote_records(&self, current: &ConfigMap, next: &ConfigMap) -> Outcome {
+        let is_tiered = |overrides| self.layers().topic_config(overrides).is_tiered;
+        if is_tiered(current) && !is_tiered(next) {
+            let message = "Only an Apache Kafka controller can turn off remote.storage.enable.";
+            return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+        }
+        Ok(())
+    }
+
+    /// With ELR enabled, `min.insync.replicas` must have a cluster-level value and no broker-level overrides (KIP-966).
+    fn check_min_insync_replicas(&self, resource: &ConfigResource, records: &[(String, Option<String>)]) -> Outcome {
+        let change = records.iter().find(|(name, _)| name == MIN_INSYNC_REPLICAS);
+        let Some((_, value)) = change.filter(|_| self.has_eligible_leader_replicas()) else { return Ok(()) };
+        let reject = |message| Err(ApiError::new(ErrorCode::InvalidConfig, message));
+        if resource.kind != ResourceType::Broker {
+            Ok(())
+        } else if !resource.name.is_empty() {
+            reject(
+                "Broker-level min.insync.replicas cannot be altered while ELR is enabled: set it for the whole \
+                 cluster.",
+            )
+        } else if value.is_none() {
+            reject("Cluster-level min.insync.replicas cannot be removed while ELR is enabled.")
+        } else {
+            Ok(())
+        }
+    }
+
+    fn check_resource(&self, code: i8, name: &str) -> Result<ConfigResource, ApiError> {
+        let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+        let Some(kind) = ResourceType::from_code(code) else {
+            return reject(format!("Unexpected resource type {code}."));
+        };
+        match kind {
+            ResourceType::Topic if self.image.topics.by_name(name).is_none() => {
+                names::check(name)?;
+                return Err(ApiError::new(
+                    ErrorCode::UnknownTopicOrPartition,
+                    format!("The topic '{name}' does not exist."),
+                ));
+            }
+            ResourceType::Broker if !name.is_empty() => {
+                let is_known = name.parse().is_ok_and(|id| self.image.brokers.contains_key(&NodeId::new(id)));
+                if !is_known {
+                    return reject(format!("No broker with the id '{name}' is registered."));
+                }
+            }
+            ResourceType::BrokerLogger => {
+                let message = "Unknown logger: Ottla does not have Java class loggers.";
+                return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+            }
+            ResourceType::ClientMetrics | ResourceType::Group if name.is_empty() => {
+                return reject(format!("The name of a {} resource must not be empty.", kind.name()));
+            }
+            ResourceType::Topic | ResourceType::Broker | ResourceType::ClientMetrics | ResourceType::Group => {}
+        }
+        Ok(ConfigResource { kind, name: name.to_string() })
+    }
+
+    /// Returns the override after applying `change`, or `None` if the change deletes it.
+    fn new_value(&self, resource: &ConfigResource, name: &str, change: Change) -> Result<Option<String>, ApiError> {
+        let value = match change {
+            Change::Delete => {
+                check_changeable(resource, name)?;
+                return Ok(None);
+            }
+            Change::Set(value) => value,
+            Change::Append(value) => self.edit_list(resource, name, |items| {
+                for item in split(&value) {
+                    if !items.contains(&item) {
+                        items.push(item);
+                    }
+                }
+            })?,
+            Change::Subtract(value) => self.edit_list(resource, name, |items| {
+                let removed = split(&value);
+                items.retain(|item| !removed.contains(item));
+            })?,
+        };
+        check_changeable(resource, name)?;
+        check_value(resource, name, &value)?;
+        if resource.kind == ResourceType::Group {
+            self.check_group_bounds(name, &value)?;
+        }
+        Ok(Some(value))
+    }
+
+    fn edit_list(
+        &self,
+        resource: &ConfigResource,
+        name: &str,
+        edit: impl FnOnce(&mut Vec<String>),
+    ) -> Result<String, ApiError> {
+        let key = find(resource.kind, name).filter(|key| key.kind == ConfigType::List).ok_or_else(|| {
+            let message = format!("Can't append to or subtract from {name}: its type is not LIST.");
+            ApiError::new(ErrorCode::InvalidConfig, message)
+        })?;
+        let current = self.image.configs.get(resource).get(name);
+        let mut items = match current {
+            Some(text) => split(text),
+            None => match self.layers().effective(key, Some((&ConfigMap::new(), Source::DynamicTopic))) {
+                Some((ConfigValue::List(items), _)) => items,
+                _ => Vec::new(),
+            },
+        };
+        edit(&mut items);
+        Ok(items.join(","))
+    }
+
+    /// Validates the combination of all overrides of a resource.
+    fn check_combination(&self, resource: &ConfigResource, overrides: &ConfigMap) -> Outcome {
+        let layers = self.layers();
+        let none = ConfigMap::new();
+        let config = match resource.kind {
+            ResourceType::Topic => layers.topic_config(overrides),
+            ResourceType::Broker if resource.name.is_empty() => {
+                Layers { cluster: overrides, ..layers }.topic_config(&none)
+            }
+            ResourceType::Broker => Layers { broker: overrides, ..layers }.topic_config(&none),
+            ResourceType::BrokerLogger | ResourceType::ClientMetrics | ResourceType::Group => return Ok(()),
+        };
+        check_consistency(&config).map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
+    }
+}
+
+fn find(kind: ResourceType, name: &str) -> Option<&'static ConfigKey> {
+    match kind {
+        ResourceType::Topic => topic::find(name),
+        ResourceType::Broker => broker::find(name),
+        ResourceType::ClientMetrics => CLIENT_METRICS.iter().find(|key| key.name == name),
+        ResourceType::Group => GROUP.iter().find(|key| key.name == name),
+        ResourceType::BrokerLogger => None,
+    }
+}
+
+/// Checks that the key can be updated dynamically on this resource.
+fn check_changeable(resource: &ConfigResource, name: &str) -> Outcome {
+    if resource.kind != ResourceType::Broker {
+        return Ok(());
+    }
+    let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    match find(resource.kind, name).map(|key| key.update) {
+        Some(UpdateMode::ReadOnly) => reject(format!("Cannot update these configs dynamically: [{name}]")),
+        Some(UpdateMode::PerBroker) if resource.name.is_empty() => reject(format!(
+            "Cannot update these configs at default cluster level, broker id must be specified: [{name}]"
+        )),
+        Some(UpdateMode::PerBroker | UpdateMode::ClusterWide) | None => Ok(()),
+    }
+}
+
+impl Controller {
+    /// Checks that a group override is within this node's configured minimum and maximum (KIP-848).
+    fn check_group_bounds(&self, name: &str, value: &str) -> Outcome {
+        let bounds = self.config.groups.bounds(name);
+        match bounds.zip(value.trim().parse::<i32>().ok()) {
+            Some((bounds, requested)) if !bounds.contains(&requested) => Err(ApiError::new(
+                ErrorCode::InvalidConfig,
+                format!(
+                    "{name} must be between {} and {}, the limits for group.{name} on this node.",
+                    bounds.start(),
+                    bounds.end()
+                ),
+            )),
+            Some(_) | None => Ok(()),
+        }
+    }
+}
+
+fn check_value(resource: &ConfigResource, name: &str, value: &str) -> Outcome {
+    let reject = |message| ApiError::new(ErrorCode::InvalidConfig, message);
+    match resource.kind {
+        ResourceType::Topic => topic::check(name, value).map_err(reject),
+        ResourceType::Broker => check_broker_value(name, value),
+        ResourceType::ClientMetrics => check_client_metrics(name, value),
+        ResourceType::Group | ResourceType::BrokerLogger => {
+            let unknown = || reject(format!("Unknown {} config name: {name}", resource.kind.name()));
+            let key = find(resource.kind, name).ok_or_else(unknown)?;
+            key.check_supported(value).map(drop).map_err(reject)
+        }
+    }
+}
+
+/// Validates a client metrics config. As in Apache Kafka, an unknown name or an out-of-range number fails with
+/// `INVALID_REQUEST`.
+fn check_client_metrics(name: &str, value: &str) -> Outcome {
+    let invalid = |message| ApiError::new(ErrorCode::InvalidRequest, message);
+    let unknown = || invalid(format!("Unknown client metrics configuration: {name}"));
+    let key = find(ResourceType::ClientMetrics, name).ok_or_else(unknown)?;
+    let is_number = value.trim().parse::<i32>().is_ok();
+    let reject = |message| if is_number { invalid(message) } else { ApiError::new(ErrorCode::InvalidConfig, message) };
+    key.check(value).map(drop).map_err(reject)
+}
+
+/// Validates a dynamic broker config. Only topic defaults and a few other keys can change at runtime.
+///
+/// A value of the wrong type fails with `INVALID_REQUEST`, as in Kafka, and so does an out-of-range value. Topic and
+/// group configs use `INVALID_CONFIG` for both.
+fn check_broker_value(name: &str, value: &str) -> Outcome {
+    let reject = |message| ApiError::new(ErrorCode::InvalidConfig, message);
+    if is_security_property(name) {
+        return Err(reject(format!(
+            "{name} cannot be updated dynamically: set it in server.properties and restart the node. To rotate a \
+             certificate, replace its file, which the node reloads by itself."
+        )));
+    }
+    // Kafka stores unknown names for plugins to read. Ottla has no plugins, so it rejects them to catch typos.
+    let unknown = || {
+        let is_kafka_only = broker::is_not_applicable(name);
+        reject(if is_kafka_only {
+            format!("{name} is not supported by Ottla.")
+        } else {
+            format!("Unknown broker config name: {name}")
+        })
+    };
+    let key = broker::find(name).ok_or_else(unknown)?;
+    key.check(value).map_err(|message| ApiError::new(ErrorCode::InvalidRequest, message))?;
+    key.check_supported(value).map_err(reject)?;
+    let is_topic_default = topic::KEYS.iter().any(|topic| topic.synonyms.iter().any(|synonym| synonym.name == name));
+    if is_topic_default || is_reconfigurable(name) || key.status == Status::NoEffect {
+        Ok(())
+    } else {
+        Err(reject(format!(
+            "{name} cannot be updated dynamically yet: set it in server.properties and restart the node"
+        )))
+    }
+}
+
+fn split(text: &str) -> Vec<String> {
+    text.split(',').map(str::trim).filter(|item| !item.is_empty()).map(ToString::to_string).collect()
+}
+
+pub(super) fn outcome_to_wire(outcome: Outcome) -> (i16, Option<String>) {
+    match outcome {
+        Ok(()) => (ErrorCode::None as i16, None),
+        Err(error) => (error.code as i16, Some(error.message)),
+    }
+}

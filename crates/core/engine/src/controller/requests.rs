@@ -1,0 +1,348 @@
+//! Request handling: dispatch, appending the resulting records, and responding after the commit.
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::StorageError;
+use ottla_protocol::messages::{EnvelopeResponse, RequestBody, ResponseBody};
+
+use super::{Controller, Operation};
+use crate::api::{self, ApiError, ControllerBody, MAX_RECORDS_PER_OPERATION};
+use crate::effect::Effects;
+use crate::input::RequestId;
+use crate::metadata::{Cause, Image};
+use crate::raft::VoterChange;
+use crate::raft::{AppendError, Raft};
+use crate::time::{Mono, Now};
+
+/// The origin of a request, which determines where the response goes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Requester {
+    /// A client of this node's broker.
+    Client(RequestId),
+    /// This node's broker, with its request number.
+    Broker(u64),
+    /// This node, as a standby controller.
+    Node,
+    /// Another node, on the controller listener.
+    Peer(RequestId),
+    /// A client whose request another broker has forwarded in an Envelope.
+    Forwarded(Forwarded),
+}
+
+/// A client's request in an Envelope (KIP-590).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Forwarded {
+    /// The id of the enclosing Envelope request.
+    pub(crate) envelope: RequestId,
+    /// The client's correlation id, which the inner response must echo.
+    pub(crate) correlation_id: i32,
+    /// The API version of the client's request.
+    pub(crate) version: i16,
+}
+
+/// A request to the controller.
+#[derive(Debug, Clone)]
+pub(crate) struct ControllerRequest {
+    pub(crate) from: Requester,
+    /// The cause to report in the resulting metadata events.
+    pub(crate) cause: Cause,
+    /// The API version of the request and its response.
+    pub(crate) version: i16,
+    pub(crate) body: RequestBody,
+}
+
+impl ControllerRequest {
+    /// Builds the response that fails the whole request with `error`.
+    pub(crate) fn error_response(&self, error: &ApiError) -> Option<ControllerResponse> {
+        let is_not_controller = error.code == ErrorCode::NotController;
+        let body = match self.from {
+            // Put `NOT_CONTROLLER` on the envelope itself. The forwarding broker then retries with the next controller,
+            // and the client never sees the error.
+            Requester::Forwarded(_) if is_not_controller => {
+                EnvelopeResponse { error_code: error.code.code(), ..Default::default() }.into()
+            }
+            Requester::Client(_)
+            | Requester::Broker(_)
+            | Requester::Node
+            | Requester::Peer(_)
+            | Requester::Forwarded(_) => api::error_response(&self.body, self.version, error)?,
+        };
+        Some(ControllerResponse { to: self.from, body })
+    }
+}
+
+/// A response from the controller.
+#[derive(Debug, Clone)]
+pub(crate) struct ControllerResponse {
+    pub(crate) to: Requester,
+    pub(crate) body: ResponseBody,
+}
+
+/// How many batches an operation may span.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Batches {
+    /// One batch, so the operation is atomic.
+    One,
+    /// As many batches as needed. Used for an unbounded number of independent partition changes.
+    Several,
+}
+
+/// An operation that is not committed yet.
+#[derive(Debug)]
+pub(super) struct Pending {
+    /// The offset of the operation's first record.
+    base_offset: Offset,
+    /// The offset after the last record that the response depends on.
+    end_offset: Offset,
+    /// The request and its response, or the cause of an operation that had no request.
+    reply: Result<(ControllerRequest, ResponseBody), Cause>,
+}
+
+impl Pending {
+    fn error_response(&self, error: &ApiError) -> Option<ControllerResponse> {
+        self.reply.as_ref().ok().and_then(|(request, _)| request.error_response(error))
+    }
+}
+
+impl Controller {
+    /// Handles a request and appends the resulting records. `committed` is the image of all committed records.
+    ///
+    /// Returns `None` if the response is deferred, normally until the commit ([`Self::on_committed`]), or if the
+    /// controller does not handle the API.
+    pub(crate) fn handle(
+        &mut self,
+        request: ControllerRequest,
+        committed: &Image,
+        now: Now,
+        raft: &mut Raft,
+        effects: &mut Effects,
+    ) -> Option<ControllerResponse> {
+        let operation = Operation {
+            base_offset: raft.log_end_offset(),
+            now: now.mono,
+            kraft_version: committed.kraft_version,
+            is_local: matches!(request.from, Requester::Broker(_)),
+        };
+        self.record_heartbeat(&request.body, operation);
+        let body = ControllerBody::of(&request.body)?;
+        if let ControllerBody::DescribeQuorum(body) = body {
+            return Some(ControllerResponse { to: request.from, body: raft.describe(body, now).into() });
+        }
+        if let Some(change) = VoterChange::from_request(&request.body) {
+            return self.change_voters(request, change, now, raft, effects);
+        }
+        if let Err(error) = raft.check_appends() {
+            return request.error_response(&to_api_error(error));
+        }
+        let response = self.dispatch(&request, body, operation, raft);
+        let is_for_quorum = self.voters_for_log.is_some();
+        if let Some(voters) = self.voters_for_log.take() {
+            raft.upgrade_kraft_version(voters, now, effects);
+        }
+        let base_offset = operation.base_offset;
+        let can_be_large = matches!(
+            request.body,
+            RequestBody::BrokerRegistration(_)
+                | RequestBody::BrokerHeartbeat(_)
+                | RequestBody::UnregisterBroker(_)
+                | RequestBody::AlterPartition(_)
+                | RequestBody::AssignReplicasToDirs(_)
+                | RequestBody::ElectLeaders(_)
+        );
+        let batches = if can_be_large { Batches::Several } else { Batches::One };
+        match self.append_emitted(batches, committed, now, raft, effects) {
+            Err(error) => request.error_response(&to_api_error(error)),
+            // Even a request that wrote no records must wait if it may have read uncommitted state.
+            Ok(false) if self.pending.is_empty() && !is_for_quorum => {
+                Some(ControllerResponse { to: request.from, body: response })
+            }
+            Ok(_) => {
+                self.wait_for_commit(base_offset, Ok((request, response)), raft);
+                None
+            }
+        }
+    }
+
+    /// Appends the records emitted since the last call. Returns whether there were any.
+    pub(super) fn append_emitted(
+        &mut self,
+        batches: Batches,
+        committed: &Image,
+        now: Now,
+        raft: &mut Raft,
+        effects: &mut Effects,
+    ) -> Result<bool, AppendError> {
+        self.maybe_schedule_rebalance(now.mono);
+        let base_offset = raft.log_end_offset();
+        let mut records = self.take_records().into_iter();
+        let has_records = records.len() > 0;
+        let batch_size = if batches == Batches::Several { MAX_RECORDS_PER_OPERATION } else { usize::MAX };
+        while records.len() > 0 {
+            if let Err(error) = raft.append(records.by_ref().take(batch_size).collect(), now.wall, effects) {
+                self.reset(committed, raft);
+                if raft.log_end_offset() > base_offset {
+                    // Track the batches that were appended before the failure, because they may still commit.
+                    self.wait_for_commit(base_offset, Err(Cause::Node), raft);
+                }
+                return Err(error);
+            }
+        }
+        Ok(has_records)
+    }
+
+    /// Registers the records appended since `base_offset` as a pending operation.
+    pub(super) fn wait_for_commit(
+        &mut self,
+        base_offset: Offset,
+        reply: Result<(ControllerRequest, ResponseBody), Cause>,
+        raft: &Raft,
+    ) {
+        self.pending.push_back(Pending { base_offset, end_offset: raft.log_end_offset(), reply });
+    }
+
+    /// Returns when [`Self::tick`] is next due, or `None` if no timer is set.
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        [self.sessions.next_deadline(), self.rebalance_at, self.recoveries.next_deadline()].into_iter().flatten().min()
+    }
+
+    /// Runs the timers that are due: session expiration, leader rebalancing and unclean recovery.
+    pub(crate) fn tick(&mut self, committed: &Image, now: Now, raft: &mut Raft, effects: &mut Effects) {
+        let expired = self.sessions.next_expired(now.mono, |node| self.image.is_unfenced(node));
+        let is_rebalance_due = self.rebalance_at.is_some_and(|at| at <= now.mono);
+        if raft.check_appends().is_err() {
+            // The log does not accept appends, so defer the work. An expired session will be detected again shortly,
+            // and a rebalance that is due will be rescheduled.
+            self.rebalance_at = self.rebalance_at.filter(|_| !is_rebalance_due);
+            self.has_imbalance |= is_rebalance_due;
+            self.recoveries.postpone(now.mono);
+            return;
+        }
+        let base_offset = raft.log_end_offset();
+        let mut cause = Cause::Node;
+        if let Some(expired) = expired {
+            cause = if self.sessions.is_dead(expired) {
+                Cause::ProcessDied(expired)
+            } else {
+                Cause::SessionExpired(expired)
+            };
+            // A session normally expires after a full session timeout. By then, any other broker that has never sent
+            // this controller a heartbeat is presumably down too. Do not presume this if the session ended early
+            // because the process died: live brokers may not have had time to reach a new controller.
+            if !self.sessions.is_dead(expired) {
+                self.remove_from_isrs_with_unconfirmed(expired, false);
+            }
+            self.fence_broker(expired);
+        }
+        if is_rebalance_due {
+            self.rebalance_leaders(now.mono);
+        }
+        self.recover_partitions(now.mono);
+        if self.append_emitted(Batches::Several, committed, now, raft, effects) == Ok(true) {
+            self.wait_for_commit(base_offset, Err(cause), raft);
+        }
+    }
+
+    fn dispatch(
+        &mut self,
+        request: &ControllerRequest,
+        body: ControllerBody<'_>,
+        operation: Operation,
+        raft: &Raft,
+    ) -> ResponseBody {
+        let (version, quota) = (request.version, self.mutation_quota(request, operation.now));
+        match body {
+            ControllerBody::CreateTopics(r) => self.create_topics(r, quota).into(),
+            ControllerBody::DeleteTopics(r) => self.delete_topics(r, version, quota).into(),
+            ControllerBody::CreatePartitions(r) => self.create_partitions(r, quota).into(),
+            ControllerBody::CreateAcls(r) => self.create_acls(r, version).into(),
+            ControllerBody::DeleteAcls(r) => self.delete_acls(r, version).into(),
+            ControllerBody::AlterUserScramCredentials(r) => self.alter_credentials(r).into(),
+            ControllerBody::AlterClientQuotas(r) => self.alter_quotas(r).into(),
+            ControllerBody::IncrementalAlterConfigs(r) => self.incremental_alter_configs(r).into(),
+            ControllerBody::AlterConfigs(r) => self.alter_configs(r).into(),
+            ControllerBody::BrokerRegistration(r) => self.register_broker(r, operation).into(),
+            ControllerBody::ControllerRegistration(r) => self.register_controller(r).into(),
+            ControllerBody::BrokerHeartbeat(r) => self.heartbeat(r, operation).into(),
+            ControllerBody::AlterPartition(r) => self.alter_partitions(r).into(),
+            ControllerBody::AssignReplicasToDirs(r) => self.assign_replicas_to_dirs(r).into(),
+            ControllerBody::AllocateProducerIds(r) => self.allocate_producer_ids(r).into(),
+            ControllerBody::ElectLeaders(r) => self.elect_leaders(r, version).into(),
+            ControllerBody::AlterPartitionReassignments(r) => self.alter_reassignments(r).into(),
+            ControllerBody::ListPartitionReassignments(r) => self.list_reassignments(r).into(),
+            ControllerBody::UnregisterBroker(r) => self.unregister_broker(r, raft, operation).into(),
+            ControllerBody::UpdateFeatures(r) => {
+                self.update_features(r, version, operation, raft.voters_for_upgrade()).into()
+            }
+            ControllerBody::DescribeQuorum(_)
+            | ControllerBody::AddRaftVoter(_)
+            | ControllerBody::RemoveRaftVoter(_)
+            | ControllerBody::UpdateRaftVoter(_) => unreachable!("`handle` passes these requests to the quorum"),
+        }
+    }
+
+    /// Returns the cause of the operation that appended the record at `offset`.
+    pub(crate) fn cause_of(&self, offset: Offset) -> Cause {
+        let contains_offset = |pending: &&Pending| (pending.base_offset..pending.end_offset).contains(&offset);
+        match self.pending.iter().find(contains_offset).map(|pending| &pending.reply) {
+            Some(Ok((request, _))) => request.cause.clone(),
+            Some(Err(cause)) => cause.clone(),
+            None => Cause::Node,
+        }
+    }
+
+    /// Returns the responses that can be sent now that all offsets below `up_to` are committed.
+    pub(crate) fn on_committed(&mut self, up_to: Offset, committed: &Image) -> Vec<ControllerResponse> {
+        let due = self.pending.iter().take_while(|pending| pending.end_offset <= up_to).count();
+        let replies = self.pending.drain(..due).filter_map(|pending| pending.reply.ok());
+        let responses = replies.map(|(request, body)| ControllerResponse { to: request.from, body }).collect();
+        self.maybe_share_image(committed, up_to);
+        responses
+    }
+
+    /// Rolls back the operations from offset `from` after an append failed on a full disk. Returns their error
+    /// responses.
+    pub(crate) fn on_append_failed(
+        &mut self,
+        from: Offset,
+        storage_error: &StorageError,
+        committed: &Image,
+        raft: &Raft,
+    ) -> Vec<ControllerResponse> {
+        let retained = self.pending.iter().take_while(|pending| pending.end_offset <= from).count();
+        let failed = self.pending.split_off(retained);
+        self.reset(committed, raft);
+        let message = alloc::format!("The change was not written: {}", storage_error.detail);
+        let error = ApiError::new(ErrorCode::KafkaStorageError, message);
+        failed.iter().filter_map(|pending| pending.error_response(&error)).collect()
+    }
+
+    /// Consumes the controller after a loss of leadership and returns the unfinished requests, for the next controller
+    /// to handle. Their records may or may not commit.
+    pub(crate) fn into_pending_requests(self) -> impl Iterator<Item = ControllerRequest> {
+        let uncommitted = self.pending.into_iter().filter_map(|pending| Some(pending.reply.ok()?.0));
+        uncommitted.chain(self.voter_changes.into_pending_requests())
+    }
+
+    /// Returns whether no operation is waiting for a commit.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.pending.is_empty()
+    }
+}
+
+/// Converts a failed append to the error for the requester.
+pub(crate) fn to_api_error(error: AppendError) -> ApiError {
+    match error {
+        AppendError::TooLarge => ApiError::new(
+            ErrorCode::PolicyViolation,
+            "The change exceeds the maximum metadata batch size (8 MiB): split it into smaller requests.",
+        ),
+        AppendError::NotLeader => ApiError::new(ErrorCode::NotController, "This node is not the quorum leader."),
+        AppendError::Offline => ApiError::new(ErrorCode::KafkaStorageError, "The metadata log directory has failed."),
+        AppendError::Full => ApiError::new(ErrorCode::KafkaStorageError, "The metadata log directory is full."),
+        AppendError::NotEncodable => {
+            ApiError::new(ErrorCode::InvalidRequest, "The change cannot be written as metadata records.")
+        }
+    }
+}

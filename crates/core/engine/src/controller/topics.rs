@@ -1,0 +1,391 @@
+//! CreateTopics and DeleteTopics.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
+use ottla_protocol::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
+};
+use ottla_protocol::messages::create_topics_response::{
+    CreatableTopicConfigs, CreatableTopicResult, CreateTopicsResponse,
+};
+use ottla_protocol::messages::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
+use ottla_protocol::messages::delete_topics_response::{DeletableTopicResult, DeleteTopicsResponse};
+use ottla_protocol::messages::{ConfigRecord, RemoveTopicRecord, TopicRecord};
+
+use super::Controller;
+use super::mutation_quota::{MutationQuota, throttle_time_ms};
+use super::placement::LogDirLoad;
+use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
+use crate::config::{ConfigMap, check_consistency, topic as topic_keys};
+use crate::describe::topic_entries;
+use crate::metadata::{ResourceType, names};
+
+/// A topic that has passed validation.
+struct NewTopic {
+    name: String,
+    id: TopicId,
+    assignment: Vec<Vec<NodeId>>,
+    overrides: ConfigMap,
+}
+
+impl Controller {
+    /// Handles CreateTopics (KIP-464, KIP-525, KIP-516). Topics are validated independently, and the valid ones are
+    /// created in one batch.
+    pub(super) fn create_topics(
+        &mut self,
+        request: &CreateTopicsRequest,
+        mut quota: Option<MutationQuota>,
+    ) -> CreateTopicsResponse {
+        let names = request.topics.iter().map(|topic| topic.name.as_str());
+        let duplicates = names::duplicates(names);
+        let mut budget = MAX_RECORDS_PER_OPERATION;
+        let mut reported = BTreeSet::new();
+        let mut load = self.log_dir_load();
+        let mut topics = Vec::new();
+        // Validating overrides and listing the resulting configs for the response are both expensive. Topics in one
+        // request usually have the same overrides, so cache both results.
+        let (mut checked, mut described) = (None, None);
+        for topic in &request.topics {
+            let outcome = if duplicates.contains(topic.name.as_str()) {
+                if !reported.insert(topic.name.as_str()) {
+                    continue;
+                }
+                Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name."))
+            } else {
+                self.check_new_topic(topic, &mut budget, &mut checked, quota.as_mut())
+            };
+            topics.push(match outcome {
+                Ok(new) => {
+                    let result = self.success_result(&new, &mut described);
+                    if !request.validate_only {
+                        self.write_topic(new, &mut load);
+                        if !topic.assignments.is_empty() {
+                            self.on_explicit_assignment(&topic.name);
+                        }
+                    }
+                    result
+                }
+                Err(error) => error_result(&topic.name, error),
+            });
+        }
+        CreateTopicsResponse { topics, throttle_time_ms: throttle_time_ms(quota.as_ref()), ..Default::default() }
+    }
+
+    fn check_new_topic(
+        &mut self,
+        topic: &CreatableTopic,
+        budget: &mut usize,
+        checked: &mut Option<ConfigMap>,
+        quota: Option<&mut MutationQuota>,
+    ) -> Result<NewTopic, ApiError> {
+        names::check_new(&topic.name)?;
+        self.check_name_available(&topic.name)?;
+        let overrides = self.check_overrides(topic, checked)?;
+        let assignment = if topic.assignments.is_empty() { self.assign(topic)? } else { self.check_assignment(topic)? };
+        let needed = 1 + assignment.len() + overrides.len();
+        let Some(remaining) = budget.checked_sub(needed) else {
+            let message =
+                format!("Excessively large number of partitions per request: at most {MAX_RECORDS_PER_OPERATION}");
+            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+        };
+        self.charge(quota, &topic.name, assignment.len())?;
+        *budget = remaining;
+        let id = self.ids.next(|id| self.image.topics.by_id(id).is_some());
+        Ok(NewTopic { name: topic.name.clone(), id, assignment, overrides })
+    }
+
+    fn check_name_available(&self, name: &str) -> Result<(), ApiError> {
+        if self.image.topics.by_name(name).is_some() {
+            let message = format!("Topic '{name}' already exists.");
+            return Err(ApiError::new(ErrorCode::TopicAlreadyExists, message));
+        }
+        match self.image.topics.colliding(name) {
+            Some(other) => {
+                let message = format!("Topic '{name}' collides with existing topic: {}", other.name);
+                Err(ApiError::new(ErrorCode::InvalidTopicException, message))
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Validates a topic's config overrides. `checked` caches the last valid combination.
+    fn check_overrides(&self, topic: &CreatableTopic, checked: &mut Option<ConfigMap>) -> Result<ConfigMap, ApiError> {
+        let reject = |message: String| ApiError::new(ErrorCode::InvalidConfig, message);
+        let mut overrides = ConfigMap::new();
+        for config in &topic.configs {
+            let Some(value) = &config.value else {
+                return Err(reject(format!("Null value not supported for topic configs: {}", config.name)));
+            };
+            topic_keys::check(&config.name, value).map_err(reject)?;
+            overrides.insert(config.name.clone(), value.clone());
+        }
+        if checked.as_ref() != Some(&overrides) {
+            check_consistency(&self.layers().topic_config(&overrides)).map_err(reject)?;
+            *checked = Some(overrides.clone());
+        }
+        Ok(overrides)
+    }
+
+    fn assign(&mut self, topic: &CreatableTopic) -> Result<Vec<Vec<NodeId>>, ApiError> {
+        let factor = if topic.replication_factor == -1 {
+            self.config.default_replication_factor
+        } else {
+            topic.replication_factor
+        };
+        if factor < 1 {
+            let message = "Replication factor must be larger than 0, or -1 to use the default value.";
+            return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
+        }
+        let count = if topic.num_partitions == -1 { self.config.num_partitions } else { topic.num_partitions };
+        let Some(count) = usize::try_from(count).ok().filter(|count| *count > 0) else {
+            let message = "Number of partitions was set to an invalid non-positive value.";
+            return Err(ApiError::new(ErrorCode::InvalidPartitions, message));
+        };
+        if count > MAX_RECORDS_PER_OPERATION {
+            let message =
+                format!("Excessively large number of partitions per request: at most {MAX_RECORDS_PER_OPERATION}");
+            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+        }
+        self.place(count, factor)
+    }
+
+    fn check_assignment(&self, topic: &CreatableTopic) -> Result<Vec<Vec<NodeId>>, ApiError> {
+        if topic.replication_factor != -1 || topic.num_partitions != -1 {
+            let message =
+                "A manual partition assignment was specified: numPartitions and replicationFactor must be -1.";
+            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+        }
+        let reject = |message: String| ApiError::new(ErrorCode::InvalidReplicaAssignment, message);
+        let mut by_index: BTreeMap<i32, &CreatableReplicaAssignment> = BTreeMap::new();
+        for assignment in &topic.assignments {
+            if by_index.insert(assignment.partition_index, assignment).is_some() {
+                return Err(reject(format!(
+                    "Found multiple manual assignments for partition {}",
+                    assignment.partition_index
+                )));
+            }
+        }
+        if !by_index.keys().copied().eq((0..).take(by_index.len())) {
+            return Err(reject("partitions should be a consecutive 0-based integer sequence".to_string()));
+        }
+        let assignment: Vec<Vec<NodeId>> = by_index.into_values().map(|a| nodes(&a.broker_ids)).collect();
+        let factor = assignment.first().map(Vec::len);
+        for replicas in &assignment {
+            self.check_replicas(replicas, factor)?;
+        }
+        Ok(assignment)
+    }
+
+    /// Validates the manual replica assignment of one new partition.
+    pub(super) fn check_replicas(&self, replicas: &[NodeId], factor: Option<usize>) -> Result<(), ApiError> {
+        let reject = |message: &str| Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
+        self.check_replica_brokers(replicas)?;
+        if factor.is_some_and(|factor| factor != replicas.len()) {
+            return reject("The manual partition assignment includes partitions with different replication factors.");
+        }
+        if !replicas.iter().any(|node| self.image.is_active(*node)) {
+            return reject(
+                "All brokers specified in the manual partition assignment are fenced or in controlled shutdown.",
+            );
+        }
+        Ok(())
+    }
+
+    /// Checks that the replicas are a non-empty list of distinct, registered brokers.
+    pub(super) fn check_replica_brokers(&self, replicas: &[NodeId]) -> Result<(), ApiError> {
+        let reject = |message: String| Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
+        if replicas.is_empty() {
+            return reject("The manual partition assignment includes an empty replica list.".to_string());
+        }
+        for (i, node) in replicas.iter().enumerate() {
+            if !self.image.brokers.contains_key(node) {
+                return reject(format!(
+                    "The manual partition assignment includes broker {node}, but no such broker is registered."
+                ));
+            }
+            if replicas[..i].contains(node) {
+                return reject(format!("The manual partition assignment includes the broker {node} more than once."));
+            }
+        }
+        Ok(())
+    }
+
+    fn success_result(
+        &self,
+        new: &NewTopic,
+        described: &mut Option<(ConfigMap, Vec<CreatableTopicConfigs>)>,
+    ) -> CreatableTopicResult {
+        let configs = match described.take() {
+            Some((overrides, configs)) if overrides == new.overrides => configs,
+            _ => self.describe_configs(&new.overrides),
+        };
+        *described = Some((new.overrides.clone(), configs.clone()));
+        CreatableTopicResult {
+            name: new.name.clone(),
+            topic_id: new.id,
+            error_code: ErrorCode::None as i16,
+            error_message: None,
+            num_partitions: i32::try_from(new.assignment.len()).unwrap_or(i32::MAX),
+            replication_factor: new.assignment.first().map_or(0, |r| i16::try_from(r.len()).unwrap_or(i16::MAX)),
+            configs: Some(configs),
+            ..Default::default()
+        }
+    }
+
+    fn describe_configs(&self, overrides: &ConfigMap) -> Vec<CreatableTopicConfigs> {
+        let layers = self.layers();
+        let entries = topic_entries(&layers, overrides);
+        let configs = entries.map(|entry| CreatableTopicConfigs {
+            name: entry.name.to_string(),
+            value: entry.value,
+            read_only: false,
+            config_source: entry.source as i8,
+            is_sensitive: entry.is_sensitive,
+            ..Default::default()
+        });
+        configs.collect()
+    }
+
+    fn write_topic(&mut self, new: NewTopic, load: &mut LogDirLoad) {
+        self.emit(TopicRecord { name: new.name.clone(), topic_id: new.id, ..Default::default() });
+        for (key, value) in new.overrides {
+            self.emit(ConfigRecord {
+                resource_type: ResourceType::Topic.code(),
+                resource_name: new.name.clone(),
+                name: key,
+                value: Some(value),
+                ..Default::default()
+            });
+        }
+        self.write_partitions(new.id, 0, new.assignment, load);
+    }
+
+    /// Emits the records for a topic's new partitions, starting at index `first`.
+    pub(super) fn write_partitions(
+        &mut self,
+        topic: TopicId,
+        first: i32,
+        assignment: Vec<Vec<NodeId>>,
+        load: &mut LogDirLoad,
+    ) {
+        for (id, replicas) in (first..).map(PartitionId::new).zip(assignment) {
+            let partition = self.new_partition(replicas, load).expect("a validated assignment has an active replica");
+            self.emit(partition.to_record(topic, id));
+        }
+    }
+
+    /// Deletes topics, each by name or by id (KIP-516).
+    pub(super) fn delete_topics(
+        &mut self,
+        request: &DeleteTopicsRequest,
+        version: i16,
+        mut quota: Option<MutationQuota>,
+    ) -> DeleteTopicsResponse {
+        let by_name = |name: &String| DeleteTopicState { name: Some(name.clone()), ..Default::default() };
+        let requested: Vec<DeleteTopicState> =
+            if version >= 6 { request.topics.clone() } else { request.topic_names.iter().map(by_name).collect() };
+        let mut responses = Vec::new();
+        for (state, is_repeated) in self.distinct(requested) {
+            let outcome = if is_repeated {
+                Err(ApiError::new(ErrorCode::InvalidRequest, "Duplicate topic name or id."))
+            } else {
+                self.check_delete(&state, version).and_then(|id| self.delete(id, quota.as_mut()))
+            };
+            responses.push(match outcome {
+                Ok(result) => result,
+                Err(error) => DeletableTopicResult {
+                    name: state.name,
+                    topic_id: state.topic_id,
+                    error_code: error.code as i16,
+                    error_message: Some(error.message),
+                    ..Default::default()
+                },
+            });
+        }
+        DeleteTopicsResponse { responses, throttle_time_ms: throttle_time_ms(quota.as_ref()), ..Default::default() }
+    }
+
+    /// Deduplicates the requested topics, whether or not they exist, and keeps the request order. Each topic comes with
+    /// a flag that is `true` if the request lists the topic more than once, by name or by id.
+    fn distinct(&self, requested: Vec<DeleteTopicState>) -> Vec<(DeleteTopicState, bool)> {
+        let mut index = BTreeMap::new();
+        let mut distinct: Vec<(DeleteTopicState, bool)> = Vec::new();
+        for state in requested {
+            let is_valid = state.name.is_some() == state.topic_id.is_zero();
+            let key = match self.resolve(&state) {
+                Some(id) => (Some(id), None, Uuid::ZERO),
+                None => (None, state.name.clone(), state.topic_id),
+            };
+            match index.get(&key).and_then(|at: &usize| distinct.get_mut(*at)) {
+                Some((first, is_repeated)) if is_valid => {
+                    *is_repeated = true;
+                    first.name = first.name.take().or(state.name);
+                    first.topic_id = first.topic_id.max(state.topic_id);
+                }
+                _ => {
+                    if is_valid {
+                        index.insert(key, distinct.len());
+                    }
+                    distinct.push((state, false));
+                }
+            }
+        }
+        distinct
+    }
+
+    fn resolve(&self, state: &DeleteTopicState) -> Option<TopicId> {
+        match &state.name {
+            Some(name) => self.image.topics.by_name(name).map(|topic| topic.id),
+            None => self.image.topics.by_id(state.topic_id).map(|topic| topic.id),
+        }
+    }
+
+    fn check_delete(&self, state: &DeleteTopicState, version: i16) -> Result<TopicId, ApiError> {
+        let disabled = if version < 3 { ErrorCode::InvalidRequest } else { ErrorCode::TopicDeletionDisabled };
+        if !self.config.delete_topic_enable {
+            return Err(ApiError::new(disabled, "Topic deletion is disabled (delete.topic.enable=false)."));
+        }
+        let id = self.resolve(state);
+        if let Some(topic) = id.and_then(|id| self.image.topics.by_id(id)) {
+            self.protect_registry_topic(&topic.name, "delete it", disabled)?;
+        }
+        match (&state.name, state.topic_id.is_zero()) {
+            (Some(_), false) => {
+                Err(ApiError::new(ErrorCode::InvalidRequest, "You may not specify both topic name and topic id."))
+            }
+            (None, true) => Err(ApiError::new(ErrorCode::InvalidRequest, "Neither topic name nor id were specified.")),
+            (Some(_), true) => id.ok_or_else(|| {
+                ApiError::new(ErrorCode::UnknownTopicOrPartition, "This server does not host this topic-partition.")
+            }),
+            (None, false) => {
+                id.ok_or_else(|| ApiError::new(ErrorCode::UnknownTopicId, "This server does not host this topic ID."))
+            }
+        }
+    }
+
+    fn delete(&mut self, id: TopicId, quota: Option<&mut MutationQuota>) -> Result<DeletableTopicResult, ApiError> {
+        let topic = self.image.topics.by_id(id).ok_or(ErrorCode::UnknownTopicId)?;
+        let (name, partitions) = (topic.name.to_string(), topic.partitions.len());
+        self.charge(quota, &name, partitions)?;
+        self.emit(RemoveTopicRecord { topic_id: id, ..Default::default() });
+        Ok(DeletableTopicResult { name: Some(name), topic_id: id, ..Default::default() })
+    }
+}
+
+fn nodes(ids: &[i32]) -> Vec<NodeId> {
+    ids.iter().map(|id| NodeId::new(*id)).collect()
+}
+
+fn error_result(name: &str, error: ApiError) -> CreatableTopicResult {
+    CreatableTopicResult {
+        name: name.to_string(),
+        error_code: error.code as i16,
+        error_message: Some(error.message),
+        ..Default::default()
+    }
+}

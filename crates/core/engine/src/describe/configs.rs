@@ -1,0 +1,188 @@
+//! DescribeConfigs (KIP-133, KIP-226, KIP-569) and ListConfigResources (KIP-1142).
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
+use ottla_protocol::messages::describe_configs_response::{
+    DescribeConfigsResourceResult, DescribeConfigsResponse, DescribeConfigsResult, DescribeConfigsSynonym,
+};
+use ottla_protocol::messages::list_config_resources_request::ListConfigResourcesRequest;
+use ottla_protocol::messages::list_config_resources_response::{
+    ConfigResource as ListedResource, ListConfigResourcesResponse,
+};
+
+use super::View;
+use super::config_entries::{ConfigEntry, entry, topic_entries};
+use crate::api::{ApiError, MAX_DESCRIBED_CONFIGS, too_many_configs};
+use crate::config::{CLIENT_METRICS, ConfigKey, ConfigMap, GROUP, Source, UpdateMode, broker, topic};
+use crate::metadata::image::{ConfigResource, ResourceType};
+use crate::metadata::{layers, names};
+
+/// Handles DescribeConfigs. Each resource succeeds or fails independently.
+pub(crate) fn describe(view: View<'_>, request: &DescribeConfigsRequest) -> DescribeConfigsResponse {
+    let mut remaining = MAX_DESCRIBED_CONFIGS;
+    let results = request.resources.iter().map(|resource| {
+        let (error_code, error_message, configs) = match entries(view, resource, remaining) {
+            Ok(entries) => {
+                remaining = remaining.saturating_sub(entries.len());
+                let shown = entries.into_iter().map(|(entry, read_only)| result(entry, read_only, request));
+                (ErrorCode::None as i16, Some(String::new()), shown.collect())
+            }
+            Err(error) => (error.code as i16, Some(error.message), Vec::new()),
+        };
+        DescribeConfigsResult {
+            error_code,
+            error_message,
+            resource_type: resource.resource_type,
+            resource_name: resource.resource_name.clone(),
+            configs,
+            ..Default::default()
+        }
+    });
+    DescribeConfigsResponse { results: results.collect(), ..Default::default() }
+}
+
+/// Returns the requested config entries of a resource, each with its read-only flag.
+fn entries(
+    view: View<'_>,
+    requested: &DescribeConfigsResource,
+    remaining: usize,
+) -> Result<Vec<(ConfigEntry, bool)>, ApiError> {
+    if remaining == 0 {
+        return Err(too_many_configs());
+    }
+    let resource = check(view, requested)?;
+    let overrides = view.image.configs.get(&resource);
+    let below = layers(view.image, view.config);
+    // An empty list selects all keys, as a null list does.
+    let keys = requested.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
+    let names: Option<BTreeSet<&str>> = keys.map(|keys| keys.iter().map(String::as_str).collect());
+    let is_requested = |key: &ConfigKey| names.as_ref().is_none_or(|names| names.contains(key.name));
+    let own = |source| Some((overrides, source));
+    let of = |keys: &'static [ConfigKey], source| -> Vec<_> {
+        keys.iter().filter(|key| is_requested(key)).map(|key| (entry(key, &below, own(source)), false)).collect()
+    };
+    Ok(match resource.kind {
+        ResourceType::Topic if names.is_some() => {
+            [topic::KEYS, topic::EXTENSIONS].into_iter().flat_map(|keys| of(keys, Source::DynamicTopic)).collect()
+        }
+        ResourceType::Topic => topic_entries(&below, overrides).map(|entry| (entry, false)).collect(),
+        ResourceType::ClientMetrics => of(CLIENT_METRICS, Source::DynamicClientMetrics),
+        ResourceType::Group => of(GROUP, Source::DynamicGroup),
+        ResourceType::BrokerLogger => Vec::new(),
+        ResourceType::Broker if resource.name.is_empty() => {
+            // The cluster default resource lists only the configs that were set explicitly.
+            let none = ConfigMap::new();
+            let only = crate::config::Layers { broker: &none, cluster: overrides, properties: &none };
+            let set = broker::keys().filter(|key| overrides.contains_key(key.name) && is_requested(key));
+            let own_only = |mut entry: ConfigEntry| {
+                entry.synonyms.retain(|layer| layer.source != Source::Default);
+                entry
+            };
+            set.map(|key| (own_only(entry(key, &only, None)), key.update == UpdateMode::ReadOnly)).collect()
+        }
+        ResourceType::Broker => broker::keys()
+            .filter(|key| is_requested(key))
+            .filter(|key| broker::is_always_described(key.name) || below.properties.contains_key(key.name))
+            .map(|key| (entry(key, &below, None), key.update == UpdateMode::ReadOnly))
+            .collect(),
+    })
+}
+
+fn check(view: View<'_>, requested: &DescribeConfigsResource) -> Result<ConfigResource, ApiError> {
+    let name = requested.resource_name.as_str();
+    let invalid_request = |message: String| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    let Some(kind) = ResourceType::from_code(requested.resource_type) else {
+        return invalid_request(format!("Unsupported resource type: {}", requested.resource_type));
+    };
+    let own = view.config.node_id.to_string();
+    match kind {
+        ResourceType::Topic => {
+            names::check(name)?;
+            if view.image.topics.by_name(name).is_none() {
+                let message = format!("The topic '{name}' does not exist.");
+                return Err(ApiError::new(ErrorCode::UnknownTopicOrPartition, message));
+            }
+        }
+        ResourceType::Broker if !name.is_empty() && name != own => {
+            return invalid_request(format!(
+                "Unexpected broker id, expected {own} or empty string, but received {name}"
+            ));
+        }
+        ResourceType::BrokerLogger if name != own => {
+            return invalid_request(format!("Unexpected broker id, expected {own} but received {name}"));
+        }
+        ResourceType::ClientMetrics | ResourceType::Group if name.is_empty() => {
+            return invalid_request(format!("The name of a {} resource must not be empty.", kind.name()));
+        }
+        ResourceType::Broker | ResourceType::BrokerLogger | ResourceType::ClientMetrics | ResourceType::Group => {}
+    }
+    Ok(ConfigResource { kind, name: name.to_string() })
+}
+
+fn result(entry: ConfigEntry, read_only: bool, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {
+    let shown = |value: String| (!entry.is_sensitive).then_some(value);
+    let synonyms = entry.synonyms.into_iter().map(|layer| DescribeConfigsSynonym {
+        name: layer.name,
+        value: shown(layer.value),
+        source: layer.source as i8,
+        ..Default::default()
+    });
+    DescribeConfigsResourceResult {
+        name: entry.name.to_string(),
+        value: entry.value,
+        read_only,
+        config_source: entry.source as i8,
+        is_sensitive: entry.is_sensitive,
+        synonyms: if request.include_synonyms { synonyms.collect() } else { Vec::new() },
+        config_type: entry.kind as i8,
+        documentation: request.include_documentation.then(|| entry.doc.to_string()),
+        ..Default::default()
+    }
+}
+
+/// Handles ListConfigResources: returns the resources of the requested types. Fenced brokers are omitted, and so are
+/// groups that have no config overrides.
+pub(crate) fn list(view: View<'_>, request: &ListConfigResourcesRequest) -> ListConfigResourcesResponse {
+    use ResourceType::{Broker, BrokerLogger, ClientMetrics, Group, Topic};
+    let all = [Topic, Broker, BrokerLogger, ClientMetrics, Group];
+    let kinds: Option<Vec<ResourceType>> = if view.request.version == 0 {
+        Some(Vec::from([ClientMetrics]))
+    } else if request.resource_types.is_empty() {
+        Some(all.to_vec())
+    } else {
+        request.resource_types.iter().map(|code| ResourceType::from_code(*code)).collect()
+    };
+    let Some(mut kinds) = kinds else {
+        let error_code = ErrorCode::UnsupportedVersion as i16;
+        return ListConfigResourcesResponse { error_code, ..Default::default() };
+    };
+    kinds.sort_unstable();
+    kinds.dedup();
+    let listed = kinds.into_iter().flat_map(|kind| {
+        resource_names(view, kind).into_iter().map(move |resource_name| ListedResource {
+            resource_name,
+            resource_type: kind.code(),
+            ..Default::default()
+        })
+    });
+    ListConfigResourcesResponse { config_resources: listed.collect(), ..Default::default() }
+}
+
+fn resource_names(view: View<'_>, kind: ResourceType) -> Vec<String> {
+    match kind {
+        ResourceType::Topic => view.image.topics.iter().map(|topic| topic.name.to_string()).collect(),
+        ResourceType::Broker | ResourceType::BrokerLogger => {
+            let unfenced = view.image.brokers.iter().filter(|(_, broker)| !broker.is_fenced);
+            unfenced.map(|(id, _)| id.to_string()).collect()
+        }
+        ResourceType::ClientMetrics | ResourceType::Group => {
+            let set = view.image.configs.iter().filter(|(resource, _)| resource.kind == kind);
+            set.map(|(resource, _)| resource.name.clone()).collect()
+        }
+    }
+}

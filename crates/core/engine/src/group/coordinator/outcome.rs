@@ -1,0 +1,111 @@
+//! Executes the `Outcome` that a classic group returns for a request or timer. Also keeps the rebalance history of both
+//! group types.
+
+use alloc::collections::BTreeMap;
+use alloc::string::ToString as _;
+use alloc::sync::Arc;
+
+use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::PartitionId;
+use ottla_protocol::messages::GroupMetadataKey;
+
+use super::Groups;
+use super::completion::Completion;
+use super::group::Group;
+use super::shard::Timer;
+use crate::context::Context;
+use crate::event::{Cause, EventKind, GroupChange, epoch_trigger, trigger_name};
+use crate::group::classic::{Change, Outcome};
+use crate::group::consumer;
+use crate::group::history::Owners;
+use crate::time::Now;
+
+impl Groups<'_> {
+    /// Sends the responses, queues the records and reports the events in a classic group's `Outcome`.
+    pub(super) fn apply_outcome(&mut self, id: &Arc<str>, out: Outcome, cause: Cause, cx: &mut Context<'_>) {
+        for (request, body) in out.replies {
+            self.shared.parked.remove(&request);
+            cx.respond(request, body);
+        }
+        for write in out.writes {
+            let key = GroupMetadataKey { group: (**id).into(), ..Default::default() };
+            let records = [GroupRecord::GroupMetadata(key, Some(write.record))].into();
+            self.write(id, records, Some(Completion::Classic(id.clone(), write.token)), cause, cx);
+        }
+        if let Some(group) = self.state.groups.get_mut(id) {
+            group.record_history(&out.changes, cx);
+        }
+        for change in out.changes {
+            cx.events.report(cause, || EventKind::Group { group: id.clone(), change: GroupChange::Classic(change) });
+        }
+        self.reschedule(id);
+    }
+
+    /// Updates a group's memory charge and its timer, or drops the group if it is unused. Must be called whenever a
+    /// group has handled a request, a timer or the result of a write.
+    pub(super) fn reschedule(&mut self, id: &Arc<str>) {
+        let Some(group) = self.state.groups.get_mut(id) else { return };
+        let is_unused = group.is_unused();
+        let memory_bytes = if is_unused { 0 } else { group.memory_bytes(id) };
+        self.shared.memory.update(&mut group.held_bytes, memory_bytes);
+        match group.members.next_deadline().filter(|_| !is_unused) {
+            Some(at) => self.timers.set(Timer::Group(id.clone()), at),
+            None => self.timers.cancel(&Timer::Group(id.clone())),
+        }
+        if is_unused {
+            self.state.groups.remove(id);
+        }
+    }
+}
+
+/// Counts the partitions in `after` that had a different owner or no owner in `before`.
+fn count_moved(before: &Owners, after: &Owners) -> usize {
+    let of_topic = |(topic, after): (&Arc<str>, &BTreeMap<PartitionId, Arc<str>>)| {
+        let mut before = before.get(topic).into_iter().flatten().peekable();
+        let is_moved = |(partition, owner): &(&PartitionId, &Arc<str>)| {
+            while before.next_if(|(earlier, _)| earlier < partition).is_some() {}
+            before.next_if(|(earlier, _)| earlier == partition).is_none_or(|(_, earlier)| earlier != *owner)
+        };
+        after.iter().filter(is_moved).count()
+    };
+    after.iter().map(of_topic).sum()
+}
+
+impl Group {
+    /// Updates the rebalance history from the changes of a classic group.
+    fn record_history(&mut self, changes: &[Change], cx: &Context<'_>) {
+        let mut member = None;
+        for change in changes {
+            match change {
+                Change::Joined { member_id } | Change::Left { member_id, .. } => member = Some(member_id.clone()),
+                Change::RebalanceStarted { trigger } => {
+                    self.history.begin(trigger_name(*trigger), member.take(), cx.now)
+                }
+                Change::GenerationFormed { .. } => {}
+                Change::Stable { generation } | Change::Emptied { generation } => {
+                    let after = self.members.owners();
+                    self.history.moved(count_moved(&self.owners, &after));
+                    self.history.end(*generation, self.members.count(), cx.now);
+                    self.owners = after;
+                }
+            }
+        }
+    }
+
+    /// Updates the rebalance history from the changes of a consumer group.
+    pub(super) fn record_consumer_history(&mut self, changes: &[consumer::Change], now: Now) {
+        use consumer::Change;
+        let mut member = None;
+        for change in changes {
+            match change {
+                Change::Joined { member_id } | Change::Left { member_id, .. } => member = Some(member_id.to_string()),
+                Change::EpochBumped { trigger, .. } => self.history.begin(epoch_trigger(*trigger), member.take(), now),
+                Change::Assigned { moved: count_moved, .. } => self.history.moved(*count_moved),
+                Change::LeftTemporarily { .. } | Change::PatternFailed { .. } => {}
+                Change::Stable { epoch } | Change::Emptied { epoch } => {
+                    self.history.end(*epoch, self.members.count(), now);
+                }
+            }
+        }
+    }
+}

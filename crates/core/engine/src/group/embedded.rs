@@ -1,0 +1,84 @@
+//! The embedded consumer protocol: the subscriptions and assignments carried in classic protocol messages.
+
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::ids::PartitionId;
+use ottla_protocol::messages::{
+    ConsumerProtocolAssignment, ConsumerProtocolSubscription, consumer_protocol_assignment,
+    consumer_protocol_subscription,
+};
+use ottla_protocol::wire::{Message, Reader, Writer};
+
+use super::assign::Partitions;
+use crate::metadata::image::Topics;
+
+/// The protocol type of consumers.
+pub(super) const CONSUMER: &str = "consumer";
+
+/// Decodes a member's subscription, and returns it with its version.
+pub(super) fn subscription(metadata: &Bytes) -> Option<(i16, ConsumerProtocolSubscription)> {
+    decode(metadata)
+}
+
+/// Decodes the partitions of an assignment. Returns `None` if the assignment is malformed, or contains user data from a
+/// client-side assignor.
+pub(super) fn assignment(bytes: &Bytes, topics: &Topics) -> Option<Partitions> {
+    if bytes.is_empty() {
+        return Some(Partitions::new());
+    }
+    let (_, assignment) = decode::<ConsumerProtocolAssignment>(bytes)?;
+    if assignment.user_data.is_some_and(|data| !data.is_empty()) {
+        return None;
+    }
+    Some(partitions(assignment.assigned_partitions.iter().map(|t| (t.topic.as_str(), &t.partitions[..])), topics))
+}
+
+/// Returns the owned partitions listed in a subscription.
+pub(super) fn owned(subscription: &ConsumerProtocolSubscription, topics: &Topics) -> Partitions {
+    let owned = |t: &'_ consumer_protocol_subscription::TopicPartition| (t.topic.clone(), t.partitions.clone());
+    let owned: Vec<_> = subscription.owned_partitions.iter().map(owned).collect();
+    partitions(owned.iter().map(|(topic, ids)| (topic.as_str(), &ids[..])), topics)
+}
+
+/// Encodes an assignment at `version`, or at the latest supported version if that is lower. Omits deleted topics, whose
+/// names are no longer known.
+pub(super) fn encode_assignment(partitions: &Partitions, topics: &Topics, version: i16) -> Option<Bytes> {
+    let assigned = partitions.iter().filter_map(|(topic_id, ids)| {
+        Some(consumer_protocol_assignment::TopicPartition {
+            topic: topics.by_id(*topic_id)?.name.to_string(),
+            partitions: ids.iter().map(|id| id.get()).collect(),
+            ..Default::default()
+        })
+    });
+    let message =
+        ConsumerProtocolAssignment { assigned_partitions: assigned.collect(), user_data: None, ..Default::default() };
+    let version = version.min(*ConsumerProtocolAssignment::VERSIONS.end());
+    let mut w = Writer::new();
+    w.i16(version);
+    message.encode(&mut w, version).ok()?;
+    Some(w.into_bytes())
+}
+
+/// Decodes a classic member's subscription or assignment, and returns it with its version. The version is capped at the
+/// latest supported version. Returns `None` if the bytes are malformed.
+#[must_use]
+pub fn decode<M: Message>(bytes: &Bytes) -> Option<(i16, M)> {
+    let mut reader = Reader::new(bytes.clone());
+    let version = reader.i16().ok().filter(|version| *version >= 0)?;
+    // Decode a newer version as the latest known version. This is safe because newer versions only append fields.
+    let version = version.min(*M::VERSIONS.end());
+    Some((version, M::decode(&mut reader, version).ok()?))
+}
+
+/// Resolves topic names to ids, skipping topics that do not exist.
+fn partitions<'a>(named: impl Iterator<Item = (&'a str, &'a [i32])>, topics: &Topics) -> Partitions {
+    let mut partitions = Partitions::new();
+    for (name, ids) in named {
+        if let Some(topic) = topics.by_name(name).filter(|_| !ids.is_empty()) {
+            partitions.entry(topic.id).or_default().extend(ids.iter().copied().map(PartitionId::new));
+        }
+    }
+    partitions
+}

@@ -1,0 +1,31 @@
+//! Cluster metadata: the image built from committed records.
+
+mod change;
+mod coordinator_topics;
+mod effective;
+mod features;
+pub mod image;
+mod leader_hint;
+mod locate;
+pub(crate) mod names;
+mod partition_changes;
+#[cfg(test)]
+pub(crate) mod tests;
+
+pub use change::{Change, HostedPartition};
+pub(crate) use coordinator_topics::CoordinatorTopic;
+pub use effective::topic_config;
+pub(crate) use effective::{TopicConfigs, layers};
+pub(crate) use features::{
+    ELR_VERSION, FEATURES, Feature, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, TRANSACTION_VERSION,
+};
+pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, ReplayError, ResourceType, Topic};
+pub(crate) use image::{NO_LEADER, PartitionEntry, node_ids_to_wire};
+pub(crate) use leader_hint::LeaderHint;
+pub(crate) use locate::{TopicIds, TopicRef, coordinator_log, locate};
+pub(crate) use names::is_internal;
+pub use names::{METADATA_TOPIC, OFFSETS_TOPIC, TRANSACTION_TOPIC};
+pub(crate) use ottla_protocol::log::LOST_DIRECTORY;
+pub use partition_changes::PartitionChanges;
+
+pub use crate::event::metadata::{Cause, MetadataEvent, MetadataEventKind};

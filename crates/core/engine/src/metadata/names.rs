@@ -1,0 +1,81 @@
+//! Topic name validation and internal topic names.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
+
+use ottla_protocol::ErrorCode;
+
+use crate::api_error::ApiError;
+
+/// The name of the metadata topic, and the prefix of its directory name.
+pub const METADATA_TOPIC: &str = "__cluster_metadata";
+
+pub(crate) const MAX_NAME_BYTES: usize = 249;
+/// The internal topic that stores committed offsets and group metadata.
+pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// The internal topic that stores the state of transactional ids.
+pub const TRANSACTION_TOPIC: &str = "__transaction_state";
+const INTERNAL: [&str; 3] = [OFFSETS_TOPIC, "__share_group_state", TRANSACTION_TOPIC];
+
+/// Returns whether this is one of Kafka's internal topics.
+#[must_use]
+pub(crate) fn is_internal(name: &str) -> bool {
+    INTERNAL.contains(&name)
+}
+
+/// Validates a topic name.
+///
+/// # Errors
+///
+/// Returns `INVALID_TOPIC_EXCEPTION` with the reason.
+pub(crate) fn check(name: &str) -> Result<(), ApiError> {
+    let reason: String = if name.is_empty() {
+        "the empty string is not allowed".into()
+    } else if name == "." || name == ".." {
+        "'.' and '..' are not allowed".into()
+    } else if name.len() > MAX_NAME_BYTES {
+        format!("the length of '{name}' is longer than the max allowed length {MAX_NAME_BYTES}")
+    } else if !name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-')) {
+        format!("'{name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'")
+    } else {
+        return Ok(());
+    };
+    Err(ApiError::new(ErrorCode::InvalidTopicException, format!("Topic name is invalid: {reason}")))
+}
+
+/// Validates the name of a new topic.
+///
+/// # Errors
+///
+/// Returns `INVALID_REQUEST` for the name of the metadata log, and otherwise any error from [`check`].
+pub(crate) fn check_new(name: &str) -> Result<(), ApiError> {
+    if name == METADATA_TOPIC {
+        let message = format!("Creation of internal topic {name} is prohibited.");
+        return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    }
+    check(name)
+}
+
+/// Returns the names that occur more than once.
+pub(crate) fn duplicates<'a>(names: impl Iterator<Item = &'a str>) -> BTreeSet<&'a str> {
+    let mut seen = BTreeSet::new();
+    names.filter(|name| !seen.insert(*name)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn topic_names_follow_kafka_rules() {
+        let longest = "x".repeat(249);
+        for good in ["a", "A.b_c-9", "...", longest.as_str()] {
+            assert_eq!(check(good), Ok(()), "{good}");
+        }
+        for bad in ["", ".", "..", "a b", "a/b", "ä", &"x".repeat(250)] {
+            assert_eq!(check(bad).unwrap_err().code, ErrorCode::InvalidTopicException, "{bad}");
+        }
+        assert_eq!(check_new("__cluster_metadata").unwrap_err().code, ErrorCode::InvalidRequest);
+    }
+}

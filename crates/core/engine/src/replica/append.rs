@@ -1,0 +1,209 @@
+//! The append path: sequence checks, offset assignment and the write.
+
+use alloc::format;
+use alloc::vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{Offset, ProducerId};
+use ottla_protocol::log::{AppendReport, DiskJob, LogWrite, PendingBatch, SequenceCheck};
+use ottla_protocol::records::{CheckedBatch, TimestampType, end_txn_batch};
+
+use super::Replica;
+use super::acks::{Acked, Acks, Completion, Waiter};
+use super::progress::{Advance, WrittenAppend};
+use super::transactions::{Marker, TransactionCheck};
+use crate::effect::{Effect, Effects};
+use crate::event::{Cause, EventKind, Events};
+use crate::time::Now;
+
+/// An append whose result the storage has not reported yet.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct InFlight {
+    pub(super) base: Offset,
+    pub(super) end: Offset,
+    pub(super) size_bytes: u32,
+    /// The batch's producer id, if the producer is idempotent and this replica appends the batch as the leader.
+    pub(super) producer_id: Option<ProducerId>,
+    /// Whether this replica fetched the batches as a follower.
+    pub(super) is_fetched: bool,
+    pub(super) cause: Cause,
+}
+
+/// A batch for the leader to append.
+#[derive(Debug)]
+pub(crate) struct Append {
+    pub(crate) batch: CheckedBatch,
+    pub(crate) check: TransactionCheck,
+    /// If set, the batch is rejected with OFFSET_OUT_OF_RANGE unless it would get this offset.
+    pub(crate) expected_offset: Option<Offset>,
+}
+
+impl From<CheckedBatch> for Append {
+    fn from(batch: CheckedBatch) -> Self {
+        Self { batch, check: TransactionCheck::None, expected_offset: None }
+    }
+}
+
+impl Replica {
+    /// Appends a batch as the leader: assigns its offsets and issues the write. The waiter completes when `acks` is
+    /// satisfied, or immediately if the batch is rejected. A duplicate gets the offset of the original batch, once the
+    /// original satisfies `acks` (KIP-98).
+    pub(crate) fn append(
+        &mut self,
+        append: impl Into<Append>,
+        acks: Acks,
+        waiter: Waiter,
+        now: Now,
+        done: &mut impl Extend<Completion>,
+        effects: &mut Effects,
+    ) {
+        if let Err(code) = self.try_append(append.into(), acks, waiter, now, done, effects) {
+            done.extend([Completion { waiter, outcome: Err(code.into()) }]);
+        }
+    }
+
+    fn try_append(
+        &mut self,
+        Append { batch, check, expected_offset }: Append,
+        acks: Acks,
+        waiter: Waiter,
+        now: Now,
+        done: &mut impl Extend<Completion>,
+        effects: &mut Effects,
+    ) -> Result<(), ErrorCode> {
+        self.check_leader(None)?;
+        if self.is_reopening() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        // Reject the batch while this new leader is still writing batches that it fetched as a follower. This batch may
+        // duplicate one of them, which cannot be detected until they are written.
+        if self.in_flight.front().is_some_and(|oldest| oldest.is_fetched) {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        if acks == Acks::All && !self.has_min_isr() {
+            return Err(ErrorCode::NotEnoughReplicas);
+        }
+        let summary = batch.summary;
+        let base_offset = self.next_offset;
+        if expected_offset.is_some_and(|expected| expected != base_offset) {
+            return Err(ErrorCode::OffsetOutOfRange);
+        }
+        let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
+        self.check_transaction(&summary, &check)?;
+        let marker = if let TransactionCheck::Marker(marker) = &check { Some(&marker.end) } else { None };
+        match self.unwritten.admit(&summary, marker, base_offset..end, &self.derived).map_err(|error| error.code())? {
+            SequenceCheck::Duplicate { base_offset, timestamp } => {
+                let acked = Acked { base_offset, log_append_time: Some(timestamp), is_duplicate: true };
+                let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
+                self.wait(end, acks, waiter, Ok(acked));
+                self.acknowledge(done);
+            }
+            // The batch is a duplicate, but it is so old that its offset is no longer known. A correct producer sends
+            // such a batch only after a leader change: it sends later batches to the new leader while this batch is
+            // still in flight to the unresponsive old leader, and then retries this batch. If the current leader epoch
+            // starts at offset 0, no earlier leader can have written the batch. The request is then a client bug, and
+            // gets the same error as in Apache Kafka.
+            SequenceCheck::OldDuplicate { .. } if self.leader_epoch_start == Offset::ZERO => {
+                return Err(ErrorCode::OutOfOrderSequenceNumber);
+            }
+            // OUT_OF_ORDER_SEQUENCE_NUMBER would make the Java producer write the batch again under a new producer
+            // epoch, so return DUPLICATE_SEQUENCE_NUMBER instead. Clients treat that as success, so the response must
+            // wait until `acks` is satisfied.
+            SequenceCheck::OldDuplicate { before } => {
+                self.wait(before, acks, waiter, Err(ErrorCode::DuplicateSequenceNumber));
+                self.acknowledge(done);
+            }
+            SequenceCheck::New => {
+                self.next_offset = end;
+                self.verifications.on_appended(&summary, &check);
+                self.in_flight.push_back(InFlight {
+                    base: base_offset,
+                    end,
+                    size_bytes: summary.size_bytes,
+                    producer_id: summary.producer.map(|producer| producer.id),
+                    is_fetched: false,
+                    cause: waiter.cause(),
+                });
+                let log_append_time =
+                    (summary.timestamp_type == TimestampType::LogAppendTime).then_some(summary.max_timestamp);
+                self.wait(end, acks, waiter, Ok(Acked { base_offset, log_append_time, is_duplicate: false }));
+                let leader_epoch = self.leader_epoch;
+                let batches = vec![PendingBatch { bytes: batch.bytes, summary, base_offset, leader_epoch }];
+                effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
+            }
+        }
+        Ok(())
+    }
+
+    fn wait(&mut self, end: Offset, acks: Acks, waiter: Waiter, outcome: Result<Acked, ErrorCode>) {
+        match acks {
+            // Even `acks=0` waits for the write, because the connection must be closed if the write fails.
+            Acks::None | Acks::Leader => self.leader_acks.wait(end, waiter, outcome),
+            Acks::All => self.all_acks.wait(end, waiter, outcome),
+        }
+    }
+
+    /// Handles the completion of the oldest in-flight append.
+    pub(crate) fn on_appended(
+        &mut self,
+        report: &AppendReport,
+        now: Now,
+        done: &mut impl Extend<Completion>,
+        effects: &mut Effects,
+        events: &mut Events<'_>,
+    ) -> Advance {
+        // A failed append clears `in_flight`, because the storage rejects all later appends until the log is reopened.
+        // A report of a successful append is therefore unexpected while `in_flight` is empty.
+        let oldest = self.in_flight.pop_front();
+        let written = format_args!("offsets {}..{} were written", report.base_offset, report.log_end_offset);
+        let Some(append) = self.expect_report(oldest, written, done, events) else { return Advance::default() };
+        if report.base_offset != append.base || report.log_end_offset != append.end {
+            let detail = format!(
+                "{}: offsets {}..{} were assigned, {}..{} were written",
+                self.name, append.base, append.end, report.base_offset, report.log_end_offset
+            );
+            self.on_violation("I1", detail, done, events);
+            return Advance::default();
+        }
+        self.recent_appends.on_append(self.log_end_offset, now.mono);
+        self.log_end_offset = append.end;
+        if let Some(id) = append.producer_id {
+            self.unwritten.written(id, append.end);
+        }
+        self.report_append(&append, report, events);
+        let needs_flush = self.requires_flush(append.end);
+        self.awaiting_flush.push_back(WrittenAppend { end: append.end, size_bytes: report.size_bytes, needs_flush });
+        self.flush_if_due(now, effects);
+        let cause = Cause::Event(self.last_append_event);
+        let advance = self.advance_offsets(cause, now, done, effects, events);
+        Advance { written_bytes: report.size_bytes, ..advance }
+    }
+
+    fn report_append(&mut self, append: &InFlight, report: &AppendReport, events: &mut Events<'_>) {
+        if report.rolled {
+            events.report(append.cause, || EventKind::LogRolled {
+                part: self.name.clone(),
+                node: self.node,
+                segment: report.segment_base,
+            });
+        }
+        self.last_append_event = events.report(append.cause, || EventKind::LogAppended {
+            part: self.name.clone(),
+            node: self.node,
+            base: append.base,
+            last: Offset::new(append.end.get() - 1),
+            leo: append.end,
+            bytes: report.size_bytes,
+            segment: report.segment_base,
+            producer_id: append.producer_id,
+            is_fetched: append.is_fetched,
+        });
+    }
+}
+
+impl From<Marker> for Append {
+    fn from(marker: Marker) -> Self {
+        let batch = CheckedBatch::from_built(end_txn_batch(&marker.end, marker.result));
+        Self { batch, check: TransactionCheck::Marker(marker), expected_offset: None }
+    }
+}

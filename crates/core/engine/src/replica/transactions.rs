@@ -1,0 +1,162 @@
+//! The leader's checks on transactional batches and markers (KIP-890, KIP-1228).
+//!
+//! The first batch of a transaction is appended only after the coordinator has verified that the partition belongs to
+//! the transaction. The transaction may end while the coordinator's response is in flight. To detect this, the leader
+//! creates a [`Guard`] when the verification starts, and the producer's next marker invalidates that guard.
+
+use alloc::collections::BTreeMap;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence};
+use ottla_protocol::log::{ProducerState, SequenceCheck};
+use ottla_protocol::records::{BatchSummary, EndTxn, TransactionResult};
+
+use super::Replica;
+use crate::time::Mono;
+
+/// How long a verification is kept if it does not lead to an append.
+const VERIFICATION_EXPIRY_MS: i64 = 10 * 60 * 1000;
+
+/// Identifies a verification, which stays valid until the producer's next marker or the next leader epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Guard(u64);
+
+/// A marker to append.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Marker {
+    pub(crate) end: EndTxn,
+    pub(crate) result: TransactionResult,
+    /// Whether the marker's producer epoch is one higher than its transaction's epoch, as with `transaction.version` 2.
+    pub(crate) has_bumped_epoch: bool,
+}
+
+/// The check that a batch must pass in addition to the producer's epoch and sequence.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum TransactionCheck {
+    /// The batch is not transactional, or verification is disabled.
+    None,
+    /// The producer's transaction must be open on this partition, or `guard` must still be valid.
+    Verified {
+        guard: Option<Guard>,
+        /// Whether the producer resets its sequences in every transaction, as with `transaction.version` 2.
+        starts_at_zero: bool,
+    },
+    Marker(Marker),
+}
+
+/// The verifications of the current leader epoch that have not led to an append yet.
+#[derive(Debug, Default)]
+pub(super) struct Verifications {
+    /// The key includes the producer epoch, so that a request with a wrong epoch cannot affect the verification for the
+    /// current epoch.
+    pending: BTreeMap<(ProducerId, ProducerEpoch), Verification>,
+    last_guard: u64,
+}
+
+#[derive(Debug)]
+struct Verification {
+    guard: Guard,
+    /// The lowest base sequence among the batches that have waited for this verification. The first batch of an unknown
+    /// producer must not start above this sequence. This rule matters when a batch fails because the coordinator is
+    /// unavailable: without the rule, the producer's next batch could be appended before the retry.
+    lowest_sequence: Option<Sequence>,
+    since: Mono,
+}
+
+impl Verifications {
+    pub(super) fn clear(&mut self) {
+        self.pending.clear();
+    }
+
+    /// Drops the verifications that a newly appended batch uses or invalidates.
+    pub(super) fn on_appended(&mut self, batch: &BatchSummary, check: &TransactionCheck) {
+        let Some(producer) = batch.producer.filter(|_| batch.is_transactional) else { return };
+        let last_epoch = match check {
+            // The marker carries the epoch of the next transaction. The producer may already have begun that
+            // transaction, so keep the verification for the marker's epoch.
+            TransactionCheck::Marker(marker) if marker.has_bumped_epoch => producer.epoch.get().saturating_sub(1),
+            TransactionCheck::Marker(_) => i16::MAX,
+            TransactionCheck::None | TransactionCheck::Verified { .. } => producer.epoch.get(),
+        };
+        let [first, last] = [i16::MIN, last_epoch].map(|epoch| (producer.id, ProducerEpoch::new(epoch)));
+        while let Some(key) = self.pending.range(first..=last).next().map(|(key, _)| *key) {
+            self.pending.remove(&key);
+        }
+    }
+}
+
+impl Replica {
+    /// Starts the verification of a producer's batch. Returns `None` if no verification is needed: the transaction is
+    /// already open on this partition, or the append will fail anyway because the epoch is stale.
+    pub(crate) fn begin_verification(
+        &mut self,
+        producer: ProducerIdAndEpoch,
+        base_sequence: Option<Sequence>,
+        now: Mono,
+    ) -> Option<Guard> {
+        let state = self.unwritten.producer(producer.id, &self.derived);
+        if state.is_some_and(|state| producer.epoch < state.epoch || is_open(&state, producer.epoch)) {
+            return None;
+        }
+        let Verifications { pending, last_guard } = &mut self.verifications;
+        let verification = pending.entry((producer.id, producer.epoch)).or_insert_with(|| {
+            *last_guard += 1;
+            Verification { guard: Guard(*last_guard), lowest_sequence: base_sequence, since: now }
+        });
+        verification.lowest_sequence = verification.lowest_sequence.min(base_sequence);
+        Some(verification.guard)
+    }
+
+    /// Forgets a verification that the coordinator has rejected.
+    pub(crate) fn cancel_verification(&mut self, producer: ProducerIdAndEpoch, guard: Guard) {
+        let key = (producer.id, producer.epoch);
+        if self.verifications.pending.get(&key).is_some_and(|it| it.guard == guard) {
+            self.verifications.pending.remove(&key);
+        }
+    }
+
+    pub(crate) fn has_verifications(&self) -> bool {
+        !self.verifications.pending.is_empty()
+    }
+
+    pub(crate) fn expire_verifications(&mut self, now: Mono) {
+        self.verifications.pending.retain(|_, it| now < it.since.plus_ms(VERIFICATION_EXPIRY_MS));
+    }
+
+    /// Fails with CONCURRENT_TRANSACTIONS if a batch's verification is outdated. A retry gets a new verification.
+    pub(super) fn check_transaction(&self, batch: &BatchSummary, check: &TransactionCheck) -> Result<(), ErrorCode> {
+        let Some(producer) = batch.producer.filter(|_| batch.is_transactional) else { return Ok(()) };
+        let state = self.unwritten.producer(producer.id, &self.derived);
+        match (*check, state) {
+            (TransactionCheck::None, _) | (TransactionCheck::Marker(_), None) => Ok(()),
+            (TransactionCheck::Marker(marker), Some(state)) => {
+                state.check_marker(&marker.end).map_err(|error| error.code())?;
+                // A marker with a bumped epoch ends a transaction of the previous epoch. If a transaction is open in
+                // the marker's own epoch, the marker is late and must not end that transaction. Epoch `i16::MAX` is
+                // exempt because it cannot be bumped, so a transaction and its marker have the same epoch.
+                let is_late = marker.has_bumped_epoch && is_open(&state, producer.epoch);
+                if is_late && producer.epoch.get() < i16::MAX { Err(ErrorCode::InvalidProducerEpoch) } else { Ok(()) }
+            }
+            (TransactionCheck::Verified { guard, starts_at_zero }, state) => {
+                let opens_transaction = state.as_ref().is_none_or(|state| {
+                    let is_duplicate = state.check(batch).is_ok_and(|result| result != SequenceCheck::New);
+                    producer.epoch >= state.epoch && !is_open(state, producer.epoch) && !is_duplicate
+                });
+                if !opens_transaction {
+                    return Ok(());
+                }
+                let pending = self.verifications.pending.get(&(producer.id, producer.epoch));
+                let verification = pending.filter(|it| Some(it.guard) == guard);
+                let lowest = verification.ok_or(ErrorCode::ConcurrentTransactions)?.lowest_sequence;
+                let first = if starts_at_zero { Some(Sequence::new(0)) } else { lowest };
+                let is_ahead = state.is_none() && producer.base_sequence > first;
+                if is_ahead { Err(ErrorCode::OutOfOrderSequenceNumber) } else { Ok(()) }
+            }
+        }
+    }
+}
+
+/// Returns whether the producer has an open transaction in this epoch.
+fn is_open(state: &ProducerState, epoch: ProducerEpoch) -> bool {
+    state.current_txn_first_offset.is_some() && state.epoch == epoch
+}

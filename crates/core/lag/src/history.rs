@@ -1,0 +1,39 @@
+//! The history of one group on one partition: its last progress and its lag trend.
+
+use ottla_protocol::ids::Offset;
+
+use super::Verdict;
+use super::commits::Commits;
+
+/// Earlier measurements of a partition, for comparison with the next one.
+#[derive(Debug, Default)]
+pub(super) struct PartitionHistory {
+    pub(super) verdict: Option<Verdict>,
+    pub(super) commits: Commits,
+    /// Whether any measurement has found no lag.
+    pub(super) was_caught_up: bool,
+    committed: Option<Offset>,
+    /// The time of the group's last progress, in ms, and the group's rebalance count at that time. The group makes
+    /// progress when its committed offset changes, or when it has no lag.
+    progress: Option<(i64, u32)>,
+}
+
+impl PartitionHistory {
+    /// Records the committed offset. Returns the time since the last progress in ms, and the rebalances since then.
+    pub(super) fn record_commit(
+        &mut self,
+        committed: Option<Offset>,
+        behind: u64,
+        rebalances: u32,
+        now_ms: i64,
+    ) -> (i64, u32) {
+        // Having no lag counts as progress. A consumer of an idle partition has nothing to commit, and must not look
+        // stuck when the next record arrives.
+        if committed != self.committed || behind == 0 {
+            self.progress = None;
+        }
+        self.committed = committed;
+        let (since_ms, rebalances_before) = *self.progress.get_or_insert((now_ms, rebalances));
+        (now_ms.saturating_sub(since_ms), rebalances.wrapping_sub(rebalances_before))
+    }
+}

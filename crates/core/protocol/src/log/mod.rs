@@ -1,0 +1,31 @@
+//! The interface types between the core and the storage layer.
+//!
+//! The core (`engine`) decides offsets, epochs and sizes, and `storage` performs the I/O. Neither crate depends on the
+//! other: a driver passes these plain values between them. Only producer state and leader epochs are shared instead of
+//! passed by value. The storage updates them and the core reads them ([`DerivedState`]).
+
+mod config;
+mod damage;
+mod derived;
+mod disk;
+mod epochs;
+mod id;
+mod job;
+mod metadata_damage;
+mod producers;
+mod startup_scan;
+
+pub use config::{CleanupPolicy, LogConfig};
+pub use damage::{DamagedRange, LogDamage, LogRepair, LogScrub, ScrubReport};
+pub use derived::{DerivedState, DerivedStateWriter};
+pub use disk::{DiskJob, DiskReport, SnapshotBytes, Ticket};
+pub use epochs::{EpochCache, OffsetAndEpoch};
+pub use id::LogId;
+pub use job::{
+    AbortedTransaction, AppendReport, CleanReport, CleanerStats, FlushReport, LOST_DIRECTORY, LogClean, LogDirUsage,
+    LogOpen, LogRead, LogState, LogWrite, OffsetQuery, PendingBatch, ReadSlice, RemovalReason, RemovedSegments,
+    StorageError, StorageErrorKind, TimestampAndOffset,
+};
+pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
+pub use producers::{AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, ProducerTable, SequenceCheck};
+pub use startup_scan::{ScannedLog, StartupScan, StoredMetadata};

@@ -1,0 +1,33 @@
+//! Avro, Protobuf and JSON Schema, as a Confluent-compatible schema registry understands them.
+//!
+//! A [`Schema`] prints its canonical text, explains why another schema is [incompatible](Incompatibility) with it, and
+//! validates, decodes and encodes payloads. [`wire`] implements the prefix that links a record to its schema.
+//!
+//! Nothing here performs I/O: a schema sees only the [`Reference`]s that the caller provides. Schemas and payloads are
+//! untrusted, so every function bounds its recursion and its work (see [`limits`]).
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+#![cfg_attr(target_family = "wasm", allow(dead_code, reason = "some shared code serves only the omitted formats"))]
+
+mod avro;
+mod compatibility;
+mod error;
+mod format;
+pub mod json;
+#[cfg(not(target_family = "wasm"))]
+mod json_schema;
+pub mod limits;
+#[cfg(target_family = "wasm")]
+mod omitted;
+mod parsing;
+#[cfg(not(target_family = "wasm"))]
+mod protobuf;
+mod schema;
+pub mod wire;
+
+pub use compatibility::{Comparison, Direction, Incompatibility, Policy};
+pub use error::{PayloadError, SchemaError};
+pub use format::Format;
+pub use limits::{Budget, TooComplex};
+pub use parsing::{Reference, Strictness};
+pub use schema::Schema;

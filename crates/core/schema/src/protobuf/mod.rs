@@ -1,0 +1,118 @@
+//! Protocol Buffers schemas, in `proto2` and `proto3` syntax.
+//!
+//! [`source`] parses text into a `FileDescriptorProto` that keeps type names and options as they were written.
+//! [`mod@print`] turns that descriptor into canonical text. [`link`] resolves the names and builds the [`model`] on
+//! which [`compare`] and [`validate`] work. Only [`convert`] links a schema with `prost-reflect`, which is stricter
+//! than the registry and does not bound its work.
+
+mod builtin;
+mod compare;
+mod convert;
+mod descriptor;
+mod lexer;
+mod link;
+mod model;
+mod options;
+mod print;
+mod rule;
+mod source;
+mod syntax;
+#[cfg(test)]
+mod tests;
+mod validate;
+
+use std::sync::OnceLock;
+
+use prost_reflect::{DescriptorPool, MessageDescriptor};
+use prost_types::FileDescriptorProto;
+
+use self::model::{Message, Model};
+use self::options::Order;
+use crate::limits::{MAX_SCHEMA_BYTES, excerpt};
+use crate::{Budget, Direction, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
+
+/// A parsed `.proto` file and everything that it imports.
+#[derive(Debug)]
+pub(crate) struct ProtobufSchema {
+    canonical: String,
+    normalized: String,
+    /// The schema's own file and then its transitive imports, all with fully qualified type names.
+    files: Vec<FileDescriptorProto>,
+    model: Model,
+    pool: OnceLock<Result<DescriptorPool, PayloadError>>,
+}
+
+impl ProtobufSchema {
+    /// Parses `.proto` text or a `FileDescriptorProto` in base64.
+    pub(crate) fn parse(text: &str, references: &[Reference<'_>], strictness: Strictness) -> Result<Self, SchemaError> {
+        // Stored text is never reprinted, so only a new schema has to fit the size limit once it is printed.
+        let max_bytes = match strictness {
+            Strictness::New => MAX_SCHEMA_BYTES,
+            Strictness::Stored => 8 * MAX_SCHEMA_BYTES,
+        };
+        let file = source::parse(text)?;
+        let canonical = print::file(&file, Order::AsWritten, max_bytes)?;
+        let mut files = source::with_imports(file, references)?;
+        let model = link::link(&mut files)?;
+        let normalized = print::file(&syntax::with_folded_maps(&files[0]), Order::Sorted, max_bytes)?;
+        Ok(Self { canonical, normalized, files, model, pool: OnceLock::new() })
+    }
+
+    pub(crate) fn canonical(&self) -> String {
+        self.canonical.clone()
+    }
+
+    pub(crate) fn normalized(&self) -> String {
+        self.normalized.clone()
+    }
+
+    pub(crate) fn serialized(&self) -> String {
+        descriptor::serialize(&self.files[0], &self.files[1..])
+    }
+
+    pub(crate) fn record_name(&self, indexes: &[u32]) -> Option<String> {
+        self.model.at(indexes).map(|message| message.name.clone())
+    }
+
+    pub(crate) fn message_indexes(&self, name: &str) -> Option<Vec<u32>> {
+        self.model.indexes_of(name)
+    }
+
+    pub(crate) fn compare(
+        &self,
+        old: &Self,
+        direction: Direction,
+        budget: &mut Budget,
+    ) -> Result<Vec<Incompatibility>, TooComplex> {
+        compare::compare(&self.model, &old.model, direction, budget)
+    }
+
+    pub(crate) fn validate(&self, indexes: &[u32], payload: &[u8], budget: &mut Budget) -> Result<(), PayloadError> {
+        validate::validate(&self.model, self.message(indexes)?, payload, budget)
+    }
+
+    pub(crate) fn decode(&self, indexes: &[u32], payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {
+        // Validate first, because validation errors name the failing field and decoder errors do not.
+        self.validate(indexes, payload, budget)?;
+        convert::decode(self.descriptor(indexes)?, payload, budget)
+    }
+
+    pub(crate) fn encode(&self, indexes: &[u32], json: &str) -> Result<Vec<u8>, PayloadError> {
+        let payload = convert::encode(self.descriptor(indexes)?, json)?;
+        // Validate the result, because the encoder does not check required fields.
+        self.validate(indexes, &payload, &mut Budget::for_payloads(payload.len()))?;
+        Ok(payload)
+    }
+
+    fn message(&self, indexes: &[u32]) -> Result<&Message, PayloadError> {
+        let missing = || PayloadError::new(format!("the schema has no message at the indexes {indexes:?}"));
+        self.model.at(indexes).ok_or_else(missing)
+    }
+
+    fn descriptor(&self, indexes: &[u32]) -> Result<MessageDescriptor, PayloadError> {
+        let name = &self.message(indexes)?.name;
+        let pool = self.pool.get_or_init(|| convert::pool(&self.files)).as_ref().map_err(Clone::clone)?;
+        let missing = || PayloadError::new(format!("the schema has no message {}", excerpt(name)));
+        pool.get_message_by_name(name).ok_or_else(missing)
+    }
+}

@@ -1,0 +1,186 @@
+//! A parsed schema of any format.
+
+use crate::avro;
+use crate::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES};
+#[cfg(target_family = "wasm")]
+use crate::omitted::{JsonSchema, ProtobufSchema};
+use crate::parsing::{Reference, Strictness};
+use crate::{Budget, Comparison, Format, Incompatibility, PayloadError, SchemaError, TooComplex};
+#[cfg(not(target_family = "wasm"))]
+use crate::{json_schema::JsonSchema, protobuf::ProtobufSchema};
+
+/// A parsed schema, together with everything that it references.
+///
+/// Several methods take *message indexes*, which select a Protobuf message by its position in the file (see
+/// [`wire`](crate::wire)). The other formats ignore them.
+#[derive(Debug)]
+pub struct Schema(Parsed);
+
+#[derive(Debug)]
+enum Parsed {
+    Avro(Box<avro::AvroSchema>),
+    Protobuf(Box<ProtobufSchema>),
+    Json(Box<JsonSchema>),
+}
+
+impl Schema {
+    /// Parses a schema. A Protobuf schema may also be a `FileDescriptorProto` in base64.
+    ///
+    /// `references` holds the direct and indirect references, each before the schemas that depend on it.
+    ///
+    /// # Errors
+    /// The schema is invalid, uses a type that it neither defines nor references, or exceeds a [limit](crate::limits).
+    pub fn parse(
+        format: Format,
+        text: &str,
+        references: &[Reference<'_>],
+        strictness: Strictness,
+    ) -> Result<Self, SchemaError> {
+        check_size(text, references)?;
+        Ok(Self(match format {
+            Format::Avro => Parsed::Avro(Box::new(avro::AvroSchema::parse(text, references, strictness)?)),
+            Format::Protobuf => Parsed::Protobuf(Box::new(ProtobufSchema::parse(text, references, strictness)?)),
+            Format::Json => Parsed::Json(Box::new(JsonSchema::parse(text, references, strictness)?)),
+        }))
+    }
+
+    /// Returns the format.
+    #[must_use]
+    pub const fn format(&self) -> Format {
+        match self.0 {
+            Parsed::Avro(_) => Format::Avro,
+            Parsed::Protobuf(_) => Format::Protobuf,
+            Parsed::Json(_) => Format::Json,
+        }
+    }
+
+    /// Returns the text that the registry stores, which determines the schema's identity.
+    #[must_use]
+    pub fn canonical(&self) -> String {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.canonical(),
+            Parsed::Protobuf(schema) => schema.canonical(),
+            Parsed::Json(schema) => schema.canonical(),
+        }
+    }
+
+    /// Like [`Self::canonical`], but also sorts the parts whose order has no meaning (`normalize=true`).
+    #[must_use]
+    pub fn normalized(&self) -> String {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.normalized(),
+            Parsed::Protobuf(schema) => schema.normalized(),
+            Parsed::Json(schema) => schema.normalized(),
+        }
+    }
+
+    /// Returns an Avro schema's text with its references inlined (`format=resolved`), or `None` for other formats.
+    ///
+    /// # Errors
+    /// The inlined text would be nested too deeply.
+    pub fn resolved(&self) -> Result<Option<String>, TooComplex> {
+        if let Parsed::Avro(schema) = &self.0 { schema.resolved().map(Some) } else { Ok(None) }
+    }
+
+    /// Returns a Protobuf schema's `FileDescriptorProto` in base64 (`format=serialized`), or `None` for other formats.
+    #[must_use]
+    pub fn serialized(&self) -> Option<String> {
+        if let Parsed::Protobuf(schema) = &self.0 { Some(schema.serialized()) } else { None }
+    }
+
+    /// Returns the name that the record name strategies use: the full name of an Avro type or a Protobuf message, or a
+    /// JSON Schema's `title`. Returns `None` if there is no such name.
+    #[must_use]
+    pub fn record_name(&self, indexes: &[u32]) -> Option<String> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.record_name(),
+            Parsed::Protobuf(schema) => schema.record_name(indexes),
+            Parsed::Json(schema) => schema.record_name(),
+        }
+    }
+
+    /// Returns the indexes of the Protobuf message with this name, which may omit the package. Returns `None` if there
+    /// is no such message.
+    #[must_use]
+    pub fn message_indexes(&self, name: &str) -> Option<Vec<u32>> {
+        if let Parsed::Protobuf(schema) = &self.0 { schema.message_indexes(name) } else { None }
+    }
+
+    /// Compares this schema, the new one, with `old`. The schemas are compatible if the result is empty.
+    ///
+    /// # Errors
+    /// The comparison exceeds the budget.
+    pub fn compare(
+        &self,
+        old: &Self,
+        comparison: Comparison,
+        budget: &mut Budget,
+    ) -> Result<Vec<Incompatibility>, TooComplex> {
+        match (&self.0, &old.0) {
+            (Parsed::Avro(new), Parsed::Avro(old)) => new.compare(old, comparison.direction, budget),
+            (Parsed::Protobuf(new), Parsed::Protobuf(old)) => new.compare(old, comparison.direction, budget),
+            (Parsed::Json(new), Parsed::Json(old)) => new.compare(old, comparison, budget),
+            _ => Ok(vec![Incompatibility {
+                rule: "SCHEMA_TYPE_CHANGED",
+                path: "schemaType".to_owned(),
+                description: "Data of one format cannot be read with a schema of another".to_owned(),
+                old: Some(old.format().to_string()),
+                new: Some(self.format().to_string()),
+                fix: format!("Keep the format {}, or use a new subject", old.format()),
+            }]),
+        }
+    }
+
+    /// Checks that `payload`, without its prefix, is exactly one value of this schema.
+    ///
+    /// # Errors
+    /// The first field that does not match.
+    pub fn validate(&self, indexes: &[u32], payload: &[u8], budget: &mut Budget) -> Result<(), PayloadError> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.validate(payload, budget),
+            Parsed::Protobuf(schema) => schema.validate(indexes, payload, budget),
+            Parsed::Json(schema) => schema.validate(payload, budget),
+        }
+    }
+
+    /// Converts `payload`, without its prefix, to one line of JSON.
+    ///
+    /// # Errors
+    /// The first field that cannot be decoded. A JSON Schema payload only has to be valid JSON.
+    pub fn decode(&self, indexes: &[u32], payload: &[u8]) -> Result<String, PayloadError> {
+        let budget = &mut Budget::for_payloads(payload.len());
+        match &self.0 {
+            Parsed::Avro(schema) => schema.decode(payload, budget),
+            Parsed::Protobuf(schema) => schema.decode(indexes, payload, budget),
+            Parsed::Json(_) => JsonSchema::decode(payload),
+        }
+    }
+
+    /// Converts JSON to a payload without a prefix. Accepts everything that [`Self::decode`] returns for a valid
+    /// payload.
+    ///
+    /// # Errors
+    /// The first field that does not match.
+    pub fn encode(&self, indexes: &[u32], json: &str) -> Result<Vec<u8>, PayloadError> {
+        let budget = &mut Budget::for_payloads(json.len());
+        match &self.0 {
+            Parsed::Avro(schema) => schema.encode(json, budget),
+            Parsed::Protobuf(schema) => schema.encode(indexes, json),
+            Parsed::Json(schema) => schema.encode(json, budget),
+        }
+    }
+}
+
+fn check_size(text: &str, references: &[Reference<'_>]) -> Result<(), SchemaError> {
+    let referenced_bytes: usize = references.iter().map(|reference| reference.text.len()).sum();
+    let excess = if text.len() > MAX_SCHEMA_BYTES {
+        format!("is larger than {MAX_SCHEMA_BYTES} bytes")
+    } else if references.len() > MAX_REFERENCES {
+        format!("has more than {MAX_REFERENCES} direct and indirect references")
+    } else if referenced_bytes > MAX_REFERENCED_BYTES {
+        format!("references more than {MAX_REFERENCED_BYTES} bytes of other schemas")
+    } else {
+        return Ok(());
+    };
+    Err(SchemaError::new(format!("the schema {excess}")))
+}

@@ -1,0 +1,185 @@
+//! A whole cluster in this process, for tests, demos and `ottla start --nodes`.
+
+mod configs;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use axum::Router;
+use futures_util::StreamExt as _;
+use futures_util::future::join_all;
+use futures_util::stream::FuturesUnordered;
+use ottla_engine::peer::Endpoint;
+use ottla_protocol::ids::NodeId;
+use tracing::Instrument as _;
+
+pub use self::configs::cluster_configs;
+use crate::config::{NodeConfig, Origin, Sources, resolve};
+use crate::http::NodeView;
+use crate::node::{NodeError, PreparedNode, RunningNode};
+use crate::ready::{Addresses, bootstrap_servers};
+use crate::temp_dir::TempDir;
+
+/// Nodes that are each a broker and a voter, with ids from 1. Each has its own ports, log directories and threads.
+///
+/// The futures run on any executor. Dropping the cluster kills its nodes.
+pub struct Cluster {
+    running: BTreeMap<i32, RunningNode>,
+    /// Includes the ports bound at the first start, so that a restart reuses them.
+    configs: BTreeMap<i32, NodeConfig>,
+    routes: Arc<dyn Fn(NodeView) -> Router + Send + Sync>,
+    /// Declared last, so that it is removed after the nodes have stopped.
+    data: Option<TempDir>,
+}
+
+impl Cluster {
+    /// Starts `nodes` nodes on free loopback ports, and waits until they are ready. Their data is in a temporary
+    /// directory, which is removed with the cluster. `properties` apply to every node.
+    ///
+    /// # Errors
+    /// [`NodeError::Settings`] if `nodes` is 0 or a property is invalid, or the error of a node that cannot start.
+    pub async fn start(nodes: u16, properties: &[(&str, &str)]) -> Result<Self, NodeError> {
+        if nodes == 0 {
+            return Err(NodeError::Settings(vec!["a cluster needs at least one node".to_owned()]));
+        }
+        let data = TempDir::create()?;
+        let log_dirs = data.path.display().to_string();
+        let defaults = [
+            ("log.dirs", log_dirs.as_str()),
+            ("listeners", "PLAINTEXT://127.0.0.1:0"),
+            ("ottla.http.listener", "127.0.0.1:0"),
+            ("ottla.registry.listener", "127.0.0.1:0"),
+        ];
+        let mut sources = Sources::default();
+        for (key, value) in defaults.iter().chain(properties) {
+            sources.put(key, *value, Origin::Flag("Cluster::start"));
+        }
+        let first = resolve(&sources).map_err(NodeError::Settings)?;
+        first.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+        let configs = cluster_configs(&sources, &first.node, nodes).map_err(NodeError::Settings)?;
+        let mut cluster = Self::launch(configs, |_| Router::new()).await?;
+        cluster.data = Some(data);
+        cluster.ready().await?;
+        Ok(cluster)
+    }
+
+    /// Starts a node for each of [`cluster_configs`], without waiting until they are [ready](Self::ready). For
+    /// `routes`, see [`RunningNode::start`].
+    ///
+    /// # Errors
+    /// A node cannot start.
+    pub async fn launch(
+        configs: Vec<NodeConfig>,
+        routes: impl Fn(NodeView) -> Router + Send + Sync + 'static,
+    ) -> Result<Self, NodeError> {
+        // Bind all ports first, because each node needs the addresses of the other voters.
+        let mut prepared = Vec::new();
+        for config in configs {
+            prepared.push(PreparedNode::bind(config).await?);
+        }
+        let voters: Vec<_> = prepared.iter_mut().filter_map(|node| as_voter(node.config())).collect();
+        let configs = prepared.iter_mut().map(PreparedNode::config).map(|config| {
+            config.quorum.voters.clone_from(&voters);
+            (config.node_id.get(), config.clone())
+        });
+        let mut cluster =
+            Self { running: BTreeMap::new(), configs: configs.collect(), routes: Arc::new(routes), data: None };
+        for node in prepared {
+            cluster.run(node).await?;
+        }
+        Ok(cluster)
+    }
+
+    async fn run(&mut self, mut node: PreparedNode) -> Result<&mut RunningNode, NodeError> {
+        let (id, routes) = (node.config().node_id.get(), Arc::clone(&self.routes));
+        let starting = node.start(self.configs.len(), move |view| routes(view));
+        let node = starting.instrument(tracing::error_span!("node", id)).await?;
+        Ok(self.running.entry(id).or_insert(node))
+    }
+
+    /// Waits until every running node has finished starting.
+    ///
+    /// # Errors
+    /// See [`RunningNode::ready`].
+    pub async fn ready(&mut self) -> Result<(), NodeError> {
+        for node in self.running.values_mut() {
+            node.ready().await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the value of `bootstrap.servers` for the running nodes.
+    #[must_use]
+    pub fn bootstrap_servers(&self) -> String {
+        bootstrap_servers(&self.addresses())
+    }
+
+    /// Returns the addresses of the running nodes, in the order of their ids.
+    #[must_use]
+    pub fn addresses(&self) -> Vec<&Addresses> {
+        self.running.values().map(RunningNode::addresses).collect()
+    }
+
+    /// Returns the configuration of every node by id, including the nodes that are stopped.
+    #[must_use]
+    pub const fn configs(&self) -> &BTreeMap<i32, NodeConfig> {
+        &self.configs
+    }
+
+    /// Returns a node, or `None` if it is not running.
+    #[must_use]
+    pub fn node(&self, id: i32) -> Option<&RunningNode> {
+        self.running.get(&id)
+    }
+
+    /// Takes a node out of the cluster, for the caller to [stop](RunningNode::stop) or [kill](RunningNode::kill).
+    /// Returns `None` if it is not running.
+    pub fn take(&mut self, id: i32) -> Option<RunningNode> {
+        self.running.remove(&id)
+    }
+
+    /// Starts a node again on its ports and log directories, after killing it if it is running. Does not wait until it
+    /// is ready, because it may need other nodes that are still stopped.
+    ///
+    /// # Errors
+    /// The node does not exist or cannot start.
+    pub async fn restart(&mut self, id: i32) -> Result<&mut RunningNode, NodeError> {
+        let unknown = || NodeError::Settings(vec![format!("node {id} does not exist")]);
+        let config = self.configs.get(&id).ok_or_else(unknown)?.clone();
+        if let Some(node) = self.take(id) {
+            node.kill().await;
+        }
+        let node = PreparedNode::bind(config).instrument(tracing::error_span!("node", id)).await?;
+        self.run(node).await
+    }
+
+    /// Waits until a running node hits a fatal error, and returns its id and the error.
+    pub async fn failed(&self) -> (i32, NodeError) {
+        let failures = self.running.iter().map(|(id, node)| async move { (*id, node.failed().await) });
+        match failures.collect::<FuturesUnordered<_>>().next().await {
+            Some(failure) => failure,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Shuts down all running nodes at once.
+    ///
+    /// # Errors
+    /// See [`RunningNode::stop`].
+    pub async fn stop(self) -> Result<(), NodeError> {
+        join_all(self.running.into_values().map(RunningNode::stop_with_cluster)).await.into_iter().collect()
+    }
+}
+
+impl fmt::Debug for Cluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Cluster").field("running", &self.running.keys()).finish_non_exhaustive()
+    }
+}
+
+/// Returns a node's entry for a static voter set, or `None` if it has no controller listener.
+fn as_voter(config: &NodeConfig) -> Option<(NodeId, Endpoint)> {
+    let (host, port) = config.listeners.iter().find(|listener| listener.is_controller)?.endpoint();
+    Some((config.node_id, Endpoint { host, port }))
+}

@@ -1,0 +1,14 @@
+//! Loads a node's configuration from files, the environment and flags.
+
+mod environment;
+mod listeners;
+mod settings;
+mod sources;
+
+pub use environment::EnvironmentReport;
+pub use listeners::{advertised, controller_listener};
+pub use ottla_engine::config::{
+    Listener, NodeConfig, Properties, STANDARD_AUTHORIZER, cluster_defaults, host_with_port,
+};
+pub use settings::{Settings, resolve};
+pub use sources::{Origin, SourceError, SourcedValue, Sources, nearest};

@@ -1,0 +1,568 @@
+//! Drives the core, which is the node's state machine. A step passes inputs to the core under a single lock. The driver
+//! executes the resulting effects outside that lock.
+//!
+//! Any thread with an input (a connection, a disk thread, the timer) calls [`Driver::step`], which adds the input to
+//! the inbox. The thread that acquires the core lock processes the whole inbox. `step` never waits for the core lock.
+//! If another thread holds the lock, the input stays in the inbox, and that thread rechecks the inbox after unlocking.
+//! Concurrent requests from many connections share one step ([`coalescer`]).
+//!
+//! The thread that stepped the core then executes the effects:
+//!
+//! - Ordered disk jobs go through their log's [`log_queue`], which one thread drains at a time. Cheap jobs run inline,
+//!   unless the disk is congested ([`job`]).
+//! - Flushes of all partition logs share a small pool, with group commit ([`flush`]).
+//! - Records are validated inline, or on a pool if that is expensive ([`check`]).
+//! - Responses go to their connections, which send them in request order.
+//! - Large Metadata responses and metadata snapshots are built on a pool ([`pools`]).
+//! - Requests to other nodes go into the queues of [`peers`](crate::peers).
+//!
+//! The thread passes the reports of its inline jobs straight back to the core, and repeats this until it has no work
+//! left.
+
+mod check;
+mod clock;
+mod coalescer;
+mod execute;
+mod flush;
+mod holds;
+mod housekeeping;
+mod job;
+mod log_queue;
+mod machine;
+mod pool;
+mod pools;
+mod schema_validator;
+mod security_sink;
+mod timer;
+mod work;
+
+use std::fmt;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
+
+use crossbeam_utils::CachePadded;
+use ottla_engine::effect::{Deferred, Response};
+use ottla_engine::group::GroupReport;
+use ottla_engine::group::lag::{Fetching, Member};
+use ottla_engine::input::{ConnectionId, Request, RequestId};
+use ottla_engine::metadata::Image;
+use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, TransactionReport};
+use ottla_engine::problem::Problem;
+use ottla_engine::{Effect, Effects, Input, Now, Observer};
+use ottla_protocol::log::{DiskReport, LogId};
+use ottla_storage::LogManager;
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+use crate::histogram::Histogram;
+use crate::peers::{PeerError, Peers};
+use check::Checker;
+use coalescer::Coalescer;
+use flush::Flusher;
+use holds::Holds;
+use housekeeping::Housekeeper;
+use job::Congestion;
+use log_queue::LogQueue;
+use pools::Pools;
+use timer::Timer;
+use work::Work;
+
+pub use clock::{Clock, wall};
+pub use machine::StateMachine;
+pub use pool::Pool;
+pub(crate) use schema_validator::SchemaValidator;
+pub(crate) use security_sink::SecuritySink;
+
+/// A map with a fast hasher. The default hasher is too slow for maps that every request uses under the core lock.
+type HashMap<K, V> = std::collections::HashMap<K, V, foldhash::fast::RandomState>;
+
+/// The destination of a request's response.
+pub trait Responder: fmt::Debug + Send {
+    /// Returns the connection that the response is sent on, if any.
+    fn connection(&self) -> Option<ConnectionId>;
+
+    /// Delivers the response. Called once, outside the core lock. `more_follow` is set if the next response is for the
+    /// same connection.
+    fn respond(self: Box<Self>, response: Response, more_follow: bool);
+
+    /// Builds a large response and delivers it. Called instead of [`respond`](Self::respond), on a pool thread.
+    fn build_and_respond(self: Box<Self>, response: Deferred<Response>) {
+        self.respond(response.run(), false);
+    }
+}
+
+/// The lifecycle state of a node.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum NodeState {
+    /// The node is opening its logs.
+    Starting,
+    /// The node is serving clients.
+    Ready,
+    /// The node shut down cleanly, with this broker epoch.
+    Stopped(i64),
+    /// The node hit a fatal error, described by the message.
+    Failed(String),
+    /// The node failed because it chose its id automatically, and another new node registered the same id first.
+    IdTaken,
+}
+
+/// An input waiting for the next step.
+#[expect(clippy::large_enum_variant, reason = "most entries are inputs, and boxing them would cost an allocation each")]
+enum InboxEntry {
+    Input(Input),
+    /// A request and the destination of its response.
+    Request(Box<Request>, Box<dyn Responder>),
+    /// These requests no longer need a response, because their connection closed.
+    Disconnected(Vec<RequestId>),
+}
+
+/// Runs one node: its core, its storage and the thread pools between them.
+pub struct Driver {
+    core: CachePadded<Mutex<Core>>,
+    inbox: CachePadded<Mutex<Vec<InboxEntry>>>,
+    storage: Arc<LogManager>,
+    clock: Clock,
+    timer: Timer,
+    checks: Checker,
+    flusher: Flusher,
+    housekeeper: Housekeeper,
+    pools: Pools,
+    congestion: Congestion,
+    /// The number of jobs in all log queues.
+    queued_jobs: CachePadded<AtomicUsize>,
+    peers: Peers,
+    security_sink: OnceLock<Weak<dyn SecuritySink>>,
+    state: watch::Sender<NodeState>,
+    steps: AtomicU64,
+    coalescer: CachePadded<Coalescer>,
+    runtime: Handle,
+}
+
+/// The state protected by the core lock.
+struct Core {
+    machine: Box<dyn StateMachine>,
+    observer: Box<dyn Observer + Send>,
+    responders: HashMap<RequestId, Box<dyn Responder>>,
+    log_queues: HashMap<LogId, Arc<LogQueue>>,
+    effects: Effects,
+    /// Swapped with the inbox during a step. Empty between steps, and kept to reuse its allocation.
+    inbox_batch: Vec<InboxEntry>,
+    holds: Holds,
+}
+
+impl fmt::Debug for Driver {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Driver").field("state", &*self.state.borrow()).finish_non_exhaustive()
+    }
+}
+
+/// The number of steps after which `step_bounded` offloads busy log queues to the pool.
+const MAX_BOUNDED_STEPS: usize = 8;
+/// The maximum number of passes over the inbox before a thread executes its own effects.
+const MAX_INBOX_PASSES: usize = 4;
+/// The capacity that an empty inbox keeps.
+const RETAINED_INBOX_CAPACITY: usize = 256;
+
+impl Driver {
+    /// Creates a driver, whose first input must be [`Input::Start`]. Its background tasks run on `runtime` until the
+    /// runtime shuts down.
+    #[must_use]
+    pub fn new(
+        machine: Box<dyn StateMachine>,
+        observer: Box<dyn Observer + Send>,
+        storage: Arc<LogManager>,
+        clock: Clock,
+        peers: Peers,
+        cores: usize,
+        runtime: &Handle,
+    ) -> Arc<Self> {
+        let core = Core {
+            machine,
+            observer,
+            responders: HashMap::default(),
+            log_queues: HashMap::default(),
+            effects: Effects::default(),
+            inbox_batch: Vec::new(),
+            holds: Holds::default(),
+        };
+        let driver = Arc::new(Self {
+            core: CachePadded::new(Mutex::new(core)),
+            inbox: CachePadded::default(),
+            storage,
+            clock,
+            timer: Timer::new(),
+            checks: Checker::default(),
+            flusher: Flusher::default(),
+            housekeeper: Housekeeper::default(),
+            pools: Pools::new(cores, runtime),
+            congestion: Congestion::default(),
+            queued_jobs: CachePadded::default(),
+            peers,
+            security_sink: OnceLock::new(),
+            state: watch::Sender::new(NodeState::Starting),
+            steps: AtomicU64::new(0),
+            coalescer: CachePadded::default(),
+            runtime: runtime.clone(),
+        });
+        let timer_driver = Arc::clone(&driver);
+        runtime.spawn(async move {
+            loop {
+                timer_driver.timer.expired(&timer_driver.clock).await;
+                timer_driver.step([Input::Tick]);
+            }
+        });
+        housekeeping::start(Arc::clone(&driver), runtime);
+        driver
+    }
+
+    /// Sets the validator for topics with schema validation. The reference is weak because the validator uses the
+    /// driver.
+    pub(crate) fn set_schema_validator(&self, validator: Weak<dyn SchemaValidator>) {
+        self.checks.schema_validator.get_or_init(|| validator);
+    }
+
+    /// Sets the receiver of denials and security changes. The reference is weak because the receiver uses the driver.
+    pub(crate) fn set_security_sink(&self, sink: Weak<dyn SecuritySink>) {
+        self.security_sink.get_or_init(|| sink);
+    }
+
+    fn with_security_sink(&self, call: impl FnOnce(&dyn SecuritySink)) {
+        if let Some(sink) = self.security_sink.get().and_then(Weak::upgrade) {
+            call(&*sink);
+        }
+    }
+
+    /// Drops all pending work, because it refers to the driver and would keep the log directories locked. Call this
+    /// after the runtime has shut down.
+    pub(crate) fn release(&self) {
+        self.peers.cancel_all();
+        self.pools().for_each(Pool::cancel_queued);
+        let inbox = std::mem::take(&mut *self.inbox.lock());
+        let responders = std::mem::take(&mut self.core.lock().responders);
+        drop((inbox, responders));
+    }
+
+    /// Subscribes to the node's lifecycle state.
+    #[must_use]
+    pub fn state(&self) -> watch::Receiver<NodeState> {
+        self.state.subscribe()
+    }
+
+    /// Returns the number of steps that the core has run.
+    #[must_use]
+    pub fn steps(&self) -> u64 {
+        self.steps.load(Ordering::Relaxed)
+    }
+
+    /// Returns the number of requests awaiting a response.
+    #[must_use]
+    pub fn in_flight_requests(self: &Arc<Self>) -> usize {
+        self.inspect(|core| core.responders.len())
+    }
+
+    /// Calls `inspect` under the core lock, then steps the core with any inputs that other threads queued in the
+    /// meantime.
+    fn inspect<T>(self: &Arc<Self>, inspect: impl FnOnce(&mut Core) -> T) -> T {
+        let mut core = self.core.lock();
+        let started = self.clock.mono();
+        let result = inspect(&mut core);
+        core.holds.record(started, self.clock.mono());
+        drop(core);
+        self.run();
+        result
+    }
+
+    /// Returns the number of jobs in log queues, and the number of flush groups that are queued or being flushed.
+    #[must_use]
+    pub fn backlog(&self) -> (usize, usize) {
+        (self.queued_jobs.load(Ordering::Relaxed), self.flusher.active_groups())
+    }
+
+    /// Returns how long the core lock has been held.
+    pub(crate) fn holds(self: &Arc<Self>) -> Holds {
+        self.inspect(|core| core.holds)
+    }
+
+    /// Returns the thread pools.
+    pub(crate) fn pools(&self) -> impl Iterator<Item = &Pool> {
+        self.pools.all().into_iter()
+    }
+
+    /// Returns the durations of the flushes that the core has requested.
+    pub(crate) const fn flush_durations(&self) -> &Histogram {
+        &self.flusher.durations
+    }
+
+    /// Calls `read` with the metadata image, under the core lock.
+    pub(crate) fn with_image<T>(self: &Arc<Self>, read: impl FnOnce(&Image) -> T) -> T {
+        self.inspect(|core| read(core.machine.image().unwrap_or(&Image::default())))
+    }
+
+    /// Describes all of the node's replicas. They are read in chunks, and the core lock is released between chunks.
+    pub(crate) fn replicas(self: &Arc<Self>) -> Vec<ReplicaReport> {
+        const SLICE: usize = 512;
+        let mut replicas: Vec<ReplicaReport> = Vec::new();
+        loop {
+            let after = replicas.last().map(|replica| replica.log);
+            let slice = self.inspect(|core| core.machine.replicas(after, SLICE));
+            let is_last = slice.len() < SLICE;
+            replicas.extend(slice);
+            if is_last {
+                return replicas;
+            }
+        }
+    }
+
+    /// Returns how far the node has followed the metadata log.
+    pub(crate) fn metadata_status(self: &Arc<Self>) -> MetadataStatus {
+        self.inspect(|core| core.machine.metadata_status())
+    }
+
+    /// Returns the status of the node's transactions.
+    pub(crate) fn transactions(self: &Arc<Self>) -> TransactionReport {
+        self.inspect(|core| core.machine.transactions())
+    }
+
+    /// Whether the node should receive client traffic: it has started and is neither fenced nor shutting down.
+    pub(crate) fn is_ready(self: &Arc<Self>) -> bool {
+        let has_started = *self.state.borrow() == NodeState::Ready;
+        has_started && !self.inspect(|core| core.machine.is_inactive_broker())
+    }
+
+    /// Lists at most `max` of the node's problems, starting with those of the quorum.
+    pub(crate) fn problems(self: &Arc<Self>, max: usize) -> Vec<Problem> {
+        self.inspect(|core| core.machine.problems(max))
+    }
+
+    /// Returns the cluster's health, or `None` if this node is not the active controller.
+    pub(crate) fn cluster_health(self: &Arc<Self>) -> Option<ClusterHealth> {
+        self.inspect(|core| core.machine.cluster_health())
+    }
+
+    /// Returns every consumer group that this node coordinates, sorted by id.
+    #[must_use]
+    pub fn groups(self: &Arc<Self>) -> Vec<GroupReport> {
+        let mut groups = self.inspect(|core| core.machine.groups());
+        groups.sort_unstable_by(|a, b| a.id.cmp(&b.id));
+        groups
+    }
+
+    /// Returns a group, or `None` if this node is not its coordinator.
+    #[must_use]
+    pub fn group(self: &Arc<Self>, id: &str) -> Option<GroupReport> {
+        self.inspect(|core| core.machine.group(id))
+    }
+
+    /// Returns whether a member's client has recently fetched records from a partition on this node.
+    pub(crate) fn fetching(self: &Arc<Self>, log: LogId, member: &Member) -> Fetching {
+        self.inspect(|core| core.machine.fetching(log, member, self.clock.mono()))
+    }
+
+    /// Reads the clocks that the core uses.
+    pub(crate) fn now(&self) -> Now {
+        self.clock.now()
+    }
+
+    /// Returns the node's log manager.
+    #[must_use]
+    pub fn storage(&self) -> &Arc<LogManager> {
+        &self.storage
+    }
+
+    /// Steps the core with these inputs and executes the resulting effects.
+    pub fn step(self: &Arc<Self>, inputs: impl IntoIterator<Item = Input>) {
+        self.inbox.lock().extend(inputs.into_iter().map(InboxEntry::Input));
+        self.run();
+    }
+
+    /// Like [`step`](Self::step), but offloads log queues that stay busy to the pool. Use this on threads that have
+    /// other work to do.
+    fn step_bounded(self: &Arc<Self>, inputs: impl IntoIterator<Item = Input>) {
+        self.inbox.lock().extend(inputs.into_iter().map(InboxEntry::Input));
+        self.run_steps(MAX_BOUNDED_STEPS);
+    }
+
+    /// Steps the core with requests from one connection, in order.
+    pub fn submit(self: &Arc<Self>, requests: impl IntoIterator<Item = (Box<Request>, Box<dyn Responder>)>) {
+        self.enqueue(requests);
+        self.run();
+    }
+
+    /// Like [`submit`](Self::submit), but if several connections are sending requests, briefly defers the step so that
+    /// they share it.
+    pub fn submit_coalesced(
+        self: &Arc<Self>,
+        connection: ConnectionId,
+        requests: impl IntoIterator<Item = (Box<Request>, Box<dyn Responder>)>,
+    ) {
+        if !self.coalescer.is_concurrent(connection, self.clock.mono()) {
+            return self.submit(requests);
+        }
+        self.enqueue(requests);
+        if self.coalescer.schedule() {
+            let driver = Arc::clone(self);
+            self.runtime.spawn(async move {
+                coalescer::yield_to_ready_tasks().await;
+                driver.run();
+            });
+        }
+    }
+
+    fn enqueue(&self, requests: impl IntoIterator<Item = (Box<Request>, Box<dyn Responder>)>) {
+        self.inbox
+            .lock()
+            .extend(requests.into_iter().map(|(request, responder)| InboxEntry::Request(request, responder)));
+    }
+
+    /// Cancels the in-flight requests of a closed connection.
+    pub fn disconnected(self: &Arc<Self>, in_flight: Vec<RequestId>) {
+        if !in_flight.is_empty() {
+            self.inbox.lock().push(InboxEntry::Disconnected(in_flight));
+            self.run();
+        }
+    }
+
+    /// Steps the core until all of this thread's effects are executed or handed to another thread.
+    fn run(self: &Arc<Self>) {
+        self.run_steps(usize::MAX);
+    }
+
+    /// Like [`run`](Self::run), but offloads non-empty log queues to the pool after `limit` steps.
+    fn run_steps(self: &Arc<Self>, limit: usize) {
+        // Reset the coalescer before reading the inbox, so that later requests schedule their own step instead of
+        // relying on this thread, which may soon block on the disk.
+        self.coalescer.begin_step();
+        let mut work = Work::default();
+        let mut reports = Vec::new();
+        for steps in 1_usize.. {
+            self.step_inbox(&mut reports, &mut work);
+            if steps > limit {
+                // Handing the queues over cannot reorder reports, because this thread has already reported every job
+                // that it ran from these queues.
+                self.offload_queues(&mut work.log_queues);
+            }
+            self.execute(&mut work, &mut reports);
+            // Keep ownership of a queue until its completed jobs are reported. Otherwise another thread could report
+            // later jobs first.
+            while reports.is_empty() {
+                if work.log_queues.is_empty() {
+                    return;
+                }
+                self.execute(&mut work, &mut reports);
+            }
+        }
+    }
+
+    /// Steps the core with the inputs in the inbox, followed by `reports`. If another thread holds the core lock, moves
+    /// `reports` to the inbox for that thread to process.
+    fn step_inbox(self: &Arc<Self>, reports: &mut Vec<Input>, work: &mut Work) {
+        for _ in 0..MAX_INBOX_PASSES {
+            let Some(mut core) = self.core.try_lock() else {
+                if reports.is_empty() {
+                    return;
+                }
+                // The lock holder may make its last check of the inbox before these reports arrive, so try the lock
+                // again.
+                self.inbox.lock().extend(reports.drain(..).map(InboxEntry::Input));
+                continue;
+            };
+            self.step_all(&mut core, reports, work);
+            drop(core);
+            if self.inbox.lock().is_empty() {
+                return;
+            }
+        }
+        // Inputs keep arriving, but this thread must execute its own effects. Continue in a new task.
+        let driver = Arc::clone(self);
+        self.runtime.spawn(async move { driver.run() });
+    }
+
+    fn step_all(self: &Arc<Self>, core: &mut Core, reports: &mut Vec<Input>, work: &mut Work) {
+        let Core { machine, observer, responders, log_queues, effects, inbox_batch, holds } = core;
+        std::mem::swap(inbox_batch, &mut *self.inbox.lock());
+        if inbox_batch.is_empty() && reports.is_empty() {
+            return;
+        }
+        self.steps.fetch_add(1, Ordering::Relaxed);
+        let now = self.clock.now();
+        // Process the inbox before this thread's reports. For any one log, the reports in the inbox are older.
+        let entries = inbox_batch.drain(..).chain(reports.drain(..).map(InboxEntry::Input));
+        let mut inputs = entries.map(|entry| match entry {
+            InboxEntry::Input(input) => {
+                if let Input::Disk(DiskReport::Deleted(log, Ok(()))) = &input {
+                    log_queues.remove(log);
+                }
+                input
+            }
+            InboxEntry::Request(request, responder) => {
+                responders.insert(request.id, responder);
+                Input::Request(request)
+            }
+            InboxEntry::Disconnected(requests) => {
+                for request in &requests {
+                    responders.remove(request);
+                }
+                Input::Disconnected(requests)
+            }
+        });
+        machine.step_all(now, &mut inputs, effects, &mut **observer);
+        drop(inputs);
+        inbox_batch.shrink_to(RETAINED_INBOX_CAPACITY);
+        for effect in effects.drain(..) {
+            route_effect(self, effect, responders, log_queues, work);
+        }
+        self.timer.set(machine.next_deadline());
+        holds.record(now.mono, self.clock.mono());
+    }
+}
+
+/// Routes an effect to its executor. Ordered disk jobs and requests to other nodes are enqueued under the core lock,
+/// which preserves the order in which the core emitted them.
+fn route_effect(
+    driver: &Arc<Driver>,
+    effect: Effect,
+    responders: &mut HashMap<RequestId, Box<dyn Responder>>,
+    log_queues: &mut HashMap<LogId, Arc<LogQueue>>,
+    work: &mut Work,
+) {
+    let job = match effect {
+        Effect::Respond(request, response) => {
+            work.responses.extend(responders.remove(&request).map(|responder| (responder, response)));
+            return;
+        }
+        Effect::RespondLater(request, response) => {
+            work.deferred_responses.extend(responders.remove(&request).map(|responder| (responder, response)));
+            return;
+        }
+        Effect::EncodeSnapshot(job) => return work.snapshots.push(job),
+        Effect::CheckRecords(ticket, jobs) => return work.checks.push((ticket, jobs)),
+        Effect::Call(call) => {
+            let (caller, id) = (Arc::clone(driver), call.id);
+            let on_response = move |response: Result<_, PeerError>| {
+                caller.step([match response {
+                    Ok(body) => Input::peer_response(id, body),
+                    Err(error) if error.is_connection_refused() => Input::ConnectionRefused(id),
+                    Err(_) => Input::PeerResponse(id, None),
+                }]);
+            };
+            return work.calls.push(driver.peers.enqueue(*call, on_response));
+        }
+        Effect::Denied(denial) => return work.denials.push(*denial),
+        Effect::SecurityChanged(change) => return driver.with_security_sink(|sink| sink.on_changed(change)),
+        Effect::Ready => return work.state = Some(NodeState::Ready),
+        Effect::Stopped { broker_epoch } => return work.state = Some(NodeState::Stopped(broker_epoch)),
+        Effect::Fatal(reason) => return work.state = Some(NodeState::Failed(reason)),
+        Effect::IdTaken => return work.state = Some(NodeState::IdTaken),
+        Effect::Disk(job) => job,
+    };
+    let Some(log) = job.ordering_key() else { return work.jobs.push(job) };
+    let log_queue = log_queues.entry(log).or_default();
+    driver.queued_jobs.fetch_add(1, Ordering::Relaxed);
+    if log_queue.push(job) {
+        work.log_queues.push(Arc::clone(log_queue));
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,37 @@
+//! The effects of a step, grouped by executor.
+
+use std::sync::Arc;
+
+use ottla_engine::Input;
+use ottla_engine::effect::{CheckJob, Deferred, Denial, Response};
+use ottla_protocol::log::{DiskJob, Ticket};
+
+use super::job::InlineBudget;
+use super::log_queue::LogQueue;
+use super::{NodeState, Responder};
+use crate::peers::Queue;
+
+/// Effects to execute after the core lock is released. Ordered disk jobs are already in their log queues.
+#[derive(Debug, Default)]
+pub(super) struct Work {
+    /// Responses to deliver.
+    pub(super) responses: Vec<(Box<dyn Responder>, Response)>,
+    /// Responses to build and then deliver.
+    pub(super) deferred_responses: Vec<(Box<dyn Responder>, Deferred<Response>)>,
+    /// Snapshots to encode.
+    pub(super) snapshots: Vec<Deferred<Input>>,
+    /// Denials to write to the audit log.
+    pub(super) denials: Vec<Denial>,
+    /// Records to validate.
+    pub(super) checks: Vec<(Ticket, Vec<CheckJob>)>,
+    /// Jobs that may run in any order.
+    pub(super) jobs: Vec<DiskJob>,
+    /// Peer queues that received a call and must be woken.
+    pub(super) calls: Vec<Arc<Queue>>,
+    /// The log queues that this thread owns.
+    pub(super) log_queues: Vec<Arc<LogQueue>>,
+    /// Limits this thread's inline jobs.
+    pub(super) inline_budget: InlineBudget,
+    /// The node's new state, if it changed.
+    pub(super) state: Option<NodeState>,
+}

@@ -1,0 +1,132 @@
+//! Adds a requested [`Diagnostic`] to the core's DescribeCluster response (ADR 0018).
+
+use bytes::Bytes;
+use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
+use ottla_client::admin::Diagnostic;
+use ottla_engine::effect::Response;
+use ottla_engine::group::Rebalance;
+use ottla_engine::input::{ConnectionId, Origin, Request};
+use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
+use serde_json::{Value, json};
+
+use super::Net;
+use crate::driver::{NodeState, Responder};
+
+/// Wraps `responder` to add the requested diagnostic. Returns it unchanged if the request has none.
+pub(super) fn attach(net: &Net, request: &Request, responder: Box<dyn Responder>) -> Box<dyn Responder> {
+    let RequestBody::DescribeCluster(body) = &request.body else { return responder };
+    let Some(report) = Diagnostic::requested_by(body) else { return responder };
+    let (code, json) = match read(net, &request.origin, report) {
+        Ok(entries) => (0, entries.to_string()),
+        Err(error) => (error.code(), String::new()),
+    };
+    let data = [&code.to_be_bytes(), json.as_bytes()].concat().into();
+    Box::new(WithReport { responder, tag: report.tag(), data })
+}
+
+fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, ErrorCode> {
+    // The ACLs are incomplete until the node is ready.
+    if *net.driver.state().borrow() != NodeState::Ready {
+        return Err(ErrorCode::BrokerNotAvailable);
+    }
+    let (principal, host, operation) = (&origin.principal, origin.address, Operation::Describe);
+    let authorize = |resource_type, resource_name, error| {
+        let action = Action { principal, host, operation, resource_type, resource_name };
+        if net.security.authorize(ApiKey::DescribeCluster.name(), &action) { Ok(()) } else { Err(error) }
+    };
+    match report {
+        Diagnostic::Denials => {
+            // A denial quotes an ACL, so reading denials needs the same permission as listing ACLs.
+            authorize(ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed)?;
+            let denials = net.security.audit().recent_denials.lock().to_vec();
+            Ok(denials.iter().map(|denial| denial.to_json()).collect())
+        }
+        Diagnostic::Rebalances(group) => {
+            authorize(ResourceType::Group, group, ErrorCode::GroupAuthorizationFailed)?;
+            let group = net.driver.group(group).ok_or(ErrorCode::NotCoordinator)?;
+            Ok(group.rebalances.iter().map(rebalance_to_json).collect())
+        }
+        Diagnostic::Problems => {
+            let may_describe = |resource_type, resource_name: &str| {
+                net.security.allows(&Action { principal, host, operation, resource_type, resource_name })
+            };
+            let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);
+            let problems = net.driver.problems(usize::MAX);
+            let visible = problems.iter().map(|problem| problem_to_json(problem, net)).filter_map(|mut problem| {
+                if sees_cluster {
+                    return Some(problem);
+                }
+                // The detail can name paths, which DescribeLogDirs reveals only with DESCRIBE on the cluster.
+                problem["detail"] = Value::Null;
+                may_describe(ResourceType::Topic, problem["topic"].as_str()?).then_some(problem)
+            });
+            Ok(visible.collect())
+        }
+    }
+}
+
+fn problem_to_json(problem: &Problem, net: &Net) -> Value {
+    let of_replica = |kind, it: &ReplicaProblem| (kind, Some(it.name.clone()), Some(it.reason.to_string()));
+    let (kind, name, detail) = match problem {
+        Problem::NoController => ("no_controller", None, None),
+        Problem::VoterRecovering => ("voter_recovering", None, None),
+        Problem::MetadataDamaged => ("metadata_damaged", None, None),
+        Problem::LogDirFull(id) => {
+            ("log_dir_full", None, net.driver.storage().log_dir_path(*id).map(|path| path.display().to_string()))
+        }
+        Problem::CoordinatorFailed(it) => of_replica("coordinator_failed", it),
+        Problem::ReplicaOffline(it) => of_replica("offline_replica", it),
+        Problem::ReplicaWithdrawn(it) => of_replica("withdrawn_replica", it),
+        Problem::Damage(DamageProblem { name, offsets, outlook, .. }) => {
+            let kind = match outlook {
+                Outlook::Repairing => "damaged_records",
+                Outlook::Unrepairable => "unrepairable_records",
+                Outlook::Lost => "lost_records",
+            };
+            (kind, Some(name.clone()), Some(format!("offsets {} to {}", offsets.start, offsets.end.get() - 1)))
+        }
+    };
+    json!({
+        "kind": kind,
+        "topic": name.as_ref().map(|name| &*name.topic),
+        "partition": name.as_ref().map(|name| name.partition.get()),
+        "detail": detail,
+        "fails_requests": problem.fails_requests(),
+    })
+}
+
+#[derive(Debug)]
+struct WithReport {
+    responder: Box<dyn Responder>,
+    tag: u32,
+    data: Bytes,
+}
+
+impl Responder for WithReport {
+    fn connection(&self) -> Option<ConnectionId> {
+        self.responder.connection()
+    }
+
+    fn respond(self: Box<Self>, mut response: Response, more_follow: bool) {
+        if let Response::Body(body) = &mut response
+            && let ResponseBody::DescribeCluster(body) = &mut **body
+        {
+            body.unknown_tagged_fields.push(self.tag, self.data);
+        }
+        self.responder.respond(response, more_follow);
+    }
+}
+
+pub(crate) fn rebalance_to_json(rebalance: &Rebalance) -> Value {
+    json!({
+        "began_at_ms": rebalance.began_at.get(),
+        "trigger": rebalance.trigger,
+        "member_id": rebalance.member_id,
+        "duration_ms": rebalance.duration_ms,
+        "generation": rebalance.generation,
+        "moved_partitions": rebalance.moved,
+        "members": rebalance.members,
+    })
+}

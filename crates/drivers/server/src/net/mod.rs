@@ -1,0 +1,243 @@
+//! The network layer: request framing, response delivery, and the limits that stop one client from starving the others.
+
+mod accept;
+mod authentication;
+mod close_reason;
+mod closed_connections;
+mod connection;
+mod diagnostics;
+mod memory_pressure;
+mod open_connections;
+mod outbox;
+mod quotas;
+mod request;
+mod request_stats;
+mod split_request;
+mod transport;
+mod writer;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use crossbeam_utils::CachePadded;
+use ottla_access::Principal;
+use ottla_engine::api::ListenerType;
+use ottla_engine::config::NodeConfig;
+use ottla_engine::effect::{Denial, SecurityChange};
+use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+
+use crate::driver::{Clock, Driver, SecuritySink};
+use crate::frame::budget::Budget;
+use crate::security::Security;
+use accept::AcceptRate;
+use closed_connections::ClosedConnections;
+pub(crate) use diagnostics::rebalance_to_json;
+use open_connections::OpenConnections;
+use quotas::QuotaManager;
+use request_stats::RequestStats;
+
+/// Connection and request limits.
+#[derive(Debug, Clone, Copy)]
+pub struct Limits {
+    /// `socket.request.max.bytes`.
+    pub max_frame_bytes: usize,
+    /// The maximum size of a frame until SASL authentication is complete.
+    pub max_unauthenticated_frame_bytes: usize,
+    /// `ottla.authentication.timeout.ms`.
+    pub authentication_timeout_ms: u32,
+    /// The combined memory limit for in-flight requests and unsent responses.
+    pub max_memory_bytes: u64,
+    /// `connections.max.idle.ms`.
+    pub max_idle: Duration,
+    /// `max.request.partition.size.limit`.
+    pub max_page_partitions: u32,
+    /// `max.connections`, or less if the open file limit does not allow that many.
+    pub max_connections: u32,
+    /// The number of open connections, counted across all listeners, at which controller listeners stop accepting.
+    /// The connections beyond `max_connections` are reserved for other nodes.
+    pub max_total_connections: u32,
+    /// `max.connections.per.ip`.
+    pub max_connections_per_ip: u32,
+    /// `SO_SNDBUF`, or `None` for the OS default.
+    pub send_buffer_bytes: Option<u32>,
+    /// `SO_RCVBUF`, or `None` for the OS default.
+    pub receive_buffer_bytes: Option<u32>,
+}
+
+/// The state that all connections share.
+#[derive(Debug)]
+pub struct Net {
+    driver: Arc<Driver>,
+    clock: Clock,
+    limits: Limits,
+    budget: Arc<Budget>,
+    connections: Arc<OpenConnections>,
+    closed_connections: ClosedConnections,
+    requests: CachePadded<AtomicU64>,
+    request_stats: Arc<RequestStats>,
+    semaphores: Semaphores,
+    security: Arc<Security>,
+    quotas: Arc<QuotaManager>,
+    accept_rate: Option<AcceptRate>,
+    /// The number of users deleted since startup.
+    deleted_users: AtomicU64,
+}
+
+/// Single-permit semaphores that serialize costly operations across all connections.
+#[derive(Debug)]
+struct Semaphores {
+    /// Held while decoding an expensive request (see [`request`]). A request that is split into parts holds it until it
+    /// completes.
+    expensive: Arc<Semaphore>,
+    /// Held instead of `expensive` by an expensive request that is also very large.
+    huge: Arc<Semaphore>,
+    /// Held while the core processes parts of a request that was split into smaller requests.
+    part: Arc<Semaphore>,
+    /// Held for one socket read of a frame above `MMAP_THRESHOLD`.
+    large_read: Arc<Semaphore>,
+}
+
+impl Default for Semaphores {
+    fn default() -> Self {
+        let one = || Arc::new(Semaphore::new(1));
+        Self { expensive: one(), huge: one(), part: one(), large_read: one() }
+    }
+}
+
+/// A snapshot of the network statistics.
+#[derive(Debug, Clone, Copy)]
+pub struct NetStats {
+    /// Open connections.
+    pub connections: usize,
+    /// The number of open connections at which new clients are no longer served.
+    pub connections_max: u32,
+    /// Connections accepted since startup.
+    pub connections_accepted: u64,
+    /// Connections that the node closed because of an invalid request, an I/O error, a stall, `max.connections.per.ip`
+    /// or a connection rate quota.
+    pub connections_rejected: u64,
+    /// Requests received since startup.
+    pub requests: u64,
+    /// The memory used by in-flight requests and unsent responses.
+    pub memory_bytes: u64,
+    /// The limit on `memory_bytes`.
+    pub memory_max_bytes: u64,
+    /// Connections waiting for memory.
+    pub waiting_for_memory: usize,
+    /// Requests that completed while their connection was muted by a quota.
+    pub throttled_requests: u64,
+    /// The sum of the throttle times of those requests.
+    pub throttle_time_ms: u64,
+    /// Connections that a connection rate quota delayed or closed.
+    pub throttled_connections: u64,
+}
+
+impl Net {
+    /// Creates the network layer. Must be called within a tokio runtime.
+    #[must_use]
+    pub fn new(
+        driver: Arc<Driver>,
+        clock: Clock,
+        limits: Limits,
+        security: Arc<Security>,
+        config: &NodeConfig,
+    ) -> Arc<Self> {
+        let net = Arc::new(Self {
+            driver,
+            clock,
+            limits,
+            budget: Budget::new(limits.max_memory_bytes),
+            connections: OpenConnections::new(
+                limits.max_connections,
+                limits.max_total_connections,
+                limits.max_connections_per_ip,
+                &config.replication.listener,
+            ),
+            closed_connections: ClosedConnections::default(),
+            requests: CachePadded::default(),
+            request_stats: Arc::default(),
+            semaphores: Semaphores::default(),
+            security,
+            quotas: QuotaManager::new(clock, config.security.quota_burst_seconds),
+            accept_rate: AcceptRate::of(config),
+            deleted_users: AtomicU64::new(0),
+        });
+        net.driver.set_security_sink(Arc::<Self>::downgrade(&net));
+        tokio::spawn(memory_pressure::close_stalled(Arc::clone(&net)));
+        net
+    }
+
+    /// Spawns tasks that accept connections on these sockets until [`Net::shutdown`]. Each socket is paired with its
+    /// listener's name.
+    pub fn serve(self: &Arc<Self>, listener_type: ListenerType, sockets: Vec<(Arc<str>, TcpListener)>) {
+        for (listener, socket) in sockets {
+            tokio::spawn(accept::accept(Arc::clone(self), listener_type, listener, socket));
+        }
+    }
+
+    /// Drains and closes every connection, waiting at most `timeout` for the outstanding responses to be sent.
+    pub async fn shutdown(&self, timeout: Duration) {
+        let all_closed = async {
+            loop {
+                let closed = self.connections.closed.notified();
+                tokio::pin!(closed);
+                closed.as_mut().enable();
+                if self.connections.open() == 0 {
+                    return;
+                }
+                closed.await;
+            }
+        };
+        self.connections.finish_all();
+        if tokio::time::timeout(timeout, all_closed).await.is_err() {
+            tracing::warn!(
+                connections = self.connections.open(),
+                "timed out draining connections; closing them with unsent responses"
+            );
+        }
+    }
+
+    /// Returns the statistics of requests by API.
+    pub(crate) fn request_stats(&self) -> &RequestStats {
+        &self.request_stats
+    }
+
+    /// Returns a snapshot of the statistics.
+    #[must_use]
+    pub fn stats(&self) -> NetStats {
+        NetStats {
+            connections: self.connections.open(),
+            connections_max: self.limits.max_connections,
+            connections_accepted: self.connections.opened(),
+            connections_rejected: self.closed_connections.total(),
+            requests: self.requests.load(Ordering::Relaxed),
+            memory_bytes: self.budget.used_bytes(),
+            memory_max_bytes: self.budget.limit_bytes(),
+            waiting_for_memory: self.budget.waiting(),
+            throttled_requests: self.quotas.throttled_requests.load(Ordering::Relaxed),
+            throttle_time_ms: self.quotas.throttle_time_ms.load(Ordering::Relaxed),
+            throttled_connections: self.quotas.throttled_connections.load(Ordering::Relaxed),
+        }
+    }
+}
+
+impl SecuritySink for Net {
+    fn on_denied(&self, denial: &Denial) {
+        self.security.audit().denied(denial);
+    }
+
+    fn on_changed(&self, change: SecurityChange) {
+        match change {
+            SecurityChange::Quotas(quotas) => {
+                self.quotas.set_quotas(quotas);
+                self.connections.unmute_all();
+            }
+            SecurityChange::UserDeleted(name) => {
+                self.deleted_users.fetch_add(1, Ordering::SeqCst);
+                self.connections.finish_logins_of(&Principal::user(&name));
+            }
+        }
+    }
+}

@@ -1,0 +1,486 @@
+//! The lifecycle of a node in this process, from configuration to clean shutdown.
+
+use std::hash::{Hash as _, Hasher as _};
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use ottla_engine::api::ListenerType;
+use ottla_engine::config::{NodeConfig, RegistryConfig};
+use ottla_engine::node::{Node, NodeSetup};
+use ottla_engine::peer::Endpoint;
+use ottla_engine::{Input, check_takeover};
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::log::StorageError;
+use ottla_storage::{Disk, JournalConfig, LogManager, LogManagerConfig, StartError, inspect_takeover};
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+use crate::bind;
+use crate::bind::ListenError;
+use crate::descriptors::{Descriptors, RetryingDisk, Shares};
+use crate::driver::{Clock, Driver, NodeState};
+use crate::http::{self, AllowedHosts, HttpState, NodeView};
+use crate::join::{JoinError, find_cluster, log_dir_owner};
+use crate::lag::LagMonitor;
+use crate::listeners::{self, Bound, Sockets};
+use crate::net::{Limits, Net};
+use crate::node_threads::NodeThreads;
+use crate::observe::{Counters, EventObserver};
+use crate::peers::{Connectors, Endpoints, Peers};
+use crate::random;
+use crate::ready::Addresses;
+use crate::registry::{self, Registry};
+use crate::security::Security;
+use crate::security_error::SecurityError;
+
+/// How long connections may take to drain during shutdown.
+const CONNECTION_DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
+/// Logged while a new node waits for a controller.
+const NO_CONTROLLER_ADVICE: &str = "Start the controllers. If there is no cluster yet, start the first one without \
+                                    controller.quorum.bootstrap.servers";
+/// The listen backlog of the HTTP port and the schema registry.
+const HTTP_BACKLOG: u32 = 1024;
+/// The space that each log directory reserves for metadata. It is enough to restart a node with tens of thousands of
+/// partitions.
+const RESERVE_BYTES: u64 = 8 << 20;
+/// How long the core may take to complete its pending requests during shutdown.
+const STOP_TIMEOUT: Duration = Duration::from_secs(20);
+/// The additional time that a node in a cluster gets for controlled shutdown, which transfers leadership of its
+/// partitions to other brokers.
+const CONTROLLED_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// An error that prevents a node from starting, running or shutting down cleanly.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum NodeError {
+    /// The properties are invalid. Each message describes one problem.
+    #[error("{}", .0.join("; "))]
+    Settings(Vec<String>),
+    /// The system cannot provide threads or a temporary directory.
+    #[error(transparent)]
+    System(#[from] io::Error),
+    /// A port could not be bound.
+    #[error(transparent)]
+    Listen(#[from] ListenError),
+    /// A security setting cannot be applied.
+    #[error(transparent)]
+    Security(#[from] SecurityError),
+    /// The cluster to join could not be discovered.
+    #[error(transparent)]
+    Join(#[from] JoinError),
+    /// The voters of a static quorum require a configured cluster id.
+    #[error(
+        "all controllers in controller.quorum.voters need the same cluster id at first startup. Set it on each of \
+         them, for example with --set ottla.cluster.id={0}"
+    )]
+    NoClusterId(Uuid),
+    /// The log directories cannot be opened.
+    #[error(transparent)]
+    LogDirs(#[from] StartError),
+    /// Reading or writing a log directory failed.
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+    /// The core hit a fatal error.
+    #[error("{0}")]
+    Failed(String),
+    /// Another new node registered this node's automatically chosen id first.
+    #[error("another joining node took the same node id; restart this node to pick a new one")]
+    IdTaken,
+    /// The core did not shut down in time.
+    #[error("shutdown timed out after {} s; the logs will be recovered on the next start", .0.as_secs())]
+    StopTimedOut(Duration),
+}
+
+/// A node whose ports are bound but that has not started yet.
+#[derive(Debug)]
+pub(crate) struct PreparedNode {
+    ports: BoundNode,
+    threads: NodeThreads,
+}
+
+impl PreparedNode {
+    /// Starts the node's threads, loads the security settings, and then binds the ports.
+    pub(crate) async fn bind(config: NodeConfig) -> Result<Self, NodeError> {
+        let threads = NodeThreads::start(cores())
+            .map_err(|error| io::Error::new(error.kind(), format!("cannot start worker threads: {error}")))?;
+        let ports = threads.run(BoundNode::bind(config)).await.ok_or_else(driver_gone)??;
+        Ok(Self { ports, threads })
+    }
+
+    /// Returns the node's configuration, with the ports that were actually bound.
+    pub(crate) const fn config(&mut self) -> &mut NodeConfig {
+        &mut self.ports.config
+    }
+
+    /// Starts the node without waiting for it to become ready. It shares the process's file descriptors with others,
+    /// `nodes` in total.
+    pub(crate) async fn start(
+        self,
+        nodes: usize,
+        routes: impl FnOnce(NodeView) -> Router + Send + 'static,
+    ) -> Result<RunningNode, NodeError> {
+        let Self { ports, mut threads } = self;
+        let (services, addresses) = threads.run(ports.start(nodes, routes)).await.ok_or_else(driver_gone)??;
+        threads.driver = Some(Arc::clone(&services.driver));
+        Ok(RunningNode { state: services.driver.state(), services, addresses, threads })
+    }
+}
+
+/// The state of a [`PreparedNode`]. Its methods must run on the node's threads.
+#[derive(Debug)]
+struct BoundNode {
+    config: NodeConfig,
+    clock: Clock,
+    security: Arc<Security>,
+    bound: Bound,
+    http: Option<bind::Bound>,
+    registry: Option<bind::Bound>,
+}
+
+impl BoundNode {
+    async fn bind(mut config: NodeConfig) -> Result<Self, NodeError> {
+        let clock = Clock::start();
+        let security = Security::start(&mut config, clock)?;
+        let bound = listeners::bind(&mut config).await?;
+        let http = match &mut config.http_listener {
+            Some((host, port)) => {
+                let bound = bind::bind("HTTP", host, *port, HTTP_BACKLOG).await?;
+                *port = bound.port();
+                Some(bound)
+            }
+            None => None,
+        };
+        let registry = bind_registry(&mut config.registry).await?;
+        Ok(Self { config, clock, security, bound, http, registry })
+    }
+
+    async fn start(
+        self,
+        nodes: usize,
+        routes: impl FnOnce(NodeView) -> Router,
+    ) -> Result<(Services, Addresses), NodeError> {
+        let Self { mut config, clock, security, bound, http, registry: registry_port } = self;
+        let Bound { addresses: listeners, brokers, controllers } = bound;
+        if config.cluster_id.is_empty() && log_dir_owner(&config)?.is_none() {
+            config.cluster_id = Box::pin(cluster_to_join(&config, &security.connectors)).await?;
+        }
+        let descriptors = Descriptors::from_process_limit(nodes);
+        let storage = Arc::new(open_log_dirs(&config, &descriptors)?);
+        storage.cluster_id().clone_into(&mut config.cluster_id);
+        let scan = storage.scan()?;
+        // A node that has lost only its metadata log must keep its id, because its replicas are assigned to that id.
+        config.is_id_provisional &= !scan.has_lost_quorum_state();
+        for error in storage.offline_log_dirs() {
+            tracing::error!("{}", error.detail);
+        }
+
+        let addresses = Addresses {
+            listeners,
+            http: http.as_ref().map(|bound| bound.addresses.clone()).unwrap_or_default(),
+            registry: registry_port.as_ref().map(|bound| bound.addresses.clone()).unwrap_or_default(),
+            http_protocol: config.security.http.protocol,
+            registry_protocol: config.security.registry.protocol,
+            node_id: config.node_id.get(),
+            cluster_id: config.cluster_id.clone(),
+        };
+        let limits = limits(&config, descriptors.shares);
+        let is_standalone = config.is_controller && !config.listeners.iter().any(|listener| listener.is_controller);
+        let stop_timeout = if is_standalone { STOP_TIMEOUT } else { STOP_TIMEOUT + CONTROLLED_SHUTDOWN_TIMEOUT };
+        let counters = Arc::new(Counters::default());
+        let setup = NodeSetup { config: config.clone(), incarnation_id: random::id(), seed: random::id().as_u128() };
+        let driver = Driver::new(
+            Box::new(Node::new(setup)),
+            Box::new(EventObserver::new(Arc::clone(&counters))),
+            storage,
+            clock,
+            Peers::new(&format!("ottla-{}", addresses.node_id), security.connectors.clone(), Handle::current()),
+            cores(),
+            &Handle::current(),
+        );
+        security.attach(&driver, &config.cluster_id);
+        let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config);
+        let endpoints = Endpoints::new(&config, &addresses, security.connectors.clone());
+        let registry = Registry::start(&driver, &config, endpoints.clone(), cores());
+        if let Some((bound, port)) = registry_port.zip(security.registry.clone()) {
+            let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
+            registry::serve(
+                bound.sockets,
+                port,
+                Arc::clone(&registry),
+                allowed_hosts,
+                descriptors.shares.registry_connections,
+            );
+        }
+        if let Some((bound, port)) = http.zip(security.http.clone()) {
+            let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
+            let lag = LagMonitor::start(Arc::clone(&driver), endpoints.clone(), config.groups.lag_interval_ms);
+            let view = NodeView {
+                config,
+                addresses: addresses.clone(),
+                endpoints,
+                lag,
+                driver: Arc::clone(&driver),
+                registry: Arc::clone(&registry),
+                security: Arc::clone(&security),
+            };
+            let pages = HttpState::new(&view, Arc::clone(&net), counters, descriptors, registry, security);
+            http::serve(bound.sockets, port, pages, routes(view), allowed_hosts);
+        }
+        tokio::spawn(serve_when_ready(Arc::clone(&net), driver.state(), brokers));
+        driver.step([Input::Start(scan)]);
+        // Serve controller listeners immediately, because other nodes may join and wait for this controller while it
+        // starts.
+        net.serve(ListenerType::Controller, controllers);
+        Ok((Services { driver, net, stop_timeout }, addresses))
+    }
+}
+
+/// The parts of a running node that its shutdown needs.
+#[derive(Debug)]
+struct Services {
+    driver: Arc<Driver>,
+    net: Arc<Net>,
+    /// How long the shutdown waits for the core.
+    stop_timeout: Duration,
+}
+
+/// A node running in this process, on threads of its own. Its futures run on any executor. Dropping it is like
+/// [`Self::kill`], but blocks.
+#[derive(Debug)]
+pub struct RunningNode {
+    services: Services,
+    state: watch::Receiver<NodeState>,
+    addresses: Addresses,
+    threads: NodeThreads,
+}
+
+impl RunningNode {
+    /// Starts a node, which serves clients once it is [ready](Self::ready).
+    ///
+    /// The ports are bound first, so that a port conflict is reported before log recovery. If a joining node has new
+    /// log directories and no configured cluster id, it then waits to learn that id from a controller. The node's
+    /// HTTP port, if any, also serves the router that `routes` returns.
+    ///
+    /// # Errors
+    /// [`NodeError`].
+    pub async fn start(
+        config: NodeConfig,
+        routes: impl FnOnce(NodeView) -> Router + Send + 'static,
+    ) -> Result<Self, NodeError> {
+        PreparedNode::bind(config).await?.start(1, routes).await
+    }
+
+    /// Waits until the node has finished starting.
+    ///
+    /// # Errors
+    /// The core hit a fatal error, or the node id is taken.
+    pub async fn ready(&mut self) -> Result<(), NodeError> {
+        match &*self.state.wait_for(|state| *state != NodeState::Starting).await.map_err(|_| driver_gone())? {
+            NodeState::Failed(reason) => Err(NodeError::Failed(reason.clone())),
+            NodeState::IdTaken => Err(NodeError::IdTaken),
+            NodeState::Starting | NodeState::Ready | NodeState::Stopped(_) => Ok(()),
+        }
+    }
+
+    /// Whether the node has started and has not yet stopped or failed.
+    #[must_use]
+    pub fn is_ready(&self) -> bool {
+        *self.state.borrow() == NodeState::Ready
+    }
+
+    /// Returns the addresses that the node listens on.
+    #[must_use]
+    pub const fn addresses(&self) -> &Addresses {
+        &self.addresses
+    }
+
+    /// Returns a future that resolves when startup ends. Its output is `true` if the node became ready. The future does
+    /// not borrow the node.
+    pub fn became_ready(&self) -> impl Future<Output = bool> + Send + 'static {
+        let mut state = self.state.clone();
+        async move { state.wait_for(|state| *state != NodeState::Starting).await.is_ok_and(|it| *it == NodeState::Ready) }
+    }
+
+    /// Waits until the core hits a fatal error, and returns that error.
+    pub async fn failed(&self) -> NodeError {
+        let mut state = self.state.clone();
+        match state.wait_for(|state| matches!(state, NodeState::Failed(_))).await.as_deref() {
+            Ok(NodeState::Failed(reason)) => NodeError::Failed(reason.clone()),
+            Ok(_) | Err(_) => driver_gone(),
+        }
+    }
+
+    /// Stops immediately, like a killed process. The next start recovers the logs.
+    pub async fn kill(self) {
+        drop(self.services);
+        self.threads.stop().await;
+    }
+
+    /// Shuts down gracefully: transfers leadership, completes pending requests, writes checkpoints and marks the log
+    /// directories as cleanly shut down.
+    ///
+    /// # Errors
+    /// The shutdown did not complete. Acknowledged records are still safe: the next start recovers them.
+    pub async fn stop(self) -> Result<(), NodeError> {
+        self.shutdown(Input::Stop).await
+    }
+
+    /// Like [`Self::stop`], but without transferring leadership, for when the whole cluster is shutting down.
+    ///
+    /// # Errors
+    /// See [`Self::stop`].
+    pub async fn stop_with_cluster(self) -> Result<(), NodeError> {
+        self.shutdown(Input::StopWithCluster).await
+    }
+
+    async fn shutdown(self, input: Input) -> Result<(), NodeError> {
+        let stopped = self.threads.run(self.services.shutdown(input)).await;
+        self.threads.stop().await;
+        stopped.ok_or_else(driver_gone)?
+    }
+}
+
+impl Services {
+    async fn shutdown(self, input: Input) -> Result<(), NodeError> {
+        let mut state = self.driver.state();
+        self.driver.step([input]);
+        let has_ended = |state: &NodeState| !matches!(state, NodeState::Starting | NodeState::Ready);
+        let ended =
+            tokio::time::timeout(self.stop_timeout, async { state.wait_for(has_ended).await.map(|it| it.clone()) })
+                .await;
+        let ended = ended.map_err(|_| NodeError::StopTimedOut(self.stop_timeout))?.map_err(|_| driver_gone())?;
+        self.net.shutdown(CONNECTION_DRAIN_TIMEOUT).await;
+        match ended {
+            NodeState::Stopped(broker_epoch) => {
+                let storage = Arc::clone(self.driver.storage());
+                let stopped = tokio::task::spawn_blocking(move || storage.stop(broker_epoch)).await;
+                Ok(stopped.map_err(|_| driver_gone())??)
+            }
+            NodeState::Failed(reason) => Err(NodeError::Failed(reason)),
+            NodeState::IdTaken => Err(NodeError::IdTaken),
+            NodeState::Starting | NodeState::Ready => Err(driver_gone()),
+        }
+    }
+}
+
+/// Binds the schema registry's port, if any, and stores the actual port in `config`. Failing to bind the default port
+/// is not fatal, because other registries and Apache Flink also use that port.
+async fn bind_registry(config: &mut RegistryConfig) -> Result<Option<bind::Bound>, ListenError> {
+    let Some((host, port)) = &mut config.listener else { return Ok(None) };
+    match bind::bind("the schema registry", host, *port, HTTP_BACKLOG).await {
+        Ok(bound) => {
+            *port = bound.port();
+            Ok(Some(bound))
+        }
+        Err(error) if config.is_listener_explicit => Err(error),
+        Err(error) => {
+            tracing::warn!(
+                "Starting without the schema registry: {error}. Choose another port with --registry-port N, or pass \
+                 --no-registry"
+            );
+            Ok(None)
+        }
+    }
+}
+
+/// Returns the id of the existing cluster to join, or an empty string if this node should create a cluster. Only a
+/// controller creates one. Fails on a controller whose static quorum has several voters, because such a quorum needs a
+/// configured cluster id.
+async fn cluster_to_join(config: &NodeConfig, connectors: &Connectors) -> Result<String, NodeError> {
+    if config.is_controller && config.quorum.voters.len() > 1 {
+        return Err(NodeError::NoClusterId(proposed_id(config)));
+    }
+    let controllers: Vec<Endpoint> = if config.is_controller {
+        config.quorum.bootstrap.clone()
+    } else {
+        config.quorum.endpoints().cloned().collect()
+    };
+    if controllers.is_empty() {
+        return Ok(String::new());
+    }
+    // Use only the controller connector, because these endpoints are known to be controller listeners.
+    let connectors = Connectors { brokers: connectors.controllers.clone(), ..connectors.clone() };
+    Ok(find_cluster(&connectors, &controllers, NO_CONTROLLER_ADVICE).await?.id)
+}
+
+/// Derives a cluster id from the voter set, so that every voter's error message suggests the same id.
+fn proposed_id(config: &NodeConfig) -> Uuid {
+    let mut voters: Vec<String> =
+        config.quorum.voters.iter().map(|(id, endpoint)| format!("{id}@{endpoint}")).collect();
+    voters.sort();
+    let half = |salt: u8| {
+        let mut hasher = std::hash::DefaultHasher::new();
+        (salt, &voters).hash(&mut hasher);
+        u128::from(hasher.finish())
+    };
+    Uuid::from_u128(half(0) << 64 | half(1))
+}
+
+fn driver_gone() -> NodeError {
+    NodeError::Failed("the node's driver ended unexpectedly".to_owned())
+}
+
+/// Starts accepting on broker listeners once the node is ready. Until then, clients wait in the listen queue.
+async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, sockets: Sockets) {
+    if state.wait_for(|state| *state != NodeState::Starting).await.is_ok_and(|state| *state == NodeState::Ready) {
+        net.serve(ListenerType::Broker, sockets);
+    }
+}
+
+fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<LogManager, StartError> {
+    let setup = LogManagerConfig {
+        log_dirs: config.log_dirs.iter().map(PathBuf::from).collect(),
+        metadata_log_dir: Some(PathBuf::from(&config.metadata_log_dir)),
+        node_id: config.node_id,
+        cluster_id: Some(config.cluster_id.clone()).filter(|id| !id.is_empty()),
+        journal: JournalConfig::default(),
+        reserve_bytes: RESERVE_BYTES,
+    };
+    let disk: Arc<dyn Disk> = Arc::new(RetryingDisk(Arc::clone(descriptors)));
+    if let Some(metadata) = inspect_takeover(disk.as_ref(), &setup)? {
+        check_takeover(config, &metadata).map_err(StartError)?;
+    }
+    LogManager::start_with_open_files(disk, Arc::clone(&descriptors.open_files), setup, &mut random::id)
+}
+
+fn limits(config: &NodeConfig, shares: Shares) -> Limits {
+    let count = |descriptors| u32::try_from(descriptors).unwrap_or(u32::MAX);
+    Limits {
+        max_frame_bytes: config.socket_request_max_bytes as usize,
+        max_memory_bytes: config.request_memory_max_bytes,
+        max_idle: config
+            .connections_max_idle_ms
+            .map_or(NO_IDLE_TIMEOUT, |ms| Duration::from_millis(ms).min(NO_IDLE_TIMEOUT)),
+        max_unauthenticated_frame_bytes: config.security.sasl_max_receive_bytes.min(config.socket_request_max_bytes)
+            as usize,
+        authentication_timeout_ms: config.security.authentication_timeout_ms,
+        max_page_partitions: config.max_request_partition_size_limit,
+        max_connections: config.max_connections.min(count(shares.client_connections)),
+        max_total_connections: count(shares.client_connections + shares.node_connections),
+        max_connections_per_ip: config.max_connections_per_ip,
+        send_buffer_bytes: config
+            .socket_send_buffer_bytes
+            .filter(|_| is_configured(config, "socket.send.buffer.bytes")),
+        receive_buffer_bytes: config
+            .socket_receive_buffer_bytes
+            .filter(|_| is_configured(config, "socket.receive.buffer.bytes")),
+    }
+}
+
+/// Effectively infinite, but small enough not to overflow any clock.
+const NO_IDLE_TIMEOUT: Duration = Duration::from_secs(365 * 86_400);
+
+/// Whether `key` is set explicitly. Socket buffer sizes apply only in that case, because the kernel's autotuning
+/// outperforms Kafka's defaults.
+fn is_configured(config: &NodeConfig, key: &str) -> bool {
+    config.properties.contains_key(key)
+}
+
+/// Returns the number of available CPU cores, which is also the number of network threads.
+#[must_use]
+pub fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}

@@ -1,0 +1,207 @@
+//! A client connection to another node. It has one request in flight at a time, at the highest version that both nodes
+//! support. It is set up by [`ottla_client::transport`], like the connections of the client library.
+
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::io;
+use std::ops::RangeInclusive;
+use std::pin::pin;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use ottla_client::transport::{Connector, Stream};
+use ottla_client::{Address, ConnectionError};
+use ottla_engine::peer::Endpoint;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
+use ottla_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
+use ottla_protocol::messages::{
+    ApiKey, ApiVersionsRequest, DescribeQuorumRequest, DescribeQuorumResponse, RequestBody, ResponseBody,
+};
+use ottla_protocol::wire::{DecodeError, EncodeError};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+use crate::frame::FrameReader;
+use crate::frame::budget::Budget;
+
+/// The maximum response size. Expected responses are much smaller.
+const MAX_RESPONSE_BYTES: usize = 256 * 1024 * 1024;
+/// The first ApiVersions version that includes the client software name. Later versions add nothing that a node needs.
+const API_VERSIONS_VERSION: i16 = 3;
+
+/// The reason a request to another node failed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum PeerError {
+    /// The connection could not be established or authenticated.
+    #[error("{0}")]
+    Unreachable(ConnectionError),
+    /// The connection broke, or the node closed it.
+    #[error("connection lost: {0}")]
+    Broken(#[from] io::Error),
+    /// The response did not arrive in time.
+    #[error("the request timed out")]
+    TimedOut,
+    /// The response is not a valid Kafka frame.
+    #[error("the peer does not speak the Kafka protocol")]
+    NotKafka,
+    /// The response cannot be decoded.
+    #[error("cannot decode the response: {0}")]
+    Decode(#[from] DecodeError),
+    /// The response does not match the request, or is followed by unexpected bytes.
+    #[error("the response does not match the request")]
+    UnexpectedResponse,
+    /// The peer does not support the API, or has no version in common with this node.
+    #[error("the peer does not support {}", .0.name())]
+    UnsupportedApi(ApiKey),
+    /// The request cannot be represented in the negotiated version.
+    #[error("cannot encode the request in the negotiated version: {0}")]
+    Encode(#[from] EncodeError),
+}
+
+impl PeerError {
+    /// Whether the connection was refused, which means that no process is listening at the endpoint.
+    pub(crate) fn is_connection_refused(&self) -> bool {
+        matches!(self, Self::Unreachable(error) if error.is_refused())
+    }
+
+    /// Whether a certificate or a login was rejected, by either side.
+    pub(crate) const fn is_rejection(&self) -> bool {
+        matches!(self, Self::Unreachable(error) if error.is_rejection())
+    }
+
+    /// Whether the connection is still usable because nothing was sent.
+    pub(super) const fn leaves_connection_open(&self) -> bool {
+        matches!(self, Self::UnsupportedApi(_) | Self::Encode(_))
+    }
+}
+
+/// One connection to another node.
+#[derive(Debug)]
+pub struct Connection {
+    stream: Stream,
+    reader: FrameReader,
+    client_id: Arc<str>,
+    correlation_id: i32,
+    /// The versions that the peer supports, by API key.
+    supported: HashMap<i16, RangeInclusive<i16>>,
+}
+
+impl Connection {
+    /// Connects, authenticates and negotiates API versions.
+    ///
+    /// # Errors
+    /// [`PeerError`].
+    pub async fn open(connector: &Connector, to: &Endpoint, client_id: Arc<str>) -> Result<Self, PeerError> {
+        let address = Address { host: to.host.clone(), port: to.port };
+        let stream = Box::pin(connector.connect(&address)).await.map_err(PeerError::Unreachable)?;
+        // No memory budget is needed: only one response is read at a time, and its size is limited.
+        let reader = FrameReader::new(Budget::new(u64::MAX), MAX_RESPONSE_BYTES);
+        let mut connection = Self { stream, reader, client_id, correlation_id: 0, supported: HashMap::new() };
+        connection.supported = connection.fetch_api_versions().await?;
+        Ok(connection)
+    }
+
+    /// Sends a request and waits for its response. Record bytes in the response are shared with the frame, not copied.
+    ///
+    /// If this fails or is cancelled, the connection must be closed, unless the error occurred before anything was
+    /// sent.
+    ///
+    /// # Errors
+    /// [`PeerError`].
+    pub async fn send_request(&mut self, body: &RequestBody) -> Result<ResponseBody, PeerError> {
+        let api = body.api_key();
+        let supported = self.supported.get(&api.code()).ok_or(PeerError::UnsupportedApi(api))?;
+        let version = highest_common(&api.stable_versions(), supported).ok_or(PeerError::UnsupportedApi(api))?;
+        self.stream.reauthenticate_if_due().await.map_err(PeerError::Unreachable)?;
+        let response = self.exchange(version, body).await?;
+        self.decode(api, version, response)
+    }
+
+    /// Sends DescribeQuorum for the metadata log, which returns its voters and leader.
+    ///
+    /// # Errors
+    /// See [`Self::send_request`].
+    pub async fn describe_quorum(&mut self) -> Result<DescribeQuorumResponse, PeerError> {
+        let partitions = vec![PartitionData::default()];
+        let topic = TopicData { topic_name: "__cluster_metadata".to_owned(), partitions, ..Default::default() };
+        let request = DescribeQuorumRequest { topics: vec![topic], ..Default::default() };
+        let ResponseBody::DescribeQuorum(response) = self.send_request(&request.into()).await? else {
+            return Err(PeerError::UnexpectedResponse);
+        };
+        Ok(response)
+    }
+
+    /// Whether the peer supports any version of the API.
+    pub(crate) fn supports(&self, api: ApiKey) -> bool {
+        self.supported.contains_key(&api.code())
+    }
+
+    /// Whether both ends have the same IP address, which implies that the peer is on this machine.
+    ///
+    /// # Errors
+    /// The connection has broken.
+    pub(crate) fn is_local(&self) -> io::Result<bool> {
+        Ok(self.stream.local_addr()?.ip() == self.stream.peer_addr()?.ip())
+    }
+
+    /// Waits for the peer to close an idle connection.
+    pub(super) async fn closed(&mut self) {
+        // Unsolicited bytes also make the connection unusable, so treat them like EOF.
+        let _ = self.stream.read(&mut [0]).await;
+    }
+
+    async fn fetch_api_versions(&mut self) -> Result<HashMap<i16, RangeInclusive<i16>>, PeerError> {
+        let request = RequestBody::ApiVersions(ApiVersionsRequest {
+            client_software_name: "ottla".to_owned(),
+            client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
+            ..Default::default()
+        });
+        let mut version = API_VERSIONS_VERSION;
+        let mut response = self.exchange(version, &request).await?;
+        // A node that does not support this version sends its error as a version 0 response (KIP-511). Retry with
+        // version 0, which every node supports.
+        if response.get(4..6) == Some(&ErrorCode::UnsupportedVersion.code().to_be_bytes()) {
+            version = 0;
+            response = self.exchange(version, &request).await?;
+        }
+        let ResponseBody::ApiVersions(response) = self.decode(ApiKey::ApiVersions, version, response)? else {
+            return Err(PeerError::UnexpectedResponse);
+        };
+        Ok(response.api_keys.iter().map(|api| (api.api_key, api.min_version..=api.max_version)).collect())
+    }
+
+    /// Sends a request, and reads the next frame.
+    async fn exchange(&mut self, version: i16, body: &RequestBody) -> Result<Bytes, PeerError> {
+        self.correlation_id = self.correlation_id.wrapping_add(1);
+        let header = RequestHeader {
+            api_key: body.api_key(),
+            version,
+            correlation_id: self.correlation_id,
+            client_id: Some(self.client_id.to_string()),
+        };
+        let frame = encode_request(&header, body)?;
+        self.stream.write_all(&frame.to_bytes()).await?;
+        self.stream.flush().await?;
+        let Self { stream, reader, .. } = self;
+        loop {
+            if let Some(frame) = reader.next_frame().map_err(|_| PeerError::NotKafka)? {
+                return if reader.is_between_frames() { Ok(frame.bytes) } else { Err(PeerError::UnexpectedResponse) };
+            }
+            match poll_fn(|cx| reader.fill(|mut buffer| pin!(stream.read_buf(&mut buffer)).poll(cx))).await? {
+                0 => return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into()),
+                bytes => reader.commit(bytes),
+            }
+        }
+    }
+
+    fn decode(&self, api: ApiKey, version: i16, frame: Bytes) -> Result<ResponseBody, PeerError> {
+        let (correlation_id, body) = decode_response(api, version, frame)?;
+        if correlation_id == self.correlation_id { Ok(body) } else { Err(PeerError::UnexpectedResponse) }
+    }
+}
+
+fn highest_common(ours: &RangeInclusive<i16>, theirs: &RangeInclusive<i16>) -> Option<i16> {
+    let (lowest, highest) = (*ours.start().max(theirs.start()), *ours.end().min(theirs.end()));
+    (lowest <= highest).then_some(highest)
+}

@@ -1,0 +1,167 @@
+//! The registry's HTTP port. Routing is part of `ottla-registry`; this module reads requests and limits their size and
+//! duration.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::{Body, Bytes, HttpBody as _};
+use axum::extract::{Request as AxumRequest, State};
+use axum::http::request::Parts;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse as _, Response as AxumResponse};
+use futures_util::StreamExt as _;
+use ottla_registry::{HttpRequest, MAX_BODY_BYTES, Request, Response};
+use tokio::net::TcpListener;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, timeout_at};
+
+use super::{REQUEST_TIMEOUT, Registry, overloaded};
+use crate::http_listener::{AllowedHosts, ConnectionLimits, serve_router};
+use crate::security::http::{Client, HttpPort, Peer};
+
+/// Bodies up to this size need no permit, because the connection limit already bounds their total memory.
+const SMALL_BODY_BYTES: usize = 64 * 1024;
+/// The number of larger bodies that may be in memory at once.
+const MAX_LARGE_BODIES: usize = 8;
+/// How long a connection may be idle before it is closed. Serializers keep their connections open, but send nothing
+/// once they have cached their schemas.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
+#[derive(Debug)]
+struct Port {
+    security: Arc<HttpPort>,
+    registry: Arc<Registry>,
+    allowed_hosts: AllowedHosts,
+    large_bodies: Semaphore,
+}
+
+/// Serves the REST API until the runtime shuts down.
+pub(crate) fn serve(
+    sockets: Vec<TcpListener>,
+    security: Arc<HttpPort>,
+    registry: Arc<Registry>,
+    allowed_hosts: AllowedHosts,
+    max_connections: usize,
+) {
+    let port = Arc::new(Port {
+        security: Arc::clone(&security),
+        registry,
+        allowed_hosts,
+        large_bodies: Semaphore::new(MAX_LARGE_BODIES),
+    });
+    let limits = ConnectionLimits { max_connections, idle_timeout: Some(IDLE_TIMEOUT) };
+    serve_router(sockets, &security, &Router::new().fallback(handle).with_state(port), limits);
+}
+
+async fn handle(State(port): State<Arc<Port>>, request: AxumRequest) -> AxumResponse {
+    let (parts, body) = request.into_parts();
+    let (Ok(response) | Err(response)) = port.respond(parts, body).await;
+    let status = StatusCode::from_u16(response.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
+    let counters = &port.registry.counters;
+    counters.requests.fetch_add(1, Ordering::Relaxed);
+    if status.is_server_error() {
+        counters.server_errors.fetch_add(1, Ordering::Relaxed);
+    }
+    let mut response = (status, [(header::CONTENT_TYPE, response.content_type)], response.body).into_response();
+    if status == StatusCode::UNAUTHORIZED {
+        port.security.add_challenges(response.headers_mut());
+    }
+    response
+}
+
+impl Port {
+    async fn respond(&self, mut parts: Parts, body: Body) -> Result<Response, Response> {
+        self.allowed_hosts.check_for_services(&parts.headers).map_err(|advice| Response::error(403, advice))?;
+        check_origin(&parts)?;
+        // Authenticate first, so that an unauthenticated client cannot make the node read or parse a body.
+        let peer = parts.extensions.remove::<Arc<Peer>>().expect("serve_router adds the peer to every request");
+        let client = peer.authenticate(&parts.headers).await;
+        let client =
+            client.map_err(|rejection| Response::error(rejection.status().as_u16().into(), rejection.message()))?;
+        if !body.is_end_stream() {
+            return Box::pin(self.respond_with_body(parts, body, client)).await;
+        }
+        let request = parse(&parts, &[])?;
+        match self.registry.respond_immediately(&request, &client) {
+            Some(response) => Ok(response),
+            None => Box::pin(self.registry.handle(request, client, Instant::now() + REQUEST_TIMEOUT)).await,
+        }
+    }
+
+    async fn respond_with_body(&self, parts: Parts, body: Body, client: Client) -> Result<Response, Response> {
+        let deadline = Instant::now() + REQUEST_TIMEOUT;
+        let (body, _permit) = self.read(body, deadline).await?;
+        let request = self.registry.on_thread(deadline, move || parse(&parts, &body)).await??;
+        self.registry.handle(request, client, deadline).await
+    }
+
+    /// Reads a request body. For a large body, also returns a permit, which is acquired only after more than
+    /// `SMALL_BODY_BYTES` have arrived.
+    async fn read(&self, body: Body, deadline: Instant) -> Result<(Vec<u8>, Option<SemaphorePermit<'_>>), Response> {
+        let (mut chunks, mut bytes, mut permit) = (body.into_data_stream(), Vec::new(), None);
+        let timed_out = |_| Response::error(408, "The request body did not arrive in time");
+        while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(timed_out)? {
+            let chunk =
+                chunk.map_err(|error| Response::error(400, &format!("Cannot read the request body: {error}")))?;
+            let size_bytes = bytes.len() + chunk.len();
+            if size_bytes > MAX_BODY_BYTES {
+                return Err(too_large());
+            }
+            if size_bytes > SMALL_BODY_BYTES && permit.is_none() {
+                permit = timeout_at(deadline, self.large_bodies.acquire()).await.map_err(|_| overloaded())?.ok();
+            }
+            bytes.extend_from_slice(&chunk);
+        }
+        Ok((bytes, permit))
+    }
+}
+
+impl Registry {
+    /// Handles an in-process request whose sender was already authenticated on another port.
+    pub(crate) async fn call(
+        self: &Arc<Self>,
+        client: Client,
+        request: AxumRequest<Bytes>,
+    ) -> Result<Response, Response> {
+        let ((parts, body), deadline) = (request.into_parts(), Instant::now() + REQUEST_TIMEOUT);
+        if body.len() > MAX_BODY_BYTES {
+            return Err(too_large());
+        }
+        let request = self.on_thread(deadline, move || parse(&parts, &body)).await??;
+        match self.respond_immediately(&request, &client) {
+            Some(response) => Ok(response),
+            None => self.handle(request, client, deadline).await,
+        }
+    }
+}
+
+fn too_large() -> Response {
+    Response::error(413, &format!("The request body is larger than {MAX_BODY_BYTES} bytes"))
+}
+
+/// Rejects a write from a web page of another origin. CORS alone does not prevent such writes: if a POST has no content
+/// type, browsers send it to any address, including `localhost`, with no preflight request.
+fn check_origin(parts: &Parts) -> Result<(), Response> {
+    let Some(origin) = text(parts, header::ORIGIN).filter(|_| !parts.method.is_safe()) else { return Ok(()) };
+    let authority = origin.split_once("://").map(|(_, authority)| authority);
+    let is_same_origin = parts.headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin")
+        || authority.is_some_and(|authority| Some(authority) == text(parts, header::HOST));
+    if is_same_origin { Ok(()) } else { Err(Response::error(403, "Cross-origin requests cannot write schemas")) }
+}
+
+fn parse(parts: &Parts, body: &[u8]) -> Result<Request, Response> {
+    Request::parse(&HttpRequest {
+        method: parts.method.as_str(),
+        path: parts.uri.path(),
+        query: parts.uri.query().unwrap_or_default(),
+        content_type: text(parts, header::CONTENT_TYPE),
+        accept: text(parts, header::ACCEPT),
+        body,
+    })
+}
+
+fn text(parts: &Parts, name: header::HeaderName) -> Option<&str> {
+    parts.headers.get(name)?.to_str().ok()
+}

@@ -1,0 +1,348 @@
+//! Authenticates HTTP requests as the users of the Kafka listeners, and authorizes them with the same ACLs.
+//!
+//! A port requires the same credentials as a Kafka listener with the same security protocol. With SASL, the
+//! `Authorization` header determines the principal, but the client must still present a certificate if the port
+//! requires one. Without SASL, the certificate determines the principal.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use ottla_access::acl::{Acls, Action, Operation, ResourceType};
+use ottla_access::scram::ScramMechanism;
+use ottla_access::{Principal, SecurityProtocol};
+use ottla_engine::config::Properties;
+use ottla_engine::metadata::image::SecurityMetadata;
+use ottla_sasl::server::{self, Environment, Inspection, Step};
+use ottla_sasl::{Mechanism, client};
+use parking_lot::Mutex;
+
+use super::listener::{CLIENT_AUTH, requires_certificate};
+use super::login::{Attempt, Logins};
+use super::{ListenerSecurity, Shared};
+use crate::driver::{NodeState, wall};
+use crate::security_error::SecurityError;
+
+/// How long a connection caches an accepted `Authorization` header, to avoid verifying it on every request.
+const LOGIN_REUSE_MS: i64 = 5_000;
+const BASIC_CHALLENGE: &str = r#"Basic realm="Ottla", charset="UTF-8""#;
+const BEARER_CHALLENGE: &str = r#"Bearer realm="Ottla""#;
+
+/// The security settings of the HTTP port or the schema registry's port.
+#[derive(Debug)]
+pub(crate) struct HttpPort {
+    pub(crate) listener: Arc<ListenerSecurity>,
+    requires_certificate: bool,
+    /// Whether the node has an authorizer, or authenticates clients on this port or on a broker listener.
+    pub(crate) is_node_secured: bool,
+    shared: Arc<Shared>,
+}
+
+/// One connection to an [`HttpPort`].
+#[derive(Debug)]
+pub(crate) struct Peer {
+    port: Arc<HttpPort>,
+    address: IpAddr,
+    /// The principal of the client certificate, or the anonymous one.
+    certified: Principal,
+    has_authenticated: AtomicBool,
+    last_login: Mutex<Option<Login>>,
+}
+
+/// An `Authorization` header that was accepted.
+#[derive(Debug)]
+struct Login {
+    digest: Vec<u8>,
+    principal: Principal,
+    valid_until_ms: i64,
+}
+
+/// The sender of an admitted request.
+#[derive(Debug, Clone)]
+pub struct Client {
+    principal: Principal,
+    peer: Arc<Peer>,
+    /// The ACLs when the request was admitted. `None` without an authorizer, or if the node had stopped.
+    metadata: Option<SecurityMetadata>,
+}
+
+/// The reason why a request is not admitted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Rejection {
+    /// The users and ACLs are not loaded.
+    NotReady,
+    NoCertificate,
+    /// The credentials are missing or wrong.
+    NoLogin,
+}
+
+impl HttpPort {
+    pub(super) fn new(
+        name: &str,
+        protocol: SecurityProtocol,
+        mut properties: Properties,
+        is_node_secured: bool,
+        shared: &Arc<Shared>,
+    ) -> Result<Self, SecurityError> {
+        let requires_certificate = requires_certificate(protocol, &properties);
+        if requires_certificate {
+            // Health probes have no client certificate, so make it optional in the handshake and enforce it per
+            // request.
+            properties.insert(CLIENT_AUTH.to_owned(), "requested".to_owned());
+        }
+        Ok(Self {
+            listener: Arc::new(ListenerSecurity::new(name, protocol, &properties, shared)?),
+            requires_certificate,
+            is_node_secured: is_node_secured || requires_certificate || protocol.uses_sasl(),
+            shared: Arc::clone(shared),
+        })
+    }
+
+    pub(crate) fn requires_authentication(&self) -> bool {
+        self.requires_certificate || self.listener.protocol.uses_sasl()
+    }
+
+    /// Returns whether this port uses TLS or requires authentication.
+    pub(crate) fn is_secured(&self) -> bool {
+        self.listener.protocol != SecurityProtocol::Plaintext
+    }
+
+    /// Returns how long a connection may stay open without authenticating.
+    pub(crate) fn authentication_timeout(&self) -> Duration {
+        self.shared.authentication_timeout()
+    }
+
+    /// Returns whether `ottla.http.anonymous.access` lists `feature`.
+    pub(crate) fn is_open(&self, feature: &str) -> bool {
+        self.shared.config.http_anonymous.iter().any(|it| it == feature)
+    }
+
+    /// Adds the `WWW-Authenticate` headers of a 401 response.
+    pub(crate) fn add_challenges(&self, headers: &mut HeaderMap) {
+        let Some(logins) = &self.listener.logins else { return };
+        headers.append(header::WWW_AUTHENTICATE, HeaderValue::from_static(BASIC_CHALLENGE));
+        if accepts_tokens(logins) {
+            headers.append(header::WWW_AUTHENTICATE, HeaderValue::from_static(BEARER_CHALLENGE));
+        }
+    }
+
+    fn is_metadata_loaded(&self) -> bool {
+        let is_loaded = |state: &NodeState| matches!(state, NodeState::Ready | NodeState::Stopped(_));
+        self.shared.driver().is_some_and(|driver| is_loaded(&driver.state().borrow()))
+    }
+}
+
+impl Peer {
+    pub(crate) fn new(port: Arc<HttpPort>, address: IpAddr, certified: Principal) -> Arc<Self> {
+        Arc::new(Self { port, address, certified, has_authenticated: false.into(), last_login: Mutex::default() })
+    }
+
+    pub(crate) fn port(&self) -> &HttpPort {
+        &self.port
+    }
+
+    /// Returns whether any request on this connection has been admitted.
+    pub(crate) fn has_authenticated(&self) -> bool {
+        self.has_authenticated.load(Ordering::Relaxed)
+    }
+
+    /// Determines who sent a request.
+    ///
+    /// # Errors
+    /// [`Rejection`].
+    pub(crate) async fn authenticate(self: Arc<Self>, headers: &HeaderMap) -> Result<Client, Rejection> {
+        let port = &self.port;
+        if (port.requires_authentication() || port.shared.config.authorizer.is_some()) && !port.is_metadata_loaded() {
+            return Err(Rejection::NotReady);
+        }
+        if port.requires_certificate && self.certified == Principal::anonymous() {
+            port.shared.audit.authentication_failed(&port.listener.name, self.address, None, "no client certificate");
+            return Err(Rejection::NoCertificate);
+        }
+        let principal = match &port.listener.logins {
+            Some(logins) => Box::pin(self.log_in(logins, headers)).await.ok_or(Rejection::NoLogin)?,
+            None => self.certified.clone(),
+        };
+        self.has_authenticated.store(true, Ordering::Relaxed);
+        let metadata = port.shared.config.authorizer.as_ref().and_then(|_| port.shared.metadata());
+        Ok(Client { principal, peer: self, metadata })
+    }
+
+    async fn log_in(&self, logins: &Arc<Logins>, headers: &HeaderMap) -> Option<Principal> {
+        // A missing header is not audited, because browsers send credentials only after a challenge.
+        let value = headers.get(header::AUTHORIZATION)?.as_bytes();
+        let (digest, now_ms) = (ScramMechanism::Sha256.hash(value), wall().get());
+        if let Some(principal) = self.reuse_login(&digest, now_ms) {
+            return Some(principal);
+        }
+        let is_enabled = |it: &Credentials| matches!(it, Credentials::Basic { .. }) || accepts_tokens(logins);
+        let Some(credentials) = Credentials::parse(value).filter(is_enabled) else {
+            let reason = "the Authorization header is malformed, or its scheme is not enabled";
+            logins.shared.audit.authentication_failed(&logins.listener, self.address, None, reason);
+            return None;
+        };
+        let (_, Step::Success(_, identity)) = logins.check(credentials, self.address).await else { return None };
+        let valid_until_ms = identity.expires_at_ms.unwrap_or(i64::MAX).min(now_ms.saturating_add(LOGIN_REUSE_MS));
+        *self.last_login.lock() = Some(Login { digest, principal: identity.principal.clone(), valid_until_ms });
+        Some(identity.principal)
+    }
+
+    /// A different `Authorization` header discards the cached login. Otherwise clients that share a proxy's connection
+    /// could test guesses against the cache, and bypass the limit on failed logins.
+    fn reuse_login(&self, digest: &[u8], now_ms: i64) -> Option<Principal> {
+        let mut last = self.last_login.lock();
+        *last = last.take().filter(|login| login.digest == digest && now_ms < login.valid_until_ms);
+        last.as_ref().map(|login| login.principal.clone())
+    }
+}
+
+impl Client {
+    /// Returns the authenticated principal, or the anonymous one.
+    #[must_use]
+    pub const fn principal(&self) -> &Principal {
+        &self.principal
+    }
+
+    /// Returns the address that the request came from.
+    #[must_use]
+    pub fn address(&self) -> IpAddr {
+        self.peer.address
+    }
+
+    /// Returns the ACLs at the time of the request. `None` without an authorizer, or if the node had stopped.
+    #[must_use]
+    pub fn acls(&self) -> Option<&Acls> {
+        self.metadata.as_ref().map(|metadata| &**metadata.acls())
+    }
+
+    /// Returns the login with which a Kafka client can act as this sender. `headers` must be those of its request.
+    /// Returns `None` if the port has no SASL, because such a port does not verify the `Authorization` header.
+    #[must_use]
+    pub fn login(&self, headers: &HeaderMap) -> Option<client::Login> {
+        self.peer.port.listener.logins.as_ref()?;
+        Some(match Credentials::parse(headers.get(header::AUTHORIZATION)?.as_bytes())? {
+            Credentials::Basic { user, password } => client::Login::Password { username: user, password },
+            Credentials::Bearer(token) => client::Login::Token(client::TokenSource::Fixed(token)),
+        })
+    }
+
+    /// Returns whether the sender has not authenticated.
+    #[must_use]
+    pub fn is_anonymous(&self) -> bool {
+        self.principal == Principal::anonymous()
+    }
+
+    /// Returns whether ACLs apply.
+    pub(crate) fn is_restricted(&self) -> bool {
+        self.peer.port.shared.config.authorizer.is_some()
+    }
+
+    /// Returns whether the ACLs allow an operation. A denial is not audited, so this suits the filtering of lists.
+    #[must_use]
+    pub fn may(&self, operation: Operation, resource_type: ResourceType, resource_name: &str) -> bool {
+        self.denying_rule(&self.action(operation, resource_type, resource_name)).is_none()
+    }
+
+    /// Like [`Self::may`], but audits a denial.
+    #[must_use]
+    pub fn authorize(&self, operation: Operation, resource_type: ResourceType, resource_name: &str) -> bool {
+        let (action, port) = (self.action(operation, resource_type, resource_name), &self.peer.port);
+        let Some(rule) = self.denying_rule(&action) else { return true };
+        port.shared.audit.action_denied(&port.listener.name, &action, &rule);
+        false
+    }
+
+    fn action<'a>(&'a self, operation: Operation, resource_type: ResourceType, resource_name: &'a str) -> Action<'a> {
+        Action { principal: &self.principal, host: self.peer.address, operation, resource_type, resource_name }
+    }
+
+    fn denying_rule(&self, action: &Action<'_>) -> Option<String> {
+        let authorizer = self.peer.port.shared.config.authorizer.as_ref()?;
+        let Some(metadata) = &self.metadata else { return Some("the node has stopped".to_owned()) };
+        let decision = authorizer.decide(metadata.acls(), action);
+        (!decision.is_allowed()).then(|| decision.to_string())
+    }
+}
+
+impl Rejection {
+    pub(crate) const fn status(self) -> StatusCode {
+        match self {
+            Self::NotReady => StatusCode::SERVICE_UNAVAILABLE,
+            Self::NoCertificate | Self::NoLogin => StatusCode::UNAUTHORIZED,
+        }
+    }
+
+    pub(crate) const fn message(self) -> &'static str {
+        match self {
+            Self::NotReady => "The node is not ready",
+            Self::NoCertificate => "This request needs a client certificate",
+            Self::NoLogin => "This request needs valid credentials",
+        }
+    }
+}
+
+fn accepts_tokens(logins: &Logins) -> bool {
+    logins.config.mechanisms().contains(&Mechanism::OAuthBearer)
+}
+
+/// The content of an `Authorization` header (RFC 7617, RFC 6750).
+enum Credentials {
+    Basic { user: String, password: String },
+    Bearer(String),
+}
+
+impl Credentials {
+    fn parse(header: &[u8]) -> Option<Self> {
+        let (scheme, value) = str::from_utf8(header).ok()?.split_once(' ')?;
+        if scheme.eq_ignore_ascii_case("Basic") {
+            let decoded = String::from_utf8(STANDARD.decode(value.trim()).ok()?).ok()?;
+            let (user, password) = decoded.split_once(':')?;
+            Some(Self::Basic { user: user.to_owned(), password: password.to_owned() })
+        } else {
+            scheme.eq_ignore_ascii_case("Bearer").then(|| Self::Bearer(value.trim().to_owned()))
+        }
+    }
+}
+
+impl Attempt for Credentials {
+    fn method(&self) -> &'static str {
+        match self {
+            Self::Basic { .. } => "Basic",
+            Self::Bearer(_) => "Bearer",
+        }
+    }
+
+    fn inspect(&self, environment: Environment<'_>) -> Inspection {
+        match self {
+            Self::Basic { user, password } => server::inspect_password(user, password, environment),
+            Self::Bearer(token) => server::inspect_token(token, environment),
+        }
+    }
+
+    fn verify(&mut self, environment: Environment<'_>) -> Step {
+        let result = match self {
+            Self::Basic { user, password } => server::verify_password(user, password, environment),
+            Self::Bearer(token) => server::verify_token(token, environment),
+        };
+        result.map_or_else(Step::Failure, |identity| Step::Success(Vec::new(), identity))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn authorization_headers_are_parsed() {
+        let Some(Credentials::Basic { user, password }) = Credentials::parse(b"basic  YTpiOmM=") else { panic!() };
+        assert_eq!((&*user, &*password), ("a", "b:c"));
+        assert!(matches!(Credentials::parse(b"Bearer x.y.z"), Some(Credentials::Bearer(token)) if token == "x.y.z"));
+        for header in [&b"Basic"[..], b"Basic !", b"Basic YQ==", b"Digest YTpi", b"Bearer \xff"] {
+            assert!(Credentials::parse(header).is_none(), "{header:?}");
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Detects anomaly A21: two members of a group owned the same partition at the same time.
+//!
+//! An overlap is allowed if one member's coordinator is isolated from the cluster. That coordinator does not know that
+//! it has been replaced and keeps accepting heartbeats, so its members keep partitions that the new coordinator assigns
+//! to other members. Committed offsets stay safe, because the old coordinator's members cannot commit.
+//!
+//! An overlap is also allowed if the coordinator that made a member's assignment is isolated, even if the member has
+//! since moved to the new coordinator. The isolated coordinator misses that member's heartbeats and evicts it. If the
+//! isolated node is elected leader again, the eviction is committed, as it would be in Apache Kafka. The member's
+//! partitions can then be reassigned while it still owns them.
+
+use std::collections::BTreeMap;
+
+use super::Anomaly;
+use crate::history::{History, OpKind, Operation};
+
+pub(super) fn check(history: &History) -> Vec<Anomaly> {
+    let mut owned: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
+    // Skip empty ownership periods. They occur when a member that was paused past its session timeout receives its
+    // assignment too late to own the partition.
+    for op in history.operations.iter().filter(|op| op.invoked < op.completed) {
+        if let OpKind::Own { group, tp, .. } = &op.kind {
+            owned.entry((group, tp)).or_default().push(op);
+        }
+    }
+    let mut found = Vec::new();
+    for ((group, tp), mut owners) in owned {
+        owners.sort_by_key(|op| op.invoked);
+        // Of the ownership periods visited so far, the one that ends last.
+        let mut last_to_end: Option<&Operation> = None;
+        for op in owners {
+            let overlapping = last_to_end.filter(|other| other.process != op.process && op.invoked < other.completed);
+            let is_exempt = overlapping.is_some_and(|it| is_excused(history, it, op) || is_excused(history, op, it));
+            if !history.exempts("A21", is_exempt)
+                && let Some(other) = overlapping
+            {
+                let detail = format!(
+                    "{tp} of {group} was owned by process {} from {} to {} us and by process {} from {} to {} us",
+                    other.process, other.invoked, other.completed, op.process, op.invoked, op.completed
+                );
+                found.push(Anomaly { code: "A21", name: "double-owner", detail });
+            }
+            if last_to_end.is_none_or(|other| other.completed < op.completed) {
+                last_to_end = Some(op);
+            }
+        }
+    }
+    found
+}
+
+/// Returns whether the coordinator that made the assignment in `one`, or that member's last coordinator, was isolated
+/// while the two ownership periods overlapped.
+fn is_excused(history: &History, one: &Operation, other: &Operation) -> bool {
+    let (invoked, completed) = (one.invoked.max(other.invoked), one.completed.min(other.completed));
+    let assigned_by = if let OpKind::Own { assigned_by, .. } = one.kind { assigned_by } else { None };
+    let was_isolated = |server| history.may_be_stale(&Operation { invoked, completed, server, ..one.clone() });
+    was_isolated(one.server) || was_isolated(assigned_by)
+}

@@ -1,0 +1,36 @@
+//! Detects anomaly A2: a value is stored at two offsets although its producer was idempotent or did not retry.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Anomaly;
+use crate::history::{History, OpKind};
+
+pub(super) fn check(history: &History) -> Vec<Anomaly> {
+    let mut may_repeat = BTreeSet::new();
+    for op in &history.operations {
+        if let OpKind::Send { values, is_exactly_once: false, .. } = &op.kind {
+            may_repeat.extend(values.iter().map(|(id, _)| *id));
+        }
+    }
+    let mut places: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    // A retry by topic name may reach a re-created topic, so each topic id may hold the value once.
+    for (tp, record) in history.observed_records().filter(|(tp, _)| tp.id.is_some()) {
+        if let Ok(value) = &record.value {
+            places.entry((value.id, tp.id)).or_default().insert((tp.clone(), record.offset));
+        }
+    }
+    places
+        .into_iter()
+        .filter(|((id, _), places)| {
+            let mut pairs = places.iter().zip(places.iter().skip(1));
+            !may_repeat.contains(id)
+                && pairs.any(|((tp, first), (other, second))| {
+                    tp != other || !history.may_have_forgotten(tp, *first, *second)
+                })
+        })
+        .map(|((id, _), places)| {
+            let places: Vec<_> = places.iter().map(|(tp, offset)| format!("{tp}@{offset}")).collect();
+            Anomaly { code: "A2", name: "duplicate", detail: format!("value {id} is at {}", places.join(" and ")) }
+        })
+        .collect()
+}

@@ -1,0 +1,72 @@
+//! Detects anomaly A19: OffsetFetch returned an offset other than the group's latest commit. An acknowledged commit
+//! must be returned until a later one replaces it, and a rejected commit must never be returned. An isolated or
+//! deposed coordinator may return a replaced commit, or none.
+//!
+//! The offsets in a transaction count as committed only if the transaction commits (I30 in `docs/simulator.md`).
+//! OffsetFetch must return them as soon as the producer has received the EndTxn response, even if the markers are still
+//! in flight. This holds because the members of a group with transactional commits set `require_stable` (KIP-447).
+
+use std::collections::BTreeMap;
+
+use super::Anomaly;
+use super::transactions::Transactions;
+use crate::history::{History, OpKind, Outcome};
+
+/// A commit that may have been stored.
+struct Stored {
+    offset: i64,
+    /// The earliest time at which the commit could have taken effect.
+    invoked: u64,
+    /// The latest such time. A commit with an unknown outcome has no such bound.
+    until: u64,
+}
+
+pub(super) fn check(history: &History) -> Vec<Anomaly> {
+    let mut commits: BTreeMap<_, Vec<Stored>> = BTreeMap::new();
+    for op in history.operations.iter().filter(|op| op.outcome != Outcome::Fail) {
+        if let OpKind::Commit { group, tp, offset } = &op.kind {
+            let until = if op.outcome == Outcome::Ok { op.completed } else { u64::MAX };
+            commits.entry((group, tp)).or_default().push(Stored { offset: *offset, invoked: op.invoked, until });
+        }
+    }
+    for it in Transactions::of(history).all.iter().filter(|it| it.is_committed() != Some(false)) {
+        let Some(input) = &it.transaction.input else { continue };
+        let invoked = it.transaction.commit_invoked.filter(|_| !it.is_exposed).unwrap_or(it.op.invoked);
+        let until = if it.op.outcome == Outcome::Ok && !it.is_exposed { it.op.completed } else { u64::MAX };
+        for (tp, offset) in &input.offsets {
+            commits.entry((&input.group, tp)).or_default().push(Stored { offset: *offset, invoked, until });
+        }
+    }
+    let mut found = Vec::new();
+    for op in &history.operations {
+        let OpKind::Committed { group, tp, offset: Some(returned) } = &op.kind else { continue };
+        let commits = commits.get(&(group, tp)).map_or(&[][..], Vec::as_slice);
+        if tp.id.is_none() {
+            continue;
+        }
+        let acknowledged = commits.iter().filter(|it| it.until < op.invoked);
+        // Among the commits acknowledged before the OffsetFetch was sent, take the latest start time. Any commit that
+        // completed before that start time has been replaced.
+        let replaced_until = acknowledged.map(|it| it.invoked).max();
+        let may_be_returned = |it: &&Stored| {
+            it.invoked <= op.completed && replaced_until.is_none_or(|replaced_until| it.until >= replaced_until)
+        };
+        let is_valid = match returned {
+            _ if history.exempts("A19", history.may_be_stale(op)) => {
+                *returned == -1 || commits.iter().any(|it| it.offset == *returned)
+            }
+            -1 => replaced_until.is_none(),
+            _ => commits.iter().filter(may_be_returned).any(|it| it.offset == *returned),
+        };
+        if !is_valid {
+            let last = commits.iter().rfind(|it| it.until < op.invoked).map(|it| it.offset);
+            let detail = format!(
+                "at {} us, {group} fetched committed offset {returned} for {tp}, but the last acknowledged commit was \
+                 {last:?}",
+                op.completed
+            );
+            found.push(Anomaly { code: "A19", name: "lost-commit", detail });
+        }
+    }
+    found
+}

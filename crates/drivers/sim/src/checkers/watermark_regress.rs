@@ -1,0 +1,60 @@
+//! Detects anomaly A18: a client saw an end offset, high watermark, last stable offset or log start offset decrease.
+//!
+//! With replication, the high watermark, last stable offset and log start offset are monotonic only per replica and
+//! incarnation. The reason is that followers learn these offsets from the leader, and a restarted replica starts from
+//! its checkpoints. The end offset from ListOffsets must be monotonic across replicas (KIP-207), unless it comes from
+//! an isolated leader that has been replaced.
+
+use std::collections::BTreeMap;
+
+use super::Anomaly;
+use crate::history::{History, OpKind, Server, Tp};
+
+/// The kind of offset, such as "high watermark", and the replica that reported it. The replica is `None` if the offset
+/// must be monotonic across replicas.
+type Field = (&'static str, Option<Server>);
+
+pub(super) fn check(history: &History) -> Vec<Anomaly> {
+    // The highest value seen, and when the field was last reported.
+    let mut highest: BTreeMap<(u32, &Tp, Field), (i64, u64)> = BTreeMap::new();
+    let mut found = Vec::new();
+    for op in &history.operations {
+        let server = op.server;
+        let (tp, fields) = match &op.kind {
+            OpKind::Poll { tp, response: Some(a), .. } => {
+                let fields = vec![
+                    (("high watermark", server), a.high_watermark),
+                    (("last stable offset", server), a.last_stable_offset),
+                    (("log start offset", server), a.log_start_offset),
+                ];
+                (tp, fields)
+            }
+            OpKind::EndOffset { tp, offset: Some(offset) } => {
+                let certain =
+                    (!history.exempts("A18", history.may_be_stale(op))).then_some((("end offset", None), *offset));
+                (tp, std::iter::once((("high watermark", server), *offset)).chain(certain).collect())
+            }
+            OpKind::StartOffset { tp, offset: Some(offset) } => (tp, vec![(("log start offset", server), *offset)]),
+            _ => continue,
+        };
+        if tp.id.is_none() {
+            continue;
+        }
+        for (field, value) in fields {
+            let (top, observed_at) = highest.entry((op.process, tp, field)).or_insert((value, op.completed));
+            // If the simulated disk dropped an fsync, the offset may decrease, but only down to the first lost offset.
+            let lost = history
+                .losses_of(tp)
+                .filter(|loss| *observed_at <= loss.observed_until && op.completed > loss.observed_until);
+            *top = lost.map(|loss| loss.from).fold(*top, i64::min);
+            if value < *top {
+                let (name, process) = (field.0, op.process);
+                let detail = format!("process {process} saw the {name} of {tp} decrease from {top} to {value}");
+                found.push(Anomaly { code: "A18", name: "watermark-regress", detail });
+            }
+            *top = (*top).max(value);
+            *observed_at = op.completed;
+        }
+    }
+    found
+}

@@ -1,0 +1,526 @@
+//! The history of client operations and their results. It is the only input of most checkers.
+
+mod describe;
+mod exemptions;
+mod incarnation;
+mod transaction;
+
+use std::cell::RefCell;
+use std::fmt;
+use std::sync::Arc;
+
+use ottla_protocol::ids::TopicId;
+use ottla_protocol::log::LogId;
+
+pub use self::exemptions::{Exemptions, Tally};
+pub use self::incarnation::TopicIncarnation;
+pub use self::transaction::{
+    LateRequest, Marker, ProducerIdentity, Transaction, TransactionInput, TransactionLog, TransactionalBatch,
+};
+
+/// A partition of a topic.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Tp {
+    /// The topic name.
+    pub topic: Arc<str>,
+    /// The partition index.
+    pub partition: i32,
+    /// The topic id. `None` if the request used only the name and that name does not identify exactly one topic
+    /// incarnation (see [`History::resolve_topic_ids`]).
+    pub id: Option<TopicId>,
+}
+
+impl Tp {
+    /// Returns whether `self` and `other` may refer to the same partition. An unknown topic id matches any id.
+    #[must_use]
+    pub fn may_equal(&self, other: &Self) -> bool {
+        self.has_same_name(other) && (self.id.is_none() || other.id.is_none() || self.id == other.id)
+    }
+
+    /// Returns whether `self` may refer to this log. An unknown topic id matches any id.
+    #[must_use]
+    pub fn may_be(&self, log: LogId) -> bool {
+        self.partition == log.partition.get() && self.id.is_none_or(|id| id == log.topic_id)
+    }
+
+    /// Returns whether `self` and `other` have the same topic name and partition index.
+    #[must_use]
+    pub fn has_same_name(&self, other: &Self) -> bool {
+        self.partition == other.partition && self.topic == other.topic
+    }
+}
+
+impl fmt::Display for Tp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.topic, self.partition)?;
+        self.id.map_or(Ok(()), |id| write!(f, "#{id}"))
+    }
+}
+
+/// A decoded record value. Each value belongs to exactly one `Send`, including its retries.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct Value {
+    /// Unique in the history.
+    pub id: u64,
+    /// The name of the topic that the value was sent to.
+    pub topic: Arc<str>,
+    /// The partition that the value was sent to.
+    pub partition: i32,
+}
+
+/// A record as received by a reader.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReadRecord {
+    /// The record's offset.
+    pub offset: i64,
+    /// The record's timestamp, in ms since the epoch.
+    pub timestamp: i64,
+    /// The decoded value, or the reason why no client could have sent it.
+    pub value: Result<Value, String>,
+}
+
+/// The result of a poll for one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PollResponse {
+    /// The records at or after the fetch offset.
+    pub records: Vec<ReadRecord>,
+    /// The high watermark (exclusive).
+    pub high_watermark: i64,
+    /// The last stable offset (exclusive).
+    pub last_stable_offset: i64,
+    /// The first offset that may be read.
+    pub log_start_offset: i64,
+    /// Whether the isolation level was `read_committed`. If so, `records` omits the records of aborted transactions.
+    pub is_read_committed: bool,
+}
+
+/// The request of an operation and its result.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum OpKind {
+    /// Produce one batch to one partition.
+    Send {
+        /// The target partition.
+        tp: Tp,
+        /// The value ids in order, each with its timestamp.
+        values: Vec<(u64, i64)>,
+        /// 0, 1, or -1 for all.
+        acks: i16,
+        /// Whether duplicates are ruled out, because the producer is idempotent or does not retry.
+        is_exactly_once: bool,
+        /// The offset of the first value, if the response had one.
+        base_offset: Option<i64>,
+    },
+    /// Read from an offset.
+    Poll {
+        /// The partition.
+        tp: Tp,
+        /// The fetch offset.
+        from: i64,
+        /// The result; `None` if the operation failed.
+        response: Option<PollResponse>,
+    },
+    /// Look up the end offset (the high watermark).
+    EndOffset {
+        /// The partition.
+        tp: Tp,
+        /// The returned offset; `None` if the operation failed.
+        offset: Option<i64>,
+    },
+    /// Look up the log start offset.
+    StartOffset {
+        /// The partition.
+        tp: Tp,
+        /// The returned offset; `None` if the operation failed.
+        offset: Option<i64>,
+    },
+    /// Look up the offset of the first record whose timestamp is at or after a target timestamp.
+    OffsetForTime {
+        /// The partition.
+        tp: Tp,
+        /// The target timestamp, in ms since the epoch.
+        timestamp: i64,
+        /// The returned offset and its record's timestamp; -1 if no record matches.
+        found: Option<(i64, i64)>,
+    },
+    /// Delete the records below an offset.
+    DeleteRecords {
+        /// The partition.
+        tp: Tp,
+        /// The first offset to keep, or -1 for the high watermark.
+        before: i64,
+        /// The returned low watermark.
+        low_watermark: Option<i64>,
+    },
+    /// Create a topic.
+    CreateTopic {
+        /// The topic name.
+        topic: Arc<str>,
+        /// The number of partitions.
+        partitions: i32,
+        /// The topic id, if the response had one.
+        id: Option<TopicId>,
+    },
+    /// Delete a topic.
+    DeleteTopic {
+        /// The topic name.
+        topic: Arc<str>,
+        /// The latest topic id known to the client.
+        id: TopicId,
+    },
+    /// Look up a topic by name.
+    DescribeTopic {
+        /// The topic name.
+        topic: Arc<str>,
+        /// The topic id; `None` if the topic does not exist.
+        id: Option<TopicId>,
+    },
+    /// Own a partition as a group member. Ownership starts with the assignment and ends when the member revokes the
+    /// partition, learns that it was lost, or may have exceeded its session or rebalance timeout.
+    Own {
+        /// The group.
+        group: Arc<str>,
+        /// The partition. It has no topic id if the group assigns by topic name.
+        tp: Tp,
+        /// The coordinator that assigned the partition. The operation's `server` is the member's last coordinator.
+        assigned_by: Option<Server>,
+    },
+    /// Send JoinGroup, SyncGroup, Heartbeat or ConsumerGroupHeartbeat.
+    JoinOrHeartbeat {
+        /// The group.
+        group: Arc<str>,
+        /// The member's id.
+        member: Arc<str>,
+        /// The returned generation or member epoch, if any.
+        epoch: Option<i32>,
+    },
+    /// Look up the epochs of a group.
+    DescribeGroup {
+        /// The group.
+        group: Arc<str>,
+        /// The group epoch.
+        epoch: Option<i32>,
+        /// The member ids with their epochs.
+        members: Vec<(Arc<str>, i32)>,
+    },
+    /// Commit an offset for a group.
+    Commit {
+        /// The group.
+        group: Arc<str>,
+        /// The partition.
+        tp: Tp,
+        /// The next offset to be read.
+        offset: i64,
+    },
+    /// Fetch a group's committed offset.
+    Committed {
+        /// The group.
+        group: Arc<str>,
+        /// The partition.
+        tp: Tp,
+        /// The returned offset; -1 if nothing is committed.
+        offset: Option<i64>,
+    },
+    /// Continue reading at another offset. Only copiers (consume-transform-produce clients) record this operation,
+    /// because they do not record `Own`. For other group members, `Own` marks where the position may jump.
+    Seek {
+        /// The partition.
+        tp: Tp,
+        /// The next offset to be read.
+        offset: i64,
+    },
+    /// Initialize a transactional producer. A fatal error while no transaction is open, such as a failed epoch bump, is
+    /// also recorded as this operation, with an unknown outcome.
+    InitTransactions {
+        /// The transactional id.
+        transactional_id: Arc<str>,
+        /// The returned producer id and epoch.
+        producer: Option<ProducerIdentity>,
+    },
+    /// Run a transaction from its beginning to its end.
+    Transaction(Box<Transaction>),
+}
+
+/// One incarnation of a machine's node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Server {
+    /// The machine's index.
+    pub machine: usize,
+    /// The incarnation number, which increases whenever the node starts or stops.
+    pub incarnation: u32,
+}
+
+/// How an operation ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Outcome {
+    /// The operation succeeded.
+    Ok,
+    /// The operation failed with an error that guarantees it had and will have no effect.
+    Fail,
+    /// The operation may or may not have taken effect: there was no response, or its error is ambiguous.
+    Unknown,
+}
+
+/// One client operation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Operation {
+    /// The id of the client process.
+    pub process: u32,
+    /// When the request was sent, in µs of simulation time.
+    pub invoked: u64,
+    /// When the response arrived or the client gave up, in µs of simulation time.
+    pub completed: u64,
+    /// How the operation ended.
+    pub outcome: Outcome,
+    /// The name of the protocol error, if any.
+    pub error: Option<&'static str>,
+    /// The replica that responded; `None` without replication.
+    pub server: Option<Server>,
+    /// The request and its result.
+    pub kind: OpKind,
+}
+
+/// The client operations of one simulation, with the context needed to check them.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct History {
+    /// Whether there are several nodes, so that a request may reach a former leader or coordinator.
+    pub is_cluster: bool,
+    /// Whether partitions have several replicas, so that a leader may wait for followers.
+    pub is_replicated: bool,
+    /// Whether the readers have read every partition to its end, after the last write.
+    pub is_drained: bool,
+    /// The operations, in completion order.
+    pub operations: Vec<Operation>,
+    /// All topic incarnations, in the order in which clients learned of them.
+    pub incarnations: Vec<TopicIncarnation>,
+    /// The data lost to dropped fsyncs.
+    pub losses: Vec<FsyncLoss>,
+    /// The periods in which machines had faults that can justify errors.
+    pub fault_windows: Vec<FaultWindow>,
+    /// The replicas that were emptied because their leader had deleted what they had, each with its new start offset.
+    pub resets: Vec<(LogId, i64)>,
+    /// The transactional requests that arrived late.
+    pub late_requests: Vec<LateRequest>,
+    /// The contents of each partition at the end, read directly from storage.
+    pub final_logs: Vec<(Tp, FinalLog)>,
+    /// What the checkers have exempted so far. See [`Self::exempts`].
+    pub exemptions: RefCell<Exemptions>,
+}
+
+/// Records lost in a power failure because of a dropped fsync, that is, an fsync that the disk reported as successful
+/// without persisting the data. Earlier records must survive. From the first lost offset onward the log may be
+/// truncated, and earlier responses about those offsets are invalid.
+///
+/// As in Kafka, recovery trusts the batches below the recovery point, so the log may instead keep a hole that the
+/// replica does not know of. Later responses about the offsets in the hole are then unreliable too, for two reasons.
+/// First, the replica may acknowledge a retry of a lost batch, because it detects duplicates from its producer state
+/// without reading the log. Second, an intact replica may serve the lost records, and the replica with the hole may
+/// then become the leader. The durability guarantees assume a disk that honors fsync.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FsyncLoss {
+    /// The partition.
+    pub tp: Tp,
+    /// The first offset that may have been lost.
+    pub from: i64,
+    /// The log end offset after recovery. The offsets from `from` up to this one (exclusive) may be a hole.
+    pub recovered_end: i64,
+    /// The latest time at which a response sent before the loss could have reached a client, in µs of simulation time.
+    pub observed_until: u64,
+}
+
+impl FsyncLoss {
+    /// Returns whether a response about `offset` that was received at `observed_at` may describe the log as it was
+    /// before this loss.
+    #[must_use]
+    pub const fn may_outdate(&self, offset: i64, observed_at: u64) -> bool {
+        let may_have_hole = self.from < self.recovered_end;
+        observed_at <= self.observed_until || (may_have_hole && offset < self.recovered_end)
+    }
+}
+
+/// The kind of fault in a fault window.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MachineFault {
+    /// The disk was full.
+    DiskFull,
+    /// The disk returned I/O errors until the node restarted.
+    DiskFailed,
+    /// Files of partition logs were damaged.
+    Damaged,
+    /// The node was down or shutting down.
+    Down,
+    /// The node was paused, or its network links were partitioned or slow.
+    Isolated,
+    /// The node led this partition according to its own metadata, although newer metadata had taken that leadership
+    /// away. This can outlast any fault of the node itself, because no node gets metadata while the quorum has no
+    /// leader.
+    DeposedLeader(LogId),
+    /// The same for a partition of `__consumer_offsets`.
+    DeposedCoordinator,
+    /// The node restarted before its full disk had let it create this log, and waited for a leader to copy it from.
+    MissingLog(LogId),
+}
+
+/// A period in which a machine had a fault. The checkers accept errors during this period that they would otherwise
+/// report as anomalies.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FaultWindow {
+    /// The machine's index.
+    pub machine: usize,
+    /// The kind of fault.
+    pub kind: MachineFault,
+    /// When the fault started, in µs of simulation time.
+    pub from: u64,
+    /// When service must be back to normal, in µs of simulation time.
+    pub until: u64,
+}
+
+impl FaultWindow {
+    /// Returns whether the operation was in flight during this window.
+    #[must_use]
+    pub const fn overlaps(&self, op: &Operation) -> bool {
+        self.from <= op.completed && self.until >= op.invoked
+    }
+}
+
+/// The contents of a partition's log at the end of the simulation.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct FinalLog {
+    /// The first offset that may be read.
+    pub log_start_offset: i64,
+    /// The offset that the next record would take.
+    pub log_end_offset: i64,
+    /// The highest log end offset that any replica had when it applied retention, or 0.
+    pub retention_end_offset: i64,
+    /// The most uncommitted offsets that any replica had when it applied retention.
+    pub retention_uncommitted: i64,
+    /// The size of the log's batches, including those below the log start offset that are still stored.
+    pub size_bytes: i64,
+    /// All records from the log start offset onward, in order.
+    pub records: Vec<ReadRecord>,
+    /// The transactions in the log, from offset 0 onward.
+    pub transactions: TransactionLog,
+    /// Whether only the latest record of each key must be present.
+    pub is_compacted: bool,
+    /// `retention.ms` of the topic, if any.
+    pub retention_ms: Option<i64>,
+    /// `retention.bytes` of the topic, if any.
+    pub retention_bytes: Option<i64>,
+    /// The simulated wall clock at the end, in ms since the epoch.
+    pub now: i64,
+}
+
+impl History {
+    /// Marks all acks=1 sends as having an unknown outcome. This is needed with replication, because a new leader may
+    /// lack those records and reuse their offsets.
+    pub fn discard_leader_only_acks(&mut self) {
+        for op in &mut self.operations {
+            if let OpKind::Send { acks: 1, base_offset, .. } = &mut op.kind {
+                (op.outcome, *base_offset) = (Outcome::Unknown, None);
+            }
+        }
+    }
+
+    /// Returns each send, whatever its outcome, with its partition, its values and its base offset if it has one.
+    pub fn sends(&self) -> impl Iterator<Item = (&Operation, &Tp, &[(u64, i64)], Option<i64>)> {
+        self.operations.iter().filter_map(|op| match &op.kind {
+            OpKind::Send { tp, values, base_offset, .. } => Some((op, tp, values.as_slice(), *base_offset)),
+            _ => None,
+        })
+    }
+
+    /// Returns each successful poll with its partition, fetch offset and result.
+    pub fn polls(&self) -> impl Iterator<Item = (&Operation, &Tp, i64, &PollResponse)> {
+        self.operations.iter().filter_map(|op| match &op.kind {
+            OpKind::Poll { tp, from, response: Some(response) } => Some((op, tp, *from, response)),
+            _ => None,
+        })
+    }
+
+    /// Returns each value that a `read_committed` poll returned, as (poll, partition, offset, value id).
+    pub fn committed_reads(&self) -> impl Iterator<Item = (&Operation, &Tp, i64, u64)> {
+        self.polls().filter(|(.., response)| response.is_read_committed).flat_map(|(op, tp, _, response)| {
+            response
+                .records
+                .iter()
+                .filter_map(move |record| Some((op, tp, record.offset, record.value.as_ref().ok()?.id)))
+        })
+    }
+
+    /// Returns the final log of a partition, unless its topic was deleted.
+    #[must_use]
+    pub fn final_log(&self, tp: &Tp) -> Option<&FinalLog> {
+        self.final_logs.iter().find(|(at, _)| at == tp).map(|(_, final_log)| final_log)
+    }
+
+    /// Returns all polled records, followed by the records of the final logs. A polled record is omitted if a dropped
+    /// fsync invalidated it, unless its value could not be decoded.
+    pub fn observed_records(&self) -> impl Iterator<Item = (&Tp, &ReadRecord)> {
+        let polled = self.polls().flat_map(|(op, tp, _, response)| {
+            let valid = response
+                .records
+                .iter()
+                .filter(|r| r.value.is_err() || !self.is_invalidated(tp, r.offset, op.completed));
+            valid.map(move |r| (tp, r))
+        });
+        polled.chain(self.final_logs.iter().flat_map(|(tp, final_log)| final_log.records.iter().map(move |r| (tp, r))))
+    }
+
+    /// Returns whether the responding machine was isolated or catching up after isolation during the operation, or was
+    /// deposed as the operation's leader or coordinator. Always false without replication. A leader or coordinator that
+    /// was replaced without noticing commits nothing, but can serve stale state: as in Apache Kafka, reads are served
+    /// without a lease.
+    #[must_use]
+    pub fn may_be_stale(&self, op: &Operation) -> bool {
+        let is_for_coordinator = matches!(
+            op.kind,
+            OpKind::Commit { .. }
+                | OpKind::Committed { .. }
+                | OpKind::Own { .. }
+                | OpKind::JoinOrHeartbeat { .. }
+                | OpKind::DescribeGroup { .. }
+        );
+        self.faults_of_server(op).any(|fault| match fault {
+            MachineFault::Isolated => true,
+            MachineFault::DeposedCoordinator => is_for_coordinator,
+            MachineFault::DeposedLeader(log) => !is_for_coordinator && op.kind.tp().is_some_and(|tp| tp.may_be(log)),
+            _ => false,
+        })
+    }
+
+    /// Returns whether the responding replica had this kind of fault during the operation.
+    #[must_use]
+    pub fn server_had_fault(&self, kind: MachineFault, op: &Operation) -> bool {
+        self.faults_of_server(op).any(|fault| fault == kind)
+    }
+
+    fn faults_of_server(&self, op: &Operation) -> impl Iterator<Item = MachineFault> {
+        let machine = op.server.map(|server| server.machine);
+        let windows = self.fault_windows.iter().filter(move |it| Some(it.machine) == machine && it.overlaps(op));
+        windows.map(|window| window.kind)
+    }
+
+    /// Returns whether a leader may have written a retry at offset `second` without knowing of the original at `first`.
+    /// As in Apache Kafka, a replica that was emptied has no producer state for the batches that it skipped.
+    #[must_use]
+    pub fn may_have_forgotten(&self, tp: &Tp, first: i64, second: i64) -> bool {
+        self.resets.iter().any(|(log, at)| tp.may_be(*log) && first < *at && *at <= second)
+    }
+
+    /// Counts an operation that the checker `code` examines, and returns `is_exempt`.
+    #[must_use]
+    pub fn exempts(&self, code: &'static str, is_exempt: bool) -> bool {
+        self.exemptions.borrow_mut().add(code, Tally { examined: 1, exempted: is_exempt.into() });
+        is_exempt
+    }
+
+    /// Returns whether a dropped fsync invalidates a response about `offset` that was received at `observed_at`.
+    #[must_use]
+    pub fn is_invalidated(&self, tp: &Tp, offset: i64, observed_at: u64) -> bool {
+        self.losses_of(tp).any(|loss| offset >= loss.from && loss.may_outdate(offset, observed_at))
+    }
+
+    /// Returns the fsync losses that may apply to this partition.
+    pub fn losses_of(&self, tp: &Tp) -> impl Iterator<Item = &FsyncLoss> {
+        self.losses.iter().filter(|loss| loss.tp.may_equal(tp))
+    }
+}

@@ -1,0 +1,44 @@
+//! Counts the operations that the checkers excuse, so that an exemption cannot grow unnoticed until it hides a bug.
+
+use std::collections::BTreeMap;
+
+/// The highest share of its operations that each checker may exempt in a sweep, in percent. Each limit is about a
+/// quarter above the share in clusters with three replicas. A checker that is not listed may exempt nothing.
+const LIMITS: [(&str, f64); 7] =
+    [("A14", 34.0), ("A18", 32.0), ("A19", 30.0), ("A21", 0.2), ("A27", 28.0), ("A32", 23.0), ("I32", 27.0)];
+
+/// The operations of one checker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Tally {
+    /// The operations that its property applies to.
+    pub examined: u64,
+    /// Those that it did not check, or checked less strictly.
+    pub exempted: u64,
+}
+
+impl Tally {
+    /// Returns the exempted share, from 0 to 100.
+    #[must_use]
+    pub fn percent(self) -> f64 {
+        100.0 * self.exempted as f64 / self.examined.max(1) as f64
+    }
+}
+
+/// The tallies of one or more simulations, by checker code.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Exemptions(BTreeMap<&'static str, Tally>);
+
+impl Exemptions {
+    /// Adds to the tally of the checker `code`.
+    pub fn add(&mut self, code: &'static str, tally: Tally) {
+        let total = self.0.entry(code).or_default();
+        total.examined += tally.examined;
+        total.exempted += tally.exempted;
+    }
+
+    /// Returns each checker's code and tally, and the highest share that it may exempt, in percent.
+    pub fn iter(&self) -> impl Iterator<Item = (&'static str, Tally, f64)> {
+        let limit = |code| LIMITS.iter().find(|(listed, _)| *listed == code).map_or(0.0, |(_, limit)| *limit);
+        self.0.iter().map(move |(code, tally)| (*code, *tally, limit(*code)))
+    }
+}

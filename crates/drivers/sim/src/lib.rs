@@ -1,0 +1,18 @@
+//! Deterministic simulation: the production engine and storage run under a virtual clock, on disks that lose writes,
+//! tear them and fail. One seed determines the whole run.
+#![allow(
+    clippy::wildcard_enum_match_arm,
+    reason = "each checker and client handles only some operations and responses"
+)]
+
+pub mod checkers;
+pub mod client;
+pub mod events;
+pub mod history;
+mod planned_topic;
+pub mod random;
+pub mod simulation;
+#[cfg(test)]
+mod tests;
+
+pub use simulation::{InjectedBug, Plan, Report, Simulation};

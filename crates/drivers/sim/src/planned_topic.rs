@@ -1,0 +1,47 @@
+//! A topic that a simulation creates.
+
+use std::sync::Arc;
+
+use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+
+/// A topic to be created.
+#[derive(Debug, Clone)]
+pub struct PlannedTopic {
+    /// The topic name.
+    pub name: Arc<str>,
+    /// The number of partitions.
+    pub partitions: i32,
+    /// The number of replicas per partition.
+    pub replication_factor: i16,
+    /// The topic-level config overrides.
+    pub configs: Vec<(&'static str, String)>,
+}
+
+impl PlannedTopic {
+    /// Returns whether the topic has `cleanup.policy=compact`.
+    #[must_use]
+    pub fn is_compacted(&self) -> bool {
+        self.configs.iter().any(|(name, value)| *name == "cleanup.policy" && value == "compact")
+    }
+
+    /// Returns a numeric config override.
+    pub(crate) fn setting(&self, key: &str) -> Option<i64> {
+        self.configs.iter().find(|(name, _)| *name == key).and_then(|(_, value)| value.parse().ok())
+    }
+
+    /// Returns the topic's entry in a CreateTopics request.
+    pub(crate) fn to_wire(&self) -> CreatableTopic {
+        let config = |(name, value): &(&str, String)| CreatableTopicConfig {
+            name: (*name).to_owned(),
+            value: Some(value.clone()),
+            ..Default::default()
+        };
+        CreatableTopic {
+            name: self.name.to_string(),
+            num_partitions: self.partitions,
+            replication_factor: self.replication_factor,
+            configs: self.configs.iter().map(config).collect(),
+            ..Default::default()
+        }
+    }
+}

@@ -1,0 +1,159 @@
+//! Requests between nodes. They are encoded in the wire format at the latest stable version.
+
+use bytes::Bytes;
+use ottla_engine::input::Input;
+use ottla_engine::peer::{Call, Endpoint};
+use ottla_protocol::frame::{RequestHeader, decode_request, decode_response, encode_request};
+use ottla_protocol::messages::ApiKey;
+
+use super::connections::{Caller, InFlightCall};
+use super::host::Host;
+use super::machine::{CLIENTS, CONTROLLER, Listener, Machine, OutgoingResponse, Task, host};
+use super::{ConnectionId, Packet, ScheduledEvent, Simulation};
+use crate::checkers::Anomaly;
+
+impl Simulation {
+    /// Sends a request from one node to another.
+    pub(super) fn call(&mut self, from: usize, call: Call) {
+        let Call { id: call, to, timeout_ms, mut body } = call;
+        let nodes = i32::try_from(self.machines.len()).unwrap_or(i32::MAX);
+        let is_first_incarnation = self.machines.get(from).is_some_and(|machine| machine.incarnation() == 1);
+        self.plan.bug.tamper_with_call(&mut body, nodes, is_first_incarnation);
+        let delay = self.network.between(20, 3_000);
+        let is_running = |(to, _): &(usize, Listener)| self.machines.get(*to).is_some_and(Machine::is_running);
+        let found = self.resolve(&to);
+        let Some((to, listener)) = found.filter(is_running) else {
+            if let Some((to, _)) = found {
+                let direction = (Host::Machine(from), Host::Machine(to));
+                let timeout_us = timeout_ms.unsigned_abs() * 1000;
+                if self.link_faults.is_blocked(direction) {
+                    return self.fail_call(from, Input::PeerResponse(call, None), timeout_us);
+                }
+                if self.network_faults.is_blocked(direction, self.now) {
+                    // "Connection refused" cannot cross a network partition. The call fails without a response when the
+                    // partition heals or the call times out, whichever comes first.
+                    let healed = self.network_faults.arrival(direction, self.now, self.now + delay, true) - self.now;
+                    return self.fail_call(from, Input::PeerResponse(call, None), healed.min(timeout_us));
+                }
+            }
+            return self.fail_call(from, Input::ConnectionRefused(call), delay);
+        };
+        let correlation_id = i32::try_from(call.number).unwrap_or(i32::MAX);
+        let header = RequestHeader {
+            api_key: body.api_key(),
+            version: *body.api_key().stable_versions().end(),
+            correlation_id,
+            client_id: Some(host(from)),
+        };
+        let frame = match encode_request(&header, &body) {
+            Ok(frame) => frame.to_bytes().slice(4..),
+            Err(error) => {
+                let detail = format!("{} cannot encode {body:?}: {error}", host(from));
+                self.anomalies.push(Anomaly { code: "L2", name: "unwritable-request", detail });
+                return self.fail_call(from, Input::PeerResponse(call, None), delay);
+            }
+        };
+        let link = (from, to, listener, call.link);
+        let id = match self.connections.links.get(&link) {
+            Some(id) => *id,
+            None => {
+                let incarnation = self.machines.get(to).map_or(0, |machine| machine.incarnation());
+                let id = self.connections.open(Caller::Node(from), to, incarnation, listener);
+                self.connections.links.insert(link, id);
+                id
+            }
+        };
+        if let Some(connection) = self.connections.get_mut(id) {
+            let deadline = self.now + timeout_ms.unsigned_abs() * 1000;
+            connection.in_flight.push_back(InFlightCall { call, correlation_id, deadline });
+            if !std::mem::replace(&mut connection.has_timeout_check, true) {
+                self.queue.push(deadline, ScheduledEvent::CallTimeout { connection: id });
+            }
+        }
+        self.send(id, Packet::Request(frame), delay);
+    }
+
+    /// Returns the machine and listener at an endpoint, if any.
+    pub(super) fn resolve(&self, endpoint: &Endpoint) -> Option<(usize, Listener)> {
+        let to = (0..self.machines.len()).find(|at| host(*at) == endpoint.host)?;
+        let listener = [CLIENTS, CONTROLLER].into_iter().find(|listener| listener.port == endpoint.port)?;
+        (listener == CLIENTS || to < self.plan.voters).then_some((to, listener))
+    }
+
+    /// Fails a call that was never sent, and notifies the node after `delay` µs.
+    fn fail_call(&mut self, from: usize, input: Input, delay: u64) {
+        let Some(machine) = self.machines.get(from) else { return };
+        let task = Task::Report(Box::new(input));
+        self.queue.push(
+            self.now + delay,
+            ScheduledEvent::Machine { machine: from, incarnation: machine.incarnation(), task },
+        );
+    }
+
+    /// Handles a request that has arrived from another node.
+    pub(super) fn on_node_request(&mut self, id: ConnectionId, frame: Bytes) {
+        let Some(connection) = self.connections.get_mut(id) else { return };
+        match decode_request(frame) {
+            Ok(request) => {
+                let (at, caller, origin) = (connection.machine, connection.caller, connection.origin.clone());
+                self.observe_request(at, caller.into(), &request.body);
+                self.record_late_markers(id, &request.body);
+                if let Some(body) = self.plan.bug.fake_call_response(&request.body) {
+                    let RequestHeader { correlation_id, version, .. } = request.header;
+                    let response = OutgoingResponse { connection: id, correlation_id, version, body: Some(body) };
+                    self.send_response(self.machines[at].incarnation(), response);
+                } else if let Some(machine) = self.machines.get_mut(at) {
+                    machine.on_request(self.now, self.epoch_ms, origin, request);
+                }
+            }
+            Err(error) => {
+                let detail = format!("{} sent an undecodable request: {error}", connection.origin.peer);
+                self.anomalies.push(Anomaly { code: "L2", name: "unreadable-request", detail });
+            }
+        }
+    }
+
+    /// Handles a response that has arrived at the calling node.
+    pub(super) fn on_node_response(&mut self, id: ConnectionId, api: ApiKey, version: i16, frame: Bytes) {
+        let Some(connection) = self.connections.get_mut(id) else { return };
+        let (Caller::Node(from), Some(next)) = (connection.caller, connection.in_flight.pop_front()) else { return };
+        let body = match decode_response(api, version, frame) {
+            Ok((correlation_id, body)) if correlation_id == next.correlation_id => Some(body),
+            other => {
+                let detail = format!("{} got an invalid response to {:?}: {other:?}", host(from), next.call);
+                self.anomalies.push(Anomaly { code: "L4", name: "unreadable-response", detail });
+                None
+            }
+        };
+        if let Some(machine) = self.machines.get_mut(from) {
+            machine.on_call_response(self.now, self.epoch_ms, next.call, body);
+        }
+    }
+
+    /// Closes the connection if a call has timed out, because that call blocks all later calls on the connection.
+    pub(super) fn check_call_timeouts(&mut self, id: ConnectionId) {
+        let Some(connection) = self.connections.get_mut(id) else { return };
+        match connection.in_flight.iter().map(|waiting| waiting.deadline).min() {
+            None => connection.has_timeout_check = false,
+            Some(deadline) if deadline > self.now => {
+                self.queue.push(deadline, ScheduledEvent::CallTimeout { connection: id });
+            }
+            Some(_) => self.disconnect(id),
+        }
+    }
+
+    /// Fails all in-flight calls of a closed connection.
+    pub(super) fn fail_in_flight_calls(
+        &mut self,
+        id: ConnectionId,
+        caller: Caller,
+        in_flight: impl IntoIterator<Item = InFlightCall>,
+    ) {
+        self.connections.links.retain(|_, open| *open != id);
+        let Caller::Node(from) = caller else { return };
+        let Some(machine) = self.machines.get_mut(from) else { return };
+        for waiting in in_flight {
+            machine.on_call_response(self.now, self.epoch_ms, waiting.call, None);
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! Reads the batches of a log and checks them against invariants I1, I3, I5, I7 and I23 (see `docs/simulator.md`).
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{Offset, ProducerId};
+use ottla_protocol::log::{AppendedBatch, EpochCache, LogId, LogState, ProducerState, ProducerTable, StorageErrorKind};
+use ottla_protocol::records::{BatchHeader, EndTxn, batches};
+use ottla_storage::LogManager;
+
+use super::raw::StoredBatch;
+use crate::checkers::Anomaly;
+
+/// The contents of a log when its node exited, and how much of it must survive the restart.
+#[derive(Debug)]
+pub(super) struct LogBeforeRestart {
+    pub(super) batches: Vec<StoredBatch>,
+    /// All offsets below this one were flushed.
+    pub(super) flushed: Offset,
+    /// Whether unflushed batches must survive too.
+    pub(super) loses_nothing: bool,
+    /// The first offset lost to a dropped fsync, if any.
+    pub(super) first_lost: Option<Offset>,
+}
+
+/// Maximum bytes per read.
+const LOAD_BYTES: u32 = 1 << 20;
+
+/// Returns all batches in a log's files, including those below the log start offset. Batches that the storage reports
+/// as corrupt are skipped.
+pub(super) fn load(manager: &LogManager, log: LogId) -> Bytes {
+    let mut all = Vec::new();
+    let mut from = Offset::ZERO;
+    loop {
+        match manager.load_records(log, from, LOAD_BYTES) {
+            Ok(bytes) => {
+                let complete: Vec<_> = batches(&bytes).map_while(Result::ok).collect();
+                let Some(next) = complete.last().map(|view| view.header().next_offset()).filter(|next| *next > from)
+                else {
+                    break;
+                };
+                let len: usize = complete.iter().map(|view| view.header().size_bytes as usize).sum();
+                all.extend_from_slice(bytes.get(..len).unwrap_or_default());
+                from = next;
+            }
+            Err(error) if error.kind == StorageErrorKind::Corrupt => from = from.next(),
+            Err(_) => break,
+        }
+    }
+    all.into()
+}
+
+/// Returns the batch headers and an anomaly for each batch that is out of order (I1) or corrupt (I3). Comparing two
+/// logs needs only their headers, because a header's CRC covers the records. The CRC does not cover the base offset, so
+/// that is checked separately: a batch whose base offset goes backward is reported and omitted.
+pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anomaly>) {
+    let mut headers: Vec<BatchHeader> = Vec::new();
+    let mut found = Vec::new();
+    for view in batches(bytes) {
+        match view {
+            Ok(view) => {
+                if let Err(error) = view.check_crc() {
+                    let detail =
+                        format!("{log}: the batch at {} fails its CRC check: {error}", view.header().base_offset);
+                    found.push(Anomaly { code: "I3", name: "stored-batch-broken", detail });
+                }
+                let end = headers.last().map_or(Offset::ZERO, BatchHeader::next_offset);
+                if view.header().base_offset < end {
+                    let detail =
+                        format!("{log}: a batch at {} follows one that ends at {end}", view.header().base_offset);
+                    found.push(Anomaly { code: "I1", name: "offsets-not-increasing", detail });
+                } else {
+                    headers.push(*view.header());
+                }
+            }
+            Err(error) => {
+                found.push(Anomaly { code: "I3", name: "stored-batch-broken", detail: format!("{log}: {error}") });
+                break;
+            }
+        }
+    }
+    (headers, found)
+}
+
+/// I5: the recovered log contains every batch that was flushed before the restart. With `loses_nothing`, it must
+/// contain the unflushed batches too. Leading segments that retention was about to delete may be missing. After a
+/// dropped fsync, only the offsets before the first lost one must survive.
+pub(super) fn compare(
+    log: LogId,
+    before_restart: &LogBeforeRestart,
+    log_start_offset: Offset,
+    after: &[BatchHeader],
+) -> Option<Anomaly> {
+    let LogBeforeRestart { batches, flushed, loses_nothing, first_lost } = before_restart;
+    // The recovered log may start later than before, because retention has run. It may also start earlier, because a
+    // deleted segment reappears if its rename was not durable.
+    let start = after.first().map_or(Offset::ZERO, |first| first.base_offset);
+    let recovered: BTreeMap<Offset, &BatchHeader> = after.iter().map(|header| (header.base_offset, header)).collect();
+    // Batches below the log start offset need not survive.
+    let is_required = |header: &&BatchHeader| header.base_offset >= start && header.next_offset() > log_start_offset;
+    let mut before = batches.iter().map(|stored| &stored.header).filter(is_required);
+    let lost = before.find(|header| recovered.get(&header.base_offset) != Some(header))?;
+    let is_guaranteed = *loses_nothing || lost.next_offset() <= *flushed;
+    let is_excused = first_lost.is_some_and(|first| lost.base_offset >= first);
+    (is_guaranteed && !is_excused).then(|| Anomaly {
+        code: "I5",
+        name: "recovery-lost-data",
+        detail: format!(
+            "{log}: the batch at {} is missing after the restart (flushed up to {flushed}, first offset lost to a \
+             dropped fsync: {first_lost:?})",
+            lost.base_offset
+        ),
+    })
+}
+
+/// I7: the producer state and leader epochs that were recovered when the log was opened match those from a full scan.
+/// Only logs that still start at offset 0 are checked.
+pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader]) -> Vec<Anomaly> {
+    let mut found = Vec::new();
+    let headers: Vec<_> = headers.iter().take_while(|h| h.base_offset < state.log_end_offset).collect();
+    if state.log_start_offset != Offset::ZERO || headers.first().is_some_and(|h| h.base_offset != Offset::ZERO) {
+        return found;
+    }
+    let mut producers = ProducerTable::default();
+    let mut epochs = EpochCache::default();
+    for header in headers {
+        if let Some(producer_id) = header.producer_id.filter(|_| header.attributes.is_control()) {
+            // The coordinator epoch is not in the header, and is not compared.
+            let (producer_epoch, timestamp) = (header.producer_epoch, header.max_timestamp);
+            let marker = EndTxn { producer_id, producer_epoch, coordinator_epoch: 0, timestamp };
+            producers.apply_marker(&marker, header.base_offset);
+        } else if let Ok(summary) = header.to_summary() {
+            producers.apply(&summary, header.base_offset);
+        }
+        if let Some(epoch) = header.leader_epoch {
+            epochs.assign(epoch, header.base_offset);
+        }
+    }
+    let recovered = state.derived.epochs();
+    if epochs != recovered {
+        let detail = format!(
+            "{log}: recovered leader epochs {:?}, but a scan gives {:?}",
+            recovered.entries(),
+            epochs.entries()
+        );
+        found.push(Anomaly { code: "I7", name: "epochs-differ", detail });
+    }
+    // Kafka's snapshot format has one timestamp per producer. A marker overwrites that timestamp, so the last batch's
+    // own timestamp cannot be recovered and is not compared.
+    let summarize = |(id, state): (ProducerId, &ProducerState)| {
+        let batch = state.batches.last().map(|batch| AppendedBatch { timestamp: state.last_timestamp, ..*batch });
+        (id, state.epoch, batch, state.current_txn_first_offset)
+    };
+    let last = |table: &ProducerTable| table.iter().map(summarize).collect::<Vec<_>>();
+    let recovered = state.derived.producers();
+    if last(&producers) != last(&recovered) {
+        let detail =
+            format!("{log}: recovered producers {:?}, but a scan gives {:?}", last(&recovered), last(&producers));
+        found.push(Anomaly { code: "I7", name: "producers-differ", detail });
+    }
+    found
+}
+
+/// I23: within one producer epoch, sequence numbers have no gaps or repeats.
+pub(super) fn compare_sequences(log: LogId, headers: &[BatchHeader]) -> Option<Anomaly> {
+    let mut expected = BTreeMap::new();
+    headers.iter().find_map(|header| {
+        let (producer, sequence) = header.producer_id.zip(header.base_sequence)?;
+        let next = sequence.advance_wrapping(header.record_count);
+        let expected = expected.insert((producer, header.producer_epoch), next).filter(|it| *it != sequence)?;
+        let detail =
+            format!("{log}@{}: producer {producer} has sequence {sequence}, not {expected}", header.base_offset);
+        Some(Anomaly { code: "I23", name: "sequence-broken", detail })
+    })
+}

@@ -1,0 +1,119 @@
+//! The end of a simulation: reads the final logs directly from storage and runs the checkers.
+
+use std::sync::Arc;
+
+use ottla_protocol::ids::{Offset, PartitionId};
+use ottla_protocol::log::LogId;
+
+use super::{Anomaly, Machine, PlannedTopic, Report, Simulation, dump};
+use crate::client::{Topic, value};
+use crate::history::{FinalLog, FsyncLoss, OpKind, Tp};
+
+impl Simulation {
+    pub(super) fn finish(mut self) -> Report {
+        for client in 0..self.clients.len() {
+            self.with_client(client, |client, io| client.end(io));
+        }
+        // Restore completion order, because some operations are recorded after their completion time.
+        self.history.operations.sort_by_key(|op| op.completed);
+        if self.plan.replication_factor() > 1 {
+            self.history.discard_leader_only_acks();
+        }
+        self.history.resolve_topic_ids();
+        self.resolve_losses();
+        self.history.resets = self.machines.iter().flat_map(|machine| machine.resets.clone()).collect();
+        let topics = std::mem::take(&mut self.topics);
+        for topic in &topics {
+            for partition in 0..topic.partitions {
+                let tp = Tp { topic: Arc::clone(&topic.name), partition, id: Some(topic.id) };
+                let log = LogId { topic_id: topic.id, partition: PartitionId::new(partition) };
+                let retentions = || self.machines.iter().filter_map(|machine| machine.retention_end_of(log));
+                let final_log = FinalLog {
+                    retention_end_offset: retentions().map(|(end, _)| end).max().map_or(0, Offset::get),
+                    retention_uncommitted: retentions().map(|(_, uncommitted)| uncommitted).max().unwrap_or(0),
+                    transactions: self.ledger.take(log),
+                    ..self.final_log(topic, &tp)
+                };
+                // Check sequence numbers only in logs from which no record was removed. A leader forgets a producer
+                // when the producer's last record is deleted, and then accepts any sequence number.
+                if !final_log.is_compacted
+                    && final_log.log_start_offset == 0
+                    && self.history.losses_of(&tp).next().is_none()
+                {
+                    self.anomalies.extend(self.check_sequences(topic, partition));
+                }
+                self.history.final_logs.push((tp, final_log));
+            }
+        }
+        self.anomalies.extend(crate::checkers::check(&self.history));
+        Report {
+            history: self.history,
+            anomalies: self.anomalies,
+            events: self.events,
+            crashes: self.machines.iter().map(Machine::crashes).sum(),
+            elapsed_us: self.now,
+        }
+    }
+
+    fn check_sequences(&self, topic: &Topic, partition: i32) -> Option<Anomaly> {
+        let leader = self.machines.get(self.leader_of(topic.id, partition)?)?;
+        let log = LogId { topic_id: topic.id, partition: PartitionId::new(partition) };
+        let (headers, _) = dump::headers(log, &leader.dump(topic.id, partition));
+        dump::compare_sequences(log, &headers)
+    }
+
+    fn resolve_losses(&mut self) {
+        for (log, from, end, at) in std::mem::take(&mut self.losses) {
+            // The checkers ignore topics that no client ever saw.
+            if let Some(incarnation) =
+                self.history.incarnations.iter().find(|incarnation| incarnation.id == log.topic_id)
+            {
+                let tp = Tp {
+                    topic: Arc::clone(&incarnation.topic),
+                    partition: log.partition.get(),
+                    id: Some(incarnation.id),
+                };
+                self.history.losses.push(FsyncLoss {
+                    tp,
+                    from: from.get(),
+                    recovered_end: end.get(),
+                    observed_until: at,
+                });
+            }
+        }
+    }
+
+    /// Reads the leader's log directly from storage.
+    fn final_log(&self, topic: &Topic, tp: &Tp) -> FinalLog {
+        let leader = self.leader_of(topic.id, tp.partition).unwrap_or(0);
+        let Some(machine) = self.machines.get(leader) else { return FinalLog::default() };
+        let bytes = machine.dump(topic.id, tp.partition);
+        let (mut records, next) = value::read(&bytes);
+        let start = self.history.operations.iter().filter_map(|op| match &op.kind {
+            OpKind::StartOffset { tp: at, offset: Some(offset) } if at == tp => Some(*offset),
+            OpKind::Poll { tp: at, response: Some(response), .. } if at == tp => Some(response.log_start_offset),
+            OpKind::DeleteRecords { tp: at, low_watermark: Some(low), .. } if at == tp => Some(*low),
+            _ => None,
+        });
+        let config = self.plan.topic(&topic.name);
+        let is_compacted = config.is_some_and(PlannedTopic::is_compacted);
+        // Retention may have advanced the log start offset past any value that a response reported, so also use the
+        // first offset in the files. A compacted log is the exception, because compaction removes leading records
+        // without advancing the log start offset.
+        let first = if is_compacted { 0 } else { machine.first_offset(topic.id, tp.partition) };
+        let start = start.max().unwrap_or(0).max(first);
+        records.retain(|record| record.offset >= start);
+        let setting = |key: &str| config.and_then(|topic| topic.setting(key));
+        FinalLog {
+            log_start_offset: start,
+            log_end_offset: next.unwrap_or(start),
+            records,
+            size_bytes: i64::try_from(bytes.len()).unwrap_or(i64::MAX),
+            is_compacted,
+            retention_ms: Some(setting("retention.ms").unwrap_or(604_800_000)).filter(|_| !is_compacted),
+            retention_bytes: setting("retention.bytes").filter(|_| !is_compacted),
+            now: self.wall(),
+            ..FinalLog::default()
+        }
+    }
+}

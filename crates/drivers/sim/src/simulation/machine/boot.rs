@@ -1,0 +1,182 @@
+//! Boots a machine: opens its log directories, builds its config and starts its node.
+//!
+//! The first `voters` machines are both brokers and controllers. In a manual simulation, they are controllers only. The
+//! remaining machines are brokers only.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ottla_engine::config::{NodeConfig, Properties};
+use ottla_engine::input::Input;
+use ottla_engine::node::{Node, NodeSetup};
+use ottla_protocol::ids::{NodeId, Uuid};
+use ottla_storage::{LogManager, LogManagerConfig};
+
+use super::super::InjectedBug;
+use super::{HOUSEKEEPING_US, Machine, NodeProcess, Task, VERIFY_METADATA_MS};
+use crate::checkers::Anomaly;
+use crate::client::SESSION_MS;
+use crate::random::Random;
+
+/// A listener of a machine's node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Listener {
+    pub(crate) name: &'static str,
+    pub(crate) port: u16,
+}
+
+/// The listener for clients and for replication.
+pub(crate) const CLIENTS: Listener = Listener { name: "PLAINTEXT", port: 9092 };
+/// The listener for the metadata quorum and for broker-to-controller requests. Only voters have it.
+pub(crate) const CONTROLLER: Listener = Listener { name: "CONTROLLER", port: 9093 };
+
+/// Returns the host name of a machine.
+pub(crate) fn host(at: usize) -> String {
+    format!("node-{}", at + 1)
+}
+
+impl Machine {
+    /// Starts the node. Returns an anomaly if startup fails.
+    pub(crate) fn boot(&mut self, now: u64, epoch_ms: i64) -> Option<Anomaly> {
+        self.incarnation += 1;
+        self.heal_disk();
+        self.forget_damaged_metadata();
+        let setup = self.setup();
+        let ids = &mut self.ids;
+        let mut fresh = || Uuid::random(|| (u128::from(ids.next()) << 64) | u128::from(ids.next()));
+        let startup_failure = |why: String| Some(Anomaly { code: "L5", name: "no-start", detail: why });
+        let manager = match LogManager::start(Arc::new(self.disk.clone()), setup, &mut fresh) {
+            Ok(manager) => manager,
+            Err(error) => return startup_failure(error.to_string()),
+        };
+        let incarnation_id = fresh();
+        let found = match self.scan_with_read_errors(|| manager.scan()) {
+            Ok(found) => found,
+            Err(error) => return startup_failure(error.to_string()),
+        };
+        let config = match NodeConfig::from_properties(self.properties(manager.cluster_id())) {
+            Ok(config) => config,
+            Err(errors) => return startup_failure(format!("{errors:?}")),
+        };
+        let seed = ((self.at as u128) << 96) | (u128::from(self.seed) << 32) | u128::from(self.incarnation);
+        let node = Node::new(NodeSetup { config, incarnation_id, seed });
+        self.process = Some(NodeProcess {
+            node,
+            manager,
+            started_at: now,
+            requests: BTreeMap::new(),
+            next_request: 0,
+            job_at: BTreeMap::new(),
+            report_at: BTreeMap::new(),
+            tick_at: None,
+            inbox: Vec::new(),
+            busy_until: 0,
+            is_serving: false,
+            is_stopping: false,
+            opened: BTreeMap::new(),
+            hit_disk_full: BTreeSet::new(),
+        });
+        self.tasks.push((now + HOUSEKEEPING_US, Task::Housekeeping));
+        self.step(now, epoch_ms, Input::Start(found));
+        None
+    }
+
+    pub(super) fn setup(&self) -> LogManagerConfig {
+        // A single node generates its own cluster id. The nodes of a cluster share a configured one.
+        let named = || Uuid::from_u128(u128::from(Random::stream(self.seed, "cluster").next()) << 64).to_string();
+        LogManagerConfig {
+            log_dirs: self.plan.log_dirs.iter().map(Into::into).collect(),
+            metadata_log_dir: None,
+            node_id: self.node_id(),
+            cluster_id: self.plan.is_cluster().then(named),
+            journal: self.plan.journal,
+            // Small enough that some runs use it up.
+            reserve_bytes: if self.plan.fills_up { 4096 } else { 0 },
+        }
+    }
+
+    pub(crate) fn node_id(&self) -> NodeId {
+        self.plan.node_id(self.at)
+    }
+
+    fn properties(&self, cluster_id: &str) -> Properties {
+        let mut properties = self.custom_properties.clone().unwrap_or_default();
+        let mut set = |key: &str, value: &str| {
+            properties.insert(key.to_owned(), value.to_owned());
+        };
+        set("node.id", &self.node_id().to_string());
+        set("ottla.cluster.id", cluster_id);
+        if self.plan.is_cluster() {
+            self.set_cluster_properties(&mut set);
+        }
+        if self.custom_properties.is_none() {
+            self.shorten_timeouts(&mut set);
+        }
+        if self.plan.is_manual {
+            set("ottla.log.scrub.bytes.per.second", "0");
+        }
+        properties
+    }
+
+    /// Shortens the default timeouts and intervals, so that a short simulation covers more behavior.
+    fn shorten_timeouts(&self, set: &mut impl FnMut(&str, &str)) {
+        set("log.retention.check.interval.ms", "1000");
+        set("log.cleaner.backoff.ms", "1000");
+        set("offsets.topic.num.partitions", "1");
+        set("group.initial.rebalance.delay.ms", "200");
+        set("group.min.session.timeout.ms", "100");
+        set("group.consumer.session.timeout.ms", &SESSION_MS.to_string());
+        set("group.consumer.heartbeat.interval.ms", "300");
+        if self.plan.transactions.is_some() {
+            set("transaction.state.log.num.partitions", "2");
+            set("transaction.state.log.replication.factor", &self.plan.replication_factor().to_string());
+            set("transaction.state.log.min.isr", "1");
+        }
+        if self.plan.bug == InjectedBug::VerificationIsSkipped {
+            set("transaction.partition.verification.enable", "false");
+        }
+        if self.seed.is_multiple_of(4) {
+            // Make the buffer too small for all keys, so that cleaning rounds stop before the end of the dirty range.
+            set("log.cleaner.dedupe.buffer.size", "1000");
+        }
+        if self.plan.damages_logs || self.seed.is_multiple_of(3) {
+            set("ottla.log.scrub.interval.ms", &Random::stream(self.seed, "scrubber").between(1000, 3000).to_string());
+            set("ottla.log.scrub.bytes.per.second", "67108864");
+        }
+        if self.plan.damages_metadata {
+            set("metadata.log.max.record.bytes.between.snapshots", &(1000 + self.seed % 7 * 1000).to_string());
+            set("internal.metadata.log.segment.bytes", "3000");
+            set("ottla.metadata.log.verify.interval.ms", &VERIFY_METADATA_MS.to_string());
+        }
+        if self.plan.is_cluster() {
+            set("broker.heartbeat.interval.ms", "300");
+            set("broker.session.timeout.ms", "1500");
+            set("replica.lag.time.max.ms", "1500");
+            set("offsets.topic.replication.factor", &self.plan.replication_factor().to_string());
+        }
+    }
+
+    /// Sets the roles, listeners and quorum properties of a cluster node.
+    fn set_cluster_properties(&self, set: &mut impl FnMut(&str, &str)) {
+        let address = |listener: Listener, at| format!("{}:{}", host(at), listener.port);
+        let local = |listener: Listener| format!("{}://{}", listener.name, address(listener, self.at));
+        set("controller.listener.names", CONTROLLER.name);
+        if self.at < self.plan.voters && self.plan.is_manual {
+            set("process.roles", "controller");
+            set("listeners", &local(CONTROLLER));
+        } else if self.at < self.plan.voters {
+            set("process.roles", "broker,controller");
+            set("listeners", &format!("{},{}", local(CLIENTS), local(CONTROLLER)));
+        } else {
+            set("process.roles", "broker");
+            set("listeners", &local(CLIENTS));
+        }
+        let controllers = (0..self.plan.voters).map(|at| address(CONTROLLER, at));
+        if self.plan.voters > 1 || self.plan.is_manual {
+            let voters = controllers.enumerate().map(|(at, address)| format!("{}@{address}", self.plan.node_id(at)));
+            set("controller.quorum.voters", &voters.collect::<Vec<_>>().join(","));
+        } else if self.at > 0 {
+            set("controller.quorum.bootstrap.servers", &controllers.collect::<Vec<_>>().join(","));
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! Executes disk jobs on the real storage, where an injected bug may alter the job or its report. Reports are delivered
+//! in order per log, except those of flushes.
+
+use std::collections::btree_map::Entry;
+use std::path::PathBuf;
+
+use ottla_engine::input::Input;
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId};
+
+use super::super::{InjectedBug, Observation, compaction, dump};
+use super::log_aliases::LogAliases;
+use super::{Machine, OpenedLog, Task};
+
+impl Machine {
+    /// Executes a disk job and schedules its report.
+    pub(super) fn run_job(&mut self, now: u64, job: DiskJob) {
+        let log = job.ordering_key().filter(|_| !self.plan.reorders_flushes(&job));
+        if let Some(report) = self.execute(job) {
+            self.schedule_report(now, log, Input::Disk(report));
+        }
+    }
+
+    /// Schedules an input for the node after a short delay, preserving the order of inputs for the same log.
+    pub(super) fn schedule_report(&mut self, now: u64, log: Option<LogId>, input: Input) {
+        let Some(process) = &mut self.process else { return };
+        let delay = self.delays.between(5, 600);
+        let at = match log {
+            Some(log) => {
+                let last = process.report_at.entry(log).or_insert(0);
+                *last = (now + delay).max(*last + 1);
+                *last
+            }
+            None => now + delay,
+        };
+        self.tasks.push((at, Task::Report(Box::new(input))));
+    }
+
+    fn execute(&mut self, mut job: DiskJob) -> Option<DiskReport> {
+        let requested = job.clone();
+        if self.plan.transactions.is_some() {
+            self.transactional_batches.on_job(&job);
+        }
+        if self.plan.bug != InjectedBug::None
+            && let Some(fake_report) = self.tamper_with_job(&mut job)
+        {
+            return fake_report;
+        }
+        self.track_high_watermark(&job);
+        let original = self.log_aliases.redirect(&mut job);
+        let mut report = match job {
+            DiskJob::Clean(clean) => self.clean(&clean, original.unwrap_or(clean.log))?,
+            job => self.execute_with_read_errors(job)?,
+        };
+        if let Some(original) = original {
+            LogAliases::restore(&mut report, original);
+        }
+        self.track_report(&requested, &report);
+        self.transactional_batches.on_report(&report);
+        if self.plan.bug != InjectedBug::None {
+            self.tamper_with_report(&requested, &mut report);
+        }
+        self.observe_job(requested, &report);
+        Some(report)
+    }
+
+    /// Tracks high watermarks and collects truncations below them for check I14.
+    fn track_high_watermark(&mut self, job: &DiskJob) {
+        let Some(process) = &mut self.process else { return };
+        match job {
+            DiskJob::UpdateHighWatermark(log, to) => {
+                if let Some(opened) = process.opened.get_mut(log) {
+                    opened.high_watermark = *to;
+                }
+            }
+            DiskJob::Truncate(log, to) => {
+                let committed = process.opened.get(log).map(|opened| opened.high_watermark);
+                self.truncations
+                    .extend(committed.filter(|committed| to < committed).map(|committed| (*log, *to, committed)));
+            }
+            DiskJob::MarkStray(log) => {
+                process.opened.remove(log);
+                self.log_history.mark_stray(*log);
+            }
+            _ => {}
+        }
+    }
+
+    /// Updates each log's offsets from a report, and checks recovery when a log is first opened.
+    fn track_report(&mut self, job: &DiskJob, report: &DiskReport) {
+        let Some(process) = &mut self.process else { return };
+        match (job, report) {
+            (DiskJob::Open(open), DiskReport::Opened(log, Ok(state))) => {
+                let log_dirs = process.manager.describe_log_dirs();
+                let path = log_dirs.into_iter().find(|log_dir| log_dir.id == state.log_dir).map(|log_dir| log_dir.path);
+                let path = PathBuf::from(path.unwrap_or_default()).join(format!("{}-{}", open.topic, log.partition));
+                let (start, end) = (state.log_start_offset, state.log_end_offset);
+                let opened = OpenedLog {
+                    path,
+                    log_dir: state.log_dir,
+                    start,
+                    end,
+                    high_watermark: Offset::ZERO,
+                    node_high_watermark: Offset::ZERO,
+                };
+                // Opening a log that is already open only queries its end offset.
+                if let Entry::Vacant(entry) = process.opened.entry(*log) {
+                    entry.insert(opened);
+                    self.check_recovery(*log, state);
+                }
+            }
+            (DiskJob::RebuildMetadataLog(rebuild), DiskReport::MetadataLogRebuilt(state)) => {
+                self.track_report(
+                    &DiskJob::Open(rebuild.open.clone()),
+                    &DiskReport::Opened(LogId::METADATA, state.clone()),
+                );
+            }
+            (DiskJob::Truncate(..) | DiskJob::TruncateFully(..), DiskReport::Opened(log, done)) => {
+                if let (Some(opened), Ok(state)) = (process.opened.get_mut(log), done) {
+                    (opened.start, opened.end) = (state.log_start_offset, state.log_end_offset);
+                    opened.high_watermark = opened.high_watermark.min(state.log_end_offset);
+                }
+                if let DiskJob::TruncateFully(_, at) = job {
+                    self.resets.push((*log, at.get()));
+                }
+                self.log_history.truncated(*log, done, self.disk_faults.lying_syncs_ppm > 0);
+            }
+            (_, DiskReport::Appended(log, Ok(done))) => {
+                process.opened.entry(*log).and_modify(|opened| opened.end = done.log_end_offset);
+            }
+            (_, DiskReport::LogStartAdvanced(log, Ok(start))) => {
+                process.opened.entry(*log).and_modify(|opened| opened.start = *start);
+            }
+            (_, DiskReport::RetentionApplied(log, Ok(passes))) => {
+                if let Some((opened, pass)) = process.opened.get_mut(log).zip(passes.last()) {
+                    opened.start = pass.log_start_offset;
+                    let (end, uncommitted) = self.retention_ends.entry(*log).or_default();
+                    *end = opened.end.max(*end);
+                    *uncommitted = (opened.end.get() - opened.high_watermark.get()).max(*uncommitted);
+                }
+            }
+            (_, DiskReport::Flushed(log, Ok(flushed))) => self.log_history.flushed(*log, flushed.up_to),
+            (_, DiskReport::Deleted(log, _)) => {
+                process.opened.remove(log);
+            }
+            _ => {}
+        }
+    }
+
+    /// Runs a compaction round and checks its result (I36).
+    fn clean(&mut self, clean: &LogClean, original: LogId) -> Option<DiskReport> {
+        let process = self.process.as_ref()?;
+        let before = (!self.plan.is_manual).then(|| dump::load(&process.manager, clean.log));
+        let is_partial = before.iter().filter(|_| self.log_history.damaged.contains_key(&original)).any(|before| {
+            let ends = dump::headers(clean.log, before).0.into_iter().map(|header| header.next_offset());
+            ends.chain([Default::default()]).any(|offset| self.read_error(clean.log, offset).is_some())
+        });
+        let done = process.manager.clean(clean);
+        if done.is_err() {
+            self.log_history.half_cleaned.insert(original);
+        } else {
+            self.log_history.half_cleaned.remove(&original);
+        }
+        if let Ok(CleanReport { cleaned: Some(round), .. }) = &done {
+            self.log_history.cleaned.insert(original);
+            let after = dump::load(&process.manager, clean.log);
+            match before {
+                // The contents lack a damaged batch, which may be a key's latest record or a marker.
+                Some(_) if is_partial => {}
+                Some(before) => {
+                    self.anomalies.extend(compaction::compare(original, &before, &after, round.first_dirty_offset))
+                }
+                None => self.observe([Observation::Cleaned(self.at, original, round.first_dirty_offset, after)]),
+            }
+        }
+        Some(DiskReport::Cleaned(original, done))
+    }
+}

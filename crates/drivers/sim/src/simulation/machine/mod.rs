@@ -1,0 +1,530 @@
+//! A simulated machine: the real engine and storage on an in-memory disk that persists across crashes and restarts.
+
+mod boot;
+mod damaged_logs;
+mod disk_bugs;
+mod jobs;
+mod log_aliases;
+mod metadata_faults;
+mod observed;
+mod recovery;
+#[cfg(test)]
+mod scripted_faults;
+mod steps;
+mod uncommitted;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use bytes::Bytes;
+use ottla_engine::config::Properties;
+use ottla_engine::effect::{CheckJob, Effect, Response};
+use ottla_engine::input::{ConnectionId, Input, Origin, Request, RequestId};
+use ottla_engine::node::Node;
+use ottla_engine::peer::{Call, CallId};
+use ottla_protocol::frame::DecodedRequest;
+use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId, Uuid};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch, Ticket};
+use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::records::check;
+use ottla_storage::{CrashKind, Disk as _, FaultPlan, LogManager, MemDisk, Operation};
+
+pub(super) use self::boot::{CLIENTS, CONTROLLER, Listener, host};
+use self::log_aliases::LogAliases;
+use self::metadata_faults::MetadataFaults;
+pub(super) use self::metadata_faults::{FileDamage, VERIFY_METADATA_MS};
+use self::recovery::LogHistory;
+use self::uncommitted::UncommittedBatches;
+use super::plan::Plan;
+use super::{Observation, dump};
+use crate::checkers::Anomaly;
+use crate::random::Random;
+
+/// Interval of storage housekeeping, in µs.
+const HOUSEKEEPING_US: u64 = 3_000_000;
+
+/// Work that a machine schedules for itself.
+#[derive(Debug)]
+pub(crate) enum Task {
+    /// Execute a disk job.
+    Job(Box<DiskJob>),
+    /// Validate record batches.
+    Check(Ticket, Vec<CheckJob>),
+    /// Deliver an input to the node.
+    Report(Box<Input>),
+    /// Step the node with the inputs that arrived while it was busy.
+    Step,
+    /// Fire the node's timer that was set for this time.
+    Tick(u64),
+    /// Notify the node that a connection has closed.
+    Disconnected(ConnectionId, Listener),
+    /// Run storage housekeeping.
+    Housekeeping,
+}
+
+/// A response that the node has produced.
+#[derive(Debug)]
+pub(crate) struct OutgoingResponse {
+    pub(crate) connection: ConnectionId,
+    pub(crate) correlation_id: i32,
+    pub(crate) version: i16,
+    /// `None` if the node closes the connection instead of responding.
+    pub(crate) body: Option<ResponseBody>,
+}
+
+struct NodeProcess {
+    node: Node,
+    manager: LogManager,
+    started_at: u64,
+    /// The pending requests, each with its connection, correlation id and version.
+    requests: BTreeMap<RequestId, (ConnectionId, i32, i16)>,
+    next_request: u64,
+    /// The time of each log's last scheduled job, used to keep jobs in order. `report_at` does the same for reports.
+    job_at: BTreeMap<LogId, u64>,
+    report_at: BTreeMap<LogId, u64>,
+    tick_at: Option<u64>,
+    /// The inputs for the next step. Unless it is empty, a [`Task::Step`] is scheduled.
+    inbox: Vec<Input>,
+    /// When the last step ends.
+    busy_until: u64,
+    /// Whether the node has become ready. It stays set during shutdown.
+    is_serving: bool,
+    is_stopping: bool,
+    opened: BTreeMap<LogId, OpenedLog>,
+    /// Logs that hit a full disk in this incarnation. Used by the `FreeSpaceIsNotSeen` bug.
+    hit_disk_full: BTreeSet<LogId>,
+}
+
+/// A log that is open in the current incarnation.
+struct OpenedLog {
+    /// The directory with the log's files.
+    path: PathBuf,
+    /// The `directory.id` of its log directory.
+    log_dir: Uuid,
+    start: Offset,
+    end: Offset,
+    /// The last high watermark that has reached the storage.
+    high_watermark: Offset,
+    /// The node's own high watermark, which reaches the storage after the log's earlier disk jobs.
+    node_high_watermark: Offset,
+}
+
+pub(crate) struct Machine {
+    /// The machine's index in the simulation.
+    at: usize,
+    seed: u64,
+    plan: Plan,
+    /// The node's properties, if the code that drives a manual simulation supplied them.
+    custom_properties: Option<Properties>,
+    disk: MemDisk,
+    /// The active disk faults.
+    disk_faults: FaultPlan,
+    delays: Random,
+    step_times: Random,
+    ids: Random,
+    bug_random: Random,
+    incarnation: u32,
+    process: Option<NodeProcess>,
+    crashes: u32,
+    tasks: Vec<(u64, Task)>,
+    responses: Vec<OutgoingResponse>,
+    calls: Vec<Call>,
+    became_ready: bool,
+    became_stopped: bool,
+    events: Vec<String>,
+    observations: Vec<Observation>,
+    log_aliases: LogAliases,
+    log_history: LogHistory,
+    metadata_faults: MetadataFaults,
+    transactional_batches: UncommittedBatches,
+    truncations: Vec<(LogId, Offset, Offset)>,
+    /// The highest end offset and the most uncommitted offsets that each log had when retention was applied, across
+    /// incarnations.
+    retention_ends: BTreeMap<LogId, (Offset, i64)>,
+    /// The logs that were emptied, each with the offset at which it restarted.
+    pub(super) resets: Vec<(LogId, i64)>,
+    elections: Vec<i32>,
+    anomalies: Vec<Anomaly>,
+}
+
+impl Machine {
+    /// Creates the machine with index `at`. Its random streams do not depend on the number of machines.
+    pub(crate) fn new(seed: u64, plan: &Plan, at: usize) -> Self {
+        let stream = |name: &str| match at {
+            0 => Random::stream(seed, name),
+            _ => Random::stream(seed, &format!("{name} of machine {at}")),
+        };
+        Self {
+            at,
+            seed,
+            plan: plan.clone(),
+            custom_properties: None,
+            disk: MemDisk::new(if at == 0 { seed } else { stream("disk").next() }),
+            disk_faults: FaultPlan::default(),
+            delays: stream("delays"),
+            step_times: stream("step times"),
+            ids: stream("ids"),
+            bug_random: stream("plants"),
+            incarnation: 0,
+            process: None,
+            crashes: 0,
+            tasks: Vec::new(),
+            responses: Vec::new(),
+            calls: Vec::new(),
+            became_ready: false,
+            became_stopped: false,
+            events: Vec::new(),
+            observations: Vec::new(),
+            log_aliases: LogAliases::default(),
+            log_history: LogHistory::default(),
+            metadata_faults: MetadataFaults::default(),
+            transactional_batches: UncommittedBatches::default(),
+            truncations: Vec::new(),
+            retention_ends: BTreeMap::new(),
+            resets: Vec::new(),
+            elections: Vec::new(),
+            anomalies: Vec::new(),
+        }
+    }
+
+    pub(crate) const fn incarnation(&self) -> u32 {
+        self.incarnation
+    }
+
+    pub(crate) const fn crashes(&self) -> u32 {
+        self.crashes
+    }
+
+    pub(crate) const fn is_running(&self) -> bool {
+        self.process.is_some()
+    }
+
+    pub(crate) fn is_serving(&self) -> bool {
+        self.process.as_ref().is_some_and(|process| process.is_serving && !process.is_stopping)
+    }
+
+    /// Returns the node if it is running.
+    pub(crate) fn node(&self) -> Option<&Node> {
+        self.process.as_ref().map(|process| &process.node)
+    }
+
+    /// Returns whether a listener accepts requests. The controller listener does so from startup, before the node is
+    /// ready.
+    pub(crate) fn accepts_requests(&self, listener: Listener) -> bool {
+        self.process.as_ref().is_some_and(|process| process.is_serving || listener == CONTROLLER)
+    }
+
+    pub(crate) fn take_tasks(&mut self) -> Vec<(u64, Task)> {
+        std::mem::take(&mut self.tasks)
+    }
+
+    pub(crate) fn take_responses(&mut self) -> Vec<OutgoingResponse> {
+        std::mem::take(&mut self.responses)
+    }
+
+    /// Takes the node's pending requests to other nodes.
+    pub(crate) fn take_calls(&mut self) -> Vec<Call> {
+        std::mem::take(&mut self.calls)
+    }
+
+    pub(crate) const fn take_ready(&mut self) -> bool {
+        std::mem::replace(&mut self.became_ready, false)
+    }
+
+    pub(crate) const fn take_stopped(&mut self) -> bool {
+        std::mem::replace(&mut self.became_stopped, false)
+    }
+
+    pub(crate) fn take_anomalies(&mut self) -> Vec<Anomaly> {
+        std::mem::take(&mut self.anomalies)
+    }
+
+    /// Returns whether this log has ever lost data to a dropped fsync.
+    pub(crate) fn has_fsync_loss(&self, log: LogId) -> bool {
+        self.log_history.has_fsync_loss(log)
+    }
+
+    /// Takes the fsync losses of the logs opened since the previous call, as (log, first lost offset, recovered log end
+    /// offset).
+    pub(crate) fn take_losses(&mut self) -> Vec<(LogId, Offset, Offset)> {
+        self.log_history.take_losses()
+    }
+
+    /// Takes the truncations below the high watermark, as (log, target offset, high watermark).
+    pub(crate) fn take_truncations(&mut self) -> Vec<(LogId, Offset, Offset)> {
+        std::mem::take(&mut self.truncations)
+    }
+
+    /// Takes the transactional batches and markers that the high watermark has passed.
+    pub(crate) fn take_committed_batches(&mut self) -> Vec<(LogId, PendingBatch)> {
+        std::mem::take(&mut self.transactional_batches.committed)
+    }
+
+    /// Takes the epochs in which the node became the metadata quorum leader.
+    pub(crate) fn take_elections(&mut self) -> Vec<i32> {
+        std::mem::take(&mut self.elections)
+    }
+
+    pub(crate) fn take_events(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.events)
+    }
+
+    /// Stops the node immediately. `kind` determines which data survives on disk.
+    pub(crate) fn crash(&mut self, kind: CrashKind) {
+        self.crashes += 1;
+        self.terminate(kind);
+    }
+
+    fn terminate(&mut self, kind: CrashKind) {
+        self.snapshot_logs(kind == CrashKind::Process);
+        self.process = None;
+        self.incarnation += 1;
+        self.disk = self.disk.crash(kind);
+        self.detect_fsync_losses();
+    }
+
+    /// Fails every `operation` on paths that contain `path`. The fault lasts until the next restart or the drain phase.
+    pub(crate) fn break_disk(&mut self, now: u64, operation: Operation, path: &str) {
+        self.log_fault(now, format_args!("{operation:?} of {path} fails"));
+        self.disk_faults.failing = vec![(operation, path.to_owned())];
+        self.disk.set_faults(self.disk_faults.clone());
+    }
+
+    /// Returns whether some operations on the disk fail.
+    pub(crate) const fn has_failed_disk(&self) -> bool {
+        !self.disk_faults.failing.is_empty()
+    }
+
+    /// Makes the disk skip each fsync of a topic file with a probability of `ppm` parts per million, while reporting
+    /// success.
+    pub(crate) fn drop_fsyncs(&mut self, now: u64, ppm: u32) {
+        self.log_fault(now, format_args!("fsyncs are dropped"));
+        self.disk_faults.lying_syncs_ppm = ppm;
+        self.disk_faults.lying = vec![(Operation::Sync, "topic-".to_owned())];
+        self.disk.set_faults(self.disk_faults.clone());
+    }
+
+    /// Limits the disk's free space to `spare_bytes`.
+    pub(crate) fn fill_disk(&mut self, now: u64, spare_bytes: u64) {
+        self.log_fault(now, format_args!("the disk has only {spare_bytes} bytes free"));
+        let space = self.disk.copy().space(Path::new("/"));
+        let used = space.map_or(0, |space| space.total_bytes.saturating_sub(space.usable_bytes));
+        self.disk_faults.capacity_bytes = Some(used + spare_bytes);
+        self.disk.set_faults(self.disk_faults.clone());
+    }
+
+    /// Removes the disk's capacity limit.
+    pub(crate) fn free_disk(&mut self, now: u64) {
+        self.log_fault(now, format_args!("the disk has free space again"));
+        self.disk_faults.capacity_bytes = None;
+        self.disk.set_faults(self.disk_faults.clone());
+    }
+
+    /// Returns whether the node is running with an offline log directory.
+    pub(crate) fn has_offline_log_dir(&self) -> bool {
+        let log_dirs = self.process.iter().flat_map(|process| process.manager.describe_log_dirs());
+        log_dirs.into_iter().any(|log_dir| !log_dir.is_online)
+    }
+
+    /// Adds a fault to the event log.
+    pub(crate) fn log_fault(&mut self, now: u64, fault: std::fmt::Arguments<'_>) {
+        if self.plan.keeps_events {
+            let (node, incarnation) = (self.node_id(), self.incarnation);
+            self.events.push(format!(
+                "{{\"of_node\":{node},\"incarnation\":{incarnation},\"t_us\":{now},\"fault\":\"{fault}\"}}"
+            ));
+        }
+    }
+
+    /// Clears all disk faults.
+    pub(crate) fn heal_disk(&mut self) {
+        self.disk_faults = FaultPlan::default();
+        self.disk.set_faults(self.disk_faults.clone());
+    }
+
+    /// Starts a graceful shutdown.
+    pub(crate) fn stop(&mut self, now: u64, epoch_ms: i64) {
+        if let Some(process) = &mut self.process {
+            process.is_stopping = true;
+        }
+        self.step(now, epoch_ms, Input::Stop);
+    }
+
+    /// Returns the log start offset if the log is open.
+    pub(crate) fn start_of(&self, log: LogId) -> Option<Offset> {
+        self.opened(log).map(|opened| opened.start)
+    }
+
+    /// Returns the log end offset if the log is open.
+    pub(crate) fn end_of(&self, log: LogId) -> Option<Offset> {
+        self.opened(log).map(|opened| opened.end)
+    }
+
+    /// Returns the highest end offset and the most uncommitted offsets that a log had when retention was applied.
+    pub(crate) fn retention_end_of(&self, log: LogId) -> Option<(Offset, i64)> {
+        self.retention_ends.get(&log).copied()
+    }
+
+    /// Returns the last high watermark that has reached the storage in this incarnation, or 0.
+    pub(crate) fn high_watermark(&self, log: LogId) -> Offset {
+        self.opened(log).map_or(Offset::ZERO, |opened| opened.high_watermark)
+    }
+
+    /// Like [`Self::high_watermark`], but includes updates that have not reached the storage yet.
+    pub(crate) fn node_high_watermark(&self, log: LogId) -> Offset {
+        self.opened(log).map_or(Offset::ZERO, |opened| opened.node_high_watermark)
+    }
+
+    fn opened(&self, log: LogId) -> Option<&OpenedLog> {
+        self.process.as_ref()?.opened.get(&log)
+    }
+
+    /// Returns all batches of a log.
+    pub(crate) fn dump(&self, topic_id: TopicId, partition: i32) -> Bytes {
+        let log = LogId { topic_id, partition: PartitionId::new(partition) };
+        let target = self.log_aliases.resolve(log);
+        self.process.as_ref().map(|process| dump::load(&process.manager, target)).unwrap_or_default()
+    }
+
+    /// Returns the first offset in a log's files.
+    pub(crate) fn first_offset(&self, topic_id: TopicId, partition: i32) -> i64 {
+        let log = LogId { topic_id, partition: PartitionId::new(partition) };
+        let (headers, _) = dump::headers(log, &self.dump(topic_id, partition));
+        // An empty log has no batches, so use its log start offset.
+        let first = headers.first().map(|first| first.base_offset).or_else(|| self.start_of(log));
+        first.map_or(0, Offset::get)
+    }
+
+    /// Delivers a request to the node.
+    pub(crate) fn on_request(&mut self, now: u64, epoch_ms: i64, origin: Arc<Origin>, request: DecodedRequest) {
+        let Some(process) = &mut self.process else { return };
+        process.next_request += 1;
+        let id = RequestId(process.next_request);
+        let header = request.header;
+        process.requests.insert(id, (origin.connection, header.correlation_id, header.version));
+        let request = Request { id, origin, client_id: header.client_id, version: header.version, body: request.body };
+        self.step(now, epoch_ms, Input::Request(request.into()));
+    }
+
+    /// Notifies the node that a connection to `listener` has closed, and drops its pending requests.
+    pub(crate) fn disconnected(&mut self, now: u64, epoch_ms: i64, connection: ConnectionId, listener: Listener) {
+        let Some(process) = &mut self.process else { return };
+        let in_flight = process.requests.iter().filter(|(_, (requester, ..))| *requester == connection);
+        let in_flight: Vec<RequestId> = in_flight.map(|(id, _)| *id).collect();
+        process.requests.retain(|_, (requester, ..)| *requester != connection);
+        if !in_flight.is_empty() {
+            self.step(now, epoch_ms, Input::Disconnected(in_flight));
+        }
+        if listener == CONTROLLER {
+            self.step(now, epoch_ms, Input::PeerDisconnected(connection));
+        }
+    }
+
+    /// Delivers the response to a call, or `None` if the call failed.
+    pub(crate) fn on_call_response(&mut self, now: u64, epoch_ms: i64, call: CallId, body: Option<ResponseBody>) {
+        let input = body.map_or(Input::PeerResponse(call, None), |body| Input::peer_response(call, Box::new(body)));
+        self.step(now, epoch_ms, input);
+    }
+
+    pub(crate) fn run_task(&mut self, now: u64, epoch_ms: i64, task: Task) {
+        match task {
+            Task::Job(job) => self.run_job(now, *job),
+            Task::Check(ticket, jobs) => {
+                let checked = jobs.iter().map(|job| check(&job.records, &job.rules)).collect();
+                self.schedule_report(now, None, Input::RecordsChecked(ticket, checked));
+            }
+            Task::Report(input) => self.step(now, epoch_ms, *input),
+            Task::Step => self.step_inbox(now, epoch_ms),
+            Task::Disconnected(connection, listener) => self.disconnected(now, epoch_ms, connection, listener),
+            Task::Tick(set) => {
+                if self.process.as_mut().is_some_and(|process| process.tick_at.take_if(|at| *at == set).is_some()) {
+                    self.step(now, epoch_ms, Input::Tick);
+                }
+            }
+            Task::Housekeeping => {
+                let wall = Timestamp::new(wall(now, epoch_ms));
+                let errors =
+                    self.process.as_ref().map(|process| process.manager.run_housekeeping(wall)).unwrap_or_default();
+                for error in errors {
+                    self.step(now, epoch_ms, Input::Disk(DiskReport::LogDirFailed(error)));
+                }
+                self.tasks.push((now + HOUSEKEEPING_US, Task::Housekeeping));
+            }
+        }
+    }
+
+    fn execute_effect(&mut self, now: u64, effect: Effect) {
+        let Some(process) = &mut self.process else { return };
+        match effect {
+            Effect::Respond(id, response) => {
+                let Some((connection, correlation_id, version)) = process.requests.remove(&id) else { return };
+                let body = match response {
+                    Response::Body(body) => Some(*body),
+                    Response::Close(_) if self.plan.is_cluster() => None,
+                    // A single-node simulation ignores `Close`. For a stopping node this makes no difference, because
+                    // its connections close shortly afterwards. After a failed acks=0 Produce, however, the connection
+                    // stays open, unlike in production.
+                    Response::Close(_) | Response::Silent => return,
+                };
+                self.responses.push(OutgoingResponse { connection, correlation_id, version, body });
+            }
+            Effect::RespondLater(id, response) => self.execute_effect(now, Effect::Respond(id, response.run())),
+            Effect::EncodeSnapshot(job) => self.schedule_report(now, None, job.run()),
+            Effect::Ready => {
+                process.is_serving = true;
+                self.became_ready = true;
+            }
+            Effect::Stopped { broker_epoch } => {
+                let _ = process.manager.stop(broker_epoch);
+                self.snapshot_logs(true);
+                self.process = None;
+                self.incarnation += 1;
+                self.became_stopped = true;
+            }
+            Effect::Fatal(why) => {
+                self.events.push(serde_json::json!({ "fatal": why }).to_string());
+                self.observe([Observation::Failed(self.at, why)]);
+                // Treat this as a crash, with the plan's `CrashKind`, because an operator would take the machine down
+                // to repair its disk.
+                self.terminate(self.plan.crash);
+                self.became_stopped = true;
+            }
+            // Simulated connections have no authentication or quotas, and there is no audit log.
+            Effect::Denied(_) | Effect::SecurityChanged(_) => {}
+            Effect::IdTaken => unreachable!("simulated nodes have fixed, unique ids"),
+            Effect::Call(call) => {
+                self.observe(Observation::of_call(self.at, &call.body));
+                self.calls.push(*call);
+            }
+            Effect::CheckRecords(ticket, jobs) => {
+                self.tasks.push((now + self.delays.between(5, 400), Task::Check(ticket, jobs)));
+            }
+            Effect::Disk(job) => {
+                if let DiskJob::UpdateHighWatermark(log, to) = job {
+                    process.opened.entry(log).and_modify(|opened| opened.node_high_watermark = to);
+                }
+                let delay = self.delays.between(5, 400);
+                let at = match job.ordering_key() {
+                    // As in production, a flush starts after the log's earlier jobs but does not delay the later ones.
+                    Some(log) if self.plan.reorders_flushes(&job) => {
+                        let is_stalled = delay.is_multiple_of(64);
+                        let earliest = process.job_at.get(&log).map_or(now, |last| now.max(*last));
+                        earliest + if is_stalled { delay * 100 } else { delay }
+                    }
+                    Some(log) => {
+                        let last = process.job_at.entry(log).or_insert(0);
+                        *last = (now + delay).max(*last + 1);
+                        *last
+                    }
+                    None => now + delay,
+                };
+                self.tasks.push((at, Task::Job(Box::new(job))));
+            }
+        }
+    }
+}
+
+fn wall(now: u64, epoch_ms: i64) -> i64 {
+    epoch_ms + i64::try_from(now / 1000).unwrap_or(0)
+}

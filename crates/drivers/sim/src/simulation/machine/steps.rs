@@ -1,0 +1,81 @@
+//! Steps the node. As in production, the inputs that arrive during a step are handled together in the next one.
+
+use ottla_engine::event::{Event, EventKind};
+use ottla_engine::metadata::MetadataEventKind;
+use ottla_engine::{Input, Mono, Now};
+use ottla_protocol::ids::Timestamp;
+
+use super::{Machine, Task, wall};
+use crate::checkers::Anomaly;
+use crate::simulation::Observation;
+
+/// One step in this many is slow, like one whose thread is preempted.
+const SLOW_STEP_ONE_IN: u64 = 100;
+/// How many times longer a slow step takes.
+const SLOW_STEP_FACTOR: u64 = 20;
+
+impl Machine {
+    /// Passes an input to the node, or queues it if the node is busy.
+    pub(super) fn step(&mut self, now: u64, epoch_ms: i64, input: Input) {
+        let Some(process) = &mut self.process else { return };
+        process.inbox.push(input);
+        match process.inbox.len() {
+            1 if now >= process.busy_until => self.step_inbox(now, epoch_ms),
+            1 => self.tasks.push((process.busy_until, Task::Step)),
+            _ => {}
+        }
+    }
+
+    /// Passes all queued inputs to the node in one step, and executes the effects.
+    pub(super) fn step_inbox(&mut self, now: u64, epoch_ms: i64) {
+        let Some(process) = &mut self.process else { return };
+        let stretch = if self.step_times.chance(1, SLOW_STEP_ONE_IN) { SLOW_STEP_FACTOR } else { 1 };
+        process.busy_until = now + self.step_times.below(self.plan.max_step_us + 1) * stretch;
+        self.disk.set_now(Timestamp::new(wall(now, epoch_ms)));
+        let clock =
+            Now { mono: Mono::from_micros(now - process.started_at), wall: Timestamp::new(wall(now, epoch_ms)) };
+        let mut effects = Vec::new();
+        let mut events: Vec<Event> = Vec::new();
+        // Scan for lost wakeups only on ticks and requests. That is enough, because a lost wakeup remains detectable
+        // until the partition changes again.
+        let scans = process.inbox.iter().any(|input| matches!(input, Input::Tick | Input::Request(_)));
+        process.node.step_all(clock, &mut process.inbox.drain(..), &mut effects, &mut events);
+        if let Some(detail) = scans.then(|| process.node.find_lost_wakeup()).flatten() {
+            self.on_event(&EventKind::InvariantViolated { name: "L7", detail });
+        }
+        events.iter().for_each(|event| self.on_event(&event.kind));
+        if self.plan.keeps_events {
+            let node = self.plan.is_cluster().then(|| self.node_id());
+            self.events.extend(events.iter().map(|event| crate::events::line(node, self.incarnation, now, event)));
+        }
+        self.observe(events.into_iter().map(|event| Observation::Event(Box::new(event))));
+        for effect in effects {
+            self.execute_effect(now, effect);
+        }
+        self.set_tick(now);
+    }
+
+    /// Collects the node's events that the checks need.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "the checks need only these events")]
+    fn on_event(&mut self, event: &EventKind) {
+        match event {
+            EventKind::InvariantViolated { name, detail } => {
+                let detail = format!("node {}: {detail}", self.node_id());
+                self.anomalies.push(Anomaly { code: name, name: "invariant-violated", detail });
+            }
+            EventKind::LogDamage { part, change, .. } => self.check_damage_event(part, change),
+            EventKind::Metadata(MetadataEventKind::ControllerElected { epoch, .. }) => self.elections.push(*epoch),
+            _ => {}
+        }
+    }
+
+    fn set_tick(&mut self, now: u64) {
+        let Some(process) = &mut self.process else { return };
+        let Some(deadline) = process.node.next_deadline() else { return };
+        let at = (process.started_at + deadline.as_micros()).max(now + 1);
+        if process.tick_at.is_none_or(|set| at < set) {
+            process.tick_at = Some(at);
+            self.tasks.push((at, Task::Tick(at)));
+        }
+    }
+}

@@ -1,0 +1,426 @@
+//! The simulation consists of machines, clients, a network, and a clock that advances from event to event. Each machine
+//! has a node and a faulty disk. One seed determines the whole run.
+//!
+//! | phase | clients | faults |
+//! |---|---|---|
+//! | setup | none; topics are created | none |
+//! | work | all active | crashes, graceful shutdowns, disk and network faults |
+//! | drain | finish pending work and read to the end | none |
+
+mod calls;
+mod clients;
+mod compaction;
+mod connections;
+mod coordinator_faults;
+mod damage;
+mod disk_swaps;
+mod dump;
+mod faults;
+mod finish;
+mod host;
+mod images;
+mod injected_bugs;
+mod late_requests;
+mod leaders;
+mod ledger;
+mod link_faults;
+mod machine;
+mod manual;
+mod metadata;
+mod network;
+mod observation;
+mod pauses;
+mod plan;
+mod propagation;
+mod queue;
+mod raw;
+mod replicas;
+mod setup;
+#[cfg(test)]
+mod tests;
+mod transaction_bugs;
+mod wire;
+
+use ottla_engine::input::ConnectionId;
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::LogId;
+
+use self::clients::SimClient;
+use self::connections::{Connections, Packet};
+use self::coordinator_faults::CoordinatorFault;
+use self::damage::LogDamage;
+use self::disk_swaps::DiskSwaps;
+pub use self::host::Host;
+use self::images::Images;
+pub use self::injected_bugs::InjectedBug;
+use self::late_requests::{DelayedRequest, LateRequests};
+use self::leaders::Leaders;
+use self::ledger::Ledger;
+pub use self::link_faults::LinkFault;
+use self::link_faults::LinkFaults;
+use self::machine::Machine;
+pub use self::manual::ManualSimulation;
+use self::metadata::MetadataTracker;
+use self::network::Network;
+pub use self::observation::Observation;
+use self::pauses::Pauses;
+pub use self::plan::{GroupProtocol, IsolationFaults, Plan, PlannedGroup, PlannedTransactions};
+use self::propagation::Propagation;
+use self::queue::Queue;
+use crate::checkers::Anomaly;
+use crate::client::{ClientEvent, Topic};
+use crate::history::{History, MachineFault};
+pub use crate::planned_topic::PlannedTopic;
+use crate::random::Random;
+
+/// The wall clock at the start of a simulation: 2026-01-01T00:00:00Z, in ms.
+const EPOCH_MS: i64 = 1_767_225_600_000;
+/// How long clients may take to finish once faults are over, in µs.
+const DRAIN_MAX_US: u64 = 120_000_000;
+/// How long topic creation may take, in µs.
+const SETUP_MAX_US: u64 = 20_000_000;
+/// A simulation that handles more events than this is considered stuck.
+const EVENTS_MAX: u64 = 5_000_000;
+/// After a node exits, its peers on healthy links notice within this many µs and stop receiving its responses. The node
+/// stays down for at least this long.
+const CLOSED_WITHIN_US: u64 = 2_000;
+/// Time allowed for recovery from a full disk, in µs. A log that could not be opened is retried after 5 s; appends
+/// succeed as soon as there is free space.
+const SPACE_SEEN_WITHIN_US: u64 = 6_000_000;
+/// The pseudo-connection for setup requests and late requests.
+const SETUP: ConnectionId = ConnectionId(u64::MAX);
+
+/// An entry in the event queue.
+#[derive(Debug)]
+enum ScheduledEvent {
+    /// A machine boots.
+    Boot { machine: usize },
+    /// A node's task is due. It is ignored if `incarnation` is no longer the current one.
+    Machine { machine: usize, incarnation: u32, task: machine::Task },
+    /// A packet reaches one end of a connection.
+    Arrival { connection: ConnectionId, packet: Packet },
+    /// A node has responded to another node and can process the connection's next request.
+    ReadyForRequest { connection: ConnectionId },
+    /// A call on this connection may have timed out.
+    CallTimeout { connection: ConnectionId },
+    /// The caller disconnects if a packet delayed by a network partition has not arrived yet. `sent` is that packet's
+    /// scheduled arrival time.
+    PartitionTimeout { connection: ConnectionId, sent: u64 },
+    /// A paused node resumes, if `incarnation` is still the current one.
+    Resume { machine: usize, incarnation: u32 },
+    /// Setup is retried.
+    SetUp,
+    /// A client connects to a machine that is serving.
+    Connect { client: usize },
+    /// A built-in client's timer fires.
+    Wake { client: usize, set: u64 },
+    /// An external client's alarm fires.
+    Alarm { client: usize },
+    /// The next random fault is injected.
+    Fault,
+    /// Damaged logs are checked, and another log may be damaged.
+    Damage,
+    /// A delayed transactional request reaches its machine.
+    LateRequest(Box<DelayedRequest>),
+    /// A full disk has free space again.
+    SpaceFreed { machine: usize, incarnation: u32 },
+    /// The drain phase starts.
+    Drain,
+}
+
+/// The result of a simulation.
+#[derive(Debug)]
+pub struct Report {
+    /// The client operations and their results.
+    pub history: History,
+    /// The violations found.
+    pub anomalies: Vec<Anomaly>,
+    /// All node events as JSON lines, if the plan keeps them.
+    pub events: Vec<String>,
+    /// The number of machine crashes.
+    pub crashes: u32,
+    /// The simulated duration, in µs.
+    pub elapsed_us: u64,
+}
+
+/// A deterministic simulation of a cluster, its clients and random faults.
+pub struct Simulation {
+    plan: Plan,
+    now: u64,
+    /// The wall clock at simulation time 0, in ms.
+    epoch_ms: i64,
+    queue: Queue<ScheduledEvent>,
+    machines: Vec<Machine>,
+    connections: Connections,
+    clients: Vec<SimClient>,
+    topics: Vec<Topic>,
+    network_faults: Network,
+    link_faults: LinkFaults,
+    pauses: Pauses,
+    disk_swaps: DiskSwaps,
+    late_requests: LateRequests,
+    /// The fault to inject into the next coordinator that ends a transaction.
+    coordinator_fault: Option<CoordinatorFault>,
+    network: Random,
+    faults: Random,
+    damage: LogDamage,
+    history: History,
+    propagation: Propagation,
+    leaders: Leaders,
+    metadata: MetadataTracker,
+    images: Images,
+    ledger: Ledger,
+    /// The data lost to dropped fsyncs, as (log, first lost offset, recovered log end offset, detection time). Topic
+    /// names are looked up at the end of the run, because clients may not have seen a topic yet when its loss is
+    /// detected.
+    losses: Vec<(LogId, Offset, Offset, u64)>,
+    anomalies: Vec<Anomaly>,
+    events: Vec<String>,
+    /// Pending observations of a manual simulation.
+    observations: Vec<Observation>,
+    is_draining: bool,
+    next_value: u64,
+    next_correlation: i32,
+}
+
+impl Simulation {
+    /// Creates the simulation for a seed and a plan.
+    #[must_use]
+    pub fn new(seed: u64, plan: Plan) -> Self {
+        let mut queue = Queue::default();
+        for machine in 0..plan.machines {
+            queue.push(0, ScheduledEvent::Boot { machine });
+        }
+        if plan.has_faults && plan.damages_logs {
+            queue.push(0, ScheduledEvent::Damage);
+        }
+        let (is_cluster, is_replicated) = (plan.machines > 1, plan.replication_factor() > 1);
+        let history = History { is_cluster, is_replicated, ..History::default() };
+        Self {
+            machines: (0..plan.machines).map(|at| Machine::new(seed, &plan, at)).collect(),
+            connections: Connections::default(),
+            clients: if plan.is_manual { Vec::new() } else { clients::build_clients(seed, &plan) },
+            plan,
+            now: 0,
+            epoch_ms: EPOCH_MS,
+            queue,
+            topics: Vec::new(),
+            network_faults: Network::new(seed),
+            link_faults: LinkFaults::default(),
+            pauses: Pauses::default(),
+            disk_swaps: DiskSwaps::new(seed),
+            late_requests: LateRequests::new(seed),
+            coordinator_fault: None,
+            network: Random::stream(seed, "network"),
+            faults: Random::stream(seed, "faults"),
+            damage: LogDamage::new(seed),
+            history,
+            propagation: Propagation::default(),
+            leaders: Leaders::default(),
+            metadata: MetadataTracker::default(),
+            images: Images::default(),
+            ledger: Ledger::default(),
+            losses: Vec::new(),
+            anomalies: Vec::new(),
+            events: Vec::new(),
+            observations: Vec::new(),
+            is_draining: false,
+            next_value: 0,
+            next_correlation: 0,
+        }
+    }
+
+    /// Runs the simulation to completion and checks its history.
+    #[must_use]
+    pub fn run(mut self) -> Report {
+        let mut drain_started_at = None;
+        let mut handled = 0;
+        while self.step() {
+            handled += 1;
+            if handled > EVENTS_MAX {
+                self.report_stuck();
+                break;
+            }
+            if self.is_draining {
+                let started_at = *drain_started_at.get_or_insert(self.now);
+                if self.is_done() {
+                    self.history.is_drained = true;
+                    if self.history.is_replicated {
+                        self.await_convergence();
+                    }
+                    break;
+                }
+                if let Some(hanging) = self.find_hanging_transaction() {
+                    self.anomalies.push(hanging);
+                    break;
+                }
+                if self.now - started_at > DRAIN_MAX_US {
+                    self.report_stuck();
+                    break;
+                }
+            } else if self.topics.is_empty() && self.now > SETUP_MAX_US {
+                let detail = "the topics were not created in time".to_owned();
+                self.anomalies.push(Anomaly { code: "L0", name: "no-topic", detail });
+                break;
+            }
+        }
+        self.finish()
+    }
+
+    /// Processes the next event. Returns false if the queue is empty.
+    fn step(&mut self) -> bool {
+        let Some((at, event)) = self.queue.pop() else { return false };
+        self.now = self.now.max(at);
+        self.handle(event);
+        true
+    }
+
+    fn wall(&self) -> i64 {
+        self.epoch_ms + i64::try_from(self.now / 1000).unwrap_or(0)
+    }
+
+    fn is_done(&self) -> bool {
+        self.machines.iter().all(Machine::is_serving)
+            && self.clients.iter().all(|entry| entry.client.is_done())
+            && !self.ledger.has_open_transaction()
+    }
+
+    fn report_stuck(&mut self) {
+        let pending: Vec<usize> = (0..self.clients.len())
+            .filter(|at| self.clients.get(*at).is_some_and(|entry| !entry.client.is_done()))
+            .collect();
+        let serving: Vec<usize> = self.serving().collect();
+        let leaderless = self.metadata.partitions().filter(|(.., partition)| partition.leader.is_none());
+        let leaderless: Vec<String> = leaderless.map(|(log, _, partition)| format!("{log}: {partition:?}")).collect();
+        let detail = format!(
+            "{} s after the last fault, clients {pending:?} are not done (machines serving: {serving:?} of {}; \
+             leaderless partitions: {leaderless:?})",
+            DRAIN_MAX_US / 1_000_000,
+            self.machines.len()
+        );
+        self.anomalies.push(Anomaly { code: "L1", name: "no-progress", detail });
+    }
+
+    fn handle(&mut self, event: ScheduledEvent) {
+        let Some(event) = self.defer_if_paused(event) else { return };
+        match event {
+            ScheduledEvent::Boot { machine } => self.boot(machine),
+            ScheduledEvent::Machine { machine, incarnation, task } => {
+                if let Some(machine) =
+                    self.machines.get_mut(machine).filter(|machine| machine.incarnation() == incarnation)
+                {
+                    machine.run_task(self.now, self.epoch_ms, task);
+                }
+            }
+            ScheduledEvent::Arrival { connection, packet } => self.on_packet(connection, packet),
+            ScheduledEvent::ReadyForRequest { connection } => {
+                if let Some(connection) = self.connections.get_mut(connection) {
+                    connection.is_busy = false;
+                }
+                self.process_requests(connection);
+            }
+            ScheduledEvent::CallTimeout { connection } => self.check_call_timeouts(connection),
+            ScheduledEvent::PartitionTimeout { connection, sent } => self.on_partition_timeout(connection, sent),
+            ScheduledEvent::Resume { machine, incarnation } => {
+                if self.machines.get(machine).is_some_and(|machine| machine.incarnation() == incarnation) {
+                    self.resume(machine);
+                }
+            }
+            ScheduledEvent::SetUp => self.set_up(),
+            ScheduledEvent::Connect { client } => self.connect(client),
+            ScheduledEvent::Wake { client, set } => {
+                if self.clients.get(client).is_some_and(|m| m.wake == set) {
+                    self.deliver(client, ClientEvent::Wake);
+                }
+            }
+            ScheduledEvent::Alarm { client } => self.observations.push(Observation::Alarm(client)),
+            ScheduledEvent::Fault => self.inject_fault(),
+            ScheduledEvent::Damage => self.on_damage_timer(),
+            ScheduledEvent::LateRequest(request) => self.deliver_late_request(*request),
+            ScheduledEvent::SpaceFreed { machine, incarnation } => self.free_disk(machine, incarnation),
+            ScheduledEvent::Drain => self.drain(),
+        }
+        // A manual simulation is not checked, because the code that drives it may break guarantees on purpose.
+        if !self.plan.is_manual {
+            // Track metadata first, because the responses checked below may depend on it.
+            self.track_metadata();
+            self.check_images();
+        }
+        for machine in 0..self.machines.len() {
+            self.process_output(machine);
+        }
+        if self.history.is_cluster {
+            self.track_propagation();
+            self.track_emptied_disks();
+            self.track_missing_logs();
+        }
+    }
+
+    fn boot(&mut self, at: usize) {
+        let Some(machine) = self.machines.get_mut(at) else { return };
+        if !self.damage.is_outstanding() {
+            machine.keep_old_disk();
+        }
+        let found = machine.boot(self.now, self.epoch_ms);
+        self.anomalies.extend(found);
+    }
+
+    /// Processes a machine's pending tasks, calls, responses and state changes.
+    fn process_output(&mut self, at: usize) {
+        let Some(machine) = self.machines.get_mut(at) else { return };
+        machine.move_observations(&mut self.observations);
+        self.anomalies.extend(machine.take_anomalies());
+        self.events.extend(machine.take_events());
+        let truncations = machine.take_truncations();
+        self.losses.extend(machine.take_losses().into_iter().map(|(log, from, end)| (log, from, end, self.now)));
+        for epoch in machine.take_elections() {
+            self.anomalies.extend(self.metadata.elected(epoch, at));
+        }
+        for (log, batch) in machine.take_committed_batches() {
+            self.anomalies.extend(self.ledger.add(log, &batch));
+        }
+        let incarnation = machine.incarnation();
+        for (time, task) in machine.take_tasks() {
+            self.queue.push(time.max(self.now), ScheduledEvent::Machine { machine: at, incarnation, task });
+        }
+        let (mut calls, responses) = (machine.take_calls(), machine.take_responses());
+        let (is_ready, has_stopped) = (machine.take_ready(), machine.take_stopped());
+        self.check_truncations(at, &truncations);
+        let downtime_us = self.interrupt_coordinator(at, &mut calls, &responses);
+        for call in calls {
+            self.call(at, call);
+        }
+        for response in responses {
+            self.send_response(incarnation, response);
+        }
+        if is_ready {
+            self.on_ready(at);
+        }
+        if let Some(us) = downtime_us {
+            self.crash_for(at, us);
+        }
+        if has_stopped {
+            self.open_fault_window(at, MachineFault::Down);
+            self.close_all(at);
+            if self.plan.is_manual {
+                return self.observations.push(Observation::Stopped(at));
+            }
+            let pause = self.faults.between(CLOSED_WITHIN_US, 500_000);
+            self.queue.push(self.now + pause, ScheduledEvent::Boot { machine: at });
+        }
+    }
+
+    /// Handles a machine becoming ready to serve clients.
+    fn on_ready(&mut self, machine: usize) {
+        for kind in [MachineFault::DiskFull, MachineFault::DiskFailed, MachineFault::Down] {
+            self.close_fault_windows(machine, kind, self.now);
+        }
+        self.note_missing_logs(machine);
+        if !self.topics.is_empty() {
+            self.connect_all();
+        } else if !self.plan.is_manual && self.machines.iter().all(Machine::is_serving) {
+            self.set_up();
+        }
+        self.process_backlog(machine);
+    }
+}

@@ -1,0 +1,50 @@
+//! Tracks the propagation of topic creations and deletions through a cluster. Nodes apply metadata at different times,
+//! so a stale response is acceptable until the last node has applied the change.
+
+use std::collections::BTreeMap;
+
+use ottla_protocol::ids::{Offset, TopicId};
+
+use super::machine::CLIENTS;
+use super::{Machine, Simulation};
+
+/// Whether each topic's creation and deletion have reached every node, indexed like the history's incarnations.
+#[derive(Debug, Default)]
+pub(super) struct Propagation {
+    is_created: Vec<bool>,
+    is_deleted: Vec<bool>,
+    /// For each deleted topic, a metadata offset at which it no longer exists.
+    deleted_at: BTreeMap<TopicId, Offset>,
+}
+
+impl Simulation {
+    /// Postpones the confirmation time of each topic creation and deletion until every serving node has applied it.
+    pub(super) fn track_propagation(&mut self) {
+        let Propagation { is_created, is_deleted, deleted_at } = &mut self.propagation;
+        is_created.resize(self.history.incarnations.len(), false);
+        is_deleted.resize(self.history.incarnations.len(), false);
+        let has =
+            |machine: &Machine, id: TopicId| machine.node().is_some_and(|node| node.image().topics.by_id(id).is_some());
+        // Include nodes that are shutting down, because they still respond to requests.
+        let serving = self.machines.iter().filter(|machine| machine.accepts_requests(CLIENTS));
+        let topics = self.history.incarnations.iter_mut().zip(is_created.iter_mut().zip(is_deleted));
+        for (topic, (is_created, is_deleted)) in topics {
+            if !*is_created {
+                topic.create_confirmed_at = self.now;
+                *is_created = serving.clone().all(|machine| has(machine, topic.id));
+            }
+            if topic.delete_confirmed_at.is_some() && !*is_deleted {
+                topic.delete_confirmed_at = Some(self.now);
+                if !self.metadata.has_topic(topic.id) {
+                    // As in Apache Kafka, brokers apply metadata asynchronously. Compare offsets, because a topic's
+                    // absence does not prove that a broker has applied the deletion. The broker may not even have
+                    // applied the creation yet, in which case it will still serve the topic for a while.
+                    let end = *deleted_at.entry(topic.id).or_insert(self.metadata.end());
+                    // A node that is still starting may become ready before it has applied the deletion.
+                    *is_deleted =
+                        self.machines.iter().filter_map(Machine::node).all(|node| node.image().end_offset >= end);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Traffic between clients and machines. Every frame passes through the codec and has a network delay.
+
+use bytes::Bytes;
+use ottla_protocol::frame::{RequestHeader, decode_request, decode_response, encode_response};
+use ottla_protocol::messages::{ApiKey, RequestBody};
+
+use super::connections::{Caller, Packet};
+use super::leaders::produced_topics;
+use super::machine::OutgoingResponse;
+use super::{ConnectionId, Host, Observation, SETUP, ScheduledEvent, Simulation};
+use crate::checkers::Anomaly;
+use crate::client::{Client, ClientEvent, ClientIo};
+use crate::history::Server;
+
+impl Simulation {
+    /// Handles a request that has arrived from a client.
+    pub(super) fn on_client_request(&mut self, client: usize, id: ConnectionId, frame: Bytes) {
+        let Some(connection) = self.connections.get_mut(id) else { return };
+        let (machine, incarnation, origin) = (connection.machine, connection.incarnation, connection.origin.clone());
+        match decode_request(frame) {
+            Ok(mut request) => {
+                let RequestHeader { correlation_id, version, .. } = request.header;
+                if let (RequestBody::Produce(body), Some(machine)) = (&request.body, self.machines.get(machine))
+                    && body.acks == -1
+                {
+                    connection.acks_all_requests.insert(correlation_id, produced_topics(machine, body));
+                }
+                self.observe_request(machine, Host::Client(client), &request.body);
+                if self.maybe_delay(id, machine, &request) {
+                    return;
+                }
+                self.plan.bug.tamper_with_request(&mut request.body, &mut self.faults);
+                if let Some(body) = self.plan.bug.early_response(&request.body) {
+                    self.send_response(
+                        incarnation,
+                        OutgoingResponse { connection: id, correlation_id, version, body: Some(body) },
+                    );
+                }
+                if let Some(body) = self.plan.bug.fake_response(&request.body) {
+                    self.send_response(
+                        incarnation,
+                        OutgoingResponse { connection: id, correlation_id, version, body: Some(body) },
+                    );
+                } else if let Some(machine) = self.machines.get_mut(machine) {
+                    machine.on_request(self.now, self.epoch_ms, origin, request);
+                }
+            }
+            Err(error) => {
+                let detail = format!("client {client} sent an undecodable request: {error}");
+                self.anomalies.push(Anomaly { code: "L2", name: "unreadable-request", detail });
+            }
+        }
+    }
+
+    /// In a manual simulation, records an observation if the request is a heartbeat.
+    pub(super) fn observe_request(&mut self, machine: usize, from: Host, body: &RequestBody) {
+        if self.plan.is_manual {
+            self.observations.extend(Observation::of_request(machine, from, body));
+        }
+    }
+
+    /// Checks and sends a response from the given incarnation of a node.
+    pub(super) fn send_response(&mut self, incarnation: u32, response: OutgoingResponse) {
+        let OutgoingResponse { connection: id, correlation_id, version, body } = response;
+        let Some(mut body) = body else { return self.send_soon(id, Packet::Reset) };
+        if id == SETUP {
+            return self.on_setup_response(&body);
+        }
+        let Some(connection) = self.connections.get_mut(id) else { return };
+        let (is_client, has_exited) =
+            (!matches!(connection.caller, Caller::Node(_)), connection.incarnation != incarnation);
+        let machine = connection.machine;
+        if is_client {
+            let acks_all = connection.acks_all_requests.remove(&correlation_id).unwrap_or_default();
+            self.check_leader(machine, &body, &acks_all);
+            self.plan.bug.tamper_with_response(&mut body, &mut self.faults);
+        }
+        let api = body.api_key();
+        let delay = self.network.between(20, 3_000);
+        match encode_response(correlation_id, version, &body) {
+            // A response that a node produces as it exits is lost.
+            Ok(_) if has_exited => {}
+            Ok(frame) => {
+                self.send(id, Packet::Response { api, version, frame: frame.to_bytes().slice(4..) }, delay);
+            }
+            Err(error) => {
+                let detail = format!("cannot encode a {} response at version {version}: {error}", api.name());
+                self.anomalies.push(Anomaly { code: "L3", name: "unwritable-response", detail });
+            }
+        }
+        if !is_client {
+            self.queue.push(self.now, ScheduledEvent::ReadyForRequest { connection: id });
+        }
+    }
+
+    /// Handles a response that has arrived at the caller.
+    pub(super) fn on_response(&mut self, id: ConnectionId, api: ApiKey, version: i16, frame: Bytes) {
+        let Some(connection) = self.connections.get_mut(id) else { return };
+        let client = match connection.caller {
+            Caller::Client(client) => client,
+            Caller::External(_) => return self.observations.push(Observation::Frame(id, frame)),
+            Caller::Node(_) => return self.on_node_response(id, api, version, frame),
+        };
+        let server = Server { machine: connection.machine, incarnation: connection.incarnation };
+        let server = self.history.is_replicated.then_some(server);
+        match decode_response(api, version, frame.clone()) {
+            Ok((correlation_id, body)) => {
+                if let Some(entry) = self.clients.get_mut(client) {
+                    entry.server = server;
+                    if let Some(&connection) = entry.opened.get(&id) {
+                        let (correlation, body) = (correlation_id, Box::new(body));
+                        return self.deliver(client, ClientEvent::Frame { connection, frame, correlation, body });
+                    }
+                }
+                self.on_client_response(client, id, correlation_id, body);
+            }
+            Err(error) => {
+                let detail = format!("cannot decode a {} response at version {version}: {error}", api.name());
+                self.anomalies.push(Anomaly { code: "L4", name: "unreadable-response", detail });
+            }
+        }
+    }
+
+    /// Delivers an event to a client, and sends its requests.
+    pub(super) fn deliver(&mut self, client: usize, event: ClientEvent) {
+        self.with_client(client, |client, io| client.on_event(event, io));
+    }
+
+    pub(super) fn with_client(&mut self, client: usize, action: impl FnOnce(&mut dyn Client, &mut ClientIo<'_>)) {
+        let (now, wall) = (self.now, self.wall());
+        // Writing does not count as done while a deposed leader remains. That leader would report a stale end offset,
+        // and readers would stop early.
+        let is_written = self.is_draining
+            && !self.clients.iter().any(|entry| entry.client.is_writing())
+            && !self.machines.iter().any(|machine| self.metadata.depositions(machine).next().is_some());
+        let Some(entry) = self.clients.get_mut(client) else { return };
+        let mut io = ClientIo {
+            now,
+            wall,
+            random: &mut entry.random,
+            topics: &mut self.topics,
+            incarnations: &mut self.history.incarnations,
+            server: entry.server.take(),
+            is_draining: self.is_draining,
+            is_writing_done: is_written,
+            next_value: &mut self.next_value,
+            next_correlation: &mut self.next_correlation,
+            sends: Vec::new(),
+            effects: Vec::new(),
+            wake_at: None,
+            operations: &mut self.history.operations,
+        };
+        action(entry.client.as_mut(), &mut io);
+        let (sends, effects, wake_at) = (io.sends, io.effects, io.wake_at);
+        if let Some(at) = wake_at.filter(|at| *at != entry.wake) {
+            entry.wake = at;
+            self.queue.push(at, ScheduledEvent::Wake { client, set: at });
+        }
+        for effect in effects {
+            self.execute(client, effect);
+        }
+        for request in sends {
+            self.dispatch(client, request, false);
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! Filters the records of a batch during compaction.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::records::{
+    BatchBuilder, BatchHeader, BatchView, NewRecord, Record, RecordHeader, RecordIter, empty_batch,
+};
+
+use super::offset_map::OffsetMap;
+use super::records::{body, each_record};
+use super::transactions::BatchKind;
+use crate::log::Log;
+
+/// The result of filtering a batch.
+#[derive(Debug)]
+pub(super) enum FilterResult {
+    Unchanged,
+    /// The batch must be replaced by these bytes.
+    Rewritten(Bytes),
+    Dropped,
+}
+
+/// Decides which records compaction retains.
+#[derive(Debug)]
+pub(super) struct RecordFilter {
+    offset_map: OffsetMap,
+    now: Timestamp,
+    /// The horizon to set on batches that contain tombstones, and on markers whose transaction has no data left in the
+    /// log. A batch that already has a delete horizon keeps it.
+    delete_horizon: Timestamp,
+    /// The offsets at which one leader epoch ends and the next starts. The start of epoch 0 is omitted, because no
+    /// epoch ends there.
+    epoch_starts: BTreeSet<Offset>,
+}
+
+impl RecordFilter {
+    pub(super) fn new(log: &Log, offset_map: OffsetMap, now: Timestamp, delete_retention_ms: i64) -> Self {
+        let delete_horizon = Timestamp::new(now.get().saturating_add(delete_retention_ms));
+        let epochs = log.epochs();
+        let epoch_starts = epochs.entries().iter().filter(|(epoch, _)| epoch.get() > 0).map(|(_, at)| *at).collect();
+        Self { offset_map, now, delete_horizon, epoch_starts }
+    }
+
+    /// Returns the end of the offset map. Batches at or above this offset are not filtered.
+    pub(super) const fn end(&self) -> Offset {
+        self.offset_map.end
+    }
+
+    /// Filters a batch. The last batch of the output segment (`is_end`) always keeps at least its header.
+    pub(super) fn filter_batch(
+        &self,
+        log: &Log,
+        header: &BatchHeader,
+        batch: &[u8],
+        kind: BatchKind,
+        is_end: bool,
+    ) -> Result<FilterResult, String> {
+        if header.base_offset >= self.end() {
+            return Ok(FilterResult::Unchanged);
+        }
+        if kind != BatchKind::Committed {
+            // Committed batches are validated below, when their records are filtered. Verify the CRC of all other
+            // batches here.
+            BatchView::parse(batch).and_then(|view| view.check_crc()).map_err(|error| error.to_string())?;
+        }
+        let is_needed = || self.is_needed(log, header, is_end);
+        let set_horizon = |horizon| rebuild(header, batch, horizon, |_| true).map(FilterResult::Rewritten);
+        match (kind, delete_horizon_of(header)) {
+            (BatchKind::Committed, _) => self.filter_records(header, batch, is_needed),
+            (BatchKind::Aborted | BatchKind::EmptyControl, _) => Ok(remove_records(header, is_needed)),
+            // The leader set this delete horizon after it removed the transaction's data. This replica still has that
+            // data, so clear the horizon.
+            (BatchKind::Marker(_), Some(_)) => set_horizon(None),
+            (BatchKind::MarkerWithoutData, None) => set_horizon(Some(self.delete_horizon)),
+            (BatchKind::MarkerWithoutData, Some(horizon)) if horizon <= self.now && !is_needed() => {
+                Ok(FilterResult::Dropped)
+            }
+            // If an expired marker is still needed, Apache Kafka keeps only its header. Keep the whole marker instead:
+            // its control record is small, and a replica on which the transaction is still open needs that record to
+            // end the transaction.
+            (BatchKind::Marker(_) | BatchKind::MarkerWithoutData | BatchKind::OtherControl, _) => {
+                Ok(FilterResult::Unchanged)
+            }
+        }
+    }
+
+    fn filter_records(
+        &self,
+        header: &BatchHeader,
+        batch: &[u8],
+        is_needed: impl Fn() -> bool,
+    ) -> Result<FilterResult, String> {
+        let horizon = delete_horizon_of(header);
+        let (mut kept, mut tombstones, mut all) = (0_usize, 0_usize, 0_usize);
+        each_record(batch, |record| {
+            all += 1;
+            if self.should_retain(record, horizon) {
+                kept += 1;
+                tombstones += usize::from(record.value.is_none());
+            }
+        })?;
+        if kept == 0 {
+            return Ok(remove_records(header, is_needed));
+        }
+        if kept == all && (tombstones == 0 || horizon.is_some()) {
+            return Ok(FilterResult::Unchanged);
+        }
+        let new_horizon = horizon.or((tombstones > 0).then_some(self.delete_horizon));
+        rebuild(header, batch, new_horizon, |record| self.should_retain(record, horizon)).map(FilterResult::Rewritten)
+    }
+
+    fn should_retain(&self, record: &Record<'_>, horizon: Option<Timestamp>) -> bool {
+        let is_expired = record.value.is_none() && horizon.is_some_and(|horizon| horizon <= self.now);
+        !is_expired && record.key.is_some_and(|key| !self.offset_map.is_superseded(key, record.offset))
+    }
+
+    /// Returns whether a batch's header must stay in the log.
+    fn is_needed(&self, log: &Log, header: &BatchHeader, is_end: bool) -> bool {
+        is_end
+            || header.next_offset() == self.end()
+            || Self::is_last_of_producer(log, header)
+            || self.starts_epoch(header)
+    }
+
+    /// Returns whether a leader epoch starts in this batch. A follower learns the epochs from the batches that it
+    /// fetches. Without this batch's header, the follower would record too high a start offset for the epoch, or miss
+    /// the epoch. If that follower later became the leader, it would make other replicas keep diverged records or
+    /// truncate committed ones. Ottla therefore keeps the header, whereas Apache Kafka drops the whole batch.
+    fn starts_epoch(&self, header: &BatchHeader) -> bool {
+        self.epoch_starts.range(header.base_offset..).next().is_some_and(|start| *start < header.next_offset())
+    }
+
+    /// Returns whether `header` belongs to the last data batch or the last marker of an active producer. A replica that
+    /// rebuilds producer state from the log needs both to validate the producer's next sequence number and its epoch.
+    fn is_last_of_producer(log: &Log, header: &BatchHeader) -> bool {
+        let Some(state) = header.producer_id.and_then(|id| log.producer(id)) else { return false };
+        if header.attributes.is_control() {
+            // The producer state does not store a marker's offset, so match by epoch and timestamp. Matching by epoch
+            // alone would retain every marker of the producer's current epoch, and those markers would accumulate, for
+            // example in `__consumer_offsets` (compare KAFKA-8335).
+            return state.epoch == header.producer_epoch && state.last_timestamp == header.max_timestamp;
+        }
+        state.batches.last().is_some_and(|last| last.last_offset == header.last_offset())
+    }
+}
+
+/// Returns the result for a batch that loses all its records. The header is kept if `is_needed` returns `true`.
+fn remove_records(header: &BatchHeader, is_needed: impl Fn() -> bool) -> FilterResult {
+    match (is_needed(), header.record_count) {
+        (true, 0) => FilterResult::Unchanged,
+        (true, _) => FilterResult::Rewritten(empty_batch(header)),
+        (false, _) => FilterResult::Dropped,
+    }
+}
+
+fn delete_horizon_of(header: &BatchHeader) -> Option<Timestamp> {
+    header.attributes.has_delete_horizon().then_some(header.base_timestamp)
+}
+
+/// Rebuilds a batch with the given delete horizon and the records that pass `should_retain`.
+fn rebuild(
+    header: &BatchHeader,
+    batch: &[u8],
+    delete_horizon: Option<Timestamp>,
+    should_retain: impl Fn(&Record<'_>) -> bool,
+) -> Result<Bytes, String> {
+    let mut builder = BatchBuilder::from_header(header, delete_horizon).map_err(|error| error.to_string())?;
+    let mut headers: Vec<RecordHeader<'_>> = Vec::new();
+    let body = body(batch)?;
+    for record in RecordIter::new(header, &body) {
+        let record = record.map_err(|error| error.to_string())?;
+        if should_retain(&record) {
+            headers.clear();
+            headers.extend(record.headers());
+            let delta = i32::try_from(record.offset.get() - header.base_offset.get()).map_err(|e| e.to_string())?;
+            let Record { timestamp, key, value, .. } = record;
+            builder.push_at(delta, &NewRecord { timestamp, key, value, headers: &headers });
+        }
+    }
+    Ok(builder.last_offset_delta(header.last_offset_delta).build())
+}

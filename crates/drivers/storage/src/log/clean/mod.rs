@@ -1,0 +1,191 @@
+//! Log compaction (KIP-58, KIP-534): retains the latest record of each key, preserving order and offsets.
+//!
+//! A cleaning round covers the sealed segments from the log start offset up to the last stable offset. It stops earlier
+//! at the recovery checkpoint, at a dirty segment with records newer than `min.compaction.lag.ms`, or when the offset
+//! map fills up. The round builds an offset map from the committed records of the dirty segments, rewrites all covered
+//! segments without the superseded records, and swaps in the results ([`swap`]). Small adjacent segments are merged.
+//! Readers that hold an old segment can continue to read it.
+//!
+//! Within the covered segments:
+//!
+//! - A record with a value is retained unless the offset map has a later offset for its key.
+//! - A tombstone follows the same rule, but is also removed at its batch's delete horizon. The first round that retains
+//!   the tombstone sets the horizon to the current time plus `delete.retention.ms`.
+//! - Records without a key and records of aborted transactions are always removed.
+//! - A transaction marker is retained while its transaction has a batch in the log ([`transactions`]). The first round
+//!   that finds no such batch gives the marker a delete horizon. If the marker is an abort marker, that round also
+//!   removes its index entry.
+//!
+//! A batch that loses all its records is dropped. However, its header is retained if the batch holds a producer's last
+//! sequence number, starts a leader epoch, or is the last batch of an output segment or of the offset map's range. A
+//! marker that meets one of these conditions is retained whole, and so is a producer's last marker.
+//!
+//! A round runs when the dirty ratio exceeds `min.cleanable.dirty.ratio`, or a dirty record is older than
+//! `max.compaction.lag.ms` ([`range`]).
+//!
+//! A round is spread over several jobs, so that the engine can limit the cleaner's I/O without blocking a thread. A job
+//! that exhausts its budget stores the round's state in the `Log`, and the next job resumes from it. Until the round
+//! ends, its segments must stay in place, so retention skips the log. Truncation, deletion and shutdown abandon the
+//! round.
+//!
+//! As in Apache Kafka, each replica compacts on its own. A replica that lags by more than `delete.retention.ms` can
+//! therefore miss a tombstone. It can also receive a transaction's records but miss the marker.
+
+mod filter;
+mod mapping;
+mod offset_map;
+mod output;
+mod range;
+mod records;
+mod rewriting;
+mod scan;
+mod swap;
+mod transactions;
+
+use std::sync::atomic::Ordering;
+
+use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::log::{CleanReport, LogClean, StorageError, StorageErrorKind};
+use parking_lot::MutexGuard;
+
+use self::filter::RecordFilter;
+use self::mapping::Mapping;
+use self::range::CleanDecision;
+use self::rewriting::Rewriting;
+use self::scan::{Budget, Progress};
+use super::Log;
+use crate::error::missing;
+
+pub(super) use self::swap::recover_swap_files;
+
+/// A log's paused cleaning round, if it has one.
+#[derive(Debug, Default)]
+pub(crate) struct PausedRound(Option<Box<Round>>);
+
+#[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "`PausedRound` boxes the whole enum")]
+enum Round {
+    Mapping(Mapping),
+    Rewriting(Rewriting),
+}
+
+impl PausedRound {
+    pub(super) const fn exists(&self) -> bool {
+        self.0.is_some()
+    }
+
+    /// Abandons the round and removes its incomplete files. The next job starts a new round.
+    pub(super) fn abandon(&mut self) {
+        if let Some(Round::Rewriting(rewriting)) = self.0.take().map(|round| *round) {
+            rewriting.abandon();
+        }
+    }
+
+    fn pause(&mut self, round: Round) -> CleanReport {
+        self.0 = Some(Box::new(round));
+        CleanReport { is_paused: true, ..CleanReport::default() }
+    }
+}
+
+impl Log {
+    /// Resumes the paused round, or starts a round if one is due. A pending truncation aborts the round, and the report
+    /// then requests a retry.
+    ///
+    /// `cleaned_to` returns the offset at which the previous round ended. `save` persists the first dirty offset, and
+    /// is called both before and after the segments are rewritten. `save` must first persist
+    /// [`Log::checkpoint_offset`], so that recovery never scans compacted segments.
+    pub(crate) fn clean(
+        &self,
+        job: &LogClean,
+        cleaned_to: impl FnOnce() -> Option<Offset>,
+        save: impl Fn(Offset) -> Result<(), StorageError>,
+    ) -> Result<CleanReport, StorageError> {
+        let mut paused = self.cleaning.lock();
+        if self.derived().has_damage() {
+            // A damaged record or marker may be what supersedes or aborts another record.
+            paused.abandon();
+            return Ok(CleanReport::default());
+        }
+        let mut budget = Budget { used_bytes: 0, max_bytes: job.max_io_bytes };
+        let report = match self.advance_round(&mut paused, self.first_dirty(cleaned_to()), job, &mut budget, save) {
+            Err(error)
+                if error.kind == StorageErrorKind::Missing && !self.is_cleaning_stopped.load(Ordering::Acquire) =>
+            {
+                CleanReport { next_check_at: Some(job.now), ..CleanReport::default() }
+            }
+            other => other?,
+        };
+        Ok(CleanReport { io_bytes: budget.used_bytes, ..report })
+    }
+
+    fn advance_round(
+        &self,
+        paused: &mut PausedRound,
+        first_dirty: Offset,
+        job: &LogClean,
+        budget: &mut Budget,
+        save: impl Fn(Offset) -> Result<(), StorageError>,
+    ) -> Result<CleanReport, StorageError> {
+        self.check_not_aborted()?;
+        let round = match paused.0.take() {
+            Some(round) => *round,
+            None => match self.select_segments(first_dirty, job.now)? {
+                CleanDecision::Due(segments) => {
+                    let dedupe_buffer_bytes = usize::try_from(job.dedupe_buffer_bytes).unwrap_or(usize::MAX);
+                    Round::Mapping(Mapping::new(segments, first_dirty, dedupe_buffer_bytes))
+                }
+                CleanDecision::Later(at) => return Ok(CleanReport { next_check_at: at, ..CleanReport::default() }),
+            },
+        };
+        let mut rewriting = match round {
+            Round::Mapping(mut mapping) => match mapping.advance(self, budget)? {
+                Progress::Paused => return Ok(paused.pause(Round::Mapping(mapping))),
+                Progress::Done => self.begin_rewriting(mapping, job.now, &save)?,
+            },
+            Round::Rewriting(rewriting) => rewriting,
+        };
+        if rewriting.advance(self, budget)? == Progress::Paused {
+            return Ok(paused.pause(Round::Rewriting(rewriting)));
+        }
+        save(rewriting.stats.first_dirty_offset)?;
+        // Request another round, because this round may have stopped early when its offset map filled up.
+        Ok(CleanReport { cleaned: Some(rewriting.stats), next_check_at: Some(job.now), ..CleanReport::default() })
+    }
+
+    fn begin_rewriting(
+        &self,
+        mapping: Mapping,
+        now: Timestamp,
+        save: impl Fn(Offset) -> Result<(), StorageError>,
+    ) -> Result<Rewriting, StorageError> {
+        if mapping.scan.transactions.has_ongoing() {
+            // At least one transaction has records in the range of the offset map and a marker beyond that range.
+            // Flush the marker first. If a power loss removed the marker, the transaction could still be aborted after
+            // its records had replaced committed ones.
+            self.flush(self.offsets().high_watermark)?;
+        }
+        save(mapping.first_dirty)?;
+        self.mark_compacted();
+        let filter = RecordFilter::new(self, mapping.offset_map, now, self.config().delete_retention_ms);
+        Ok(Rewriting::new(self, mapping.segments, filter))
+    }
+
+    pub(crate) fn abandon_paused_round(&self) {
+        self.cleaning.lock().abandon();
+    }
+
+    /// Aborts a running or paused round, waits for it to end, and prevents further rounds. Called before the log is
+    /// deleted or closed.
+    pub(crate) fn stop_cleaning(&self) -> MutexGuard<'_, PausedRound> {
+        self.is_cleaning_stopped.store(true, Ordering::Release);
+        let mut paused = self.cleaning.lock();
+        paused.abandon();
+        paused
+    }
+
+    pub(super) fn check_not_aborted(&self) -> Result<(), StorageError> {
+        let is_aborted =
+            self.is_cleaning_stopped.load(Ordering::Acquire) || self.is_truncation_pending.load(Ordering::Acquire);
+        if is_aborted { Err(missing(self.id)) } else { Ok(()) }
+    }
+}

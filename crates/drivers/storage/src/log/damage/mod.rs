@@ -1,0 +1,182 @@
+//! Finds, records and repairs damage in an open log (ADR 0019).
+//!
+//! | state of a segment | event | next state |
+//! |---|---|---|
+//! | intact | a read, compaction, recovery or the scrubber meets damage | suspect |
+//! | suspect | a scan of the segment finds damaged batches | damaged |
+//! | suspect | the scan finds none | intact; wrong indexes are rebuilt |
+//! | damaged | the last range is replaced with another replica's batches ([`repair`]) | intact |
+//!
+//! The producer state and the transaction indexes are derived from the batches. If they were derived while batches
+//! were damaged, or if they contradict the batches, they are rebuilt once no damage is left ([`rebuild`]).
+//!
+//! Every operation here holds `cleaning`, which keeps the segments in place. Only sealed segments are modified, so
+//! appends continue.
+
+mod indexes;
+mod rebuild;
+mod repair;
+mod scrub;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
+use ottla_protocol::log::{DamagedRange, StorageError, StorageErrorKind};
+use ottla_protocol::records::BatchHeader;
+
+pub(crate) use self::scrub::LogScrubber;
+use super::Log;
+use crate::FileMode;
+use crate::damage::remove_indexes;
+use crate::error::{IoResultExt, failed_midway};
+use crate::files::names::REBUILD_MARKER;
+use crate::segment::{Damage, Expected, MAX_RELATIVE_OFFSET, Segment};
+
+/// A callback that persists the log's recovery point.
+pub(crate) type SaveCheckpoint<'a> = &'a dyn Fn() -> Result<(), StorageError>;
+
+impl Log {
+    /// Returns whether [`Log::examine`] has work to do.
+    pub(crate) fn needs_examination(&self) -> bool {
+        let damage = self.derived().damage();
+        self.first_suspect().is_some() || (damage.rebuild_from.is_some() && damage.ranges.is_empty())
+    }
+
+    /// Scans one suspect segment, or rebuilds the derived state of one segment. Returns a description of the files that
+    /// were rebuilt, if any.
+    pub(crate) fn examine(&self, save: SaveCheckpoint<'_>) -> Result<Option<String>, StorageError> {
+        let mut paused_round = self.cleaning.lock();
+        self.check_not_aborted()?;
+        if let Some(segment) = self.first_suspect() {
+            paused_round.abandon();
+            let rebuilt = self.examine_segment(&segment, save)?;
+            // Only now, because the scan itself meets the damage again. So does any read that it has missed.
+            segment.update_health(|health| health.is_suspect = false);
+            return Ok(rebuilt);
+        }
+        let damage = self.derived().damage();
+        let Some(from) = damage.rebuild_from.filter(|_| damage.ranges.is_empty()) else { return Ok(None) };
+        paused_round.abandon();
+        self.rebuild_segment(from)
+    }
+
+    fn first_suspect(&self) -> Option<Arc<Segment>> {
+        self.segments.read().iter().find(|segment| segment.is_suspect()).cloned()
+    }
+
+    /// Requests a rebuild if the producer state that was just replayed may lack batches. Replay skips damage and makes
+    /// the segment suspect.
+    pub(super) fn check_replay(&self, from: Offset) -> Result<(), StorageError> {
+        let segments = self.segments_from(from);
+        let skipped = segments.iter().find(|segment| segment.is_suspect() || !segment.health().damage.is_empty());
+        skipped.map_or(Ok(()), |segment| self.request_rebuild(segment.base))
+    }
+
+    /// Records that the derived state is unreliable from `from` on.
+    pub(super) fn request_rebuild(&self, from: Offset) -> Result<(), StorageError> {
+        self.derived.update_damage(|damage| damage.rebuild_from = Some(damage.rebuild_from.unwrap_or(from).min(from)));
+        let marker = self.file(REBUILD_MARKER);
+        let created = self.disk().open(&marker, FileMode::Create).context("create", &marker);
+        ignore_full_disk(created.and_then(|_| self.sync_dir(&self.dir)))
+    }
+
+    /// Makes the segments' damage visible to the engine.
+    pub(super) fn publish_damage(&self) {
+        let mut ranges = Vec::new();
+        for segment in self.segments.read().iter() {
+            ranges.extend(segment.health().damage.iter().map(|damage| describe(segment, damage)));
+        }
+        self.derived.update_damage(|damage| damage.ranges = ranges);
+    }
+
+    /// Returns what a scan of `segment` should find.
+    pub(super) fn expected(&self, segment: &Segment) -> Expected {
+        let (state, allows_gaps) = (segment.state(), self.allows_gaps());
+        // Apache Kafka's compaction can remove the last batches of a segment, so a gap there is not damage by itself.
+        let is_end_exact = (!allows_gaps || segment.health().is_marked)
+            && state.next_offset.get() - segment.base.get() <= MAX_RELATIVE_OFFSET + 1;
+        let (size_bytes, end_offset, epochs_end) = (state.size_bytes, state.next_offset, self.offsets().end);
+        Expected { size_bytes, end_offset, is_end_exact, allows_gaps, epochs: self.derived().epochs(), epochs_end }
+    }
+
+    /// Corrects the leader epoch cache if it contradicts an intact batch. Returns whether it did.
+    fn correct_epoch(&self, header: &BatchHeader) -> bool {
+        let epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
+        let offsets = || header.base_offset.max(self.offsets().start)..header.next_offset();
+        let is_right = self.derived().with_epochs(|epochs| epochs.covers(epoch, &offsets()));
+        if is_right || (header.leader_epoch.is_none() && header.record_count == 0) {
+            return false;
+        }
+        let _writer = self.writer.lock();
+        let offsets = offsets();
+        self.derived.update_epochs(|epochs| epochs.correct(epoch, &offsets));
+        self.epochs_file.mark_dirty();
+        self.mark_modified();
+        true
+    }
+
+    /// Makes `segment` a sealed segment below the persisted recovery point, so that neither appends nor crash recovery
+    /// touch it. Returns the base offset of the next segment, or `None` if `segment` is an empty active segment.
+    fn seal(&self, segment: &Segment, save: SaveCheckpoint<'_>) -> Result<Option<Offset>, StorageError> {
+        let next_base = self.roll_past(segment, &self.writer.lock())?;
+        self.maybe_advance_checkpoint(Timestamp::default())?;
+        save().map(|()| next_base)
+    }
+
+    /// Rolls `segment` if it is the active segment. Returns like [`Log::seal`].
+    fn roll_past(&self, segment: &Segment, _writer: &super::Writer) -> Result<Option<Offset>, StorageError> {
+        self.mark_modified();
+        let end = self.offsets().end;
+        match self.segments_from(segment.base).get(1) {
+            Some(next) => Ok(Some(next.base)),
+            None if end == segment.base => Ok(None),
+            None => self.roll(segment, end).map(|_| Some(end)),
+        }
+    }
+
+    /// Replaces a sealed segment with one that has new indexes, after `change` has replaced any of its other files.
+    /// `damage` is what remains damaged. Current readers keep the old files.
+    fn reload(
+        &self,
+        old: &Segment,
+        next_base: Offset,
+        damage: Vec<Damage>,
+        change: impl FnOnce() -> Result<(), StorageError>,
+    ) -> Result<(), StorageError> {
+        old.pin_files()?;
+        remove_indexes(self.disk(), &self.dir, old.base)?;
+        change()?;
+        let (new, _) = Segment::load(&self.shared, &self.dir, old.base, next_base).map_err(failed_midway)?;
+        let is_damaged = !damage.is_empty();
+        new.update_health(|health| (health.damage, health.is_marked) = (damage, old.health().is_marked));
+        let indexed = new.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);
+        let indexed = indexed.and_then(|()| self.sync_dir(&self.dir)).and_then(|()| new.set_marked(is_damaged));
+        new.close_indexes();
+        if indexed.is_err() {
+            new.suspect_anywhere();
+        }
+        let mut segments = self.segments.write();
+        let at = segments.partition_point(|segment| segment.base < old.base);
+        segments.splice(at..=at, [Arc::new(new)]);
+        drop(segments);
+        self.removals.fetch_add(1, Ordering::AcqRel);
+        self.publish_damage();
+        indexed
+    }
+}
+
+fn describe(segment: &Segment, damage: &Damage) -> DamagedRange {
+    let Damage { bytes, offsets, reason, .. } = damage;
+    DamagedRange {
+        offsets: offsets.clone(),
+        size_bytes: (!bytes.is_empty()).then_some(bytes.end - bytes.start),
+        detail: format!("{} at byte {}: {reason}", segment.path().display(), bytes.start),
+    }
+}
+
+/// Ignores the failure to create a marker file on a full disk. The state in memory is enough until the node restarts,
+/// and the scrubber finds the damage again afterwards.
+fn ignore_full_disk(result: Result<(), StorageError>) -> Result<(), StorageError> {
+    result.or_else(|error| if error.kind == StorageErrorKind::Full { Ok(()) } else { Err(error) })
+}

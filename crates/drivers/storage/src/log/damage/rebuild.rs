@@ -1,0 +1,129 @@
+//! Rebuilds the transaction indexes, the producer snapshots and the producer state from the batches, one segment at a
+//! time.
+
+use std::sync::Arc;
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{ProducerTable, StorageError, StorageErrorKind};
+
+use crate::disk::replace_file;
+use crate::error::{IoResultExt, corrupt};
+use crate::files::names::{FileKind, REBUILD_MARKER};
+use crate::files::producer_snapshot::{self, Snapshot};
+use crate::index::AbortedEntry;
+use crate::log::Log;
+use crate::log::recover::{latest_snapshot, replay};
+use crate::log::transaction_check::TransactionCheck;
+use crate::segment::{Segment, remove_if_exists};
+
+impl Log {
+    /// Compares the transactions that have ended in `check` with `entries`, the result of a lookup from `from` on,
+    /// and returns the entries.
+    ///
+    /// # Errors
+    /// Requests a rebuild and fails if they contradict each other, or if the lookup has found an index corrupt.
+    pub(in crate::log) fn check_aborted(
+        &self,
+        check: &mut TransactionCheck,
+        from: Offset,
+        entries: Result<Vec<AbortedEntry>, StorageError>,
+    ) -> Result<Vec<AbortedEntry>, StorageError> {
+        let entries = entries.or_else(|error| self.on_corrupt_txn_index(from, error))?;
+        let Some(first_offset) = check.take_contradiction(&entries) else { return Ok(entries) };
+        let reason =
+            format!("the transaction indexes contradict the marker of the transaction at offset {first_offset}");
+        self.on_corrupt_txn_index(from, corrupt("read", self.dir.display(), &reason))
+    }
+
+    /// Returns `error`, after requesting a rebuild from `from` if the error reports corruption.
+    pub(in crate::log) fn on_corrupt_txn_index<T>(&self, from: Offset, error: StorageError) -> Result<T, StorageError> {
+        if error.kind == StorageErrorKind::Corrupt {
+            self.request_rebuild(from)?;
+        }
+        Err(error)
+    }
+
+    /// Rebuilds the transaction index of the segment that contains `from`, and the producer snapshot at its end. After
+    /// the last segment, replaces the producer state and returns a description of the rebuild.
+    pub(super) fn rebuild_segment(&self, from: Offset) -> Result<Option<String>, StorageError> {
+        let (flushing, writer) = (self.flushing.write(), self.writer.lock());
+        let segments = self.segments_from(from);
+        let segment = segments.first().expect("an open log always has a segment");
+        let next_base = self.roll_past(segment, &writer)?;
+        // Appends and checkpoints have to wait only for the last step, because they use the producer state.
+        let locks = (segments.len() == 1).then_some((flushing, writer));
+        let Some(mut producers) = self.producers_at(segment.base)? else { return Ok(None) };
+        if let Some(next_base) = next_base {
+            let mut entries = Vec::new();
+            replay(&mut producers, &segments, segment.base..next_base, |entry| entries.extend(entry.encode()))?;
+            if segment.is_suspect() {
+                return Ok(None);
+            }
+            self.replace_snapshots(segment.base, next_base, &producers)?;
+            let path = FileKind::TransactionIndex.path(&self.dir, segment.base);
+            self.reload(segment, next_base, Vec::new(), || {
+                if entries.is_empty() {
+                    return remove_if_exists(self.disk(), &path);
+                }
+                replace_file(self.disk(), &path, &entries).context("write", &path)
+            })?;
+        }
+        if locks.is_none() {
+            self.derived.update_damage(|damage| {
+                // A read may have requested a rebuild of an earlier segment in the meantime.
+                damage.rebuild_from = damage.rebuild_from.filter(|it| *it < segment.base.min(from)).or(next_base);
+            });
+            return Ok(None);
+        }
+        let high_watermark = self.offsets().high_watermark;
+        self.derived.update_producers(|current| {
+            producers.add_unreplicated_from(current);
+            producers.prune_completed_transactions(high_watermark);
+            *current = producers;
+        });
+        remove_if_exists(self.disk(), &self.file(REBUILD_MARKER))?;
+        self.derived.update_damage(|damage| damage.rebuild_from = None);
+        Ok(Some(format!("the transaction indexes and the producer state of {}", self.dir.display())))
+    }
+
+    /// Returns whether the producer snapshot at the start of `segment` is corrupt and could be rebuilt.
+    pub(super) fn has_corrupt_snapshot(&self, segment: &Arc<Segment>) -> Result<bool, StorageError> {
+        let path = FileKind::ProducerSnapshot.path(&self.dir, segment.base);
+        let is_first = self.segments.read().first().is_some_and(|first| Arc::ptr_eq(first, segment));
+        if is_first || self.derived().has_damage() || self.disk().file_len(&path).is_err() {
+            return Ok(false);
+        }
+        // Wait for a checkpoint that is writing this snapshot.
+        let is_readable = || producer_snapshot::read(self.disk(), &path).is_ok_and(|table| table.is_some());
+        Ok(!is_readable() && {
+            let _flushing = self.flushing.write();
+            !is_readable()
+        })
+    }
+
+    /// Rewrites the producer snapshot at `base`. Returns `false` if damaged batches prevent that.
+    pub(super) fn rebuild_snapshot(&self, base: Offset) -> Result<bool, StorageError> {
+        let path = FileKind::ProducerSnapshot.path(&self.dir, base);
+        remove_if_exists(self.disk(), &path)?;
+        let Some(producers) = self.producers_at(base)? else { return Ok(false) };
+        self.replace_snapshots(base, base, &producers).map(|()| true)
+    }
+
+    /// Returns the producer state at `offset`, or `None` if the replay has met damage.
+    fn producers_at(&self, offset: Offset) -> Result<Option<ProducerTable>, StorageError> {
+        let (mut producers, from) = latest_snapshot(self.disk(), &self.dir, offset)?.unwrap_or_default();
+        let segments = self.segments_from(from);
+        replay(&mut producers, &segments, from..offset, drop)?;
+        Ok((!segments.iter().any(|segment| segment.base < offset && segment.is_suspect())).then_some(producers))
+    }
+
+    /// Durably writes the snapshot at `end`, and removes those between `base` and `end`.
+    fn replace_snapshots(&self, base: Offset, end: Offset, producers: &ProducerTable) -> Result<(), StorageError> {
+        let offsets = producer_snapshot::list(self.disk(), &self.dir).context("list", &self.dir)?;
+        for offset in offsets.into_iter().filter(|offset| base < *offset && *offset < end) {
+            remove_if_exists(self.disk(), &FileKind::ProducerSnapshot.path(&self.dir, offset))?;
+        }
+        let path = FileKind::ProducerSnapshot.path(&self.dir, end);
+        replace_file(self.disk(), &path, &Snapshot::from_table(producers).encode()).context("write", &path)
+    }
+}

@@ -1,0 +1,240 @@
+//! Scans segments for damage: in steps for the background scrubber, and at once for a suspect segment.
+
+use std::sync::Arc;
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{StorageError, StorageErrorKind};
+
+use super::indexes::IndexCheck;
+use super::{SaveCheckpoint, ignore_full_disk};
+use crate::damage::{install_copy, write_copy};
+use crate::log::Log;
+use crate::log::read::aborted_in;
+use crate::log::transaction_check::TransactionCheck;
+use crate::segment::{Boundary, Damage, Expected, Found, Segment, Verifier};
+
+/// A scan of a suspect segment checks this often whether it must abort, in bytes.
+const ABORT_CHECK_BYTES: u64 = 8 << 20;
+
+/// The progress of the background scrubber in one log.
+#[derive(Debug)]
+pub(crate) struct LogScrubber {
+    /// The segments below this offset are done.
+    pub(crate) next_offset: Offset,
+    /// The log end offset when the scrubber reached the log. Otherwise a fast producer could keep it there forever.
+    end_offset: Offset,
+    scan: Option<SegmentScan>,
+    transactions: TransactionCheck,
+    /// The log's counts of truncations and segment removals at the last step.
+    changes: (u64, u64),
+}
+
+/// The progress of a scan of one segment, which covers the batches that the segment had at the start.
+#[derive(Debug)]
+struct SegmentScan {
+    segment: Arc<Segment>,
+    is_active: bool,
+    expected: Expected,
+    at: Boundary,
+    indexes: IndexCheck,
+    damage: Vec<Damage>,
+    has_corrected_epochs: bool,
+    is_done: bool,
+}
+
+impl LogScrubber {
+    /// Starts with the segment that contains `from`.
+    pub(crate) fn new(log: &Log, from: Offset) -> Self {
+        let (end_offset, transactions) = (log.offsets().end, TransactionCheck::default());
+        Self { next_offset: from, end_offset, scan: None, transactions, changes: (0, 0) }
+    }
+
+    pub(crate) fn is_done(&self) -> bool {
+        self.next_offset >= self.end_offset
+    }
+
+    /// Scans about `max_bytes` of one segment, and returns the number of bytes. Makes the segment suspect if anything
+    /// differs from what is known about it.
+    pub(crate) fn advance(&mut self, log: &Log, max_bytes: u64) -> Result<u64, StorageError> {
+        let _cleaning = log.cleaning.lock();
+        log.check_not_aborted()?;
+        let changes = log.changes();
+        let previous = std::mem::replace(&mut self.changes, changes);
+        if previous != changes {
+            self.transactions = TransactionCheck::default();
+        }
+        let segments = {
+            // Wait for an append in progress, because the segments that it creates may still be rolled back.
+            let _writer = log.writer.lock();
+            log.segments_from(self.next_offset)
+        };
+        let segment = segments.first().expect("an open log always has a segment");
+        let next_offset = segments.get(1).map_or(self.end_offset, |next| next.base);
+        let paused = self.scan.take().filter(|scan| previous.0 == changes.0 && Arc::ptr_eq(&scan.segment, segment));
+        let is_first_step = paused.is_none();
+        let mut scan = paused.unwrap_or_else(|| SegmentScan::new(log, segment));
+        let is_missing = segment.is_file_missing()?;
+        let read_bytes = if is_missing { 0 } else { scan.advance(log, &mut self.transactions, max_bytes)? };
+        let known = segment.health().damage;
+        let has_changed = !known.starts_with(&scan.damage) || (scan.is_done && known.len() != scan.damage.len());
+        if is_missing
+            || has_changed
+            || !scan.indexes.is_valid
+            || (is_first_step && log.has_corrupt_snapshot(segment)?)
+        {
+            segment.suspect_anywhere();
+        } else if !scan.is_done {
+            self.scan = Some(scan);
+            return Ok(read_bytes);
+        }
+        if !scan.is_done {
+            self.transactions = TransactionCheck::default();
+        }
+        self.next_offset = next_offset;
+        if self.is_done() || scan.has_corrected_epochs {
+            ignore_full_disk(log.repair_epochs_file(scan.has_corrected_epochs))?;
+        }
+        Ok(read_bytes)
+    }
+}
+
+impl SegmentScan {
+    fn new(log: &Log, segment: &Arc<Segment>) -> Self {
+        let was_active = Arc::ptr_eq(segment, &log.active());
+        let indexes = IndexCheck::new(segment);
+        let _writer = log.writer.lock();
+        Self {
+            segment: Arc::clone(segment),
+            is_active: was_active,
+            expected: log.expected(segment),
+            at: Boundary::new(0, segment.base),
+            indexes,
+            damage: Vec::new(),
+            has_corrected_epochs: false,
+            is_done: false,
+        }
+    }
+
+    /// Scans about `max_bytes`, and returns the number of bytes.
+    fn advance(&mut self, log: &Log, transactions: &mut TransactionCheck, max_bytes: u64) -> Result<u64, StorageError> {
+        let start = self.at.position;
+        let file = self.segment.file_for_scrubbing(start.saturating_add(max_bytes), self.is_active)?;
+        let mut verifier = Verifier::new(file, self.expected.clone(), self.at);
+        while !self.is_done && verifier.boundary().position - start < max_bytes {
+            match verifier.next() {
+                Some(Found::Batch(batch)) => {
+                    // The index entries after damage may or may not account for the damaged batches.
+                    if self.damage.is_empty() {
+                        self.indexes.observe(&batch);
+                    }
+                    self.has_corrected_epochs |= log.correct_epoch(&batch.header);
+                    transactions.observe(&self.segment, &batch)?;
+                }
+                Some(Found::Damage(damage)) => {
+                    *transactions = TransactionCheck::default();
+                    self.damage.push(damage);
+                }
+                None => self.is_done = true,
+            }
+        }
+        self.at = verifier.boundary();
+        if self.is_done {
+            self.finish(log);
+        }
+        if let Some(first) = transactions.first_ended() {
+            let entries = aborted_in(&log.segments_from(first), first, self.at.next_offset);
+            log.check_aborted(transactions, first, entries).map(drop).or_else(ignore_corruption)?;
+        }
+        Ok(self.at.position - start)
+    }
+
+    fn finish(&mut self, log: &Log) {
+        let Boundary { position, next_offset, .. } = self.at;
+        if next_offset < self.expected.end_offset && self.segment.is_indexed_from(next_offset) {
+            let reason = format!("the file ends at offset {next_offset}, but its indexes continue");
+            let offsets = next_offset..self.expected.end_offset;
+            self.damage.push(Damage { bytes: position..position, offsets, reason, is_unreadable: false });
+        }
+        if self.damage.is_empty() {
+            self.indexes.finish(!self.is_active, log.config().index_interval_bytes);
+        }
+    }
+}
+
+impl Log {
+    /// Locates the damage in the suspect segments of a log that has just been opened, so that the engine knows of it
+    /// before it serves the log.
+    pub(in crate::log) fn scan_suspects(&self) -> Result<(), StorageError> {
+        let segments = self.segments.read().clone();
+        for segment in segments.iter().filter(|segment| segment.is_suspect()) {
+            let is_damaged = !self.scan_segment(segment)?.damage.is_empty();
+            segment.update_health(|health| health.is_suspect = !is_damaged);
+        }
+        Ok(())
+    }
+
+    /// Locates the damage in a segment, and rebuilds its wrong indexes and its producer snapshot.
+    pub(super) fn examine_segment(
+        &self,
+        segment: &Arc<Segment>,
+        save: SaveCheckpoint<'_>,
+    ) -> Result<Option<String>, StorageError> {
+        if segment.is_file_missing()? && self.restore_file(segment, save)? {
+            return Ok(Some(format!("{} was deleted while it was open", segment.path().display())));
+        }
+        let was_marked = segment.health().is_marked;
+        let scan = self.scan_segment(segment)?;
+        ignore_full_disk(self.repair_epochs_file(scan.has_corrected_epochs))?;
+        let mut rebuilt = Vec::from_iter(scan.has_corrected_epochs.then_some("the leader epochs"));
+        if self.has_corrupt_snapshot(segment)? && self.rebuild_snapshot(segment.base)? {
+            rebuilt.push("the producer snapshot");
+        }
+        // A segment that was marked has had a repair interrupted, so its indexes may not cover the repaired batches.
+        if !scan.indexes.is_valid || (was_marked && scan.damage.is_empty()) {
+            match self.seal(segment, save)? {
+                Some(next_base) => self.reload(segment, next_base, scan.damage, || Ok(()))?,
+                None => segment.set_marked(false)?,
+            }
+            rebuilt.push("the indexes");
+        }
+        Ok((!rebuilt.is_empty()).then(|| format!("{} of {}", rebuilt.join(" and "), segment.path().display())))
+    }
+
+    /// Scans a whole segment, and records its damage.
+    fn scan_segment(&self, segment: &Arc<Segment>) -> Result<SegmentScan, StorageError> {
+        let (mut scan, mut transactions) = (SegmentScan::new(self, segment), TransactionCheck::default());
+        while !scan.is_done {
+            self.check_not_aborted()?;
+            scan.advance(self, &mut transactions, ABORT_CHECK_BYTES)?;
+        }
+        // Failed reads are damage only if the device still works.
+        segment.is_file_missing()?;
+        segment.update_health(|health| health.damage.clone_from(&scan.damage));
+        self.publish_damage();
+        if !scan.damage.is_empty() {
+            ignore_full_disk(segment.set_marked(true))?;
+        }
+        Ok(scan)
+    }
+
+    /// Re-creates a segment file that was deleted. Returns whether its content was saved from a handle that was still
+    /// open. Otherwise the new file is empty.
+    fn restore_file(&self, segment: &Segment, save: SaveCheckpoint<'_>) -> Result<bool, StorageError> {
+        let path = segment.path();
+        if let Ok(file) = segment.file()
+            && segment.size_bytes() > 0
+            && segment.pin_files().is_ok()
+            && let Some(next_base) = self.seal(segment, save)?
+        {
+            let copy = write_copy(self.disk(), path, &*file, segment.size_bytes(), &(0..0), &[])?;
+            let install = || install_copy(self.disk(), &self.dir, &copy, path);
+            return self.reload(segment, next_base, segment.health().damage, install).map(|()| true);
+        }
+        segment.recreate_file()?;
+        self.sync_dir(&self.dir).map(|()| false)
+    }
+}
+
+fn ignore_corruption(error: StorageError) -> Result<(), StorageError> {
+    if error.kind == StorageErrorKind::Corrupt { Ok(()) } else { Err(error) }
+}

@@ -1,0 +1,308 @@
+//! One partition's log.
+//!
+//! # Locking
+//!
+//! - `writer` serializes appends, rolls, truncations and retention.
+//! - `segments` and `offsets` are held only briefly, so reads and flushes can run concurrently with an append.
+//! - Flushes share `flushing`, and a truncation holds it exclusively.
+//! - `derived` has its own short-lived locks, because the engine reads it. Its producer and epoch state changes only
+//!   under `writer`.
+//!
+//! Lock order: `cleaning`, `flushing`, `writer`, `segments`, `offsets`.
+
+mod append;
+mod clean;
+mod control;
+mod damage;
+mod flush;
+mod listing;
+mod open;
+mod read;
+mod recover;
+mod retention;
+mod search;
+mod transaction_check;
+mod truncate;
+mod undo;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
+use ottla_protocol::log::{
+    DerivedState, DerivedStateWriter, EpochCache, LogConfig, LogId, PendingBatch, ProducerState, StorageError,
+};
+use parking_lot::{Mutex, RwLock};
+
+use crate::Disk;
+use crate::dirty::DirtyTracker;
+use crate::files::names::FileKind;
+use crate::segment::{Segment, Shared};
+
+pub(crate) use damage::LogScrubber;
+pub(crate) use open::OpenedLog;
+pub(crate) use recover::Checkpointed;
+use retention::SaveStart;
+pub(crate) use truncate::SaveEnd;
+
+/// A partition's log.
+#[derive(Debug)]
+pub(crate) struct Log {
+    shared: Shared,
+    pub(crate) id: LogId,
+    pub(crate) topic: Arc<str>,
+    pub(crate) dir: PathBuf,
+    config: RwLock<Arc<LogConfig>>,
+    writer: Mutex<Writer>,
+    /// The producer state and leader epoch cache.
+    derived: DerivedStateWriter,
+    /// Sorted by base offset and never empty. The last segment is the active one.
+    segments: RwLock<Vec<Arc<Segment>>>,
+    offsets: Mutex<LogOffsets>,
+    /// A new log start offset that is currently being checkpointed.
+    pending_start: Mutex<Option<Offset>>,
+    recovery_checkpoint: Mutex<flush::RecoveryCheckpoint>,
+    /// Tracks unsynced directory entries and `partition.metadata`.
+    dir_entries: DirtyTracker,
+    /// Tracks leader epoch changes that are not yet written to the checkpoint file.
+    epochs_file: DirtyTracker,
+    /// Whether the log had a clean shutdown and was found unchanged when it was opened.
+    was_closed_cleanly: bool,
+    /// Whether the segments, the leader epochs or the producer state may have changed since the log was opened.
+    is_modified: AtomicBool,
+    /// Set once the log has been compacted, after which there may be offset gaps between batches.
+    was_compacted: AtomicBool,
+    /// Held by compaction, retention, truncation, the scrubber and repairs.
+    cleaning: Mutex<clean::PausedRound>,
+    /// Set permanently when the log is closed or deleted. Aborts a running cleaning round and prevents new ones.
+    is_cleaning_stopped: AtomicBool,
+    /// Set while a truncation waits for `cleaning`. Aborts the running round, which is retried later.
+    is_truncation_pending: AtomicBool,
+    /// Prevents a truncation during a flush. Otherwise the flush could report batches appended after the truncation as
+    /// durable.
+    flushing: RwLock<()>,
+    /// Counts segment removals and replacements. An operation that fails during a removal is retried.
+    removals: AtomicU64,
+    /// Incremented when a truncation starts and ends. An operation that overlaps a truncation is retried, even if it
+    /// succeeded.
+    truncations: AtomicU64,
+    /// Set when the log is deleted. Jobs that are still running may then fail, and their errors must not take the log
+    /// directory offline.
+    is_deleted: AtomicBool,
+}
+
+/// State guarded by the writer lock.
+#[derive(Debug, Default)]
+struct Writer {
+    /// Set when an append or truncation fails on a full disk. Cleared by `resume_appends` or by a successful
+    /// truncation, because in both cases the caller learns the current log end offset.
+    rejects_appends: bool,
+}
+
+/// The offsets of a log. Invariants: `start <= high_watermark <= end` and `recovery_point <= end`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct LogOffsets {
+    pub(crate) start: Offset,
+    pub(crate) high_watermark: Offset,
+    pub(crate) recovery_point: Offset,
+    pub(crate) end: Offset,
+}
+
+impl Log {
+    pub(crate) fn offsets(&self) -> LogOffsets {
+        *self.offsets.lock()
+    }
+
+    pub(crate) fn config(&self) -> Arc<LogConfig> {
+        Arc::clone(&self.config.read())
+    }
+
+    pub(crate) fn configure(&self, config: Arc<LogConfig>) {
+        *self.config.write() = config;
+    }
+
+    /// Returns whether there may be offset gaps between batches.
+    fn allows_gaps(&self) -> bool {
+        self.was_compacted.load(Ordering::Acquire) || self.config().cleanup_policy.compact
+    }
+
+    /// Returns whether `batches` would leave the first offset gap of a log that has never been compacted here.
+    pub(crate) fn is_first_gap(&self, batches: &[PendingBatch]) -> bool {
+        let mut end = self.offsets().end.get();
+        let mut has_gap = |batch: &PendingBatch| {
+            let base = batch.base_offset.get();
+            base > std::mem::replace(&mut end, base + i64::from(batch.summary.offset_count))
+        };
+        !self.was_compacted.load(Ordering::Acquire) && batches.iter().any(&mut has_gap)
+    }
+
+    /// Records that there may be offset gaps between batches, whatever `cleanup.policy` becomes.
+    pub(crate) fn mark_compacted(&self) {
+        self.was_compacted.store(true, Ordering::Release);
+    }
+
+    pub(crate) const fn partition(&self) -> PartitionId {
+        self.id.partition
+    }
+
+    /// Returns the total size of the batches in all segments.
+    pub(crate) fn size_bytes(&self) -> u64 {
+        self.segments.read().iter().map(|segment| segment.size_bytes()).sum()
+    }
+
+    /// Returns the producer state and leader epoch cache, which are shared with the engine.
+    pub(crate) const fn derived(&self) -> &DerivedState {
+        self.derived.state()
+    }
+
+    /// Returns the leader epochs. Waits for an append in progress, which may still be rolled back.
+    fn epochs(&self) -> EpochCache {
+        let _writer = self.writer.lock();
+        self.derived().epochs()
+    }
+
+    /// Returns a producer's state. Waits for an append in progress, which may still be rolled back.
+    fn producer(&self, id: ProducerId) -> Option<ProducerState> {
+        let _writer = self.writer.lock();
+        self.derived().producer(id)
+    }
+
+    /// Returns the last stable offset: every transaction that began below it has a marker below the high watermark. The
+    /// result may be below the log start offset.
+    fn last_stable_offset(&self) -> Offset {
+        let high_watermark = self.offsets().high_watermark;
+        self.derived().first_unstable_offset(high_watermark).map_or(high_watermark, |first| first.min(high_watermark))
+    }
+
+    /// Sets the high watermark, clamped to the log's offset range. Returns whether it changed.
+    pub(crate) fn update_high_watermark(&self, to: Offset) -> bool {
+        let mut offsets = self.offsets.lock();
+        let to = to.min(offsets.end).max(offsets.start);
+        let changed = offsets.high_watermark != to;
+        offsets.high_watermark = to;
+        drop(offsets);
+        if changed {
+            self.derived.update_producers(|producers| producers.prune_completed_transactions(to));
+        }
+        changed
+    }
+
+    /// Persists a new log start offset with `save_start` and then applies it. The offset is capped at the log end
+    /// offset. Returns the resulting log start offset.
+    pub(crate) fn advance_start_durably(&self, to: Offset, save_start: SaveStart<'_>) -> Result<Offset, StorageError> {
+        self.persist_start(to, save_start)?;
+        let start = self.advance_start(to);
+        *self.pending_start.lock() = None;
+        Ok(start)
+    }
+
+    /// Checkpoints a new log start offset without applying it in memory. On success, the caller must apply it and then
+    /// clear `pending_start`. In the meantime, `pending_start` keeps a concurrent checkpoint write from restoring the
+    /// old offset.
+    fn persist_start(&self, to: Offset, save_start: SaveStart<'_>) -> Result<(), StorageError> {
+        let LogOffsets { start, end, .. } = self.offsets();
+        let start = start.max(to.min(end));
+        if let Some(first) = self.segments_from(start).first() {
+            // Make the producer snapshot durable first. Once the new log start offset is checkpointed, crash recovery
+            // deletes the segments before `first`.
+            self.sync_producer_snapshot(first.base)?;
+        }
+        *self.pending_start.lock() = Some(start);
+        save_start().inspect_err(|_| *self.pending_start.lock() = None)
+    }
+
+    /// Syncs the producer snapshot at `first_base` and the directory. Once the earlier segments are deleted, this
+    /// snapshot is the only record of their producers.
+    fn sync_producer_snapshot(&self, first_base: Offset) -> Result<(), StorageError> {
+        self.sync_if_exists(&FileKind::ProducerSnapshot.path(&self.dir, first_base))?;
+        self.sync_dir_entries()
+    }
+
+    /// Returns the log start offset to write to the checkpoint.
+    pub(crate) fn start_to_save(&self) -> Offset {
+        let pending = *self.pending_start.lock();
+        pending.unwrap_or_else(|| self.offsets().start)
+    }
+
+    /// Advances the log start offset in memory, at most to the log end offset. Returns the resulting log start offset.
+    pub(crate) fn advance_start(&self, to: Offset) -> Offset {
+        let _writer = self.writer.lock();
+        self.mark_modified();
+        let start = {
+            let mut offsets = self.offsets.lock();
+            offsets.start = offsets.start.max(to.min(offsets.end));
+            offsets.high_watermark = offsets.high_watermark.max(offsets.start);
+            offsets.start
+        };
+        self.truncate_epochs_from_start(start);
+        start
+    }
+
+    /// Removes the leader epochs below a new log start offset.
+    fn truncate_epochs_from_start(&self, start: Offset) {
+        if self.derived.update_epochs(|epochs| epochs.truncate_start(start)) {
+            self.epochs_file.mark_dirty();
+        }
+    }
+
+    fn mark_modified(&self) {
+        self.is_modified.store(true, Ordering::Release);
+    }
+
+    fn active(&self) -> Arc<Segment> {
+        Arc::clone(self.segments.read().last().expect("an open log always has a segment"))
+    }
+
+    fn disk(&self) -> &dyn Disk {
+        self.shared.disk.as_ref()
+    }
+
+    /// Invalidates the journal entries of all segments, before the partition directory is renamed.
+    pub(crate) fn detach_from_journal(&self) -> Result<(), StorageError> {
+        let segments = self.segments.read().clone();
+        segments.iter().try_for_each(|segment| segment.detach_from_journal())
+    }
+
+    /// Marks the log as deleted, before the partition directory is renamed.
+    pub(crate) fn mark_deleted(&self) {
+        self.is_deleted.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn is_deleted(&self) -> bool {
+        self.is_deleted.load(Ordering::Acquire)
+    }
+
+    /// Runs `job` with optimistic concurrency control.
+    ///
+    /// The job is retried if it failed while segments were being removed, because their files may have disappeared. It
+    /// is also retried if the log was truncated in the meantime, because the result may refer to truncated batches.
+    fn with_segments<T>(&self, job: impl Fn() -> Result<T, StorageError>) -> Result<T, StorageError> {
+        loop {
+            let (truncations, removals) = self.changes();
+            let result = job();
+            if result.is_err() {
+                // Wait for a truncation that may be changing the files. Use a recursive read lock, because the caller
+                // may be a flush that already holds `flushing`.
+                drop(self.flushing.read_recursive());
+            }
+            let is_valid = result.is_ok() || self.removals.load(Ordering::Acquire) == removals;
+            if is_valid && self.truncations.load(Ordering::Acquire) == truncations {
+                return result;
+            }
+        }
+    }
+
+    /// Returns the counts of truncations and of segment removals.
+    fn changes(&self) -> (u64, u64) {
+        (self.truncations.load(Ordering::Acquire), self.removals.load(Ordering::Acquire))
+    }
+
+    fn file(&self, name: &str) -> PathBuf {
+        self.dir.join(name)
+    }
+
+    fn parent(&self) -> &Path {
+        self.dir.parent().unwrap_or(&self.dir)
+    }
+}

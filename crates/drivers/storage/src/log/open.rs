@@ -1,0 +1,173 @@
+//! Creating and opening logs.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{DerivedStateWriter, LogConfig, LogId, StorageError};
+use parking_lot::{Mutex, RwLock};
+
+use super::append::create_segment;
+use super::flush::RecoveryCheckpoint;
+use super::listing::Listing;
+use super::recover::{Checkpointed, Recovery};
+use super::{Log, LogOffsets, Shared, Writer, clean};
+use crate::dirty::DirtyTracker;
+use crate::error::IoResultExt;
+use crate::files::{checkpoint, partition_metadata};
+use crate::segment::Segment;
+
+/// The result of creating or opening a log.
+#[derive(Debug)]
+pub(crate) struct OpenedLog {
+    pub(crate) log: Log,
+    pub(crate) created: bool,
+    /// The number of bytes that recovery truncated.
+    pub(crate) truncated_bytes: u64,
+    /// The files that keep truncated bytes.
+    pub(crate) kept_files: Vec<PathBuf>,
+    /// The checkpointed recovery point, if the log ends below it. This means that flushed data was lost.
+    pub(crate) lost_below: Option<Offset>,
+}
+
+impl Log {
+    /// Creates the partition directory with an empty segment. Nothing is durable until the first flush.
+    pub(crate) fn create(
+        shared: &Shared,
+        id: LogId,
+        topic: Arc<str>,
+        dir: PathBuf,
+        config: Arc<LogConfig>,
+    ) -> Result<OpenedLog, StorageError> {
+        shared.disk.create_dir_all(&dir).context("create", &dir)?;
+        partition_metadata::write(shared.disk.as_ref(), &dir, id.topic_id).context("write to", &dir)?;
+        let segment = create_segment(shared, &dir, Offset::ZERO, &config)?;
+        let offsets = LogOffsets {
+            start: Offset::ZERO,
+            high_watermark: Offset::ZERO,
+            recovery_point: Offset::ZERO,
+            end: Offset::ZERO,
+        };
+        let derived = DerivedStateWriter::default();
+        let log = Self::assemble(shared, id, topic, dir, config, vec![segment], derived, offsets, None, false);
+        log.dir_entries.mark_dirty();
+        Ok(OpenedLog { log, created: true, truncated_bytes: 0, kept_files: Vec::new(), lost_below: None })
+    }
+
+    /// Opens an existing log, recovering it if necessary.
+    pub(crate) fn open(
+        shared: &Shared,
+        id: LogId,
+        topic: Arc<str>,
+        dir: PathBuf,
+        config: Arc<LogConfig>,
+        mut checkpointed: Checkpointed,
+    ) -> Result<OpenedLog, StorageError> {
+        let listing = prepare_dir(shared, id, &dir, &mut checkpointed)?;
+        let bases = Vec::from_iter(listing.bases.iter().copied());
+        let recovered = Recovery::new(shared, &dir, &config, checkpointed, &bases).run()?;
+        let (offsets, derived) = (recovered.offsets, recovered.derived);
+        let (segments, snapshot) = (recovered.segments, recovered.snapshot);
+        let was_compacted = checkpointed.cleaned_to.is_some();
+        let log = Self {
+            was_closed_cleanly: recovered.is_clean && !recovered.epochs_changed,
+            ..Self::assemble(shared, id, topic, dir, config, segments, derived, offsets, snapshot, was_compacted)
+        };
+        // Treat the directory as dirty, because the previous process may have crashed before syncing it.
+        log.dir_entries.mark_dirty();
+        if recovered.epochs_changed {
+            log.epochs_file.mark_dirty();
+        }
+        if id != LogId::METADATA {
+            log.restore_damage(&listing)?;
+        }
+        Ok(OpenedLog {
+            log,
+            created: false,
+            kept_files: recovered.kept_files,
+            truncated_bytes: recovered.truncated_bytes,
+            lost_below: recovered.lost_below,
+        })
+    }
+
+    /// Locates the damage that recovery has met, and the damage that was known before the restart.
+    fn restore_damage(&self, listing: &Listing) -> Result<(), StorageError> {
+        self.check_replay(Offset::ZERO)?;
+        if listing.has_rebuild_marker {
+            self.request_rebuild(Offset::ZERO)?;
+        }
+        for segment in self.segments.read().iter().filter(|segment| listing.marked.contains(&segment.base)) {
+            segment.update_health(|health| (health.is_marked, health.is_suspect) = (true, true));
+        }
+        self.scan_suspects()
+    }
+
+    #[allow(clippy::too_many_arguments, reason = "private constructor shared by create and open")]
+    fn assemble(
+        shared: &Shared,
+        id: LogId,
+        topic: Arc<str>,
+        dir: PathBuf,
+        config: Arc<LogConfig>,
+        segments: Vec<Segment>,
+        derived: DerivedStateWriter,
+        offsets: LogOffsets,
+        snapshot: Option<Offset>,
+        was_compacted: bool,
+    ) -> Self {
+        Self {
+            shared: shared.clone(),
+            id,
+            topic,
+            dir,
+            config: RwLock::new(config),
+            writer: Mutex::new(Writer::default()),
+            derived,
+            segments: RwLock::new(segments.into_iter().map(Arc::new).collect()),
+            recovery_checkpoint: Mutex::new(RecoveryCheckpoint::new(offsets.recovery_point, snapshot)),
+            offsets: Mutex::new(offsets),
+            pending_start: Mutex::new(None),
+            dir_entries: DirtyTracker::default(),
+            epochs_file: DirtyTracker::default(),
+            was_closed_cleanly: false,
+            is_modified: AtomicBool::new(false),
+            was_compacted: AtomicBool::new(was_compacted),
+            cleaning: Mutex::default(),
+            is_cleaning_stopped: AtomicBool::new(false),
+            is_truncation_pending: AtomicBool::new(false),
+            flushing: RwLock::new(()),
+            removals: AtomicU64::new(0),
+            truncations: AtomicU64::new(0),
+            is_deleted: AtomicBool::new(false),
+        }
+    }
+}
+
+/// Cleans up a partition directory and lists its segments. Corrects a damaged log start offset in `checkpointed`.
+fn prepare_dir(
+    shared: &Shared,
+    id: LogId,
+    dir: &Path,
+    checkpointed: &mut Checkpointed,
+) -> Result<Listing, StorageError> {
+    let disk = shared.disk.as_ref();
+    clean::recover_swap_files(disk, dir)?;
+    let mut listing = Listing::read(disk, dir)?;
+    // Snapshots, not the checkpoints, determine where the metadata log starts.
+    if id != LogId::METADATA {
+        // After a clean shutdown, the first leader epoch starts at the log start offset. Neither file has a checksum.
+        // If they differ, the lower offset cannot delete records by mistake.
+        let first_base = listing.bases.first().copied().unwrap_or(Offset::ZERO);
+        let is_in_doubt = checkpointed.is_clean && checkpointed.start.unwrap_or(Offset::ZERO) != first_base;
+        let epochs = is_in_doubt.then(|| checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)));
+        let by_epochs = epochs.and_then(Result::ok).and_then(|epochs| epochs.first().map(|(_, start)| *start));
+        if by_epochs.is_some_and(|start| start >= first_base) {
+            checkpointed.start = checkpointed.start.min(by_epochs);
+        }
+        let start = checkpointed.start.max(by_epochs).unwrap_or(Offset::ZERO);
+        listing.restore_missing(disk, dir, (start, &mut checkpointed.recovery_point), by_epochs.is_some())?;
+    }
+    listing.remove_orphans(disk, dir)?;
+    Ok(listing)
+}

@@ -1,0 +1,301 @@
+//! Reads whole batches as ranges of a segment file.
+//!
+//! A read within the log (`start <= from < upper <= end`) never stalls the reader on missing offsets. The result is
+//! empty if the first batch exceeds the size limit and `at_least_one` is false. Otherwise the read returns one of:
+//!
+//! - Batches that advance the reader. The first batch contains the offset, or follows it if compaction left a gap. If
+//!   the gap extends to `upper`, the read synthesizes an empty batch like those that compaction leaves. Such a gap
+//!   occurs when a crash loses the last batches of a compacted segment but keeps the empty segment after it.
+//! - [`StorageErrorKind::Corrupt`](ottla_protocol::log::StorageErrorKind::Corrupt), if the data is missing or corrupt.
+//!
+//! [`Log::locate`] provides this guarantee. It inspects only the first batch header and the headers near the end of the
+//! range. Unless the batches were appended moments ago, [`Log::verify`] then checks all of them, and ends the range
+//! before any damage.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::log::{AbortedTransaction, LogRead, ReadSlice, StorageError};
+use ottla_protocol::records::{HEADER_BYTES, Records};
+
+use super::transaction_check::TransactionCheck;
+use super::{Log, LogOffsets};
+use crate::FileSlice;
+use crate::damage::gap_batch;
+use crate::error::corrupt;
+use crate::index::AbortedEntry;
+use crate::segment::{BatchCursor, BatchInfo, Boundary, Segment, Verifier};
+
+/// Maximum number of offsets that one batch can span.
+const MAX_BATCH_OFFSETS: u32 = i32::MAX.unsigned_abs();
+
+/// The result of locating an offset.
+enum Located {
+    /// Whole batches of one segment.
+    Batches(Arc<Segment>, Range),
+    /// Compaction removed all records up to this offset (exclusive).
+    Gap(Offset),
+    /// There is no batch below `upper`, or the first batch exceeds the size limit. In the second case, the value is
+    /// that batch's timestamp.
+    Nothing(Option<Timestamp>),
+}
+
+/// A range of a segment's file that holds whole batches.
+struct Range {
+    /// The start of the first batch, with the offset after the batch before it.
+    start: Boundary,
+    end: u64,
+    next_offset: Offset,
+    time: Option<Timestamp>,
+}
+
+impl Range {
+    /// Returns the range of the batch that `cursor` has just returned.
+    fn of(cursor: &BatchCursor<'_>, batch: &BatchInfo) -> Self {
+        let start = Boundary::new(batch.position, cursor.previous_end);
+        Self { start, end: batch.end(), next_offset: batch.header.next_offset(), time: batch.header.first_timestamp() }
+    }
+}
+
+impl Log {
+    pub(crate) fn read(&self, read: &LogRead) -> Result<ReadSlice, StorageError> {
+        self.with_segments(|| self.read_once(read))
+    }
+
+    fn read_once(&self, read: &LogRead) -> Result<ReadSlice, StorageError> {
+        // Take the batches and the aborted transactions from the same segments. Once retention or compaction has
+        // removed aborted records, the log's current segments no longer list their transaction.
+        let changes = self.changes();
+        let (offsets, segments) = self.offsets_and_segments_from(|_| read.from);
+        // Return nothing if the offset was deleted after the read was issued. Returning later batches would hide the
+        // deletion from the reader. The reader's next fetch gets `OFFSET_OUT_OF_RANGE`.
+        let is_deleted = read.from < offsets.start;
+        let located = if is_deleted { Located::Nothing(None) } else { self.locate(read, offsets.end, &segments)? };
+        let (segment, mut range) = match located {
+            Located::Batches(segment, range) => (segment, range),
+            Located::Gap(next_offset) => {
+                let records = Records::Memory(gap_batch(&(read.from..next_offset), None));
+                return Ok(ReadSlice { records, next_offset, first_timestamp: None, aborted: Vec::new() });
+            }
+            Located::Nothing(time) => {
+                return Ok(ReadSlice {
+                    records: Records::EMPTY,
+                    next_offset: read.from,
+                    first_timestamp: time,
+                    aborted: Vec::new(),
+                });
+            }
+        };
+        let mut transactions = TransactionCheck::default();
+        if !read.is_recent || self.derived().has_damage() {
+            let end = self.verify(&segment, &mut range, read.with_aborted.then_some(&mut transactions))?;
+            let later = segments.get(segments.partition_point(|it| it.base < segment.base)..).unwrap_or_default();
+            transactions.look_ahead(self, later, end, offsets.end)?;
+        }
+        let records =
+            segment.check_read(slice(&segment, &range)?.into_records(&self.shared.open_files), segment.path())?;
+        let aborted =
+            if read.with_aborted { aborted_in(&segments, read.from, range.next_offset) } else { Ok(Vec::new()) };
+        // The result of a read that overlaps a truncation or a removal is not evidence of damage.
+        let aborted = if self.changes() == changes {
+            self.check_aborted(&mut transactions, read.from, aborted)
+        } else {
+            aborted
+        }?;
+        let aborted = aborted
+            .iter()
+            .map(|entry| AbortedTransaction { producer_id: entry.producer_id, first_offset: entry.first_offset })
+            .collect();
+        Ok(ReadSlice { records, next_offset: range.next_offset, first_timestamp: range.time, aborted })
+    }
+
+    /// Reads whole batches into memory, starting with the batch that contains `from`. Returns at least one batch if
+    /// `from` is within the log.
+    pub(crate) fn load(&self, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
+        let upper = self.offsets().end;
+        let read =
+            LogRead { log: self.id, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
+        self.with_segments(|| {
+            let (offsets, segments) = self.offsets_and_segments_from(|_| from);
+            match self.locate(&read, offsets.end, &segments)? {
+                Located::Batches(segment, mut range) => {
+                    self.verify(&segment, &mut range, None)?;
+                    segment.check_read(slice(&segment, &range)?.read_into_memory(), segment.path())
+                }
+                Located::Gap(next_offset) => Ok(gap_batch(&(from..next_offset), None)),
+                Located::Nothing(_) => Ok(Bytes::new()),
+            }
+        })
+    }
+
+    /// Verifies the batches of `range`, and shortens it to those before the first damage. Returns its end.
+    ///
+    /// For a `read_committed` reader, records the transactions in `transactions`. The range then also ends before a
+    /// transactional batch whose outcome the transaction indexes may get wrong.
+    fn verify(
+        &self,
+        segment: &Segment,
+        range: &mut Range,
+        mut transactions: Option<&mut TransactionCheck>,
+    ) -> Result<Boundary, StorageError> {
+        let damage = self.derived().damage();
+        let last_damage_end = damage.ranges.last().map_or(Offset::new(i64::MAX), |last| last.offsets.end);
+        let uncertain_below = damage.rebuild_from.map_or(Offset::ZERO, |_| last_damage_end);
+        let mut verifier = Verifier::new(segment.file()?, self.expected(segment), range.start);
+        verifier.limit_read_ahead(range.end - range.start.position);
+        let mut end = range.start;
+        while end.position < range.end {
+            let checked =
+                verifier.next_batch().and_then(|batch| batch.ok_or_else(|| "the batch is missing".to_owned()));
+            let batch = match checked {
+                Ok(batch) => batch,
+                Err(_) if end.position > range.start.position => break,
+                Err(reason) => return Err(segment.damaged(end.position, &reason)),
+            };
+            if let Some(transactions) = &mut transactions {
+                if batch.header.attributes.is_transactional() && batch.header.base_offset < uncertain_below {
+                    break;
+                }
+                transactions.observe(segment, &batch)?;
+            }
+            end = verifier.boundary();
+        }
+        if end.position == range.start.position {
+            return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
+        }
+        if end.position != range.end {
+            (range.end, range.next_offset) = (end.position, end.next_offset);
+        }
+        Ok(end)
+    }
+
+    /// Finds the data for a read in `segments`, which end at offset `end`. See the module documentation for the
+    /// guarantees.
+    fn locate(&self, read: &LogRead, end: Offset, segments: &[Arc<Segment>]) -> Result<Located, StorageError> {
+        let upper = read.upper.min(end);
+        if read.from >= upper {
+            return Ok(Located::Nothing(None));
+        }
+        for segment in segments {
+            if segment.base >= upper {
+                break;
+            }
+            let (cursor, found) = segment.cursor_at(read.from)?;
+            let Some(first) = found else {
+                if !cursor.is_at_end() {
+                    self.check_gap(segment, read.from, cursor.state.size_bytes)?;
+                }
+                continue;
+            };
+            if first.header.base_offset > read.from {
+                self.check_gap(segment, read.from, first.position)?;
+            }
+            if first.header.base_offset >= upper {
+                // Do not report a gap because of a damaged base offset.
+                self.verify(segment, &mut Range::of(&cursor, &first), None)?;
+                break;
+            }
+            let Some(range) = self.range(cursor, &first, read, upper)? else {
+                // The first batch is too large, and later batches cannot be returned without it.
+                return Ok(Located::Nothing(first.header.first_timestamp()));
+            };
+            debug_assert!(read.from < range.next_offset, "a read must advance the reader");
+            return Ok(Located::Batches(Arc::clone(segment), range));
+        }
+        if let Some(first) = segments.first() {
+            self.check_gap(first, read.from, first.size_bytes())?;
+        }
+        let is_too_large = !read.at_least_one && (read.max_bytes as usize) < HEADER_BYTES;
+        // If retention deleted the offset after the read was issued, return nothing instead of a gap. The next fetch
+        // gets `OFFSET_OUT_OF_RANGE`.
+        if is_too_large || read.from < self.offsets().start {
+            return Ok(Located::Nothing(None));
+        }
+        let max_end = read.from.checked_add(MAX_BATCH_OFFSETS).unwrap_or(upper);
+        Ok(Located::Gap(upper.min(max_end)))
+    }
+
+    /// Returns the range of batches, starting with `first`, that are below `upper` and within the size limit. Returns
+    /// `None` if `first` exceeds the limit and `at_least_one` is not set.
+    fn range(
+        &self,
+        mut cursor: BatchCursor<'_>,
+        first: &BatchInfo,
+        read: &LogRead,
+        upper: Offset,
+    ) -> Result<Option<Range>, StorageError> {
+        let (state, mut range) = (cursor.state, Range::of(&cursor, first));
+        let limit = first.position.saturating_add(u64::from(read.max_bytes));
+        if state.end_known && state.next_offset <= upper && state.size_bytes <= limit {
+            return Ok(Some(Range { end: state.size_bytes, next_offset: state.next_offset, ..range }));
+        }
+        if range.end > limit {
+            return Ok(read.at_least_one.then_some(range));
+        }
+        cursor.seek_near(limit, upper)?;
+        // Stop before a corrupt batch. A later read that starts at that batch reports the error.
+        while let Some(next) = cursor.next_valid()? {
+            let base = next.header.base_offset;
+            if next.position > range.end {
+                // The index lookup moved the cursor ahead, so all batches before this position belong to the range.
+                (range.end, range.next_offset) = (next.position, base);
+            }
+            if base >= upper || next.end() > limit || (base > range.next_offset && !self.allows_gaps()) {
+                break;
+            }
+            (range.end, range.next_offset) = (next.end(), next.header.next_offset());
+        }
+        Ok(Some(range))
+    }
+
+    /// Called when no batch at `position` contains `from`. Succeeds if compaction or retention may have removed that
+    /// offset, and reports corruption otherwise.
+    fn check_gap(&self, segment: &Segment, from: Offset, position: u64) -> Result<(), StorageError> {
+        if self.allows_gaps() || from < self.offsets().start {
+            return Ok(());
+        }
+        Err(segment.damaged(position, &format!("no batch contains offset {from}")))
+    }
+
+    /// Returns the segment that contains `offset` and all later segments.
+    pub(super) fn segments_from(&self, offset: Offset) -> Vec<Arc<Segment>> {
+        self.offsets_and_segments_from(|_| offset).1
+    }
+
+    /// Like `segments_from`, but also returns the log's offsets. The callback `offset` receives them and picks the
+    /// starting offset. The offsets and the segments are read atomically with respect to truncation.
+    pub(super) fn offsets_and_segments_from(
+        &self,
+        offset: impl FnOnce(&LogOffsets) -> Offset,
+    ) -> (LogOffsets, Vec<Arc<Segment>>) {
+        let segments = self.segments.read();
+        let offsets = self.offsets();
+        let offset = offset(&offsets);
+        let after = segments.partition_point(|segment| segment.base <= offset);
+        (offsets, segments.get(after.saturating_sub(1)..).unwrap_or_default().to_vec())
+    }
+}
+
+/// Returns the aborted transactions that overlap `[from, upper)`, in marker order. `segments` must extend to the log
+/// end offset, because a transaction is indexed in the segment that contains its abort marker.
+pub(super) fn aborted_in(
+    segments: &[Arc<Segment>],
+    from: Offset,
+    upper: Offset,
+) -> Result<Vec<AbortedEntry>, StorageError> {
+    let mut found = Vec::new();
+    for segment in segments {
+        let result = segment.txn_index.collect(from, upper, &mut found);
+        if segment.check_read(result, segment.txn_index.file().path())? {
+            break;
+        }
+    }
+    Ok(found)
+}
+
+fn slice(segment: &Segment, range: &Range) -> Result<FileSlice, StorageError> {
+    let len_bytes = u32::try_from(range.end - range.start.position)
+        .map_err(|_| corrupt("read", segment.path().display(), "the requested range is 4 GiB or larger"))?;
+    Ok(FileSlice { file: segment.file()?, position: range.start.position, len_bytes })
+}

@@ -1,0 +1,208 @@
+//! Log recovery, which runs whenever a log is opened.
+//!
+//! | shutdown | below the recovery point | beyond the recovery point |
+//! |---|---|---|
+//! | clean | trusted | trusted; the index locates the end of the last segment |
+//! | unclean | trusted | every batch is validated, and the log is truncated at the first torn write |
+//!
+//! A clean shutdown is treated as unclean if the log no longer ends at its recovery point, or if there is no producer
+//! snapshot at that offset. This keeps recovery idempotent: two startups on the same files produce the same log, even
+//! if the files are corrupt.
+//!
+//! Producer state is rebuilt from the latest snapshot and the batch headers after it. Checkpointing a recovery point
+//! takes a snapshot and syncs the indexes ([`Log::advance_checkpoint`](super::Log::advance_checkpoint)), so recovery
+//! normally starts reading at the last index entry below the recovery point.
+
+mod check;
+mod epochs;
+mod load;
+mod producers;
+mod transactions;
+
+use std::path::{Path, PathBuf};
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{DerivedStateWriter, EpochCache, LogConfig, ProducerTable, StorageError};
+
+pub(super) use self::producers::{latest_snapshot, replay};
+use super::{LogOffsets, Shared};
+use crate::Disk;
+use crate::error::{IoResultExt, into_fatal};
+use crate::files::checkpoint;
+use crate::files::names::{FileKind, parse_segment_file};
+use crate::segment::{Segment, remove_if_exists};
+
+/// A log's entries in the checkpoint files of its log directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct Checkpointed {
+    pub(crate) start: Option<Offset>,
+    pub(crate) high_watermark: Option<Offset>,
+    pub(crate) recovery_point: Option<Offset>,
+    /// Whether the log directory was shut down cleanly, so that no recovery is needed.
+    pub(crate) is_clean: bool,
+    /// The first dirty offset. `Some` means that the log was compacted and may have offset gaps.
+    pub(crate) cleaned_to: Option<Offset>,
+}
+
+/// The state of a log recovery in progress.
+pub(super) struct Recovery<'a> {
+    shared: &'a Shared,
+    dir: &'a Path,
+    config: &'a LogConfig,
+    checkpointed: Checkpointed,
+    /// The base offsets of the segments, sorted.
+    bases: &'a [Offset],
+    epochs: EpochCache,
+    /// Whether `epochs` differs from the leader epoch checkpoint.
+    epochs_changed: bool,
+    producers: ProducerTable,
+    /// Batches below this offset have been applied to `producers`.
+    producers_at: Offset,
+    /// The offset of the producer snapshot that was loaded.
+    pub(super) snapshot: Option<Offset>,
+    truncated_bytes: u64,
+    kept_files: Vec<PathBuf>,
+    /// Set if a batch that was not torn had to be truncated. The log had reached at least this offset.
+    lost_below: Option<Offset>,
+}
+
+/// The result of a log recovery.
+pub(super) struct Recovered {
+    pub(super) segments: Vec<Segment>,
+    pub(super) derived: DerivedStateWriter,
+    pub(super) offsets: LogOffsets,
+    pub(super) truncated_bytes: u64,
+    /// The files that keep truncated bytes.
+    pub(super) kept_files: Vec<PathBuf>,
+    /// An offset that the log is known to have reached, if it now ends below it.
+    pub(super) lost_below: Option<Offset>,
+    /// Whether the log is unchanged since a clean shutdown.
+    pub(super) is_clean: bool,
+    /// Whether the leader epoch checkpoint must be rewritten.
+    pub(super) epochs_changed: bool,
+    /// The offset of the producer snapshot that was loaded.
+    pub(super) snapshot: Option<Offset>,
+}
+
+impl<'a> Recovery<'a> {
+    pub(super) fn new(
+        shared: &'a Shared,
+        dir: &'a Path,
+        config: &'a LogConfig,
+        checkpointed: Checkpointed,
+        bases: &'a [Offset],
+    ) -> Self {
+        // If the leader epoch checkpoint is missing or unreadable, the epochs are rebuilt from the batches.
+        let epochs = checkpoint::read_epochs(shared.disk.as_ref(), &dir.join(checkpoint::LEADER_EPOCHS));
+        Self {
+            shared,
+            dir,
+            config,
+            checkpointed,
+            bases,
+            epochs: EpochCache::from_entries(epochs.unwrap_or_default()),
+            epochs_changed: false,
+            producers: ProducerTable::default(),
+            producers_at: Offset::ZERO,
+            snapshot: None,
+            truncated_bytes: 0,
+            kept_files: Vec::new(),
+            lost_below: None,
+        }
+    }
+}
+
+impl Recovery<'_> {
+    pub(super) fn run(mut self) -> Result<Recovered, StorageError> {
+        let mut segments = self.load()?;
+        // If the log changed after the shutdown, the clean shutdown marker cannot be trusted.
+        self.checkpointed.is_clean = self.checkpointed.is_clean && self.matches_clean_shutdown(&segments)?;
+        let has_no_epochs = self.epochs.entries().is_empty();
+        if has_no_epochs {
+            self.rebuild_epochs(&segments, self.recovery_point())?;
+        }
+        let end = if self.checkpointed.is_clean { self.recovery_point() } else { self.check(&mut segments)? };
+        if has_no_epochs && end < self.recovery_point() {
+            // Rebuild again, to exclude the epochs of truncated batches.
+            self.epochs.clear();
+            self.rebuild_epochs(&segments, end)?;
+        }
+        self.finish(segments, end)
+    }
+
+    /// Returns whether the log is unchanged since its clean shutdown: it ends with a complete batch at its recovery
+    /// point, and has a producer snapshot at that offset.
+    fn matches_clean_shutdown(&mut self, segments: &[Segment]) -> Result<bool, StorageError> {
+        let (end, last) = (self.recovery_point(), segments.last().map(Segment::state));
+        if last.is_none_or(|last| !last.end_known || last.next_offset != end) {
+            return Ok(false);
+        }
+        let (producers, snapshot_at) = self.load_snapshot(end)?;
+        self.producers = producers;
+        Ok(snapshot_at == end)
+    }
+
+    fn recovery_point(&self) -> Offset {
+        self.checkpointed.recovery_point.unwrap_or(Offset::ZERO)
+    }
+
+    /// Deletes segments newest first, syncing the directory after each one. This way a crash cannot leave a hole in the
+    /// log. The deleted segments also cannot reappear after later appends.
+    fn remove_last(&self, removed: &[Segment]) -> Result<(), StorageError> {
+        let disk = self.shared.disk.as_ref();
+        for segment in removed.iter().rev() {
+            segment.remove()?;
+            disk.sync_dir(self.dir).map_err(into_fatal).context("flush", self.dir)?;
+        }
+        Ok(())
+    }
+
+    /// Resets the log to be empty at `start`, and removes its producer and epoch history. Used when the log has no
+    /// segment or ends below its log start offset.
+    fn reset(&mut self, removed: &[Segment], start: Offset) -> Result<Segment, StorageError> {
+        self.remove_last(removed)?;
+        remove_derived_state_files(self.shared.disk.as_ref(), self.dir)?;
+        (self.producers, self.snapshot) = (ProducerTable::default(), None);
+        self.epochs.clear();
+        self.epochs_changed = true;
+        Segment::create(self.shared, self.dir, start)
+    }
+
+    fn finish(mut self, mut segments: Vec<Segment>, end: Offset) -> Result<Recovered, StorageError> {
+        let start = self.checkpointed.start.unwrap_or(Offset::ZERO);
+        if segments.is_empty() || end < start {
+            segments = vec![self.reset(&segments, start)?];
+        }
+        let end = end.max(start);
+        let start = start.max(segments.first().map_or(start, |first| first.base));
+        self.epochs_changed |= self.epochs.truncate_end(end);
+        self.epochs_changed |= self.epochs.truncate_start(start);
+        let high_watermark = self.checkpointed.high_watermark.unwrap_or(Offset::ZERO).min(end).max(start);
+        self.restore_unreplicated(&segments, high_watermark)?;
+        self.producers.prune_completed_transactions(high_watermark);
+        let recovery_point = if self.checkpointed.is_clean { end } else { self.recovery_point().min(end) };
+        Ok(Recovered {
+            lost_below: self.checkpointed.recovery_point.max(self.lost_below).filter(|reached| *reached > end),
+            offsets: LogOffsets { start, high_watermark, recovery_point: recovery_point.max(start), end },
+            derived: DerivedStateWriter::new(self.producers, self.epochs),
+            is_clean: self.checkpointed.is_clean,
+            // After an unclean shutdown, the leader epoch checkpoint may lack epochs that recovery found.
+            epochs_changed: self.epochs_changed || !self.checkpointed.is_clean,
+            segments,
+            snapshot: self.snapshot,
+            truncated_bytes: self.truncated_bytes,
+            kept_files: self.kept_files,
+        })
+    }
+}
+
+/// Durably removes the producer snapshots and the leader epoch checkpoint of an emptied log.
+pub(super) fn remove_derived_state_files(disk: &dyn Disk, dir: &Path) -> Result<(), StorageError> {
+    for entry in disk.list(dir).context("list", dir)? {
+        let is_snapshot = matches!(parse_segment_file(&entry.name), Some((_, FileKind::ProducerSnapshot, "")));
+        if is_snapshot || entry.name == checkpoint::LEADER_EPOCHS {
+            remove_if_exists(disk, &dir.join(&entry.name))?;
+        }
+    }
+    disk.sync_dir(dir).map_err(into_fatal).context("flush", dir)
+}

@@ -1,0 +1,475 @@
+//! Manages all logs of a node across its log directories.
+
+mod checkpoints;
+mod cleaning;
+mod failed_flush;
+mod housekeeping;
+mod jobs;
+mod log_dir;
+mod metadata;
+mod metadata_batches;
+mod metadata_damage;
+mod moved;
+mod opening;
+mod reserve;
+mod scrubbing;
+mod space;
+mod start;
+mod stray;
+mod takeover;
+mod truncation;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
+use ottla_protocol::log::{
+    AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogWrite, OffsetQuery, ReadSlice,
+    RemovedSegments, StorageError, StorageErrorKind, TimestampAndOffset,
+};
+use parking_lot::{Mutex, RwLock};
+
+use self::housekeeping::PendingDeletion;
+use self::log_dir::LogDir;
+use self::reserve::Share;
+use self::stray::NewName;
+use crate::error::{IoResultExt, into_fatal, missing};
+use crate::files::names;
+use crate::journal::JournalConfig;
+use crate::log::Log;
+use crate::segment::Shared;
+use crate::{Disk, FileLimits, OpenFiles};
+
+pub use start::{LogDirOwner, log_dir_owner};
+pub use takeover::inspect_takeover;
+
+/// The configuration of a [`LogManager`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogManagerConfig {
+    /// `log.dirs`. Must not be empty.
+    pub log_dirs: Vec<PathBuf>,
+    /// `metadata.log.dir`. Defaults to the first of `log_dirs`. If it is not one of them, it holds no partitions.
+    pub metadata_log_dir: Option<PathBuf>,
+    /// `node.id`. Startup fails if a log directory belongs to another node.
+    pub node_id: NodeId,
+    /// The cluster id for unformatted log directories. Formatted directories must agree with each other, and with this
+    /// id if it is set.
+    pub cluster_id: Option<String>,
+    /// The journal configuration, which applies to each log directory.
+    pub journal: JournalConfig,
+    /// The space that each log directory reserves for metadata, in bytes. Limited to 1/16 of the volume. 0 disables the
+    /// reserve.
+    pub reserve_bytes: u64,
+}
+
+impl LogManagerConfig {
+    fn metadata_dir(&self) -> Option<&PathBuf> {
+        self.metadata_log_dir.as_ref().or(self.log_dirs.first())
+    }
+
+    /// Returns `log_dirs`, followed by the metadata log directory if it is not one of them.
+    fn all_dirs(&self) -> impl Iterator<Item = &PathBuf> {
+        self.log_dirs.iter().chain(self.metadata_dir().filter(|dir| !self.log_dirs.contains(dir)))
+    }
+}
+
+/// An error that prevents the log directories from being used. The message names the directory, the cause and the fix.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct StartError(pub String);
+
+/// An open log and its log directory.
+type LogEntry = (Arc<LogDir>, Arc<Log>);
+
+/// Manages all logs of a node. Its methods correspond to the engine's disk jobs, and may be called from any thread.
+///
+/// An I/O error takes the affected log directory offline. Later jobs there fail with
+/// [`StorageErrorKind::Offline`], while the other directories keep
+/// working. On a full disk, a job fails with [`StorageErrorKind::Full`]
+/// and leaves the log consistent. The job can be retried once there is free space.
+#[derive(Debug)]
+pub struct LogManager {
+    disk: Arc<dyn Disk>,
+    open_files: Arc<OpenFiles>,
+    cluster_id: String,
+    /// The directories in `log.dirs`, followed by the metadata log directory if it is not one of them.
+    log_dirs: Vec<Arc<LogDir>>,
+    /// The number of directories in `log.dirs`.
+    data_dir_count: usize,
+    /// The index in `log_dirs` of the metadata log directory.
+    metadata: usize,
+    logs: RwLock<BTreeMap<LogId, LogEntry>>,
+    /// The logs whose recovery checkpoint may be able to advance. Housekeeping visits only these and skips idle logs.
+    checkpoints_behind: Mutex<BTreeSet<LogId>>,
+    pending_deletions: Mutex<Vec<PendingDeletion>>,
+    /// See [`LogManager::take_new_strays`].
+    new_strays: Mutex<Vec<PathBuf>>,
+    /// The logs that the scrubber examines before it continues its pass.
+    suspects: Mutex<scrubbing::Suspects>,
+    pass: Mutex<scrubbing::Pass>,
+}
+
+impl LogManager {
+    /// Locks and loads the log directories: reads or writes `meta.properties`, reads the checkpoints, and removes the
+    /// clean shutdown marker. A directory that cannot be loaded is marked offline. Logs are opened individually later.
+    ///
+    /// `new_id` generates [random ids](Uuid::random) for new directories, and for a new cluster if `config` has no
+    /// cluster id.
+    ///
+    /// # Errors
+    /// Fails if a directory is locked by another process or belongs to another node or cluster, or if the metadata log
+    /// directory is offline.
+    pub fn start(
+        disk: Arc<dyn Disk>,
+        config: LogManagerConfig,
+        new_id: &mut dyn FnMut() -> Uuid,
+    ) -> Result<Self, StartError> {
+        Self::start_with_open_files(disk, OpenFiles::new(FileLimits::default()), config, new_id)
+    }
+
+    /// Like [`LogManager::start`], but with the open file limits of `open_files`.
+    ///
+    /// # Errors
+    /// See [`LogManager::start`].
+    pub fn start_with_open_files(
+        disk: Arc<dyn Disk>,
+        open_files: Arc<OpenFiles>,
+        config: LogManagerConfig,
+        new_id: &mut dyn FnMut() -> Uuid,
+    ) -> Result<Self, StartError> {
+        start::start(disk, open_files, config, new_id)
+    }
+
+    fn assemble(
+        disk: Arc<dyn Disk>,
+        open_files: Arc<OpenFiles>,
+        cluster_id: String,
+        log_dirs: Vec<LogDir>,
+        data_dir_count: usize,
+        metadata: usize,
+    ) -> Self {
+        Self {
+            disk,
+            open_files,
+            cluster_id,
+            log_dirs: log_dirs.into_iter().map(Arc::new).collect(),
+            data_dir_count,
+            metadata,
+            logs: RwLock::new(BTreeMap::new()),
+            checkpoints_behind: Mutex::default(),
+            pending_deletions: Mutex::new(Vec::new()),
+            new_strays: Mutex::default(),
+            suspects: Mutex::default(),
+            pass: Mutex::default(),
+        }
+    }
+
+    /// Returns the cluster id.
+    #[must_use]
+    pub fn cluster_id(&self) -> &str {
+        &self.cluster_id
+    }
+
+    fn metadata_log_dir(&self) -> &Arc<LogDir> {
+        self.log_dirs.get(self.metadata).expect("the index was validated at startup")
+    }
+
+    /// Returns the directories that may hold partitions.
+    fn data_dirs(&self) -> impl Iterator<Item = &Arc<LogDir>> + Clone {
+        self.log_dirs.iter().take(self.data_dir_count)
+    }
+
+    /// Returns the resources shared by the logs of a log directory.
+    fn shared(&self, log_dir: &LogDir) -> Shared {
+        Shared {
+            disk: Arc::clone(&self.disk),
+            open_files: Arc::clone(&self.open_files),
+            journal: Arc::clone(&log_dir.journal),
+        }
+    }
+
+    fn find(&self, log: LogId) -> Result<(Arc<LogDir>, Arc<Log>), StorageError> {
+        self.logs.read().get(&log).cloned().ok_or_else(|| missing(log))
+    }
+
+    /// Runs `job` on an open log whose log directory is online, and handles its error.
+    fn with_log<T>(
+        &self,
+        log: LogId,
+        job: impl FnOnce(&LogDir, &Log) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        let (log_dir, log) = self.find(log)?;
+        log_dir.check_online()?;
+        job(&log_dir, &log).map_err(|error| {
+            if error.kind == StorageErrorKind::Corrupt {
+                self.track_suspicion(&log);
+            }
+            if log.is_deleted() { missing(log.id) } else { self.handle_error(&log_dir, error) }
+        })
+    }
+
+    /// Like `with_log`, for a job that may roll or flush the log.
+    fn modify_log<T>(
+        &self,
+        log: LogId,
+        job: impl FnOnce(&LogDir, &Log) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        self.with_log(log, |log_dir, log| {
+            let result = job(log_dir, log);
+            self.track_recovery_checkpoint(log);
+            // The job may have removed the last damaged range, which a rebuild was waiting for.
+            if log.derived().has_damage() {
+                self.track_suspicion(log);
+            }
+            result
+        })
+    }
+
+    fn handle_error(&self, log_dir: &LogDir, error: StorageError) -> StorageError {
+        log_dir.handle_error(self.disk.as_ref(), error)
+    }
+
+    fn sync_log_dir(&self, log_dir: &LogDir) -> Result<(), StorageError> {
+        self.disk.sync_dir(&log_dir.path).map_err(into_fatal).context("flush", &log_dir.path)
+    }
+
+    fn logs_in(&self, log_dir: &LogDir) -> Vec<Arc<Log>> {
+        let logs = self.logs.read();
+        logs.values().filter(|(at, _)| std::ptr::eq(Arc::as_ptr(at), log_dir)).map(|(_, log)| Arc::clone(log)).collect()
+    }
+
+    /// Appends batches atomically. Appends to one log are serialized, while reads and flushes run concurrently.
+    ///
+    /// # Errors
+    /// On error, none of the batches becomes readable, although after an I/O error recovery may find some of them on
+    /// disk. After [`StorageErrorKind::Full`], every append fails with the
+    /// same error until the caller learns the log end offset, by calling [`LogManager::open`] again or by truncating
+    /// the log. This stops appends that are already in flight from leaving a hole.
+    pub fn append(&self, write: &LogWrite) -> Result<AppendReport, StorageError> {
+        self.modify_log(write.log, |log_dir, log| {
+            if log.id != LogId::METADATA {
+                self.check_space_for_data(log_dir).inspect_err(|_| log.reject_appends())?;
+            } else if !log.rejects_appends() {
+                return self.with_reserve(log_dir, Share::All, || {
+                    log.resume_appends();
+                    log.append(write)
+                });
+            }
+            // The gap before an append that follows a failed one does not come from compaction.
+            if log.is_first_gap(&write.batches) && !log.rejects_appends() {
+                self.record_leader_compaction(log_dir, log)?;
+            }
+            log.append(write)
+        })
+    }
+
+    /// Makes everything below `up_to` durable. The report may cover more. Appends and reads run concurrently.
+    ///
+    /// # Errors
+    /// A failed fsync takes the log directory offline, because a retry could falsely succeed.
+    pub fn flush(&self, log: LogId, up_to: Offset) -> Result<FlushReport, StorageError> {
+        self.modify_log(log, |_, log| Ok(FlushReport { up_to: log.flush(up_to)? }))
+    }
+
+    /// If syncing the journal is enough to flush this log, returns the id of the journal's log directory. Returns
+    /// `None` if the log needs its own fsync.
+    ///
+    /// One journal sync covers all logs that use the same journal. After that sync, their earlier journaled appends
+    /// need no further fsync.
+    #[must_use]
+    pub fn journal_of(&self, log: LogId) -> Option<Uuid> {
+        let (log_dir, log) = self.find(log).ok()?;
+        log.relies_on_journal().then_some(log_dir.id)
+    }
+
+    /// Reads whole batches. On a real disk, the result normally holds a [`FileSlice`](crate::FileSlice).
+    ///
+    /// # Errors
+    /// Fails if the log is not open, its log directory is offline, or the data is unreadable or corrupt.
+    pub fn read(&self, read: &LogRead) -> Result<ReadSlice, StorageError> {
+        self.with_log(read.log, |_, log| log.read(read))
+    }
+
+    /// Reads whole batches into memory. Returns no bytes at the end of the log.
+    ///
+    /// # Errors
+    /// See [`LogManager::read`].
+    pub fn load_records(&self, log: LogId, from: Offset, max_bytes: u32) -> Result<Bytes, StorageError> {
+        if log == LogId::METADATA {
+            return self.load_metadata(from, max_bytes);
+        }
+        self.with_log(log, |_, log| log.load(from, max_bytes))
+    }
+
+    /// Looks up an offset below `upper` by timestamp.
+    ///
+    /// # Errors
+    /// See [`LogManager::read`].
+    pub fn find_offset(
+        &self,
+        log: LogId,
+        query: OffsetQuery,
+        upper: Offset,
+    ) -> Result<Option<TimestampAndOffset>, StorageError> {
+        self.with_log(log, |_, log| log.find_offset(query, upper))
+    }
+
+    /// Durably advances the log start offset, and returns its new value. On a full disk, also deletes the segments
+    /// below that offset instead of leaving them to retention.
+    ///
+    /// # Errors
+    /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
+    pub fn advance_log_start(&self, log: LogId, to: Offset) -> Result<Offset, StorageError> {
+        self.modify_log(log, |log_dir, log| {
+            // Flush first: a durable log start offset must not be beyond the durable end of the log.
+            log.flush(to.min(log.offsets().end))?;
+            let save_start = || self.checkpoint_log(log_dir, log);
+            let advanced = self.with_reserve(log_dir, Share::All, || log.advance_start_durably(to, &save_start));
+            log_dir.checkpoints.mark_changed(log.id);
+            if advanced.is_ok() && log_dir.reserve.is_short() {
+                match self.with_reserve(log_dir, Share::All, || log.trim_including_active(&save_start)) {
+                    Ok(removed) => self.schedule_file_deletion(removed.files, log.delete_delay_ms()),
+                    Err(error) if error.kind == StorageErrorKind::Full => {}
+                    Err(error) => return Err(error),
+                }
+            }
+            advanced
+        })
+    }
+
+    /// Updates a log's high watermark, which is checkpointed and limits retention and compaction.
+    pub fn update_high_watermark(&self, log: LogId, high_watermark: Offset) {
+        if let Ok((log_dir, log)) = self.find(log)
+            && log.update_high_watermark(high_watermark)
+        {
+            log_dir.checkpoints.mark_changed(log.id);
+        }
+    }
+
+    /// Replaces a log's configuration.
+    pub fn configure(&self, log: LogId, config: Arc<LogConfig>) {
+        if let Ok((_, log)) = self.find(log) {
+            log.configure(config);
+        }
+    }
+
+    /// Deletes the segments that exceed the log's retention limits. Returns one entry for each reason (log start
+    /// offset, size or time) for which segments were deleted.
+    ///
+    /// # Errors
+    /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
+    pub fn apply_retention(&self, log: LogId, now: Timestamp) -> Result<Vec<RemovedSegments>, StorageError> {
+        self.modify_log(log, |log_dir, log| {
+            let apply = || log.apply_retention(now, &|| self.checkpoint_log(log_dir, log));
+            let removed = self.with_reserve(log_dir, Share::All, apply)?;
+            if !removed.passes.is_empty() {
+                log_dir.checkpoints.mark_changed(log.id);
+            }
+            self.schedule_file_deletion(removed.files, log.delete_delay_ms());
+            Ok(removed.passes)
+        })
+    }
+
+    /// Expires the producers that have been idle for `expiration_ms` and have no open transaction.
+    pub fn expire_producers(&self, log: LogId, now: Timestamp, expiration_ms: i64) {
+        if let Ok((_, log)) = self.find(log) {
+            log.expire_producers(now, expiration_ms);
+        }
+    }
+
+    /// Deletes a log. Its directory is renamed immediately and durably, and [`LogManager::run_housekeeping`] removes it
+    /// after `file.delete.delay.ms`. A log that is not open must have been found by [`LogManager::scan`].
+    ///
+    /// # Errors
+    /// Fails if the log does not exist or the rename cannot be persisted.
+    pub fn delete(&self, log: LogId) -> Result<(), StorageError> {
+        let Ok((log_dir, open)) = self.find(log) else {
+            return self.rename_scanned(log, names::deleted_dir).map(|path| self.schedule_dir_deletion(path, 0));
+        };
+        let renamed = self.close_and_rename(&log_dir, &open, names::deleted_dir)?;
+        self.schedule_dir_deletion(renamed, open.delete_delay_ms());
+        Ok(())
+    }
+
+    /// Closes a log and durably renames its directory. Returns the new path.
+    fn close_and_rename(&self, log_dir: &LogDir, open: &Log, new_name: NewName) -> Result<PathBuf, StorageError> {
+        let log = open.id;
+        log_dir.check_online()?;
+        if self.logs.write().remove(&log).is_some() {
+            log_dir.open_logs.fetch_sub(1, Ordering::Relaxed);
+        }
+        // Mark the log first, so that concurrent jobs that find files missing do not take the log directory offline.
+        open.mark_deleted();
+        // A new log may reuse the name, so neither compaction nor the journal may write to the old paths afterwards.
+        let _cleaning = open.stop_cleaning();
+        open.detach_from_journal().map_err(|error| self.handle_error(log_dir, error))?;
+        let name = names::partition_dir(&open.topic, log.partition);
+        let renamed = self.rename_uniquely(log_dir, &name, log.topic_id, new_name);
+        if renamed.is_err() {
+            // The rename failed. Record the leftover directory, so that it is found by `mark_stray`, or when a log with
+            // the same name is opened.
+            log_dir.scanned.lock().insert(log, name.clone());
+            log_dir.unopened.lock().insert(name.clone());
+        }
+        let durable = renamed.and_then(|path| self.sync_log_dir(log_dir).map(|()| path));
+        let path = durable.map_err(|error| self.handle_error(log_dir, error))?;
+        log_dir.checkpoints.remove(&name);
+        Ok(path)
+    }
+
+    /// Returns one error for each offline log directory.
+    #[must_use]
+    pub fn offline_log_dirs(&self) -> Vec<StorageError> {
+        self.log_dirs.iter().filter_map(|log_dir| log_dir.check_online().err()).collect()
+    }
+
+    /// Returns the path of the log directory with this `directory.id`.
+    #[must_use]
+    pub fn log_dir_path(&self, id: Uuid) -> Option<PathBuf> {
+        self.log_dirs.iter().find(|log_dir| log_dir.id == id).map(|log_dir| log_dir.path.to_path_buf())
+    }
+
+    /// Returns the state and disk usage of every directory in `log.dirs`.
+    #[must_use]
+    pub fn describe_log_dirs(&self) -> Vec<LogDirUsage> {
+        let describe = |log_dir: &Arc<LogDir>| {
+            let space = self.disk.space(&log_dir.path).ok();
+            LogDirUsage {
+                id: log_dir.id,
+                path: log_dir.path.display().to_string(),
+                is_online: log_dir.is_online(),
+                total_bytes: space.map(|space| space.total_bytes),
+                usable_bytes: space.map(|space| space.usable_bytes.saturating_sub(log_dir.reserve.shortfall_bytes())),
+                logs: self.logs_in(log_dir).iter().map(|log| (log.id, log.size_bytes())).collect(),
+            }
+        };
+        self.data_dirs().map(describe).collect()
+    }
+
+    /// Runs the periodic work: flushes sealed segments, writes dirty checkpoints, and deletes files whose delay has
+    /// expired.
+    ///
+    /// Call it every few seconds while [`LogManager::needs_housekeeping`] is true. Returns the errors that occurred.
+    pub fn run_housekeeping(&self, now: Timestamp) -> Vec<StorageError> {
+        self.do_housekeeping(now)
+    }
+
+    /// Returns whether [`LogManager::run_housekeeping`] has work to do. An idle node can skip the call.
+    #[must_use]
+    pub fn needs_housekeeping(&self) -> bool {
+        self.is_housekeeping_due()
+    }
+
+    /// Shuts down cleanly: flushes and closes all logs, writes the checkpoints, and writes the clean shutdown marker in
+    /// each online log directory. A directory gets no marker if the previous shutdown was unclean and one of its logs
+    /// has not been opened since.
+    ///
+    /// # Errors
+    /// Returns the first error. The affected log directory gets no marker.
+    pub fn stop(&self, broker_epoch: i64) -> Result<(), StorageError> {
+        self.save_scrub_position().and(self.close_all(broker_epoch))
+    }
+}

@@ -1,0 +1,47 @@
+//! Decides which writes may use a log directory that is almost full.
+
+use ottla_protocol::log::{StorageError, StorageErrorKind};
+
+use super::LogManager;
+use super::log_dir::LogDir;
+use super::reserve::Share;
+use crate::error::IoResultExt as _;
+
+impl LogManager {
+    /// Runs `job`, and repeats it with more of the reserve for as long as it finds the disk full.
+    pub(super) fn with_reserve<T>(
+        &self,
+        log_dir: &LogDir,
+        share: Share,
+        job: impl Fn() -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        loop {
+            match job() {
+                Err(error)
+                    if error.kind == StorageErrorKind::Full && log_dir.reserve.release(self.disk.as_ref(), share) => {}
+                result => return result,
+            }
+        }
+    }
+
+    /// Fails with [`StorageErrorKind::Full`] if partition data in `log_dir` could take space from a reserve. The short
+    /// reserves of other log directories count too, because they may be on the same volume.
+    pub(super) fn check_space_for_data(&self, log_dir: &LogDir) -> Result<(), StorageError> {
+        let short = || self.log_dirs.iter().filter(|it| it.reserve.is_short() && it.is_online());
+        if short().next().is_none() {
+            return Ok(());
+        }
+        self.replenish_reserve(log_dir)?;
+        let shortfall_bytes: u64 = short().map(|it| it.reserve.shortfall_bytes()).sum();
+        let usable_bytes = self.disk.space(&log_dir.path).context("stat", &log_dir.path)?.usable_bytes;
+        if log_dir.reserve.is_short() || usable_bytes < shortfall_bytes {
+            let detail = format!("writes resume when {shortfall_bytes} bytes are free, which metadata may need.");
+            return Err(StorageError { kind: StorageErrorKind::Full, log_dir: None, detail });
+        }
+        Ok(())
+    }
+
+    pub(super) fn replenish_reserve(&self, log_dir: &LogDir) -> Result<(), StorageError> {
+        log_dir.reserve.replenish(self.disk.as_ref()).context("reserve space in", &log_dir.path)
+    }
+}

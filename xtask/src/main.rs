@@ -1,0 +1,95 @@
+//! `cargo xtask`: builds, code generation and test suites.
+#![allow(clippy::print_stdout, reason = "this is a command line tool")]
+#![allow(clippy::wildcard_enum_match_arm, reason = "the code generator treats all primitive field types alike")]
+
+mod codegen;
+mod dist;
+mod imports;
+mod process;
+mod start;
+mod steps;
+mod suites;
+mod tools;
+mod web;
+mod workspace;
+
+use std::path::PathBuf;
+
+use anyhow::{Result, bail};
+
+use crate::workspace::Workspace;
+
+const HELP: &str = "\
+Usage: cargo xtask COMMAND
+
+  start [ARGS...]
+      Build Ottla and run `ottla start ARGS`. The web pages need Node.js; without it the node starts without them.
+
+  test [STEP...]
+      Run the unit, property and integration tests and a short simulation. Needs only Rust and a C compiler.
+
+  check [STEP...]
+      Run everything that CI runs: `test`, lints, browser tests, conformance tests and fuzzing.
+
+  soak [STEP...]
+      Run the long simulation, conformance and fuzzing suites. Takes more than an hour.
+
+      `--help` after test, check or soak lists the steps.
+
+  docs
+      Regenerate docs/reference from the code.
+
+  web
+      Build the web pages into web/dist. The next `cargo build` embeds them.
+
+  site [--check]
+      Build the explorer as a static site in target/site, with the engine in WebAssembly. Needs Node.js and clang.
+      --check also tests the site in Chromium and compares 100 simulations with the native build.
+
+  dist [--binary FILE]
+      Build the release archive for this platform, and its checksum, in target/dist. Needs Node.js.
+      --binary packages an existing release binary instead of building one.
+
+  codegen [--definitions DIR] [--check]
+      Generate crates/core/protocol/src/messages from Apache Kafka's message definitions, which Maven downloads unless
+      DIR contains them (in common/message and common/metadata). --check only verifies that the committed code is
+      current.
+
+Build output goes to CARGO_TARGET_DIR, or to target/ if that is not set.
+";
+
+fn main() -> Result<()> {
+    let workspace = Workspace::locate()?;
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    match args.as_slice() {
+        ["start", args @ ..] => start::run(&workspace, args),
+        ["test", names @ ..] => suites::TEST.run(&workspace, names),
+        ["check", names @ ..] => suites::CHECK.run(&workspace, names),
+        ["soak", names @ ..] => suites::SOAK.run(&workspace, names),
+        ["docs"] => suites::update_reference(&workspace),
+        ["web"] => web::build(&workspace),
+        ["site"] => web::build_site(&workspace),
+        ["site", "--check"] => web::check_site(&workspace),
+        ["dist"] => dist::run(&workspace, None),
+        ["dist", "--binary", binary] => dist::run(&workspace, Some(binary)),
+        ["codegen", args @ ..] => codegen::run(&workspace, &codegen_options(args)?),
+        [] | ["help" | "--help" | "-h"] => {
+            print!("{HELP}");
+            Ok(())
+        }
+        _ => bail!("unknown command `{}`\n\n{HELP}", args.join(" ")),
+    }
+}
+
+fn codegen_options(mut args: &[&str]) -> Result<codegen::Options> {
+    let mut options = codegen::Options { definitions: None, check: false };
+    loop {
+        match args {
+            [] => return Ok(options),
+            ["--check", rest @ ..] => (options.check, args) = (true, rest),
+            ["--definitions", dir, rest @ ..] => (options.definitions, args) = (Some(PathBuf::from(dir)), rest),
+            [other, ..] => bail!("unknown or incomplete option `{other}`\n\n{HELP}"),
+        }
+    }
+}
