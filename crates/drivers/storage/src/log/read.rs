@@ -88,7 +88,8 @@ impl Log {
             }
         };
         let mut transactions = TransactionCheck::default();
-        if !read.is_recent || self.derived().has_damage() {
+        // An old batch with a damaged header may claim a recent offset, but the batch before it does not end there.
+        if !read.is_recent || range.start.next_offset != read.from || self.derived().has_damage() {
             let end = self.verify(&segment, &mut range, read.with_aborted.then_some(&mut transactions))?;
             let later = segments.get(segments.partition_point(|it| it.base < segment.base)..).unwrap_or_default();
             transactions.look_ahead(self, later, end, offsets.end)?;

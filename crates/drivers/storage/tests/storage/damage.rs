@@ -50,6 +50,20 @@ fn any_damage_to_a_segment_is_repaired_from_another_replica() {
 }
 
 #[test]
+fn damaged_header_of_an_old_batch_does_not_corrupt_a_read_of_recent_ones() {
+    let source = Replica::new(Topic::Plain);
+    let file = &source.files(".log")[1];
+    for (start, next) in source.boundaries(file).into_iter().zip(&headers(&source.content(file))[1..]) {
+        let expected = source.read_recent(next.base_offset.get()).unwrap();
+        for position in start..start + 61 {
+            let replica = source.damaged(Moment::Running, |it| it.disk.flip_bit(&it.path(file), position, 1).unwrap());
+            let read = replica.read_recent(next.base_offset.get());
+            assert!(read.ok().is_none_or(|read| read == expected), "byte {position}");
+        }
+    }
+}
+
+#[test]
 fn damage_to_any_other_file_is_repaired_without_another_replica() {
     let source = Replica::new(Topic::Plain);
     for suffix in [".index", ".timeindex", ".txnindex", ".snapshot", "leader-epoch-checkpoint"] {

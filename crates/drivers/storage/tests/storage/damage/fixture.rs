@@ -181,6 +181,14 @@ impl Replica {
         self.node().read(&read).map(|slice| (bytes(&slice.records), slice.aborted))
     }
 
+    /// Reads the batch at `offset` as one that was appended moments ago.
+    pub(super) fn read_recent(&self, offset: i64) -> Result<Bytes, StorageError> {
+        let (from, upper) = (at(offset), at(END));
+        let read =
+            LogRead { log: LOG, from, upper, max_bytes: 1, at_least_one: true, with_aborted: false, is_recent: true };
+        self.node().read(&read).map(|slice| bytes(&slice.records))
+    }
+
     /// Returns the known damaged ranges.
     pub(super) fn damage(&self) -> Vec<Range<i64>> {
         self.state.derived.damage().ranges.iter().map(|it| it.offsets.start.get()..it.offsets.end.get()).collect()
