@@ -137,6 +137,7 @@ class Fixture:
     def write_coordinator_state(self, client, cell):
         state = self.coordinated[cell.partition] = {}
         for offset, key in enumerate(keys_of(cell.partition[1])):
+            time.sleep(0.001)  # the time index, which rolls the segments, gets an entry only for a new timestamp
             if cell.kind == "offsets":
                 retry(lambda key=key, offset=offset: client.commit_offset(key, WITNESS, offset))
                 state[key] = offset
