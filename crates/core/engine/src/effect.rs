@@ -71,7 +71,7 @@ pub enum SecurityChange {
 }
 
 /// An operation for the driver to execute. The node treats I/O as done only when the driver reports its result (see
-/// [`Input`](crate::Input)).
+/// [`Input`]).
 ///
 /// The driver executes effects in order. Disk jobs may run concurrently, but jobs with the same ordering key stay in
 /// order. Some jobs, such as fetch reads and compaction, have no key (see [`DiskJob::ordering_key`]).
@@ -88,9 +88,8 @@ pub enum Effect {
     EncodeSnapshot(Deferred<Input>),
     /// Run a disk job. The result arrives as [`Input::Disk`].
     Disk(DiskJob),
-    /// Send a request to another node. A result always arrives, as either
-    /// [`Input::PeerResponse`](crate::Input::PeerResponse) or
-    /// [`Input::ConnectionRefused`](crate::Input::ConnectionRefused).
+    /// Send a request to another node. A result always arrives, as either [`Input::PeerResponse`] or
+    /// [`Input::ConnectionRefused`].
     Call(Box<Call>),
     /// Write a denial to the audit log.
     Denied(Box<Denial>),

@@ -10,7 +10,7 @@ use super::layers::Layers;
 use super::value::ConfigValue;
 use super::{broker, listener};
 
-/// Reads typed values from properties that have passed [`check_properties`].
+/// Reads typed values from properties that have passed [`check_properties`](super::check_properties).
 pub(super) struct Reader<'a> {
     pub(super) layers: Layers<'a>,
 }

@@ -6,7 +6,7 @@
 //! writes the *complete* record. A new coordinator resumes from the prepare record.
 //!
 //! While an id's state or markers are being written, Kafka rejects requests for that id with CONCURRENT_TRANSACTIONS at
-//! once. Ottla instead parks such a request briefly ([`operations`]). The next transaction can therefore start as soon
+//! once. Ottla instead parks such a request briefly ([`execution`]). The next transaction can therefore start as soon
 //! as the last marker is acknowledged, without waiting for the client's retry backoff. The cost is that a parked
 //! verification also delays the other verifications in the same AddPartitionsToTxn request.
 
