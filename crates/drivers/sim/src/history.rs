@@ -500,10 +500,12 @@ impl History {
     }
 
     /// Returns whether a leader may have written a retry at offset `second` without knowing of the original at `first`.
-    /// As in Apache Kafka, a replica that was emptied has no producer state for the batches that it skipped.
+    /// As in Apache Kafka, a replica that was emptied has no producer state for the batches that it skipped, and
+    /// neither has one in whose log a dropped fsync has left a hole.
     #[must_use]
     pub fn may_have_forgotten(&self, tp: &Tp, first: i64, second: i64) -> bool {
         self.resets.iter().any(|(log, at)| tp.may_be(*log) && first < *at && *at <= second)
+            || self.losses_of(tp).any(|loss| loss.from <= first && first < loss.recovered_end && first < second)
     }
 
     /// Counts an operation that the checker `code` examines, and returns `is_exempt`.
