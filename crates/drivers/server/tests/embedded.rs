@@ -17,8 +17,10 @@ const PROPERTIES: [(&str, &str); 3] = [
 
 #[tokio::test]
 async fn clusters_serve_clients_and_release_everything() -> Result {
-    let error = Cluster::start(1, &[("num.partitions", "many")]).await.unwrap_err();
-    assert!(matches!(error, NodeError::Settings(_)) && error.to_string().contains("num.partitions"), "{error}");
+    for (key, value) in [("num.partitions", "many"), ("node.id", "7")] {
+        let error = Cluster::start(1, &[(key, value)]).await.unwrap_err();
+        assert!(matches!(error, NodeError::Settings(_)) && error.to_string().contains(key), "{error}");
+    }
 
     let before = resources();
     for (nodes, is_dropped) in [(1, false), (1, true), (3, false), (3, true)] {

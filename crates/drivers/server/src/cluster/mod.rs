@@ -21,6 +21,10 @@ use crate::node::{NodeError, PreparedNode, RunningNode};
 use crate::ready::{Addresses, bootstrap_servers};
 use crate::temp_dir::TempDir;
 
+/// The properties that [`cluster_configs`] replaces, whatever their values.
+const ASSIGNED: [&str; 5] =
+    ["node.id", "broker.id", "process.roles", "controller.quorum.voters", "controller.quorum.bootstrap.servers"];
+
 /// Nodes that are each a broker and a voter, with ids from 1. Each has its own ports, log directories and threads.
 ///
 /// The futures run on any executor. Dropping the cluster kills its nodes.
@@ -38,10 +42,14 @@ impl Cluster {
     /// directory, which is removed with the cluster. `properties` apply to every node.
     ///
     /// # Errors
-    /// [`NodeError::Settings`] if `nodes` is 0 or a property is invalid, or the error of a node that cannot start.
+    /// [`NodeError::Settings`] if `nodes` is 0, or a property is invalid or sets a node's id, roles or voters.
+    /// Otherwise the error of a node that cannot start.
     pub async fn start(nodes: u16, properties: &[(&str, &str)]) -> Result<Self, NodeError> {
         if nodes == 0 {
             return Err(NodeError::Settings(vec!["a cluster needs at least one node".to_owned()]));
+        }
+        if let Some((key, _)) = properties.iter().find(|(key, _)| ASSIGNED.contains(key)) {
+            return Err(NodeError::Settings(vec![format!("the cluster sets {key} for each node; remove it")]));
         }
         let data = TempDir::create()?;
         let log_dirs = data.path.display().to_string();
