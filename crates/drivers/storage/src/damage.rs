@@ -11,14 +11,13 @@ use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::StorageError;
 use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, parse_header};
 
+use crate::disk::SECTOR_BYTES;
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::names::{CLEANED, FileKind, REBUILD_MARKER, append_suffix};
 pub use crate::segment::{BatchInfo, Boundary, Damage, Expected, Found, Verifier};
 use crate::segment::{BatchScanner, Step, remove_if_exists};
 use crate::{Disk, DiskFile, FileMode};
 
-/// The smallest unit that a device writes atomically.
-const SECTOR_BYTES: usize = 512;
 /// The position in a batch of the first byte that its CRC covers.
 pub(crate) const CHECKSUMMED_FROM: usize = 21;
 /// The size of each read when a file is copied.

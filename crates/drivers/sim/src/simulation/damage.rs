@@ -18,7 +18,7 @@ use ottla_protocol::records::BatchHeader;
 use ottla_storage::{Disk as _, FileMode, MemDisk};
 
 use super::raw::{self, StoredBatch};
-use super::{Anomaly, PlannedTopic, ScheduledEvent, Simulation};
+use super::{Anomaly, Machine, PlannedTopic, ScheduledEvent, Simulation};
 use crate::history::MachineFault;
 use crate::random::Random;
 
@@ -162,13 +162,15 @@ impl Simulation {
     pub(super) fn find_unrepaired(&self) -> Option<Anomaly> {
         self.damage.injections.iter().find_map(|&Injection { machine, log, header, .. }| {
             let (machine, offset) = (&self.machines[machine], header.base_offset);
+            let others = self.machines.iter().filter(|other| other.node_id() != machine.node_id());
             let (_, topic, _) = self.metadata.partitions().find(|(other, ..)| *other == log)?;
             let is_compacted = self.plan.topic(topic).is_none_or(PlannedTopic::is_compacted);
             let is_stored = || {
                 let files = machine.files_of(log);
                 files.is_some_and(|(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header))
             };
-            let is_deleted = self.machines.iter().any(|machine| machine.start_of(log) > Some(offset));
+            let has_deleted = |machine: &Machine| machine.start_of(log) > Some(offset);
+            let is_deleted = has_deleted(machine) || others.clone().all(has_deleted);
             let is_back =
                 is_deleted || if is_compacted { machine.read_error(log, offset).is_none() } else { is_stored() };
             (!is_back || machine.reports_problem_with(log)).then(|| {

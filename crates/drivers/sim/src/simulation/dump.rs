@@ -1,6 +1,7 @@
 //! Reads the batches of a log and checks them against invariants I1, I3, I5, I7 and I23 (see `docs/simulator.md`).
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{Offset, ProducerId};
@@ -14,6 +15,8 @@ use crate::checkers::Anomaly;
 /// The contents of a log when its node exited, and how much of it must survive the restart.
 #[derive(Debug)]
 pub(super) struct LogBeforeRestart {
+    /// The base offset and the path of each segment.
+    pub(super) segments: Vec<(Offset, PathBuf)>,
     pub(super) batches: Vec<StoredBatch>,
     /// All offsets below this one were flushed.
     pub(super) flushed: Offset,
@@ -91,7 +94,7 @@ pub(super) fn compare(
     log_start_offset: Offset,
     after: &[BatchHeader],
 ) -> Option<Anomaly> {
-    let LogBeforeRestart { batches, flushed, loses_nothing, first_lost } = before_restart;
+    let LogBeforeRestart { batches, flushed, loses_nothing, first_lost, .. } = before_restart;
     // The recovered log may start later than before, because retention has run. It may also start earlier, because a
     // deleted segment reappears if its rename was not durable.
     let start = after.first().map_or(Offset::ZERO, |first| first.base_offset);

@@ -77,6 +77,8 @@ use crate::random::Random;
 const EPOCH_MS: i64 = 1_767_225_600_000;
 /// How long clients may take to finish once faults are over, in µs.
 const DRAIN_MAX_US: u64 = 120_000_000;
+/// The additional time for each offset without an intact copy, in µs. Consumers skip such offsets one at a time.
+const SKIP_OFFSET_US: u64 = 1_000_000;
 /// How long topic creation may take, in µs.
 const SETUP_MAX_US: u64 = 20_000_000;
 /// A simulation that handles more events than this is considered stuck.
@@ -254,7 +256,9 @@ impl Simulation {
                     self.anomalies.push(hanging);
                     break;
                 }
-                if self.now - started_at > DRAIN_MAX_US {
+                let overdue_us = (self.now - started_at).checked_sub(DRAIN_MAX_US);
+                let lost_offsets = || self.machines.iter().map(Machine::unrepairable_offsets).sum::<u64>();
+                if overdue_us.is_some_and(|overdue_us| overdue_us > lost_offsets() * SKIP_OFFSET_US) {
                     self.report_stuck();
                     break;
                 }

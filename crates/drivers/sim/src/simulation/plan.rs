@@ -19,7 +19,7 @@ fn journal_of(seed: u64) -> JournalConfig {
     JournalConfig {
         areas: if between(0, 5) == 0 { 0 } else { between(3, 5) },
         area_bytes: between(2_000, 60_000),
-        block_bytes: between(500, 9_000),
+        block_bytes: between(512, 9_000),
     }
 }
 

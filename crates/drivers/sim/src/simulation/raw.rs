@@ -23,13 +23,7 @@ pub(super) struct StoredBatch {
 /// A segment ends at the base offset of the next one. Its file can be longer: if the fsync of a truncation was dropped,
 /// a power loss restores the truncated batches. They are not part of the log, and the storage never serves them.
 pub(super) fn stored(disk: &MemDisk, dir: &Path) -> Vec<StoredBatch> {
-    let mut segments: Vec<(Offset, PathBuf)> = disk
-        .list(dir)
-        .unwrap_or_default()
-        .into_iter()
-        .filter_map(|entry| Some((Offset::new(entry.name.strip_suffix(".log")?.parse().ok()?), dir.join(&entry.name))))
-        .collect();
-    segments.sort();
+    let segments = segments(disk, dir);
     let ends = segments.iter().skip(1).map(|(base, _)| *base).chain([Offset::new(i64::MAX)]);
     let in_segments = segments.iter().zip(ends).flat_map(|((_, file), end)| {
         batches_of(disk, file).into_iter().take_while(move |stored| stored.header.base_offset < end)
@@ -41,6 +35,15 @@ pub(super) fn stored(disk: &MemDisk, dir: &Path) -> Vec<StoredBatch> {
         is_next
     };
     in_segments.filter(|stored| continues(stored)).collect()
+}
+
+/// Returns the base offset and the path of each segment in a log's directory, in order.
+pub(super) fn segments(disk: &MemDisk, dir: &Path) -> Vec<(Offset, PathBuf)> {
+    let names = disk.list(dir).unwrap_or_default().into_iter().map(|entry| entry.name);
+    let segment = |name: String| Some((Offset::new(name.strip_suffix(".log")?.parse().ok()?), dir.join(name)));
+    let mut segments: Vec<_> = names.filter_map(segment).collect();
+    segments.sort();
+    segments
 }
 
 fn batches_of(disk: &MemDisk, file: &Path) -> Vec<StoredBatch> {
@@ -64,32 +67,30 @@ fn content(disk: &MemDisk, file: &Path) -> std::io::Result<Bytes> {
     Ok(bytes.into())
 }
 
-/// Returns the first offset that may have been lost to a dropped fsync. `before` holds the log's batches from before
-/// the crash.
+/// Returns the first offset that may have been lost to a dropped fsync. `segments` and `batches` are those of the log
+/// before the crash.
 ///
-/// This is the base offset of the first batch with lost bytes. If the lost bytes follow a segment's last readable
-/// batch, their offsets are unknown, so the offset after that batch is returned. If `partition.metadata` was lost, the
-/// whole log is lost.
-pub(super) fn first_lost(disk: &MemDisk, before: &[StoredBatch]) -> Option<Offset> {
-    if let Some(first) = before.first()
-        && disk.lost_by_lying_syncs(&first.file.with_file_name("partition.metadata")).is_ok_and(|lost| !lost.is_empty())
-    {
+/// This is the base offset of the first batch with lost bytes. If the lost bytes follow the readable batches of a
+/// segment, their offsets are unknown, so the offset after those batches is returned. If `partition.metadata` was lost,
+/// the whole log is lost.
+pub(super) fn first_lost(disk: &MemDisk, segments: &[(Offset, PathBuf)], batches: &[StoredBatch]) -> Option<Offset> {
+    let metadata = batches.first().map(|first| first.file.with_file_name("partition.metadata"));
+    if metadata.is_some_and(|path| disk.lost_by_lying_syncs(&path).is_ok_and(|lost| !lost.is_empty())) {
         return Some(Offset::ZERO);
     }
-    for (at, stored) in before.iter().enumerate() {
+    segments.iter().find_map(|(base, file)| {
         // If the power loss has undone the last rename of a compaction, recovery installs this file again.
-        let swap = stored.file.with_extension("log.swap");
-        let lost =
-            disk.lost_by_lying_syncs(&swap).or_else(|_| disk.lost_by_lying_syncs(&stored.file)).unwrap_or_default();
-        if lost.iter().any(|range| range.start < stored.bytes.end && range.end > stored.bytes.start) {
-            return Some(stored.header.base_offset);
+        let swap = file.with_extension("log.swap");
+        let lost = disk.lost_by_lying_syncs(&swap).or_else(|_| disk.lost_by_lying_syncs(file)).ok()?;
+        let (position, mut end) = (lost.first()?.start, *base);
+        for batch in batches.iter().filter(|batch| batch.file == *file) {
+            if position < batch.bytes.end {
+                return Some(batch.header.base_offset);
+            }
+            end = batch.header.next_offset();
         }
-        let is_last = before.get(at + 1).is_none_or(|next| next.file != stored.file);
-        if is_last && lost.iter().any(|range| range.end > stored.bytes.end) {
-            return Some(stored.header.next_offset());
-        }
-    }
-    None
+        Some(end)
+    })
 }
 
 #[cfg(test)]

@@ -27,6 +27,9 @@ pub use memory::{CrashKind, FaultPlan, MemDisk, Operation};
 #[cfg(unix)]
 pub use real::RealDisk;
 
+/// The smallest unit that a device writes atomically.
+pub(crate) const SECTOR_BYTES: usize = 512;
+
 /// An operating system file descriptor.
 #[cfg(unix)]
 pub type Descriptor<'a> = std::os::fd::BorrowedFd<'a>;

@@ -60,7 +60,7 @@ pub struct JournalConfig {
     pub areas: u32,
     /// Size of each area, in bytes.
     pub area_bytes: u32,
-    /// Size of the blocks in which data is drained into a segment, in bytes.
+    /// Size of the blocks in which data is drained into a segment, in bytes. It should be at least 512.
     pub block_bytes: u32,
 }
 

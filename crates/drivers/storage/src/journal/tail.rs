@@ -15,6 +15,7 @@ use parking_lot::{Mutex, RwLock};
 use super::scratch::Scratch;
 use crate::DiskFile;
 use crate::dirty::DirtyTracker;
+use crate::disk::SECTOR_BYTES;
 
 /// The journal state of one segment file.
 #[derive(Debug)]
@@ -234,7 +235,10 @@ impl Tail {
         if !is_due {
             return None;
         }
-        let range = start..start + undrained.min(block);
+        // A write that ends inside a batch must end at a sector boundary. Recovery recognizes a torn batch by a sector
+        // of zeros, which it would not find if a power loss kept one write to that sector and lost the other.
+        let aligned = (start + block) / SECTOR_BYTES as u64 * SECTOR_BYTES as u64;
+        let range = start..if undrained > block && aligned > start { aligned } else { start + undrained.min(block) };
         let extents = state.extents.iter().take_while(|extent| extent.position < range.end).copied().collect();
         let binding = state.binding.as_ref()?;
         Some(Chunk { range, file: Arc::clone(&binding.file), journal: Arc::clone(&binding.journal), extents })

@@ -10,12 +10,11 @@ use ottla_protocol::log::StorageError;
 use ottla_protocol::records::{BatchHeader, BatchView, ControlType, HEADER_BYTES, batches, parse_header};
 
 use crate::damage::CHECKSUMMED_FROM;
+use crate::disk::SECTOR_BYTES;
 use crate::error::IoResultExt;
 use crate::files::names::FileKind;
 use crate::{Disk, FileMode};
 
-/// A disk writes sectors of this many bytes atomically.
-const SECTOR_BYTES: u64 = 512;
 /// The end of a hole that no intact batch or later segment follows.
 pub(super) const UNBOUNDED: Offset = Offset::new(i64::MAX);
 
@@ -187,13 +186,12 @@ fn has_control(view: &BatchView<'_>, kind: ControlType) -> bool {
 /// power loss kept from being written. `rest` starts at `position` in its file and should start at `base_offset`.
 fn has_unwritten_sector(rest: &[u8], position: u64, base_offset: Offset) -> bool {
     let size = parse_header(rest).map_or(HEADER_BYTES, |header| header.size_bytes as usize);
-    let first_len = usize::try_from(SECTOR_BYTES - position % SECTOR_BYTES).unwrap_or(0).min(rest.len());
+    let first_len = (SECTOR_BYTES - usize::try_from(position % SECTOR_BYTES as u64).unwrap_or(0)).min(rest.len());
     let (first, others) = rest.split_at(first_len);
     let is_zero = |sector: &[u8]| sector.iter().all(|byte| *byte == 0);
-    let sector_bytes = usize::try_from(SECTOR_BYTES).unwrap_or(1);
-    let overlapped = size.saturating_sub(first_len).div_ceil(sector_bytes);
+    let overlapped = size.saturating_sub(first_len).div_ceil(SECTOR_BYTES);
     (is_zero(first) && !base_offset.get().to_be_bytes().starts_with(first))
-        || others.chunks(sector_bytes).take(overlapped).any(is_zero)
+        || others.chunks(SECTOR_BYTES).take(overlapped).any(is_zero)
 }
 
 /// Returns whether the file ends inside the batch at the start of `rest`. A complete batch with a corrupt length looks

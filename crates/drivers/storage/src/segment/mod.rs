@@ -184,13 +184,14 @@ impl Segment {
     }
 
     /// Records the end offset and removes the index entries beyond it. The caller must have verified that the last
-    /// batch ends at the end of the file.
-    pub(crate) fn set_end(&self, next_offset: Offset) -> Result<(), StorageError> {
+    /// batch ends at the end of the file. `indexed_at` is the position of the last indexed batch, or 0.
+    pub(crate) fn set_end(&self, next_offset: Offset, indexed_at: u64) -> Result<(), StorageError> {
         self.offset_index.truncate(next_offset).context("truncate", self.offset_index.file().path())?;
         self.time_index.truncate(next_offset).context("truncate", self.time_index.file().path())?;
         {
             let mut state = self.state.lock();
             (state.next_offset, state.end_known) = (next_offset, true);
+            state.bytes_since_index_entry = state.size_bytes - indexed_at;
         }
         // Load the largest timestamp now, because appends need it.
         self.newest().map(drop)

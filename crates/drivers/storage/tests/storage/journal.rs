@@ -332,3 +332,20 @@ fn housekeeping_drains_idle_logs() {
     }
     assert_eq!(in_file(), size);
 }
+
+#[test]
+fn draining_never_ends_inside_both_a_batch_and_a_sector() {
+    let disk = MemDisk::new(1);
+    let node = Harness::on(&disk).start_with(JournalConfig { areas: 3, area_bytes: 20_000, block_bytes: 1_300 });
+    open(&node, large_segments());
+    let (mut batch_ends, mut partial_batches) = (vec![0], 0);
+    for n in 0..100 {
+        let batch = large(n, 300 + 7 * usize::try_from(n).unwrap());
+        batch_ends.push(batch_ends.last().unwrap() + batch.bytes.len() as u64);
+        append(&node, vec![batch]).unwrap();
+        let len = disk.file_len(Path::new("/data/d0/t-0/00000000000000000000.log")).unwrap();
+        partial_batches += u32::from(!batch_ends.contains(&len));
+        assert!(batch_ends.contains(&len) || len.is_multiple_of(512), "the file ends at byte {len}");
+    }
+    assert!(partial_batches > 0);
+}

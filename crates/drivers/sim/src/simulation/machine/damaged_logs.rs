@@ -41,6 +41,17 @@ impl Machine {
         })
     }
 
+    /// Returns the number of offsets that the node reports as damaged beyond repair.
+    pub(crate) fn unrepairable_offsets(&self) -> u64 {
+        let offsets = |problem| match problem {
+            Problem::Damage(DamageProblem { offsets, outlook: Outlook::Unrepairable, .. }) => {
+                offsets.end.distance_from(offsets.start)
+            }
+            _ => 0,
+        };
+        self.node().map_or(0, |node| node.problems().map(offsets).sum())
+    }
+
     /// Returns the error of a read that meets damage at `offset`.
     pub(crate) fn read_error(&self, log: LogId, offset: Offset) -> Option<StorageError> {
         let error = self.process.as_ref()?.manager.load_records(log, offset, 1).err()?;

@@ -135,10 +135,10 @@ impl Machine {
         let Some(process) = &self.process else { return };
         for (log, opened) in &process.opened {
             let flushed = self.log_history.flushed.get(log).copied().unwrap_or_default();
-            let batches = raw::stored(&disk, &opened.path);
+            let (segments, batches) = (raw::segments(&disk, &opened.path), raw::stored(&disk, &opened.path));
             self.log_history
                 .before_restart
-                .insert(*log, LogBeforeRestart { batches, flushed, loses_nothing, first_lost: None });
+                .insert(*log, LogBeforeRestart { segments, batches, flushed, loses_nothing, first_lost: None });
         }
     }
 
@@ -146,7 +146,7 @@ impl Machine {
     pub(super) fn detect_fsync_losses(&mut self) {
         let truncations = std::mem::take(&mut self.log_history.unsafe_truncations);
         for (log, before_restart) in &mut self.log_history.before_restart {
-            let lost = raw::first_lost(&self.disk, &before_restart.batches);
+            let lost = raw::first_lost(&self.disk, &before_restart.segments, &before_restart.batches);
             let hidden = truncations.get(log).copied();
             before_restart.first_lost = before_restart.first_lost.into_iter().chain(lost).chain(hidden).min();
         }

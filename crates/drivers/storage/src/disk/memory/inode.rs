@@ -5,9 +5,7 @@ use std::ops::Range;
 use ottla_protocol::ids::Timestamp;
 
 use super::faults::Rng;
-
-/// The unit that the device writes atomically.
-const SECTOR_BYTES: usize = 512;
+use crate::disk::SECTOR_BYTES;
 
 #[derive(Debug)]
 pub(super) struct Inode {

@@ -66,7 +66,7 @@ impl IndexCheck {
     /// Checks, after the last batch, that no entry is left over and that the indexes of a sealed segment are complete.
     pub(super) fn finish(&mut self, is_sealed: bool, index_interval_bytes: u32) {
         self.is_valid &= self.offsets.peek().is_none() && self.times.peek().is_none();
-        // The distance to the next entry is measured from zero after a restart, so allow for more than one interval.
+        // Apache Kafka measures the distance to the next entry from zero after a restart, so allow for more.
         let usual_distance = self.max_distance.unwrap_or(MAX_APPEND_BYTES);
         let is_complete = self.newest_indexed == self.newest
             && self.unindexed_bytes <= 2 * (u64::from(index_interval_bytes) + usual_distance);
