@@ -7,15 +7,14 @@ import { ClusterStage } from "../cluster/stage";
 import { ClusterTables } from "../cluster/tables";
 import type { Event, Frame } from "../contract";
 import { Setting } from "../controls/setting";
-import type { StageProps } from "../frame/scene";
 import { SelectionContext } from "../marks/drawing";
 import { HalfHeight } from "../marks/height";
 import { Section } from "../panel/facts";
 import { isTextMode } from "../shell/preferences";
 import type { NarrationText } from "../text/format";
 import type { Player } from "../simulation/player";
-import { comparisonVariantsOf, type Comparison } from "../simulation/variants";
-import type { View } from "../simulation/view";
+import { comparisonVariantsOf } from "../simulation/variants";
+import type { Comparison, StageProps, View } from "../simulation/view";
 import { differences, type Difference } from "./differences";
 import "./compare.css";
 

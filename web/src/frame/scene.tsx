@@ -16,7 +16,7 @@ import { isTextMode } from "../shell/preferences";
 import type { NarrationText } from "../text/format";
 import { GLOSSARY, termOf } from "../text/glossary";
 import type { Player } from "../simulation/player";
-import type { View } from "../simulation/view";
+import type { StageProps, View } from "../simulation/view";
 import { CopyLink } from "./copy-link";
 import { Help, useSceneKeys } from "./help";
 import { Layout } from "./layout";
@@ -24,16 +24,6 @@ import { Timeline } from "./timeline";
 import { PlaybackControls } from "./playback-controls";
 
 type Slot<T = ComponentChildren> = (view: View) => T;
-
-/**
- * The props of a scene's drawing. Each drawing is the default export of `pages/<scene>/stage.tsx`, and scenarios reuse
- * it.
- */
-export interface StageProps {
-  view: View;
-  /** The subject of the narration: an entity id, or a record such as `rec:17`. */
-  highlight: string | null;
-}
 
 /**
  * The `Slot` props are called only after the simulation has started. They are plain functions and must not call hooks.

@@ -5,8 +5,7 @@ import type { Group, Registry, Transaction } from "../contract";
 import { REPOSITORY } from "../shell/site";
 import { duration, number } from "../text/format";
 import { SCHEMA_FIELDS } from "../text/names";
-import type { Description } from "./describe";
-import { brokerName, type Fact } from "./facts";
+import { brokerName, type Description, type Fact } from "./facts";
 
 const ERROR_POLICIES = { crash: "crash and restart", skip: "skip the record", dead_letter: "dead letter topic" };
 

@@ -1,6 +1,5 @@
 // Describes the selected entity for the panel: a one-line summary followed by its values.
 
-import type { ComponentChildren } from "preact";
 import {
   brokerProblem,
   ledBy,
@@ -16,18 +15,7 @@ import type { Broker, Config, Group, Id, Member, Producer, State, Topic } from "
 import { capitalize, count, duration, number } from "../text/format";
 import { faultCaption, nameOf, partName, SCHEMA_FIELDS } from "../text/names";
 import { describeRegistry, describeTransaction, pipelineFacts, StandIn, summarizeRole } from "./describe-pipeline";
-import { brokerName, wrappable, type Fact } from "./facts";
-
-export interface Description {
-  title?: string;
-  what: string;
-  facts: (Fact | false)[];
-  /** The entity's last error. */
-  error?: string;
-  more?: ComponentChildren;
-  /** A long list. It is rendered below the buttons, so that they stay in view. */
-  list?: { title: string; rows: (Fact | false)[] };
-}
+import { brokerName, wrappable, type Description, type Fact } from "./facts";
 
 const METADATA_SHOWN = 6;
 

@@ -11,6 +11,17 @@ export interface Fact {
   noteTestId?: string;
 }
 
+export interface Description {
+  title?: string;
+  what: string;
+  facts: (Fact | false)[];
+  /** The entity's last error. */
+  error?: string;
+  more?: ComponentChildren;
+  /** A long list. It is rendered below the buttons, so that they stay in view. */
+  list?: { title: string; rows: (Fact | false)[] };
+}
+
 export const brokerName = (id: number | null) => (id === null ? "none" : `Broker ${id}`);
 
 /** A table of names and values. Rows that are `false` are skipped. */

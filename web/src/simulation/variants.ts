@@ -1,31 +1,11 @@
 // The variants that a run can be compared with. Each uses the same seed, and differs either in its scenario variant or
 // in its commands.
 
-import type { Frame, Run, State } from "../contract";
+import type { Frame, Run } from "../contract";
 import { nameOf } from "../text/names";
 import { goTo } from "./connect";
 import { variantOf, Simulation, type Setup } from "./simulation";
-
-export interface ComparisonVariant {
-  /** The value of the `vs` parameter in links. */
-  id: string;
-  name: string;
-  /** The label of the user's own run in this comparison. */
-  ownName: string;
-  run: Run;
-}
-
-/** Two runs at the same simulated time, each positioned after its last event with that timestamp. */
-export interface Comparison {
-  otherVariant: ComparisonVariant;
-  own: Frame;
-  other: Frame;
-  /**
-   * The other run's state slightly later. Used to ignore timing differences, such as an election that happens 1 ms
-   * later.
-   */
-  otherShortlyAfter: State;
-}
+import type { Comparison, ComparisonVariant } from "./view";
 
 const LOOKAHEAD_US = 50_000;
 

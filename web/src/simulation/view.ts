@@ -1,5 +1,4 @@
-import type { Details, Event, Filter, Frame, Level, Rec } from "../contract";
-import type { Comparison } from "./variants";
+import type { Details, Event, Filter, Frame, Level, Rec, Run, State } from "../contract";
 
 /**
  * Everything that a scene needs to render one position. Narration and drawings are pure functions of a `View`, so a
@@ -14,6 +13,37 @@ export interface View extends Frame {
   isJump: boolean;
   /** Set while the run is compared with another variant. */
   comparison?: Comparison;
+}
+
+export interface ComparisonVariant {
+  /** The value of the `vs` parameter in links. */
+  id: string;
+  name: string;
+  /** The label of the user's own run in this comparison. */
+  ownName: string;
+  run: Run;
+}
+
+/** Two runs at the same simulated time, each positioned after its last event with that timestamp. */
+export interface Comparison {
+  otherVariant: ComparisonVariant;
+  own: Frame;
+  other: Frame;
+  /**
+   * The other run's state slightly later. Used to ignore timing differences, such as an election that happens 1 ms
+   * later.
+   */
+  otherShortlyAfter: State;
+}
+
+/**
+ * The props of a scene's drawing. Each drawing is the default export of `pages/<scene>/stage.tsx`, and scenarios reuse
+ * it.
+ */
+export interface StageProps {
+  view: View;
+  /** The subject of the narration: an entity id, or a record such as `rec:17`. */
+  highlight: string | null;
 }
 
 /** Configures how a scene is played. */

@@ -2,23 +2,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type uPlot from "uplot";
 import { isDark } from "../../shell/preferences";
 import { compact, dateTime } from "../format";
-
-/** One line of a `Chart`. A null value is a gap. */
-export interface Series {
-  name: string;
-  values: (number | null)[];
-}
-
-export interface ChartProps {
-  title: string;
-  /** Ascending Unix timestamps, one for each value of a series. */
-  times_ms: number[];
-  /** One or two series. The second is dashed. */
-  series: Series[];
-  format?(value: number): string;
-  /** Places the ticks at powers of two, which are round numbers of KiB and MiB. */
-  isBinary?: boolean;
-}
+import type { ChartProps } from "./plot";
 
 /** A time series chart. Its legend shows the values under the pointer, or else the latest ones. */
 export function Chart(props: ChartProps) {

@@ -1,7 +1,23 @@
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { dateTime } from "../format";
-import type { ChartProps } from "./chart";
+
+/** One line of a `Chart`. A null value is a gap. */
+export interface Series {
+  name: string;
+  values: (number | null)[];
+}
+
+export interface ChartProps {
+  title: string;
+  /** Ascending Unix timestamps, one for each value of a series. */
+  times_ms: number[];
+  /** One or two series. The second is dashed. */
+  series: Series[];
+  format?(value: number): string;
+  /** Places the ticks at powers of two, which are round numbers of KiB and MiB. */
+  isBinary?: boolean;
+}
 
 const POWERS_OF_TWO = Array.from({ length: 50 }, (_, power) => 2 ** power);
 const TIME_STEPS_MS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 21_600].map((s) => s * 1000);

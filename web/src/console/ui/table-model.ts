@@ -7,8 +7,24 @@ import {
   getSortedRowModel,
   type ColumnDef,
 } from "@tanstack/table-core";
+import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
-import type { Column } from "./table";
+
+type SortValue = string | number | bigint | null | undefined;
+
+/** A column of a `Table`. Cells have one line, and are truncated if they do not fit. */
+export interface Column<Row> {
+  name: string;
+  cell(row: Row): ComponentChildren;
+  /** Makes the column sortable. Unknown values sort last in both directions. */
+  sortBy?(row: Row): SortValue;
+  /** In pixels. Columns without a width share the remaining space. */
+  width?: number;
+  /** Aligns the column right, and sorts it in descending order first. */
+  isNumeric?: boolean;
+  /** Explains the column in a tooltip. */
+  hint?: string;
+}
 
 // Replaces TanStack's alphanumeric sort, which splits both names on every comparison and cannot compare big integers.
 const COLLATOR = new Intl.Collator("en", { numeric: true });

@@ -2,29 +2,15 @@ import type { SortingColumn } from "@tanstack/table-core";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { queryParam, setQuery } from "../router";
-import { useTableModel } from "./table-model";
+import { useTableModel, type Column } from "./table-model";
 import { ROW_HEIGHT_PX, useVirtualRows } from "./virtual-rows";
+
+export type { Column };
 
 const ARIA_SORT = { asc: "ascending", desc: "descending" } as const;
 const MIN_FLEXIBLE_WIDTH_PX = 140;
 /** A table that shares the window's height with other content does not shrink below this many rows. */
 const MIN_VISIBLE_ROWS = 6;
-
-type SortValue = string | number | bigint | null | undefined;
-
-/** A column of a `Table`. Cells have one line, and are truncated if they do not fit. */
-export interface Column<Row> {
-  name: string;
-  cell(row: Row): ComponentChildren;
-  /** Makes the column sortable. Unknown values sort last in both directions. */
-  sortBy?(row: Row): SortValue;
-  /** In pixels. Columns without a width share the remaining space. */
-  width?: number;
-  /** Aligns the column right, and sorts it in descending order first. */
-  isNumeric?: boolean;
-  /** Explains the column in a tooltip. */
-  hint?: string;
-}
 
 interface TableProps<Row> {
   /** The accessible name. */

@@ -1,5 +1,5 @@
 import { ClusterStage } from "../../cluster/stage";
-import type { StageProps } from "../../frame/scene";
+import type { StageProps } from "../../simulation/view";
 
 export default function Stage({ view, highlight }: StageProps) {
   return (

@@ -3,8 +3,7 @@ import { Members } from "../../closeups/members";
 import { PartitionLoad } from "../../closeups/partition-load";
 import { lookUp } from "../../cluster/entities";
 import type { Id } from "../../contract";
-import type { StageProps } from "../../frame/scene";
-import { ofKind, type PlaybackConfig, type View } from "../../simulation/view";
+import { ofKind, type PlaybackConfig, type StageProps, type View } from "../../simulation/view";
 
 export const historyQueries = [
   { list: [{ kinds: ["consumer.positioned"], d: { why: "latest" } }], limit: 48 },

@@ -1,5 +1,5 @@
 import { ConsumerProgress } from "../../closeups/consumer-progress";
-import type { StageProps } from "../../frame/scene";
+import type { StageProps } from "../../simulation/view";
 
 export const historyQueries = [
   { list: [{ kinds: ["consumer.polled", "consumer.processed", "consumer.stopped"] }], limit: 64 },

@@ -1,4 +1,4 @@
-import type { StageProps } from "../../frame/scene";
+import type { StageProps } from "../../simulation/view";
 import { Pipeline } from "./drawing";
 
 export const historyQueries = [{ list: [{ kinds: ["txn.failed"] }], limit: 4 }];

@@ -1,9 +1,9 @@
-import type { StageProps } from "../../frame/scene";
 import { Drawing, Sized } from "../../marks/drawing";
 import { Flights, type Flight } from "../../marks/flights";
 import type { Event } from "../../contract";
 import { fit, textWidth } from "../../marks/measure";
 import { partitionOf } from "../../text/names";
+import type { StageProps } from "../../simulation/view";
 import { Accumulator, ProducerCaption, Sender, senderPath } from "./batches";
 import { computeLayout, type Layout } from "./layout";
 import { Partitioner } from "./partitioner";

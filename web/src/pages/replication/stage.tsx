@@ -1,5 +1,5 @@
 import { Replicas } from "../../closeups/replicas";
-import type { StageProps } from "../../frame/scene";
+import type { StageProps } from "../../simulation/view";
 
 export const historyQueries = [
   { list: [{ kinds: ["producer.request"] }], limit: 1 },

@@ -2,10 +2,9 @@ import type { ComponentType } from "preact";
 import { INCIDENTS, type Narration } from "../../cluster/incidents";
 import { clusterPlayback, narrateCluster } from "../../cluster/narrator";
 import type { Filter } from "../../contract";
-import type { StageProps } from "../../frame/scene";
 import { clamp } from "../../marks/geometry";
 import { SECOND } from "../../text/format";
-import { ofKind, type PlaybackConfig, type View } from "../../simulation/view";
+import { ofKind, type PlaybackConfig, type StageProps, type View } from "../../simulation/view";
 
 /** Each scene's drawing component and the past events that it needs. A spec's `stage` field selects the scene. */
 export const STAGES = import.meta.glob<{ default: ComponentType<StageProps> } & Pick<PlaybackConfig, "historyQueries">>(
