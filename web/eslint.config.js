@@ -3,7 +3,7 @@ import { defineConfig, globalIgnores } from "eslint/config";
 import tseslint from "typescript-eslint";
 
 export default defineConfig(
-  globalIgnores(["dist", "test-results", "src/console/api/schema.ts"]),
+  globalIgnores(["dist", "test-results", "src/console/api/schema.ts", "src/contract/schema.ts"]),
   js.configs.recommended,
   // The type-aware rules are omitted to keep `npm run check` fast.
   tseslint.configs.recommended,

@@ -95,7 +95,7 @@ pub(crate) const SOAK: Suite = Suite {
 
 /// Rewrites docs/reference. The tests that check those pages also generate them.
 pub(crate) fn update_reference(workspace: &Workspace) -> Result<()> {
-    let args = ["test", "--workspace", "--test", "node", "reference::"];
+    let args = ["test", "--workspace", "--lib", "--test", "node", "reference::"];
     workspace.command("cargo", &args).env("OTTLA_UPDATE_REFERENCE", "1").run()
 }
 

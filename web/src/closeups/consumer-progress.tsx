@@ -186,7 +186,10 @@ function cleanupOf(topic: Topic): string[] {
 const unread = ({ id, start, leo }: Partition): GroupOffset => ({
   id,
   owner: null,
+  last_owner: null,
+  unread_since_us: null,
   from: null,
+  began_at: start,
   committed: null,
   position: null,
   last_processed: null,

@@ -1,6 +1,6 @@
 // Status helpers and captions for a group and its members.
 
-import type { Group, Member, Move } from "../contract";
+import type { Group, Member, PartitionMove } from "../contract";
 import { sessionLeft } from "../marks/shapes";
 import { count, duration, SECOND } from "../text/format";
 import { faultCaption, isShuttingDown } from "../text/names";
@@ -11,7 +11,7 @@ export const MOVES_SHOWN_US = 6 * SECOND;
 export const isRebalancing = ({ rebalance, state }: Group) => rebalance?.ended_us === null && state !== "Empty";
 
 /** Returns the partitions that a recent rebalance moved, ignoring the initial rebalance at time 0. */
-export const recentMoves = ({ rebalance }: Group, t_us: number): Move[] =>
+export const recentMoves = ({ rebalance }: Group, t_us: number): PartitionMove[] =>
   rebalance?.ended_us && t_us - rebalance.ended_us < MOVES_SHOWN_US ? rebalance.moved : [];
 
 /** Whether the member has stopped but still owns partitions because its session has not expired. */

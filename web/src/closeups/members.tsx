@@ -1,6 +1,6 @@
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import { memberId, type TopicPartition } from "../cluster/entities";
-import type { Group, GroupOffset, Id, Member, Move } from "../contract";
+import type { Group, GroupOffset, Id, Member, PartitionMove } from "../contract";
 import { Drawing, Selectable, SelectionContext, Sized } from "../marks/drawing";
 import { clamp } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
@@ -268,7 +268,7 @@ function Pause({ y, left, width, chip: { height } }: Row) {
 }
 
 /** Draws a placeholder in the previous owner's row and a line to the new owner. */
-function Handover({ group: { members }, move, chip, columnX, rowY }: Board & { move: Move }) {
+function Handover({ group: { members }, move, chip, columnX, rowY }: Board & { move: PartitionMove }) {
   const [from, to] = [members.findIndex(({ id }) => id === move.from), members.findIndex(({ id }) => id === move.to)];
   if (from < 0 || to < 0 || from === to) return null;
   const [x, clear] = [columnX(move.partition), Math.sign(to - from) * (chip.height / 2 + 4)];

@@ -1,11 +1,19 @@
-// The JSON protocol between the page and a simulation, version 1. It is documented in `docs/explorer-contract.md` and
-// implemented by `crates/apps/explorer`.
-//
-// Times are microseconds since the start of the run. End offsets are exclusive. A missing or unknown value is `null`,
-// never 0, unless the field documents another value.
+// The JSON protocol between the page and a simulation, which `docs/explorer-contract.md` describes. `npm run types`
+// generates `schema.ts` from the Rust types in `crates/apps/explorer`. The types below only name parts of it.
 
-export type * from "./events";
-export type * from "./names";
-export type * from "./requests";
-export type * from "./spec";
-export type * from "./state";
+import type { Event, Replies, Request, Topic } from "./schema";
+
+export type * from "./schema";
+
+/** A record number. The records of a run are numbered from 1 in the order in which they are sent. */
+export type Rec = Event["recs"][number];
+/** Configuration properties, keyed by their Kafka names. */
+export type Config = Topic["config"];
+
+export type EventOf<K extends Event["kind"]> = Extract<Event, { kind: K }>;
+/** The fields of each kind of event. */
+export type Details = { [K in Event["kind"]]: EventOf<K>["d"] };
+
+/** The fields of each request, and of its successful reply. */
+export type Operations = { [Op in Request["op"]]: [Omit<Extract<Request, { op: Op }>, "op">, Replies[Op]] };
+export type Scenario = Replies["catalogue"]["scenarios"][number];

@@ -1,7 +1,7 @@
 // The variants that a run can be compared with. Each uses the same seed, and differs either in its scenario variant or
 // in its commands.
 
-import type { Frame, Run } from "../contract";
+import type { Frame, Keys, Run } from "../contract";
 import { nameOf } from "../text/names";
 import { goTo } from "./connect";
 import { variantOf, Simulation, type Setup } from "./simulation";
@@ -26,7 +26,7 @@ export function comparisonVariantsOf(setup: Setup | null): ComparisonVariant[] {
     const { key, value, target } = setting;
     without(
       "unset",
-      `${key}=${value && typeof value === "object" ? value.dist : value} for ${nameOf(target)}`,
+      `${key}=${value && typeof value === "object" ? (value as Keys).dist : value} for ${nameOf(target)}`,
       commands.toSpliced(index, 1),
     );
   }

@@ -25,6 +25,8 @@ const RECENT_EVENTS: usize = 20;
 
 /// The target of a move, which changes the current position in a run.
 #[derive(Debug, Clone, Default, Deserialize)]
+// Inlined, because the TypeScript generator would drop the `op` tag next to a reference.
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
 pub struct Move {
     /// Target time in µs, including all events at that time.
     pub t_us: u64,

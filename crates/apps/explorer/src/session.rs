@@ -9,29 +9,33 @@ use crate::{ENGINE, Move, Player, scenarios};
 const REQUEST_BYTES_MAX: usize = 1 << 20;
 const EVENTS_MAX: usize = 2_000;
 
+/// A request, without the `id` that its reply repeats as `re`.
 #[derive(Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "op", rename_all = "snake_case")]
-enum Request {
+pub(crate) enum Request {
+    /// Lists the scenarios in menu order. Does not require `init`.
     Catalogue,
-    Init {
-        run: Box<Run>,
-    },
+    /// Starts a run at time 0, with topics created and groups stable. Each of `run.commands` executes at its time.
+    Init { run: Box<Run> },
+    /// Moves forward or backward. A long forward move returns early as `busy`; repeat the request to continue.
     Go(Move),
-    Command {
-        cmd: Box<Command>,
-    },
-    /// Omitted fields keep their current values.
+    /// Executes a command at the current time, and discards all later events and commands.
+    Command { cmd: Box<Command> },
+    /// Sets which events later frames include in `recent` and `tracked`. Omitted fields keep their current values.
     Watch {
         list: Option<Vec<Filter>>,
         #[serde(default, deserialize_with = "present")]
+        #[cfg_attr(test, schemars(extend("x-null-differs" = true)))]
         rec: Option<Option<Rec>>,
     },
-    Why {
-        seq: Seq,
-    },
+    /// Returns an event and its chain of main causes, back to a root cause.
+    Why { seq: Seq },
+    /// Returns the latest matching events (at most 2,000), oldest first.
     Events {
         list: Vec<Filter>,
         limit: usize,
+        /// Restricts the reply to the events with a lower sequence number.
         before: Option<Seq>,
     },
 }

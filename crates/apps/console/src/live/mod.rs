@@ -22,7 +22,7 @@ use ottla_server::http::NodeView;
 use tokio::sync::Mutex;
 
 use snapshot::ClusterSnapshot;
-use state::StateResponse;
+use state::live_state;
 
 /// Slightly less than the page's one-second poll interval, so that every poll gets fresh data.
 const MAX_AGE: Duration = Duration::from_millis(900);
@@ -67,7 +67,7 @@ impl Live {
         let mut cache = self.cache.lock().await;
         if cache.valid_until.is_none_or(|until| arrived > until) {
             let snapshot = ClusterSnapshot::collect(&self.node, std::mem::take(&mut cache.snapshot)).await;
-            let response = StateResponse::new(&self.node, &snapshot, self.started_at.elapsed(), &cache.metrics);
+            let response = live_state(&self.node, &snapshot, self.started_at.elapsed(), &cache.metrics);
             let json = serde_json::to_vec(&response).expect("the contract's maps have string keys").into();
             // Keep the cache valid at least until now, so that the requests that arrived during a slow snapshot reuse
             // it.

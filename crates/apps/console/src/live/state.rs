@@ -4,72 +4,47 @@ use std::time::Duration;
 
 use ottla_engine::config::{NodeConfig, host_with_port};
 use ottla_engine::metadata as image;
-use ottla_explorer::contract::{Broker, Controller, Metric, Partition, Replica, Source, State, Topic, VERSION, Voter};
+use ottla_explorer::contract::{
+    Broker, Controller, LiveCluster, LiveState, Metric, Omitted, Partition, Replica, Source, State, Topic, VERSION,
+    Voter,
+};
 use ottla_protocol::ids::{NodeId, PartitionId};
 use ottla_server::http::NodeView;
 use ottla_server::{Addresses, local_address};
-use serde::Serialize;
 
 use super::groups::groups;
 use super::metadata::ShownTopic;
 use super::offsets::Offsets;
 use super::snapshot::ClusterSnapshot;
 
-/// The response body of `api/v1/state`. Corresponds to `Live` in `web/src/contract`.
-#[derive(Debug, Serialize)]
-pub(super) struct StateResponse {
-    v: u32,
-    /// The node's uptime.
-    t_us: u64,
-    cluster: Cluster,
-    pub(super) state: State,
-    omitted: Omitted,
-}
-
-#[derive(Debug, Serialize)]
-struct Cluster {
-    id: String,
-    version: &'static str,
-    node: i32,
-    /// The address for a client's `bootstrap.servers`. Empty if this node is not a broker.
-    bootstrap: String,
-}
-
-#[derive(Debug, Serialize)]
-struct Omitted {
-    topics: usize,
-    partitions: usize,
-    groups: usize,
-}
-
-impl StateResponse {
-    pub(super) fn new(node: &NodeView, snapshot: &ClusterSnapshot, uptime: Duration, previous: &[Metric]) -> Self {
-        let ClusterSnapshot { metadata, quorum, .. } = snapshot;
-        let t_us = u64::try_from(uptime.as_micros()).unwrap_or(u64::MAX);
-        let (groups, omitted_groups) = groups(snapshot);
-        let voters = quorum.voters.iter().map(|&id| Voter { id, ..Voter::default() }).collect();
-        let state = State {
-            src: Source::Live,
-            controller: Controller { active: quorum.leader, epoch: metadata.epoch, voters, log: Vec::new() },
-            brokers: brokers(snapshot, &node.config),
-            topics: metadata.topics.iter().map(|shown| topic(shown, snapshot, &node.config)).collect(),
-            groups,
-            metrics: metrics(snapshot, t_us, previous),
-            ..State::default()
-        };
-        let cluster = Cluster {
-            id: node.addresses.cluster_id.clone(),
-            version: env!("CARGO_PKG_VERSION"),
-            node: node.addresses.node_id,
-            bootstrap: bootstrap(&node.addresses).unwrap_or_default(),
-        };
-        let omitted = Omitted {
-            topics: metadata.omitted_topics,
-            partitions: metadata.omitted_partitions,
-            groups: omitted_groups,
-        };
-        Self { v: VERSION, t_us, cluster, state, omitted }
-    }
+pub(super) fn live_state(
+    node: &NodeView,
+    snapshot: &ClusterSnapshot,
+    uptime: Duration,
+    previous: &[Metric],
+) -> LiveState {
+    let ClusterSnapshot { metadata, quorum, .. } = snapshot;
+    let t_us = u64::try_from(uptime.as_micros()).unwrap_or(u64::MAX);
+    let (groups, omitted_groups) = groups(snapshot);
+    let voters = quorum.voters.iter().map(|&id| Voter { id, ..Voter::default() }).collect();
+    let state = State {
+        src: Source::Live,
+        controller: Controller { active: quorum.leader, epoch: metadata.epoch, voters, log: Vec::new() },
+        brokers: brokers(snapshot, &node.config),
+        topics: metadata.topics.iter().map(|shown| topic(shown, snapshot, &node.config)).collect(),
+        groups,
+        metrics: metrics(snapshot, t_us, previous),
+        ..State::default()
+    };
+    let cluster = LiveCluster {
+        id: node.addresses.cluster_id.clone(),
+        version: env!("CARGO_PKG_VERSION"),
+        node: node.addresses.node_id,
+        bootstrap: bootstrap(&node.addresses).unwrap_or_default(),
+    };
+    let omitted =
+        Omitted { topics: metadata.omitted_topics, partitions: metadata.omitted_partitions, groups: omitted_groups };
+    LiveState { v: VERSION, t_us, cluster, state, omitted }
 }
 
 fn bootstrap(addresses: &Addresses) -> Option<String> {

@@ -8,6 +8,7 @@ use super::spec::{GroupSpec, ProducerSpec, TopicSpec, one};
 
 /// A scheduled command. It executes after all other events at `at_us`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TimedCommand {
     pub at_us: u64,
     pub cmd: Command,
@@ -15,6 +16,7 @@ pub struct TimedCommand {
 
 /// A command from the user or a scenario.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Command {
     /// Makes a producer send records.
@@ -22,7 +24,9 @@ pub enum Command {
         prod: Name,
         /// If absent, the producer generates keys. If `null`, the records have no key.
         #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, schemars(extend("x-null-differs" = true)))]
         key: Option<Option<Name>>,
+        /// If the producer has a schema, this is JSON, which the serializer rejects unless it matches the schema.
         #[serde(skip_serializing_if = "Option::is_none")]
         value: Option<Name>,
         #[serde(default = "one")]
@@ -36,8 +40,14 @@ pub enum Command {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_raw: bool,
     },
-    /// Changes a spec field or config of a topic, producer or group, the registry's `compatibility`, or the cluster's
-    /// `latency_us`. A client restarts when its config changes.
+    /// Changes a setting. A client restarts when its config changes. Changing `rf` requires a new run.
+    ///
+    /// - Topic: `partitions` or a config.
+    /// - Producer: `rate`, `keys`, `schema` or a config. `null` removes a schema.
+    /// - Group: `members`, `commit`, `process_us`, `is_static`, `is_idempotent`, `is_transactional`,
+    ///   `commit_interval_us`, `schema`, `on_error` or a config.
+    /// - Registry: `compatibility`.
+    /// - Cluster: `latency_us`.
     Set {
         target: Target,
         key: String,
@@ -54,11 +64,11 @@ pub enum Command {
         /// The other side of a network partition. Defaults to all peers.
         #[serde(skip_serializing_if = "Option::is_none")]
         from: Option<Peers>,
-        /// The delay of a `slow` fault.
+        /// The delay of a `slow` fault. Defaults to 2 s for a node, and to 1 s for a consumer.
         #[serde(skip_serializing_if = "Option::is_none")]
         delay_us: Option<u64>,
     },
-    /// Clears all faults of the target, and restarts it if it is stopped.
+    /// Clears all faults of the target, and restarts it if it is stopped. The target `cluster` heals everything.
     Heal {
         target: Target,
     },
@@ -123,6 +133,8 @@ impl Command {
 
 /// An entity to add to the simulation.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+// Inlined, because the TypeScript generator would drop the `type` tag next to a reference.
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline))]
 #[serde(tag = "what", rename_all = "snake_case")]
 pub enum Addition {
     Broker,
@@ -132,8 +144,10 @@ pub enum Addition {
     Member { group: Name },
 }
 
-/// A fault to inject.
+/// A fault to inject. Producers and the registry can only crash or be partitioned from the network. A producer that
+/// crashes loses the records in its buffer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Fault {
     /// A machine or client stops without closing its connections, so the failure is detected only through missed
@@ -158,6 +172,7 @@ pub enum Fault {
 
 /// The other side of a network partition.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Peers {
     All,
@@ -185,6 +200,7 @@ impl Peers {
 
 /// The target position of a seek.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum SeekTo {
     Earliest,
@@ -205,6 +221,7 @@ pub enum SeekTo {
 
 /// The issuer of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Author {
     You,
@@ -220,6 +237,7 @@ pub(crate) fn present<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
 
 /// A fault that has not been healed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ActiveFault {
     pub fault: Fault,
     pub since_us: u64,

@@ -4,6 +4,7 @@ use serde::Serialize;
 
 /// The error code of a [`RequestError`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "SCREAMING_SNAKE_CASE")]
 pub enum Code {
     /// The request is malformed.
@@ -22,6 +23,7 @@ pub enum Code {
 
 /// A rejected request. The simulation is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, thiserror::Error)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[error("{msg}")]
 pub struct RequestError {
     pub code: Code,

@@ -13,6 +13,7 @@ use super::state::{Cell, ExpectationResult, ResultValue, TopKey};
 
 /// One state change.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Event {
     pub seq: Seq,
     pub t_us: u64,
@@ -28,18 +29,20 @@ pub struct Event {
 
 /// An event with the derived fields that are sent to the page.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Event"))]
 pub struct EventView<'a> {
     #[serde(flatten)]
     pub event: &'a Event,
     /// The event's subject.
     pub on: Id,
     pub level: Level,
-    /// A short sentence without a final period.
+    /// A short sentence without a final period. To use it after "because", lowercase a leading "The" or "You".
     pub text: String,
 }
 
 /// The severity of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Level {
     /// Heartbeats and samples.
@@ -56,6 +59,7 @@ macro_rules! details {
     ($($(#[$doc:meta])* $kind:literal $level:ident $name:ident $fields:tt)*) => {
         /// The kind of an event and its fields.
         #[derive(Debug, Clone, PartialEq, Serialize)]
+        #[cfg_attr(test, derive(schemars::JsonSchema))]
         #[serde(tag = "kind", content = "d")]
         pub enum Detail {
             $($(#[$doc])* #[serde(rename = $kind)] $name $fields,)*
@@ -108,6 +112,7 @@ details! {
     "broker.stopped" Notice BrokerStopped { broker: i32 }
     "broker.fenced" Notice BrokerFenced { broker: i32 }
     "broker.unfenced" Notice BrokerUnfenced { broker: i32 }
+    /// `from` is a broker or a consumer.
     "heartbeat.received" Trace HeartbeatReceived { from: Id }
     "heartbeat.missed" Notice HeartbeatMissed { from: Id, session_us: u64 }
     /// The controller detected that a broker's connection closed because its process exited.
@@ -127,24 +132,34 @@ details! {
     "producer.stopped" Notice ProducerStopped { prod: Name }
     /// The application sent a record. If a consumer group produced the record, `prod` is the group's name and `input`
     /// is the consumed record that the group was processing. `is_manual` means that the user sent the record.
+    /// All `producer.*` events of a group have the group as `prod` and the consumer as `node`.
     "producer.send" Info Send { prod: Name, key: Option<Name>, value: Name, input: Option<Rec>, is_manual: bool }
     "producer.serialized" Info Serialized {
         prod: Name, key_bytes: Option<usize>, value_bytes: usize, schema_id: Option<i32>,
     }
-    "producer.partitioned" Info Partitioned { prod: Name, part: Part, how: &'static str, hash: Option<i64>, masked: Option<u32>, n: u32 }
+    "producer.partitioned" Info Partitioned {
+        prod: Name, part: Part,
+        #[cfg_attr(test, schemars(extend("enum" = ["murmur2", "crc32", "sticky", "round_robin", "explicit"])))]
+        how: &'static str,
+        hash: Option<i64>, masked: Option<u32>, n: u32,
+    }
     /// The record was added to a batch, which now has `count` records and `bytes` bytes.
     "producer.batched" Info Batched { prod: Name, batch: Rec, part: Part, count: usize, bytes: usize }
     /// A batch was sent. `reason` is what triggered the send, and `age_us` is the batch's age.
     "producer.request" Info Request {
         prod: Name, batch: Rec, part: Part, to: i32, acks: &'static str, pid: Option<i64>, epoch: Option<i16>, base_seq: Option<i32>,
-        attempt: u32, reason: &'static str, age_us: u64,
+        attempt: u32,
+        #[cfg_attr(test, schemars(extend("enum" = ["size", "linger", "flush"])))]
+        reason: &'static str,
+        age_us: u64,
     }
     /// With acks=0, there is no `base_offset` and the write is not confirmed.
     "producer.acked" Info Acked { prod: Name, batch: Rec, part: Part, from: i32, base_offset: Option<i64>, latency_us: u64 }
     "producer.retry" Info Retry { prod: Name, batch: Rec, part: Part, code: &'static str }
     /// The producer sent a batch to a different broker than in its previous request for this partition.
     "producer.redirected" Info Redirected { prod: Name, part: Part, from: i32, to: i32 }
-    /// A send failed. `message` is set if the serializer caused the failure.
+    /// A send failed. `code` is a Kafka error, or one of the serializer's: `SERIALIZATION_ERROR` (the value does not
+    /// match the schema), `INCOMPATIBLE_SCHEMA` or `REGISTRY_UNAVAILABLE`. `message` is the serializer's explanation.
     "producer.failed" Alarm Failed { prod: Name, batch: Option<Rec>, code: &'static str, message: Option<String> }
     /// A source connector read a row, or rewound to its stored source offset. `rows` is its new position.
     "source.read" Trace SourceRead { prod: Name, rows: u32 }
@@ -198,7 +213,11 @@ details! {
     /// `partitions` is the consumer's complete assignment.
     "consumer.assigned" Notice Assigned { group: Name, member: Name, partitions: Vec<i32> }
     "consumer.revoked" Notice Revoked { group: Name, member: Name, partitions: Vec<i32>, is_lost: bool }
-    "consumer.positioned" Notice Positioned { group: Name, member: Name, part: Part, offset: i64, why: &'static str }
+    "consumer.positioned" Notice Positioned {
+        group: Name, member: Name, part: Part, offset: i64,
+        #[cfg_attr(test, schemars(extend("enum" = ["committed", "earliest", "latest", "out_of_range", "seek"])))]
+        why: &'static str,
+    }
     /// A poll returned the offsets from `offset` to `next` (exclusive). `again` counts the redelivered records.
     "consumer.polled" Info Polled { group: Name, member: Name, part: Part, from: i32, offset: i64, next: i64, again: usize }
     /// A poll moved the position to `next`, past offsets that hold no record for this consumer.
@@ -210,6 +229,7 @@ details! {
     "consumer.processed" Info Processed {
         group: Name, member: Name, part: Part, offset: i64, is_again: bool, is_out_of_order: bool, is_overtaken: bool,
     }
+    /// With `is_transactional`, the offset was sent to the open transaction.
     "commit.requested" Info CommitRequested {
         group: Name, member: Name, part: Part, offset: i64, is_transactional: bool,
     }
@@ -225,7 +245,13 @@ details! {
     "txn.configured" Trace TxnConfigured { id: Name, owner: Id, state_partition: i32, timeout_us: u64 }
     "txn.coordinator_moved" Notice TxnCoordinatorMoved { id: Name, to: Option<i32> }
     /// The coordinator has stored a new state.
-    "txn.state" Info TxnState { id: Name, state: &'static str, pid: i64, epoch: i16 }
+    "txn.state" Info TxnState {
+        id: Name,
+        #[cfg_attr(test, schemars(extend("enum" = super::transaction::STATES)))]
+        state: &'static str,
+        pid: i64, epoch: i16,
+    }
+    /// The transaction exceeded `transaction.timeout.ms`, so the coordinator aborts it.
     "txn.timed_out" Alarm TxnTimedOut { id: Name, timeout_us: u64 }
     /// The coordinator fenced a producer, because a newer one has the same transactional id.
     "txn.fenced" Notice TxnFenced { id: Name }
@@ -242,6 +268,7 @@ details! {
     "registry.configured" Notice RegistryConfigured { compatibility: Compatibility }
     /// A serializer requests the id of `schema`, or a deserializer requests the schema with `id`.
     "schema.requested" Info SchemaRequested { subject: Option<Name>, schema: Option<OrderSchema>, id: Option<i32> }
+    /// The registry stored a new version in `_schemas`.
     "schema.registered" Notice SchemaRegistered { subject: Name, version: i32, id: i32, schema: OrderSchema }
     "schema.rejected" Alarm SchemaRejected { subject: Name, schema: OrderSchema, message: String }
     /// A client received an id or a schema, which it caches from now on.

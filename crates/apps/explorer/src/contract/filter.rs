@@ -8,6 +8,7 @@ use super::id::{Id, Rec};
 
 /// An event matches if it satisfies every field that is set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Filter {
     /// Matches any of these kinds. An entry that ends in a dot, such as `producer.`, is a prefix.
     #[serde(skip_serializing_if = "Option::is_none")]

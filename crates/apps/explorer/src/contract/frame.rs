@@ -10,6 +10,7 @@ use super::state::State;
 
 /// Everything that determines a run, as stored in a run file or permalink. Has either a `scenario` or a `spec`.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Run {
     pub v: u32,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -30,7 +31,7 @@ pub struct Run {
     /// The sequence number of the last event when the run was saved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seq: Option<Seq>,
-    /// The digest when the run was saved.
+    /// The digest when the run was saved. `ottla sim replay` verifies it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
     /// The Ottla version that saved the run.
@@ -40,32 +41,37 @@ pub struct Run {
 
 /// One position in a run, as sent to the page.
 #[derive(Debug, Clone, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Frame<'a> {
     pub v: u32,
     pub t_us: u64,
     /// The sequence number of the latest event.
     pub seq: Seq,
     pub stopped: StopReason,
-    /// The latest event.
+    /// The latest event. A run always has one, because it starts with `run.began`.
+    #[cfg_attr(test, schemars(with = "EventView<'a>"))]
     pub event: Option<EventView<'a>>,
     /// The time up to which the run has been simulated.
     pub recorded_us: u64,
     /// The digest of all events up to `seq`.
     pub digest: String,
+    /// The state after event `seq`. If a controller decision spans several events, the state includes all of them.
     pub state: &'a State,
-    /// The events between the previous position and this one, oldest first. If there are many events, only the latest
-    /// are included. The list is empty after a backward move.
+    /// The events between the previous position and this one, oldest first. Only the last 200 are included.
+    /// The list is empty after a backward move.
     pub events: Vec<EventView<'a>>,
-    /// The last events that match the page's `watch` filters, newest first.
+    /// The last 20 events that match the page's `watch` filters (default: level `info`), newest first.
     pub recent: Vec<EventView<'a>>,
     /// The events of the record that the user is tracking, oldest first.
     pub tracked: Vec<EventView<'a>>,
+    /// The markers of the whole recorded run.
     pub flags: &'a [Flag],
     pub fault_spans: &'a [FaultSpan],
 }
 
 /// The reason why a move to another position in the run ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum StopReason {
     /// The move reached its target.
@@ -80,6 +86,7 @@ pub enum StopReason {
 
 /// A labeled marker on the timeline.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Flag {
     pub t_us: u64,
     pub seq: Seq,
@@ -89,6 +96,7 @@ pub struct Flag {
 
 /// An interval during which a fault was active.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct FaultSpan {
     pub from_us: u64,
     pub until_us: Option<u64>,

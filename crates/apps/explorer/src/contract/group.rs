@@ -9,12 +9,14 @@ use super::transaction::BlockingTransaction;
 
 /// A consumer group on one topic.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Group {
     pub id: Name,
     pub topic: Name,
-    /// Kafka's group state, such as `Stable`.
+    /// Kafka's group state, such as `Stable`. `Unknown` if a live group's coordinator does not respond.
     pub state: String,
-    /// The generation (classic protocol) or the group epoch (consumer protocol).
+    /// The generation (classic protocol) or the group epoch (consumer protocol). -1 for a live classic group, because
+    /// no API exposes its generation.
     #[serde(rename = "gen")]
     pub generation: i32,
     pub commit: Option<CommitMode>,
@@ -39,7 +41,7 @@ pub struct Group {
     pub members: Vec<Member>,
     /// One entry per partition of the topic.
     pub offsets: Vec<GroupOffset>,
-    /// The group's last records in `__consumer_offsets`, oldest first.
+    /// The group's last 12 records in `__consumer_offsets`, oldest first. Empty for the live cluster.
     pub commits: Vec<CommitRecord>,
     /// The total lag over all partitions. `None` if unknown, which happens only for the live cluster.
     pub lag: Option<i64>,
@@ -75,6 +77,7 @@ pub struct Group {
 
 /// A commit in `__consumer_offsets`. Its key is the group, the topic and the partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CommitRecord {
     /// The record's offset in `__consumer_offsets`.
     pub offset: i64,
@@ -87,6 +90,7 @@ pub struct CommitRecord {
 /// A rebalance. It lasts until the group is empty, or is stable with a balanced assignment in which every partition has
 /// an owner.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Rebalance {
     pub began_us: u64,
     pub ended_us: Option<u64>,
@@ -98,6 +102,7 @@ pub struct Rebalance {
 
 /// A partition's change of owner.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PartitionMove {
     pub partition: i32,
     pub from: Option<Name>,
@@ -106,6 +111,7 @@ pub struct PartitionMove {
 
 /// A consumer.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Member {
     pub id: Name,
     pub state: MemberState,
@@ -115,11 +121,13 @@ pub struct Member {
     pub last_heartbeat_us: Option<u64>,
     pub processed: usize,
     /// Why the consumer is not progressing. Cleared when the consumer next processes a record.
+    #[cfg_attr(test, schemars(extend("enum" = ["DESERIALIZATION_ERROR", "REGISTRY_UNAVAILABLE", null])))]
     pub error: Option<&'static str>,
 }
 
 /// The state of a consumer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum MemberState {
     #[default]
@@ -137,6 +145,7 @@ pub enum MemberState {
 
 /// A group's progress on one partition.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GroupOffset {
     /// The partition index.
     pub id: i32,
@@ -176,6 +185,7 @@ pub struct GroupOffset {
 
 /// The offsets from `from` to `to` (exclusive).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct OffsetRange {
     pub from: i64,
     pub to: i64,

@@ -14,13 +14,15 @@ pub type Seq = u32;
 
 /// A partition: `orders/0`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(with = "String"))]
 pub struct Part {
     pub topic: Name,
     pub partition: i32,
 }
 
-/// The id of an entity in a simulation.
+/// The id of an entity in a simulation, such as `broker:2` or `part:orders/0`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(with = "String"))]
 pub enum Id {
     /// `cluster`
     Cluster,
@@ -46,8 +48,10 @@ pub enum Id {
     Registry,
 }
 
-/// The target of a command: an entity, or a role that is resolved when the command executes.
+/// The target of a command: an entity, or a role such as `leader:orders/1` that is resolved when the command
+/// executes.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(with = "String"))]
 pub enum Target {
     Id(Id),
     /// `leader:orders/1`

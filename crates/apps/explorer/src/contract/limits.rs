@@ -15,6 +15,7 @@ use super::spec::{ClusterSpec, CommitMode, ErrorPolicy, GroupSpec, Keys, Produce
 
 /// The maximum sizes of a simulation.
 #[derive(Debug, Clone, Copy, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Limits {
     pub brokers: u32,
     pub topics: usize,

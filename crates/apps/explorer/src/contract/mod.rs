@@ -1,5 +1,7 @@
-//! The JSON protocol between the page and a simulation. See `docs/explorer-contract.md`, and `web/src/contract/` for
-//! the TypeScript types.
+//! The JSON protocol between the page and a simulation. See `docs/explorer-contract.md`.
+//!
+//! `cargo xtask docs` describes these types in `docs/reference/explorer.json`, from which the page's TypeScript types
+//! are generated. They derive `JsonSchema` only in this crate's tests, so that no other build pays for it.
 //!
 //! Times are in µs since the start of the run. End offsets are exclusive.
 
@@ -12,6 +14,7 @@ mod frame;
 mod group;
 mod id;
 mod limits;
+mod live;
 mod lookup;
 mod registry;
 mod scenario;
@@ -31,6 +34,7 @@ pub use group::{CommitRecord, Group, GroupOffset, Member, MemberState, OffsetRan
 pub use id::{Id, Name, Part, Rec, Seq, Target};
 pub(crate) use limits::{LATENCY_MAX_US, SCHEMAS_TOPIC, check_range, check_text, check_topic_config};
 pub use limits::{LIMITS, Limits};
+pub use live::{LiveCluster, LiveState, Omitted};
 pub use registry::{Registry, SchemaRejection, SchemaVersion, Subject};
 pub use scenario::{Expectation, Quiz, Spec, Stage, Step, Trigger, Variant};
 pub use script::Script;

@@ -8,6 +8,7 @@ use super::spec::{Compatibility, OrderSchema};
 
 /// The state of the registry.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Registry {
     pub is_running: bool,
     pub faults: Vec<ActiveFault>,
@@ -23,6 +24,7 @@ pub struct Registry {
 
 /// The versions of one topic's value schema.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Subject {
     pub id: Name,
     pub versions: Vec<SchemaVersion>,
@@ -30,6 +32,7 @@ pub struct Subject {
 
 /// A registered version of a subject.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SchemaVersion {
     pub version: i32,
     /// The schema id.
@@ -39,6 +42,7 @@ pub struct SchemaVersion {
 
 /// A schema that the registry has rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SchemaRejection {
     pub subject: Name,
     pub schema: OrderSchema,

@@ -14,6 +14,7 @@ use super::state::ResultValue;
 
 /// The specification of a simulation: the cluster, its clients and, for a scenario, its steps.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Spec {
     pub v: u32,
     pub name: String,
@@ -54,6 +55,7 @@ pub struct Spec {
 
 /// The view in which the page displays the simulation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Stage {
     #[default]
@@ -67,6 +69,7 @@ pub enum Stage {
 
 /// One step of a scenario.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Step {
     pub id: Name,
     /// Restricts the step to these variants. Empty means all variants.
@@ -74,8 +77,9 @@ pub struct Step {
     pub only: Vec<String>,
     #[serde(default)]
     pub when: Trigger,
-    /// Two sentences of narration: the current situation and its cause. May contain placeholders such as
-    /// `{groups.billing.lag}` and `{event.to}`.
+    /// Two sentences of narration: the current situation and its cause. A placeholder such as
+    /// `{groups.billing.lag}` shows the value in the current frame, and `{groups.billing.lag|record}` appends a noun.
+    /// `{then.groups.billing.lag}` is the value when the step began, and `{event.to}` is a field of its trigger.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub text: Option<[String; 2]>,
     /// The conditions under which `text` is true. They are checked in every frame.
@@ -92,6 +96,7 @@ pub struct Step {
 
 /// A multiple-choice question shown during a step. Only the page uses it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Quiz {
     pub question: String,
     pub choices: Vec<String>,
@@ -102,6 +107,7 @@ pub struct Quiz {
 /// The conditions for starting a step. The step starts once all of them hold. Events that occur before `after_us` has
 /// elapsed do not count.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Trigger {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub event: Option<Filter>,
@@ -115,6 +121,7 @@ pub struct Trigger {
 
 /// A condition that must hold at the end of a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Expectation {
     /// A condition, such as `ledger.lost_acked == 0`.
     pub that: String,
@@ -127,6 +134,7 @@ pub struct Expectation {
 
 /// A version of a scenario with different settings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Variant {
     pub id: String,
     pub name: String,

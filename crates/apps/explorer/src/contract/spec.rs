@@ -11,6 +11,7 @@ pub type Config = BTreeMap<String, String>;
 
 /// The brokers and controllers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ClusterSpec {
     /// The number of brokers. Their ids start at 1.
     pub brokers: u32,
@@ -26,6 +27,7 @@ pub struct ClusterSpec {
 
 /// A topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TopicSpec {
     pub id: Name,
     pub partitions: u32,
@@ -41,6 +43,7 @@ pub struct TopicSpec {
 
 /// A producer application.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ProducerSpec {
     pub id: Name,
     pub topic: Name,
@@ -55,18 +58,24 @@ pub struct ProducerSpec {
     pub limit: Option<u32>,
     #[serde(default)]
     pub keys: Keys,
-    /// Makes the producer a stand-in for a Kafka Connect source connector that reads this external table.
+    /// Makes the producer a stand-in for a Kafka Connect source connector that reads this external table. Rows keep
+    /// arriving at `rate` while the connector is down. It stores its source offset every 2 s, and after a crash resends
+    /// the rows that follow that offset.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub source: Option<Name>,
-    /// The schema that the serializer registers under `<topic>-value` and writes values with.
+    /// The schema that the serializer registers under `<topic>-value` and writes values with. Requires a registry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schema: Option<OrderSchema>,
+    /// Supports `acks`, `enable.idempotence` (default: on with acks=all), `linger.ms`, `batch.size`, `retries`,
+    /// `retry.backoff.ms`, `request.timeout.ms`, `delivery.timeout.ms`, `metadata.max.age.ms` and `partitioner`
+    /// (`murmur2`, `crc32` or `round_robin`; the first two are sticky for records without a key).
     #[serde(default)]
     pub config: Config,
 }
 
 /// The distribution of a producer's record keys.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "dist", rename_all = "snake_case")]
 pub enum Keys {
     #[default]
@@ -89,6 +98,7 @@ pub enum Keys {
 
 /// A consumer group that consumes one topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GroupSpec {
     pub id: Name,
     pub topic: Name,
@@ -114,13 +124,14 @@ pub struct GroupSpec {
     pub external: Option<Name>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub output: Option<OutputSpec>,
-    /// Whether each consumer commits its output and its offsets in one transaction (KIP-98, KIP-447).
+    /// Whether each consumer commits its output and its offsets in one transaction (KIP-98, KIP-447), with the
+    /// transactional id `<group>-<member>`. Requires the commit mode `Sync` or `Manual`.
     #[serde(default)]
     pub is_transactional: bool,
     /// In `Sync` mode, the minimum time from processing a record to committing it.
     #[serde(default)]
     pub commit_interval_us: u64,
-    /// The reader schema of the deserializer.
+    /// The reader schema of the deserializer. Requires a registry.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schema: Option<OrderSchema>,
     #[serde(default)]
@@ -128,6 +139,10 @@ pub struct GroupSpec {
     /// The topic for [`ErrorPolicy::DeadLetter`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dead_letters: Option<Name>,
+    /// Supports `group.protocol` (classic, consumer), `partition.assignment.strategy` (range, roundrobin, sticky,
+    /// cooperative-sticky), `group.remote.assignor` (range, uniform), `auto.offset.reset`, `session.timeout.ms`,
+    /// `heartbeat.interval.ms`, `max.poll.interval.ms`, `max.poll.records`, `auto.commit.interval.ms`,
+    /// `request.timeout.ms`, `metadata.max.age.ms`, `client.rack` and `isolation.level` (default: `read_uncommitted`).
     #[serde(default)]
     pub config: Config,
 }
@@ -145,6 +160,7 @@ impl GroupSpec {
 
 /// The kind of application that a group stands in for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum GroupRole {
     /// A Kafka Connect sink connector.
@@ -154,8 +170,9 @@ pub enum GroupRole {
 }
 
 /// A group's output topic. For each record that the group processes, it writes one record with the same key to this
-/// topic.
+/// topic. A `Sync` commit waits for these records to be acknowledged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct OutputSpec {
     pub topic: Name,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -164,9 +181,10 @@ pub struct OutputSpec {
 
 /// What a consumer does with a record that it cannot deserialize.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum ErrorPolicy {
-    /// Commits up to the failed record and exits. A supervisor restarts the consumer.
+    /// Commits up to the failed record and exits. A supervisor restarts the consumer after 2 s.
     #[default]
     Crash,
     Skip,
@@ -176,6 +194,7 @@ pub enum ErrorPolicy {
 
 /// When a consumer commits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum CommitMode {
     /// After processing the records of each poll (at least once).
@@ -201,6 +220,7 @@ const fn default_process_us() -> u64 {
 
 /// The registry's initial settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RegistrySpec {
     #[serde(default)]
     pub compatibility: Compatibility,
@@ -208,6 +228,7 @@ pub struct RegistrySpec {
 
 /// The rule that a new version of a subject must satisfy with respect to the latest version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "UPPERCASE")]
 pub enum Compatibility {
     /// The new schema can read the old one's data.
@@ -221,6 +242,7 @@ pub enum Compatibility {
 
 /// A version of the Avro record `Order`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum OrderSchema {
     /// `id: string` and `amount: int`.

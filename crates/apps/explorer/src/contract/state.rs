@@ -14,6 +14,7 @@ use super::transaction::{Transaction, TransactionStatus};
 
 /// Everything that the page displays about a cluster.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct State {
     pub src: Source,
     pub controller: Controller,
@@ -39,6 +40,7 @@ pub struct State {
 
 /// Whether a state describes a simulation or the live cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
     #[default]
@@ -48,25 +50,29 @@ pub enum Source {
 
 /// The metadata quorum.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Controller {
     pub active: Option<i32>,
     pub epoch: i32,
     pub voters: Vec<Voter>,
-    /// The last records of the metadata log, oldest first.
+    /// The last 12 records of the metadata log, oldest first. Empty for the live cluster.
     pub log: Vec<MetadataRecord>,
 }
 
 /// A committed record of the metadata log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct MetadataRecord {
     pub offset: i64,
     /// Kafka's name for the record type, such as `PARTITION_CHANGE_RECORD`.
     pub name: &'static str,
+    /// The affected entity, if the explorer shows it.
     pub about: Option<Id>,
 }
 
 /// A member of the quorum.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Voter {
     pub id: i32,
     pub faults: Vec<ActiveFault>,
@@ -74,6 +80,7 @@ pub struct Voter {
 
 /// A broker.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Broker {
     pub id: i32,
     pub rack: Option<Name>,
@@ -90,6 +97,7 @@ pub struct Broker {
 
 /// A topic.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Topic {
     pub id: Name,
     /// The replication factor.
@@ -105,6 +113,7 @@ pub struct Topic {
 
 /// A partition. Its offsets come from the current leader, or from the last leader if the partition is offline.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Partition {
     pub id: i32,
     /// `None` if the partition is offline.
@@ -130,7 +139,7 @@ pub struct Partition {
     pub records: usize,
     /// The preferred leader comes first.
     pub replicas: Vec<Replica>,
-    /// The most recent records that were acknowledged and then lost.
+    /// The last 12 records that were acknowledged and then lost.
     pub lost: Vec<Cell>,
     /// Records per second. Set only for the live cluster.
     pub rate: Option<f64>,
@@ -138,6 +147,7 @@ pub struct Partition {
 
 /// The key that was appended to a partition most often.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TopKey {
     pub key: Name,
     pub records: usize,
@@ -145,6 +155,7 @@ pub struct TopKey {
 
 /// A partition's log on one broker.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Replica {
     /// The broker id.
     pub id: i32,
@@ -158,12 +169,13 @@ pub struct Replica {
     pub caught_up_us: Option<u64>,
     /// The base offsets of the log's segments.
     pub segments: Vec<i64>,
-    /// The last records, oldest first.
+    /// The last 12 records, oldest first. Compaction leaves gaps in the offsets. Empty for the live cluster.
     pub tail: Vec<Cell>,
 }
 
 /// A record or a transaction marker in a log.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Cell {
     pub offset: i64,
     /// `None` for a marker.
@@ -171,11 +183,13 @@ pub struct Cell {
     pub key: Option<Name>,
     /// The leader epoch in which the record was written.
     pub epoch: i32,
+    /// Absent outside transactions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub txn: Option<TransactionStatus>,
     /// The producer id of the transaction.
     #[serde(skip)]
     pub txn_pid: Option<i64>,
+    /// Absent if the value was not written by a schema registry serializer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schema_id: Option<i32>,
     /// Whether the record is a duplicate: a group wrote a second output record for the same input record, or a source
@@ -186,6 +200,7 @@ pub struct Cell {
 
 /// The progress of a source connector, counted in rows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct SourceProgress {
     pub table: Name,
     pub read: u32,
@@ -195,6 +210,7 @@ pub struct SourceProgress {
 
 /// A producer application.
 #[derive(Debug, Clone, PartialEq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Producer {
     pub id: Name,
     pub topic: Name,
@@ -224,6 +240,7 @@ pub struct Producer {
 
 /// A producer's record batch.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Batch {
     /// The record number of the batch's first record.
     pub id: Rec,
@@ -242,6 +259,7 @@ pub struct Batch {
 
 /// The outcomes of all sends, counted in records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Ledger {
     pub sent: usize,
     pub acked: usize,
@@ -261,6 +279,7 @@ pub struct Ledger {
 
 /// A metric, identified by its Kafka name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Metric {
     pub id: &'static str,
     pub value: usize,
@@ -272,10 +291,11 @@ pub struct Metric {
 
 /// The narration of a scenario step.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Narration {
     pub id: Name,
     /// The narration, with its placeholders filled in from this state. `None` if the step's `requires` conditions do
-    /// not hold.
+    /// not hold, or while a fault that the user injected is active. The page then derives its own narration.
     pub text: Option<[String; 2]>,
     pub highlight: Option<String>,
     pub t_us: u64,
@@ -285,6 +305,7 @@ pub struct Narration {
 
 /// The outcome of a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Ending {
     pub expect: Vec<ExpectationResult>,
     pub results: Vec<ResultValue>,
@@ -292,6 +313,7 @@ pub struct Ending {
 
 /// The result of checking one expectation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ExpectationResult {
     pub that: String,
     pub description: String,
@@ -302,6 +324,7 @@ pub struct ExpectationResult {
 
 /// A labeled value reported at the end of a scenario.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct ResultValue {
     pub label: String,
     pub value: String,

@@ -4,8 +4,13 @@ use serde::Serialize;
 
 use super::id::{Id, Name};
 
+#[cfg(test)]
+pub(super) const STATES: [&str; 6] =
+    ["Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort"];
+
 /// A transactional id, as its coordinator has stored it in `__transaction_state`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Transaction {
     pub id: Name,
     /// The consumer that uses the id.
@@ -14,6 +19,7 @@ pub struct Transaction {
     pub coordinator: Option<i32>,
     pub state_partition: i32,
     /// Kafka's transaction state, such as `Ongoing`.
+    #[cfg_attr(test, schemars(extend("enum" = STATES)))]
     pub state: &'static str,
     /// The producer id, once the coordinator has assigned one.
     pub pid: Option<i64>,
@@ -30,6 +36,7 @@ pub struct Transaction {
 
 /// The role of a log entry in a transaction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum TransactionStatus {
     /// A record whose marker is not in this log yet.
@@ -42,6 +49,7 @@ pub enum TransactionStatus {
 
 /// An open transaction that `read_committed` consumers cannot read past.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BlockingTransaction {
     pub producer_id: i64,
     /// `None` if no transaction coordinator reported the id.

@@ -1,10 +1,8 @@
 //! Golden-file tests of the contract. `OTTLA_BLESS=1` regenerates the files.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use crate::Session;
-use crate::contract::Detail;
 
 /// If a `digest` field in `replies.ndjson` changes, saved links now replay a different run. Mention that in the
 /// changelog.
@@ -22,13 +20,4 @@ fn session_replies_match_golden_file() {
         golden == replies,
         "the replies have changed: rerun with OTTLA_BLESS=1 and review `git diff --word-diff-regex='[^,]+'`"
     );
-}
-
-#[test]
-fn web_ui_declares_same_event_kinds() {
-    let (_, details) =
-        include_str!("../../../../../web/src/contract/events.ts").split_once("interface Details").unwrap();
-    let known: BTreeSet<&str> =
-        details.lines().filter_map(|line| line.strip_prefix("  \"")?.split('"').next()).collect();
-    assert_eq!(known, Detail::KINDS.iter().copied().collect());
 }

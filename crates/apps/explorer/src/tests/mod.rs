@@ -9,6 +9,7 @@ mod invalid_requests;
 mod logs;
 mod narration;
 mod random;
+mod reference;
 mod schemas;
 mod time;
 mod transactions;
