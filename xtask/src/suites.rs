@@ -39,7 +39,7 @@ pub(crate) const CHECK: Suite = Suite {
         TESTS,
         SIMULATION,
         Step::new("format", "rustfmt", |workspace| workspace.cargo(&["fmt", "--all", "--check"])),
-        Step::new("imports", "no import cycles, and the order of the layers", imports::check),
+        Step::new("imports", "no import cycles in Rust or TypeScript, and the order of the layers", imports::check),
         Step::new("clippy", "Rust lints", |workspace| clippy(workspace, &[]).run()).needs(&[CC]),
         Step::new("macos", "type check and lints for macOS", macos).needs(&[CC]),
         Step::new("rustdoc", "API documentation, including private items", rustdoc).needs(&[CC]),

@@ -1,8 +1,9 @@
 //! Checks that imports point down: between the groups of crates, between sibling modules, and between the engine's
-//! layers as `ARCHITECTURE.md` lists them.
+//! layers as `ARCHITECTURE.md` lists them. Also checks that the files of the web pages do not form a cycle.
 
 mod graph;
 mod source;
+mod web;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -42,6 +43,8 @@ pub(crate) fn check(workspace: &Workspace) -> Result<()> {
         }
         higher_crates.extend(names);
     }
+    let cycles = web::graph(&web::read(&workspace.root.join("web"), "src")?).cycles();
+    problems.extend(cycles.into_iter().map(|cycle| format!("web has an import cycle:\n{cycle}")));
     ensure!(problems.is_empty(), "{}", problems.join("\n"));
     Ok(())
 }
