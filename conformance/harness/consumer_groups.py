@@ -84,7 +84,7 @@ class Group(Scenario):
             if "ok" not in response:
                 self.add_trace(f"{name} commits", response)
 
-    def wait_until(self, condition):
+    def poll_until(self, condition):
         """Polls the members until `condition()` is true. Returns False on timeout."""
         deadline = time.monotonic() + STABILIZE_TIMEOUT
         while True:
@@ -113,7 +113,7 @@ class Group(Scenario):
             sizes = [] if None in owned else [len(item) for item in owned]
             return sizes and sorted(sum(owned, [])) == sorted(self.partitions) and max(sizes) - min(sizes) <= 1
 
-        done = self.wait_until(is_stable)
+        done = self.poll_until(is_stable)
         assignment = {name: self.abbreviate(member.owned) for name, member in self.members.items()}
         if done and self.protocol == "consumer":
             assignment = (
@@ -141,7 +141,7 @@ class Group(Scenario):
                 (f"{topic}-{partition}", offset) for member in members for topic, partition, offset, _ in member.records
             ]
 
-        self.wait_until(lambda: len(set(rows())) >= count)
+        self.poll_until(lambda: len(set(rows())) >= count)
         consumed, offsets = rows(), {}
         for partition, offset in sorted(set(consumed)):
             offsets.setdefault(self.abbreviate([partition]), []).append(offset)
@@ -226,7 +226,7 @@ def static(s):
     s.join("a", instance="first")
     s.join("b", instance="second")
     s.await_stable("two")
-    s.wait_until(lambda: True)
+    s.poll_until(lambda: True)
     s.members["a"].events = []
     s.leave("b")
     s.join("b", instance="second")
@@ -303,7 +303,7 @@ def reset_latest(s):
     for number in range(5, 200):
         s.write_records(1, first=number)
         deadline = time.monotonic() + 0.3
-        if s.wait_until(lambda deadline=deadline: member.records or time.monotonic() > deadline) and member.records:
+        if s.poll_until(lambda deadline=deadline: member.records or time.monotonic() > deadline) and member.records:
             break
     s.trace.append({"first record predates the join": [row[2] < 5 for row in member.records[:1]]})
 
@@ -312,7 +312,7 @@ def reset_none(s):
     s.create()
     s.write_records(5)
     s.join("a", reset="none")
-    s.wait_until(lambda: s.members["a"].error)
+    s.poll_until(lambda: s.members["a"].error)
     s.trace.append({"error": s.members["a"].error, "records": len(s.members["a"].records)})
 
 
