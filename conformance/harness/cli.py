@@ -69,7 +69,7 @@ def run_on(name, cases, options):
     outcomes = {}
     if selected := [case for case in cases if case not in security.CASES]:
         is_single = options.nodes == 1
-        broker = brokers.BROKERS[name](RUN_DIR) if is_single else replicated.ReplicatedBroker(RUN_DIR, options.nodes)
+        broker = brokers.Broker(RUN_DIR, name) if is_single else replicated.ReplicatedBroker(RUN_DIR, options.nodes)
         outcomes |= run_stages(broker, stages.stages(selected, broker), options)
     if selected := [case for case in cases if case in security.CASES]:
         broker = security.new_broker(name, RUN_DIR, options.nodes)

@@ -1,4 +1,4 @@
-"""Directory layout, and helpers for running commands and choosing ports."""
+"""Directory layout, and helpers for running commands, waiting and choosing ports."""
 
 import os
 import pathlib
@@ -6,6 +6,7 @@ import random
 import shutil
 import socket
 import subprocess
+import time
 
 CONFORMANCE_DIR = pathlib.Path(__file__).resolve().parent.parent
 ROOT = CONFORMANCE_DIR.parent
@@ -34,6 +35,26 @@ def run(*command, **options):
             f"`{' '.join(map(str, command))}` exited with status {process.returncode}:\n{process.stdout[-3000:]}"
         )
     return process.stdout
+
+
+def spawn(command, log_path, environment=None):
+    """Starts a process that appends its output to a file."""
+    with open(log_path, "ab") as log:
+        return subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=environment)
+
+
+def write_properties(path, properties):
+    path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
+    return path
+
+
+def wait_until(condition, problem, seconds=90, interval=0.02, failure=HarnessError):
+    """Polls until `condition()` is true. On timeout, raises `failure` with `problem`: a text or a function."""
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            raise failure(f"{problem() if callable(problem) else problem} after {seconds:g} s")
+        time.sleep(interval)
 
 
 def java():

@@ -4,8 +4,9 @@ import itertools
 import threading
 
 from . import brokers, topics
+from .cluster.network import Network
 from .cluster.nodes import Node
-from .paths import HarnessError
+from .paths import wait_until
 
 MARKER_TOPIC = "conformance-marker"
 # The coordinators' topics, each with the config that sets its partition count.
@@ -29,16 +30,6 @@ SINGLE_NODE_ONLY = {
 }
 
 
-class Loopback:
-    """A network for `cluster.nodes.Node` that uses no namespaces."""
-
-    def host(self, _number):
-        return "127.0.0.1"
-
-    def wrap_command(self, _number, command):
-        return command
-
-
 class ReplicatedBroker:
     """A cluster of combined broker/controller nodes with the interface of `brokers.Broker`.
 
@@ -53,19 +44,14 @@ class ReplicatedBroker:
 
     def __init__(self, run_dir, count):
         self.dir = run_dir / self.name
-        self.nodes = [Node(self.dir, self.name, number, Loopback()) for number in range(1, count + 1)]
+        self.nodes = [Node(self.dir, self.name, number, Network()) for number in range(1, count + 1)]
         self.ports = [node.port for node in self.nodes]
         self.port, self.data = self.nodes[0].port, self.nodes[0].data
-        self.bootstrap = f"127.0.0.1:{self.port}"
+        self.bootstrap = self.nodes[0].bootstrap
         self.markers, self.marker_lock = itertools.count(1 << 40), threading.Lock()
         self.is_new = True
         shared = {
             **brokers.SETTINGS,
-            "process.roles": "broker,controller",
-            "controller.listener.names": "CONTROLLER",
-            "controller.quorum.voters": ",".join(
-                f"{node.number}@127.0.0.1:{node.controller_port}" for node in self.nodes
-            ),
             "ottla.cluster.id": brokers.new_cluster_id(),
             # Disable these up front. Otherwise, the controller would disable them with dynamic configs when the harness
             # assigns the replicas of the coordinators' topics, and those configs would change a case's output.
@@ -73,18 +59,16 @@ class ReplicatedBroker:
             "ottla.transaction.state.log.auto.replication.enable": "false",
         }
         for node in self.nodes:
-            listeners = f"PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{node.controller_port}"
-            values = {**shared, "node.id": node.number, "listeners": listeners, "log.dirs": node.data}
-            node.config.write_text("".join(f"{key}={value}\n" for key, value in values.items()))
+            node.configure(shared | node.role_properties(self.nodes, self.nodes))
 
     def start(self):
         self.start_nodes(self.nodes)
         if self.is_new and len(self.nodes) > 1:
             # The quorum formed with all voters running. Now kill node 1, so that another node becomes the controller.
             self.nodes[0].kill()
-            topics.wait_until(self.is_node_1_fenced, lambda: "node 1 is not fenced")
+            wait_until(self.is_node_1_fenced, "node 1 is not fenced")
             self.start_nodes(self.nodes[:1])
-        topics.wait_until(self.is_in_sync, lambda: "some replicas are not in sync")
+        wait_until(self.is_in_sync, "some replicas are not in sync")
         if self.is_new:
             self.is_new = False
             topics.create(self, MARKER_TOPIC, 1, {})
@@ -96,19 +80,11 @@ class ReplicatedBroker:
         for node in nodes:
             node.start()
         for node in nodes:
-            topics.wait_until(lambda node=node: self.responds(node), lambda node=node: f"{node} does not respond")
+            node.wait_until_serving()
 
     def is_node_1_fenced(self):
         views = [topics.metadata("127.0.0.1", port) for port in self.ports[1:]]
         return all(len(broker_ids) == len(self.nodes) - 1 for broker_ids, _ in views)
-
-    @staticmethod
-    def responds(node):
-        if node.process.poll() is not None:
-            raise HarnessError(
-                f"{node} exited with status {node.process.returncode} during startup:\n{node.log()[-3000:]}"
-            )
-        return brokers.is_serving(node.port)
 
     def is_in_sync(self):
         views = [topics.metadata("127.0.0.1", port) for port in self.ports]
@@ -122,18 +98,17 @@ class ReplicatedBroker:
         """Sets a marker config and waits until every node has it. Nodes apply the metadata log in order."""
         with self.marker_lock:
             value = next(self.markers)
-            topics.wait_until(
+            wait_until(
                 lambda: topics.set_marker(self.port, MARKER_TOPIC, value), lambda: "the controller rejects the marker"
             )
         for port in self.ports:
-            topics.wait_until(
+            wait_until(
                 lambda port=port: topics.get_marker(port, MARKER_TOPIC) >= value,
                 lambda port=port: f"the node on port {port} has not applied the marker",
             )
 
     def kill(self):
         for node in self.nodes:
-            if node.process and node.process.poll() is None:
-                node.kill()
+            node.kill()
 
     stop = kill

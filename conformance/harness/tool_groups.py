@@ -3,8 +3,8 @@
 import json
 import re
 
+from .paths import wait_until
 from .tools import batch
-from .topics import wait_until
 from .wire import UUID
 
 GROUP, TOPIC = "tools.groups", "tools.groups.topic"

@@ -1,49 +1,13 @@
 """Sets up topics and groups with hand-encoded requests, so that cases do not depend on a client's admin API."""
 
-import socket
 import struct
-import time
 
-from .paths import HarnessError
+from .connection import exchange, string
+from .paths import HarnessError, wait_until
 
 METADATA, CREATE_TOPICS, DELETE_TOPICS, LIST_OFFSETS, FIND_COORDINATOR, OFFSET_COMMIT = 3, 19, 20, 2, 10, 8
 OFFSET_FETCH, DESCRIBE_CONFIGS, ALTER_CONFIGS, DESCRIBE_TRANSACTIONS = 9, 32, 33, 65
 TOPIC_RESOURCE = 2
-
-
-def string(value):
-    data = value.encode()
-    return struct.pack(">h", len(data)) + data
-
-
-def exchange(port, api, version, body, host="127.0.0.1"):
-    frame = struct.pack(">hhi", api, version, 1) + string("conformance") + body
-    with socket.create_connection((host, port), timeout=30) as s:
-        s.sendall(struct.pack(">i", len(frame)) + frame)
-        stream = s.makefile("rb")
-        return stream.read(struct.unpack(">i", stream.read(4))[0])[4:]
-
-
-class Cursor:
-    def __init__(self, data):
-        self.data, self.position = data, 0
-
-    def read(self, fmt):
-        (value,) = struct.unpack_from(">" + fmt, self.data, self.position)
-        self.position += struct.calcsize(fmt)
-        return value
-
-    def skip(self, count):
-        self.position += count
-
-    def string(self):
-        length = max(self.read("h"), 0)
-        self.skip(length)
-        return self.data[self.position - length : self.position].decode()
-
-    def array(self, read_item):
-        """Reads an array, calling `read_item()` for each element."""
-        return [read_item() for _ in range(self.read("i"))]
 
 
 def create(broker, name, partitions, settings, led_by_node_1=False):
@@ -57,7 +21,7 @@ def create(broker, name, partitions, settings, led_by_node_1=False):
         )
     rows = b"".join(string(key) + string(str(value)) for key, value in settings.items())
     body = struct.pack(">i", 1) + string(name) + layout + struct.pack(">i", len(settings)) + rows
-    response = Cursor(exchange(broker.port, CREATE_TOPICS, 4, body + struct.pack(">i?", 60000, False)))
+    response = exchange(broker.port, CREATE_TOPICS, 4, body + struct.pack(">i?", 60000, False))
     response.read("i"), response.read("i"), response.string()
     code = response.read("h")
     if code:
@@ -68,15 +32,6 @@ def create(broker, name, partitions, settings, led_by_node_1=False):
 def delete(broker, name):
     """Deletes a topic, for example a large one that would slow down the next broker start."""
     exchange(broker.port, DELETE_TOPICS, 3, struct.pack(">i", 1) + string(name) + struct.pack(">i", 60000))
-
-
-def wait_until(condition, describe):
-    """Waits until `condition()` is true. On timeout, raises HarnessError with the message from `describe()`."""
-    deadline = time.monotonic() + 90
-    while not condition():
-        if time.monotonic() > deadline:
-            raise HarnessError(f"{describe()} after 90 s")
-        time.sleep(0.02)
 
 
 def await_leaders(broker, name, partitions):
@@ -113,9 +68,9 @@ def commit(broker, group, name):
     )
 
     def committed():
-        response = Cursor(exchange(broker.port, FIND_COORDINATOR, 0, string(group)))
+        response = exchange(broker.port, FIND_COORDINATOR, 0, string(group))
         return response.read("h") == 0 and any(
-            exchange(port, OFFSET_COMMIT, 2, body)[-2:] == bytes(2) for port in broker.ports
+            exchange(port, OFFSET_COMMIT, 2, body).data[-2:] == bytes(2) for port in broker.ports
         )
 
     wait_until(committed, lambda: f"group {group} cannot commit")
@@ -125,7 +80,7 @@ def committed_offset(broker, group, name):
     """Returns a group's committed offset for partition 0 of topic `name`, or None if no node coordinates the group."""
     body = string(group) + struct.pack(">i", 1) + string(name) + struct.pack(">ii", 1, 0)
     for port in broker.ports:
-        response = Cursor(exchange(port, OFFSET_FETCH, 1, body))
+        response = exchange(port, OFFSET_FETCH, 1, body)
         response.read("i"), response.string(), response.skip(8)
         offset, _, code = response.read("q"), response.string(), response.read("h")
         if code == 0:
@@ -140,7 +95,7 @@ def await_markers(broker, transactional_id):
     body = bytes([0, 2, len(transactional_id) + 1]) + transactional_id.encode() + b"\0"
 
     def is_complete(port):
-        response = exchange(port, DESCRIBE_TRANSACTIONS, 0, body)
+        response = exchange(port, DESCRIBE_TRANSACTIONS, 0, body).data
         return b"CompleteCommit" in response or b"CompleteAbort" in response
 
     wait_until(lambda: any(map(is_complete, broker.ports)), lambda: f"transaction {transactional_id} is not complete")
@@ -156,7 +111,7 @@ def set_marker(port, topic, value):
         + string(str(value))
         + b"\0"
     )
-    response = Cursor(exchange(port, ALTER_CONFIGS, 1, body))
+    response = exchange(port, ALTER_CONFIGS, 1, body)
     response.skip(8)
     return response.read("h") == 0
 
@@ -166,7 +121,7 @@ def get_marker(port, topic):
     body = (
         struct.pack(">ib", 1, TOPIC_RESOURCE) + string(topic) + struct.pack(">i", 1) + string("retention.bytes") + b"\0"
     )
-    response = Cursor(exchange(port, DESCRIBE_CONFIGS, 1, body))
+    response = exchange(port, DESCRIBE_CONFIGS, 1, body)
     response.skip(8)
     if response.read("h"):
         return -1
@@ -178,7 +133,7 @@ def count_served(port, name, partitions):
     """Returns the number of partitions for which ListOffsets v1 succeeds."""
     rows = b"".join(struct.pack(">iq", partition, -1) for partition in range(partitions))
     body = struct.pack(">ii", -1, 1) + string(name) + struct.pack(">i", partitions) + rows
-    response = Cursor(exchange(port, LIST_OFFSETS, 1, body))
+    response = exchange(port, LIST_OFFSETS, 1, body)
     served = 0
     for _ in range(response.read("i")):
         response.string()
@@ -191,7 +146,7 @@ def count_served(port, name, partitions):
 
 def metadata(host, port):
     """Returns the broker IDs and {TOPIC-PARTITION: (leader, replicas, ISR)} from a broker's Metadata response."""
-    return parse_metadata(Cursor(exchange(port, METADATA, 1, struct.pack(">i", -1), host)))
+    return parse_metadata(exchange(port, METADATA, 1, struct.pack(">i", -1), host))
 
 
 def parse_metadata(response):

@@ -7,6 +7,7 @@ import re
 import time
 
 from . import topics
+from .paths import wait_until
 from .scenarios import BASE_TIMESTAMP
 from .tools import MIN_ISR_CONFIG, SUPPORTED_APIS
 
@@ -486,7 +487,7 @@ def init_producer_id(s):
         response = s.raw("INIT_PRODUCER_ID", 5, {"transactionalId": None})["response"]
         return response["errorCode"] != COORDINATOR_LOAD_IN_PROGRESS
 
-    topics.wait_until(has_producer_ids, lambda: "the broker has no producer ids")
+    wait_until(has_producer_ids, "the broker has no producer ids")
     s.request(
         "idempotent",
         "INIT_PRODUCER_ID",

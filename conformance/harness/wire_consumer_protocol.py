@@ -11,7 +11,7 @@ from .wire_groups import (
     set_up,
     sync_body,
     topic_of,
-    wait_until,
+    wait_for,
 )
 
 VERSIONS = range(0, 2)
@@ -73,7 +73,7 @@ def await_stable(s, label, *members):
             assigned == [0, 1, 2, 3] and max(sizes) - min(sizes) <= 1 and len({member.epoch for member in members}) == 1
         )
 
-    wait_until(label, is_stable)
+    wait_for(label, is_stable)
     s.add_trace(label, members[0].version, {"shares": sorted(len(member.partitions) for member in members)})
 
 
@@ -145,7 +145,7 @@ def static(s):
         return s.request(label, "CONSUMER_GROUP_HEARTBEAT", [1], body, extract=without_epoch)
 
     a = Member(s, group, "a")
-    wait_until(
+    wait_for(
         "the first assignment", lambda: a.heartbeat(instanceId="first") is not None and a.partitions == [0, 1, 2, 3]
     )
     send("duplicate instance joins", consumer_join_body(s, group, "twin", instanceId="first"))
@@ -240,7 +240,7 @@ def migration(s):
 
     check_type("type before")
     b = Member(s, group, "b")
-    wait_until("b to join", lambda: b.heartbeat() is None or b.epoch > 0)
+    wait_for("b to join", lambda: b.heartbeat() is None or b.epoch > 0)
     check_type("type with a member of the consumer protocol")
     s.request("the classic member's heartbeat", "HEARTBEAT", [4], heartbeat_body(group, generation, a))
     joined = s.raw("JOIN_GROUP", 9, join_body(group, a, topics=(topic,)))["response"]

@@ -1,9 +1,8 @@
 """Raw request cases for classic consumer groups and committed offsets."""
 
 import base64
-import time
 
-from .paths import HarnessError
+from .paths import wait_until
 from .wire import ABSENT_ID
 
 TOPIC = "wire.groups"
@@ -12,13 +11,8 @@ NOT_READY = (14, 15, 16)  # COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILA
 MEMBER_ID_REQUIRED, REBALANCE_IN_PROGRESS = 79, 27
 
 
-def wait_until(what, condition):
-    """Waits until `condition()` is true. `what` names the condition in the timeout error."""
-    deadline = time.monotonic() + TIMEOUT
-    while not condition():
-        if time.monotonic() > deadline:
-            raise HarnessError(f"timed out after {TIMEOUT:.0f} s waiting for {what}")
-        time.sleep(0.01)
+def wait_for(what, condition):
+    wait_until(condition, f"still waiting for {what}", TIMEOUT, 0.01)
 
 
 def set_up(s, partitions=2, **settings):
@@ -32,7 +26,7 @@ def set_up(s, partitions=2, **settings):
         ]["groups"]
         return not any(item["errorCode"] in NOT_READY for item in entries)
 
-    wait_until("a coordinator for every group", loaded)
+    wait_for("a coordinator for every group", loaded)
 
 
 def topic_of(s):
@@ -134,7 +128,7 @@ def join_group(s):
             s.raw("JOIN_GROUP", v, join_body(group, b), connection="b", wait=False)
         else:
             s.raw("JOIN_GROUP", v, join_body(group), connection="b", wait=False)
-        wait_until(
+        wait_for(
             "the rebalance",
             lambda group=group, a=a: s.raw("HEARTBEAT", 4, heartbeat_body(group, 2, a))["response"]["errorCode"]
             == REBALANCE_IN_PROGRESS,

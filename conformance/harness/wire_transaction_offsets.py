@@ -2,7 +2,7 @@
 
 from .wire import ABSENT_ID
 from .wire_consumer_protocol import Member
-from .wire_groups import commit_body, join_alone, offset_fetch_body, topic_of, wait_until
+from .wire_groups import commit_body, join_alone, offset_fetch_body, topic_of, wait_for
 from .wire_transactions import TXN_OFFSET_COMMIT_V2, Producer, call, send, set_up, sort_lists, trace
 
 
@@ -78,7 +78,7 @@ def txn_offset_commit_members(s):
 
     classic = join_alone(s, "wire.txn.classic")
     consumer = Member(s, "wire.txn.consumer", "a")
-    wait_until("an assignment", lambda: consumer.heartbeat() == [0, 1])
+    wait_for("an assignment", lambda: consumer.heartbeat() == [0, 1])
     for kind, (member, generation) in {"consumer": (consumer.name, consumer.epoch), "classic": classic}.items():
         group = f"wire.txn.{kind}"
         commit(f"{kind}, by a member", group, generation, member)

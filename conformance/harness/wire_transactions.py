@@ -5,7 +5,7 @@ import json
 from . import wire_groups
 from .paths import HarnessError
 from .wire import batch, produce_body
-from .wire_groups import NOT_READY, topic_of, wait_until
+from .wire_groups import NOT_READY, topic_of, wait_for
 
 NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS = 19, 51
 # Errors that depend on timing. Produce returns NOT_ENOUGH_REPLICAS if the coordinator is not ready.
@@ -60,7 +60,7 @@ def call(s, api, version, body):
         return not error_codes(result) & TRANSIENT_ERRORS
 
     try:
-        wait_until(f"a response to {api} v{version} without a transient error", is_final)
+        wait_for(f"a response to {api} v{version} without a transient error", is_final)
     except HarnessError as error:
         raise HarnessError(f"{error}; the last was {result}") from None
     return result
@@ -170,7 +170,7 @@ class Producer:
             (entry,) = response["transactionStates"]
             return entry["transactionState"] not in transient
 
-        wait_until(f"{self.transactional_id} to leave the states {transient}", is_final)
+        wait_for(f"{self.transactional_id} to leave the states {transient}", is_final)
         return entry
 
     def trace_state(self, label, version):

@@ -12,7 +12,8 @@ import signal
 import subprocess
 
 from .. import agents
-from ..cluster.nodes import ENVIRONMENT, ClusterFailure
+from ..brokers import ENVIRONMENT
+from ..cluster.nodes import ClusterFailure
 from ..consumer_groups import HEARTBEAT_MS, Member
 from ..scenarios import record
 

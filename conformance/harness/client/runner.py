@@ -6,9 +6,10 @@ import subprocess
 import threading
 
 from .. import brokers, topics
+from ..brokers import ENVIRONMENT
 from ..cluster.driver import Driver
 from ..cluster.network import Network
-from ..cluster.nodes import ENVIRONMENT, Cluster, ClusterFailure
+from ..cluster.nodes import Cluster, ClusterFailure
 from ..paths import ROOT, HarnessError, run
 from .groups import MixedGroups
 

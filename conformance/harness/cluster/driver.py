@@ -84,8 +84,7 @@ class Driver:
 
     def start_node(self, node):
         """Starts a node whose data directory is empty. For Apache Kafka, formats the directory first."""
-        if node.kind == "kafka":
-            self.tool("kafka-storage", "format", "-t", self.cluster.id, "-c", node.config)
+        node.format_storage(self.cluster.id, lambda *args: self.tool("kafka-storage", *args))
         node.start()
 
     def close(self):

@@ -1,14 +1,10 @@
 """Configures and runs a cluster: three brokers with dedicated controllers, or three combined nodes."""
 
-import os
 import shutil
-import signal
 import socket
 import struct
-import subprocess
 
 from .. import brokers, topics
-from ..paths import free_port
 
 FIRST_CONTROLLER = 7  # node ID of the first dedicated controller
 # These settings detect failures quickly, and keep threads and buffers small because all nodes share one machine.
@@ -50,39 +46,26 @@ CONTROLLER_SETTINGS = {
 }
 
 
-# Only the harness uses OTTLA_BINARY. Remove it, because Ottla would take it for a config property.
-ENVIRONMENT = {name: value for name, value in os.environ.items() if name != "OTTLA_BINARY"}
-
-
 class ClusterFailure(Exception):
     """The cluster misbehaved or did not recover in time."""
 
 
-class Node:
-    """A node process. Its directory, address and ports stay the same across restarts."""
+class Node(brokers.Node):
+    """A node that reads a properties file, and runs at its own address in `network`."""
 
     def __init__(self, directory, kind, number, network):
-        self.kind, self.number, self.name = kind, number, f"{kind}-{number}"
+        super().__init__(directory / f"{kind}-{number}", kind, number)
         self.network, self.host = network, network.host(number)
-        self.dir = directory / self.name
-        self.data = self.dir / "data"
-        self.config = self.dir / "server.properties"
-        self.port, self.controller_port = free_port(), free_port()
-        self.http_port = 0  # any free port
         self.binary = None  # replaces the Ottla binary under test
-        self.environment = ENVIRONMENT
-        self.process = None
         self.is_up = False
-        self.dir.mkdir(parents=True)
-
-    def __str__(self):
-        return self.name
 
     def command(self):
         if self.kind == "ottla":
             binary = self.binary or brokers.ottla_binary()
-            return [binary, "start", "--config", self.config, "--http-port", str(self.http_port)]
-        return [*brokers.jvm_command("kafka.Kafka", heap="320m", level="INFO"), self.config]
+            command = [binary, "start", "--config", self.config, "--http-port", str(self.http_port)]
+        else:
+            command = [*brokers.jvm_command("kafka.Kafka", heap="320m", level="INFO"), self.config]
+        return self.network.wrap_command(self.number, command)
 
     def lose_disk(self):
         shutil.rmtree(self.data)
@@ -92,38 +75,25 @@ class Node:
         return min((int(path.stem) for path in (self.data / "__cluster_metadata-0").glob("*.log")), default=0)
 
     def start(self):
-        with open(self.dir / "node.log", "ab") as log:
-            command = self.network.wrap_command(self.number, self.command())
-            self.process = subprocess.Popen(
-                command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=self.environment
-            )
+        super().start()
         self.is_up = True
-
-    def signal(self, number):
-        self.process.send_signal(number)
 
     def kill(self):
         self.is_up = False
-        self.signal(signal.SIGKILL)
-        self.process.wait()
+        super().kill()
 
-    def stop(self, timeout=60):
-        """Shuts the node down gracefully."""
+    def stop(self):
         self.is_up = False
-        self.signal(signal.SIGTERM)
-        try:
-            self.process.wait(timeout)
-        except subprocess.TimeoutExpired:
-            raise ClusterFailure(f"{self} is still running {timeout} s after SIGTERM") from None
+        super().stop()
+
+    def on_stop_timeout(self):
+        raise ClusterFailure(f"{self} is still running {self.stop_timeout} s after SIGTERM") from None
 
     def check(self):
         if self.is_up and self.process.poll() is not None:
             raise ClusterFailure(
                 f"{self} exited unexpectedly with status {self.process.returncode}; log tail:\n{self.log()[-2000:]}"
             )
-
-    def log(self):
-        return (self.dir / "node.log").read_text(errors="replace") if self.process else ""
 
     def last_warning(self):
         rows = [row for row in self.log().splitlines() if " WARN " in row or " ERROR " in row or " panicked " in row]
@@ -152,17 +122,10 @@ class Cluster:
 
     @property
     def bootstrap(self):
-        return ",".join(f"{node.host}:{node.port}" for node in self.brokers)
+        return ",".join(node.bootstrap for node in self.brokers)
 
     def configure(self, node):
-        roles = {"broker": self.brokers, "controller": self.controllers}
-        values = {
-            "process.roles": ",".join(role for role, nodes in roles.items() if node in nodes),
-            "node.id": node.number,
-            **self.listener_settings(node),
-            "log.dirs": node.data,
-            **SETTINGS,
-        }
+        values = node.role_properties(self.brokers, self.controllers) | self.listener_settings(node) | SETTINGS
         if self.uses_short_timeouts:
             values |= SHORT_TIMEOUTS
         if node in self.controllers:
@@ -170,21 +133,11 @@ class Cluster:
         values |= self.overrides
         if node.kind == "ottla":
             values["ottla.cluster.id"] = self.id
-        node.config.write_text("".join(f"{key}={value}\n" for key, value in values.items()))
+        node.configure(values)
 
     def listener_settings(self, node):
-        listeners = []
-        if node in self.brokers:
-            listeners.append(f"PLAINTEXT://{node.host}:{node.port}")
-        if node in self.controllers:
-            listeners.append(f"CONTROLLER://{node.host}:{node.controller_port}")
-        return {
-            "listeners": ",".join(listeners),
-            "controller.quorum.voters": ",".join(
-                f"{voter.number}@{voter.host}:{voter.controller_port}" for voter in self.controllers
-            ),
-            "controller.listener.names": "CONTROLLER",
-        }
+        """Returns the properties that replace the plaintext listeners."""
+        return {}
 
     def load_environment(self, client):
         """Returns additional environment variables for a load client."""
@@ -221,5 +174,4 @@ class Cluster:
 
     def kill_all(self):
         for node in self.nodes:
-            if node.process and node.process.poll() is None:
-                node.kill()
+            node.kill()

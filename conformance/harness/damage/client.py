@@ -1,39 +1,22 @@
 """A minimal client with hand-encoded requests. Unlike a real one, it can read each replica, and it never retries."""
 
 import functools
-import socket
 import struct
 import time
 
 from ..cluster.replicas import HEADER, varint
-from ..topics import Cursor, string
+from ..connection import Connection, Cursor, array, crc32c, string
 
 PRODUCE, FETCH, LIST_OFFSETS, OFFSET_COMMIT, OFFSET_FETCH, CREATE_TOPICS = 0, 1, 2, 8, 9, 19
 INIT_PRODUCER_ID, ADD_PARTITIONS_TO_TXN, END_TXN, DESCRIBE_TRANSACTIONS = 22, 24, 26, 65
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 CRC_START = 21  # the checksum covers a batch from this byte on
 DAY_MS = 86_400_000
+cached_crc32c = functools.cache(crc32c)
 
 
 class Unavailable(Exception):
     """The node returned an error or a corrupt batch, or did not respond."""
-
-
-def crc_of_byte(value):
-    for _ in range(8):
-        value = value >> 1 ^ (0x82F63B78 if value & 1 else 0)
-    return value
-
-
-CRC_TABLE = [crc_of_byte(value) for value in range(256)]
-
-
-@functools.cache
-def crc32c(data):
-    crc = 0xFFFFFFFF
-    for byte in data:
-        crc = CRC_TABLE[(crc ^ byte) & 0xFF] ^ crc >> 8
-    return crc ^ 0xFFFFFFFF
 
 
 def unsigned_varint(value):
@@ -44,11 +27,6 @@ def sized(data):
     return unsigned_varint(2 * len(data)) + data
 
 
-def array(items):
-    items = list(items)
-    return struct.pack(">i", len(items)) + b"".join(items)
-
-
 def encode_batch(records, producer, sequence):
     """Returns a transactional batch of (key, value) pairs."""
     body = b"".join(
@@ -57,7 +35,7 @@ def encode_batch(records, producer, sequence):
     )
     now, count = int(time.time() * 1000), len(records)
     checked = struct.pack(">hiqqqhii", TRANSACTIONAL, count - 1, now, now, *producer, sequence, count) + body
-    return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, crc32c(checked)) + checked
+    return struct.pack(">qiibI", 0, len(checked) + 9, -1, 2, cached_crc32c(checked)) + checked
 
 
 def split_batches(data):
@@ -68,7 +46,7 @@ def split_batches(data):
         batch = data[position : position + 12 + length]
         if magic == 2 and len(batch) < 12 + length:
             return
-        if magic != 2 or len(batch) < HEADER.size or crc32c(batch[CRC_START:]) != crc:
+        if magic != 2 or len(batch) < HEADER.size or cached_crc32c(batch[CRC_START:]) != crc:
             raise Unavailable("a corrupt batch")
         yield batch
         position += len(batch)
@@ -100,19 +78,14 @@ class Client:
     """Talks to one node. A partition is a (topic, index) pair."""
 
     def __init__(self, port):
-        self.port, self.stream = port, None
+        self.port, self.connection = port, None
 
     def call(self, api, version, body):
-        frame = struct.pack(">hhi", api, version, 1) + string("damage") + body
         try:
-            if not self.stream:
-                with socket.create_connection(("127.0.0.1", self.port), timeout=20) as connection:
-                    self.stream = connection.makefile("rwb")
-            self.stream.write(struct.pack(">i", len(frame)) + frame)
-            self.stream.flush()
-            return Cursor(self.stream.read(struct.unpack(">i", self.stream.read(4))[0])[4:])
-        except (OSError, struct.error) as error:
-            self.stream = None
+            self.connection = self.connection or Connection(self.port, timeout=20, client_id="damage")
+            return self.connection.exchange(api, version, body)
+        except OSError as error:
+            self.connection = None
             raise Unavailable(f"no response: {error}") from None
 
     def create_topic(self, name, partitions, configs):

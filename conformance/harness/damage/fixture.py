@@ -12,7 +12,7 @@ from .. import brokers, topics
 from ..cluster import replicas
 from ..cluster.network import Network
 from ..cluster.nodes import Cluster
-from ..paths import HarnessError, run
+from ..paths import HarnessError
 from .cells import INTERNAL_TOPICS, METADATA, METADATA_FILES, PLACES, WAYS, WITNESS
 from .client import CONTROL, DAY_MS, Client, Unavailable, encode_batch, offsets_of, sized
 
@@ -81,8 +81,7 @@ class Fixture:
         self.cluster.uses_short_timeouts = False  # both products get the same settings
         for node in self.nodes:
             self.cluster.configure(node)
-            if kind == "kafka":
-                run(*brokers.jvm_command("kafka.tools.StorageTool"), "format", "-t", self.cluster.id, "-c", node.config)
+            node.format_storage(self.cluster.id)
         self.records = {}  # partition -> {key: encoded value}
         self.coordinated = {}  # partition -> {group id: offset} or {transactional id: producer id}
         self.batches = {}  # partition -> [(last offset, timestamp, the offset that the timestamp leads to)]
@@ -217,4 +216,4 @@ class Fixture:
         for node in self.nodes:
             shutil.rmtree(node.data, ignore_errors=True)
             shutil.copytree(node.dir / "saved", node.data)
-            (node.dir / "node.log").unlink()
+            node.log_file.unlink()

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from .. import brokers
-from ..cluster.nodes import ENVIRONMENT
+from ..brokers import ENVIRONMENT
 from ..paths import HarnessError
 from . import cells
 from .cells import INTERNAL_TOPICS, WITNESS

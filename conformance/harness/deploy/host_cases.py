@@ -5,9 +5,8 @@ import re
 import shlex
 
 from ..brokers import new_cluster_id
-from ..paths import ROOT, run
+from ..paths import ROOT, run, wait_until
 from ..secure.relay import Relay
-from ..topics import wait_until
 from .containers import DEPLOY_DIR, TIMEOUT, Container, expect
 from .load import Client
 
@@ -30,9 +29,9 @@ def image(runtime):
     (path,) = runtime.image["Volumes"]
     run("cp", "-a", f"{runtime.root}{path}", runtime.dir / "volume")
     node = Container(runtime, "node", runtime.image["Cmd"], mounts={path: runtime.dir / "volume"}).start()
-    wait_until(node.is_ready, lambda: "the node is not ready")
+    wait_until(node.is_ready, "the node is not ready")
     with Client(runtime, f"{node.address}:9092").producing():
-        wait_until(lambda: node.get("/subjects", port=8081)[0] == 200, lambda: "the schema registry does not respond")
+        wait_until(lambda: node.get("/subjects", port=8081)[0] == 200, "the schema registry does not respond")
     node.stop()
 
 
@@ -106,11 +105,11 @@ def systemd(runtime):
     runtime.set_hosts([(node.address, node.name) for node in nodes])
     for node in nodes:
         node.start()
-    wait_until(lambda: all(node.is_ready() for node in nodes), lambda: "a node is not ready")
+    wait_until(lambda: all(node.is_ready() for node in nodes), "a node is not ready")
     with Client(runtime, "node-1:9092,node-2:9092").producing():
         for node in nodes:
             node.stop()
-            wait_until(node.start().is_ready, lambda: "a restarted node is not ready")
+            wait_until(node.start().is_ready, "a restarted node is not ready")
 
 
 CASES = {"workflows": workflows, "image": image, "compose": compose, "systemd": systemd}

@@ -8,8 +8,7 @@ import re
 import secrets
 import time
 
-from ..paths import free_port, run
-from ..topics import wait_until
+from ..paths import free_port, run, wait_until
 from .containers import Container, expect, request
 
 NAMESPACE = "events"
@@ -58,7 +57,7 @@ class ControlPlane:
             "service-account-signing-key-file": key,
         }
         runtime.spawn("api-server", ["kube-apiserver", *(f"--{name}={value}" for name, value in options.items())])
-        wait_until(lambda: self.send("GET", "/readyz")[0] == 200, lambda: "the API server is not ready")
+        wait_until(lambda: self.send("GET", "/readyz")[0] == 200, "the API server is not ready")
 
     def send(self, method, path, body=None):
         content_type = "application/merge-patch+json" if method == "PATCH" else "application/json"

@@ -4,8 +4,7 @@ import contextlib
 import subprocess
 import threading
 
-from ..paths import run
-from ..topics import wait_until
+from ..paths import run, wait_until
 from .containers import TIMEOUT, expect
 
 TOPIC = "orders"
@@ -40,7 +39,7 @@ class Client:
         threading.Thread(target=feed, daemon=True).start()
         try:
             yield
-            wait_until(lambda: len(sent) >= MIN_RECORDS, lambda: "the producer accepted too few records")
+            wait_until(lambda: len(sent) >= MIN_RECORDS, "the producer accepted too few records")
         finally:
             stopping.set()
         expect(producer.wait(TIMEOUT) == 0, "the producer failed; see producer.log")

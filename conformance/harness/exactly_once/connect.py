@@ -6,7 +6,7 @@ import urllib.request
 
 from .. import brokers
 from ..cluster.nodes import ClusterFailure
-from ..paths import free_port
+from ..paths import free_port, write_properties
 from . import output
 from .application import Application, install_profile
 
@@ -50,7 +50,7 @@ class Connect(Application):
         self.has_connectors = False
         self.config = self.dir / "worker.properties"
         values = {"bootstrap.servers": self.bootstrap, "listeners": self.url, **WORKER_SETTINGS}
-        self.config.write_text("".join(f"{key}={value}\n" for key, value in values.items()))
+        write_properties(self.config, values)
 
     def start(self):
         main = "org.apache.kafka.connect.cli.ConnectDistributed"

@@ -6,6 +6,7 @@ import struct
 
 from .. import brokers, topics
 from ..cluster.nodes import ClusterFailure
+from ..connection import exchange, string
 from .application import Application
 from .output import STREAMS
 
@@ -95,8 +96,8 @@ class Copier(Application):
 
     def coordinator(self, key_type, key):
         """Returns the node that coordinates `key`, or None if there is none yet."""
-        node, body = self.nodes[0], topics.string(key) + struct.pack(">b", key_type)
-        response = topics.Cursor(topics.exchange(node.port, topics.FIND_COORDINATOR, 1, body, node.host))
+        node, body = self.nodes[0], string(key) + struct.pack(">b", key_type)
+        response = exchange(node.port, topics.FIND_COORDINATOR, 1, body, node.host)
         _, error, _, node_id = response.read("i"), response.read("h"), response.string(), response.read("i")
         return None if error else self.runner.broker(node_id)
 

@@ -4,9 +4,8 @@ import subprocess
 
 from .. import brokers
 from ..cluster import nodes
-from ..paths import free_port, run
-from ..replicated import Loopback
-from ..topics import wait_until
+from ..cluster.network import Network
+from ..paths import free_port, run, spawn, wait_until
 from .prometheus import HTTP
 
 TOPIC, GROUP = "orders", "billing"
@@ -17,7 +16,7 @@ SETTINGS = {
 }
 
 
-class IgnoringFileSizeSignal(Loopback):
+class IgnoringFileSizeSignal(Network):
     """Starts nodes with SIGXFSZ ignored, so that a write beyond the file size limit fails instead of killing them."""
 
     def wrap_command(self, _number, command):
@@ -62,13 +61,13 @@ class MonitoredCluster(nodes.Cluster):
         }
         for name, args in commands.items():
             if name not in self.clients or self.clients[name].poll() is not None:
-                self.clients[name] = spawn(self.command(*args), self.dir / f"{name}.log")
+                self.clients[name] = spawn(self.command(*args), self.dir / f"{name}.log", brokers.ENVIRONMENT)
 
     def command(self, *args):
         return [str(part) for part in (brokers.ottla_binary(), *args, "--bootstrap", self.bootstrap)]
 
     def ottla(self, *args):
-        return run(*self.command(*args), env=nodes.ENVIRONMENT, stdin=subprocess.DEVNULL)
+        return run(*self.command(*args), env=brokers.ENVIRONMENT, stdin=subprocess.DEVNULL)
 
     def kill_all(self):
         for client in self.clients.values():
@@ -77,32 +76,26 @@ class MonitoredCluster(nodes.Cluster):
         super().kill_all()
 
 
-class SecureNode:
+class SecureNode(brokers.Node):
     """A node with TLS, logins and ACLs, and a user for Prometheus that is set up as in docs/monitoring.md."""
 
     def __init__(self, directory):
-        self.dir, self.http_port = directory / "secure", free_port()
-        self.security_dir = self.dir / "data" / "security"
-        self.process = None
+        super().__init__(directory / "secure", "ottla")
+        self.http_port, self.security_dir = free_port(), self.data / "security"
+        # `--secure` saves the admin's profile and selects it. Keep that apart from the user's own profiles.
+        self.environment = self.environment | {"XDG_CONFIG_HOME": str(self.dir)}
+
+    def command(self):
+        return self.ottla_command(brokers.ottla_binary(), {}, "--secure", "--no-registry")
 
     def start(self):
-        self.dir.mkdir()
-        # `--secure` saves the admin's profile and selects it. Keep that apart from the user's own profiles.
-        environment = {**nodes.ENVIRONMENT, "XDG_CONFIG_HOME": str(self.dir)}
-        ottla, ready_file = brokers.ottla_binary(), self.dir / "ready.json"
-        ports = ["--port", str(free_port()), "--http-port", str(self.http_port), "--no-registry"]
-        command = [ottla, "start", "--secure", "--data", self.dir / "data", "--ready-file", ready_file, *ports]
-        self.process = spawn(command, self.dir / "node.log", environment)
-        wait_until(ready_file.exists, lambda: "the secured node is not ready")
+        super().start()
+        self.wait_for(self.ready_file.exists, "is not ready")
+        ottla, environment = brokers.ottla_binary(), self.environment
         password = self.security_dir / "password"
         password.write_text(brokers.new_cluster_id())
         run(ottla, "user", "create", "prometheus", "--password-stdin", input=password.read_text(), env=environment)
         run(ottla, "acl", "add", "--principal", "prometheus", "--cluster", "--operation", "describe", env=environment)
-
-    def kill(self):
-        if self.process:
-            self.process.kill()
-            self.process.wait()
 
 
 def scrape(node):
@@ -112,8 +105,3 @@ def scrape(node):
 
 def second_log_dir(node):
     return node.dir / "data-2"
-
-
-def spawn(command, log_path, environment=nodes.ENVIRONMENT):
-    with open(log_path, "ab") as log:
-        return subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL, env=environment)

@@ -9,8 +9,7 @@ import urllib.error
 import urllib.parse
 import urllib.request
 
-from ..paths import ROOT, HarnessError, free_port
-from ..topics import wait_until
+from ..paths import ROOT, HarnessError, free_port, wait_until
 
 MONITORING_DIR = ROOT / "deploy" / "monitoring"
 HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))  # ignores the proxy variables
@@ -62,7 +61,7 @@ class Prometheus:
         with open(self.dir / "prometheus.log", "wb") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         self.start_time = time.time()
-        wait_until(self.is_scraping, lambda: "Prometheus has not scraped its targets")
+        wait_until(self.is_scraping, "Prometheus has not scraped its targets")
 
     def is_scraping(self):
         if self.process.poll() is not None:

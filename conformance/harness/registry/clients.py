@@ -13,7 +13,7 @@ import subprocess
 from collections.abc import Callable
 
 from .. import agents, brokers, install
-from ..cluster.nodes import ENVIRONMENT
+from ..brokers import ENVIRONMENT
 from ..exactly_once.application import install_profile
 from ..paths import WORK_DIR
 from .schemas import FORMATS

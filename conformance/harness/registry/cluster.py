@@ -3,9 +3,8 @@
 import http.client
 import json
 
-from ..paths import HarnessError, free_port
+from ..paths import HarnessError, free_port, wait_until
 from ..replicated import ReplicatedBroker
-from ..topics import wait_until
 
 
 class RegistryCluster(ReplicatedBroker):
@@ -13,12 +12,11 @@ class RegistryCluster(ReplicatedBroker):
         super().__init__(run_dir, 3)
         self.registries = {node.number: f"127.0.0.1:{free_port()}" for node in self.nodes}
         for node in self.nodes:
-            with node.config.open("a") as config:
-                config.write(f"ottla.registry.listener={self.registries[node.number]}\n")
+            node.configure(node.properties | {"ottla.registry.listener": self.registries[node.number]})
 
     def start(self):
         super().start()
-        wait_until(self.registries_respond, lambda: "some registries do not respond")
+        wait_until(self.registries_respond, "some registries do not respond")
 
     def registries_respond(self):
         try:

@@ -9,6 +9,7 @@ import time
 
 from ..cluster.driver import Driver
 from ..cluster.nodes import ClusterFailure
+from ..paths import wait_until
 from . import certificates, clients, oidc
 from .broker import SESSION_SECONDS, SecureBroker
 from .clients import ClientError
@@ -148,7 +149,8 @@ def reauthenticate(session, client):
         # Without this step, the case would also pass if sessions never expired.
         with session.admin() as admin:
             admin.delete_user(login)
-        wait_until(lambda: relay.closed_by, "the connections of a deleted user stay open", 5 * SESSION_SECONDS)
+        problem = "the connections of a deleted user stay open"
+        wait_until(lambda: relay.closed_by, problem, 5 * SESSION_SECONDS, 0.05, ClusterFailure)
 
 
 def rotate_signing_key(session, names):
@@ -186,7 +188,7 @@ def expect_values(agent, expected):
         values.extend(agent.poll())
         return len(values) >= len(expected)
 
-    wait_until(has_all, f"the group member has not read all {len(expected)} records", TIMEOUT)
+    wait_until(has_all, f"the group member has not read all {len(expected)} records", TIMEOUT, 0.05, ClusterFailure)
     for value, wanted in itertools.zip_longest(values, expected):
         if value != wanted:
             raise ClusterFailure(f"the group member read {value!r:.40} instead of {wanted!r:.40}")
@@ -200,11 +202,3 @@ def expect_error(action, pattern, description):
             raise ClusterFailure(f"{description} should fail with {pattern}, but failed with: {error}") from None
     else:
         raise ClusterFailure(f"{description} succeeded")
-
-
-def wait_until(condition, problem, seconds):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            raise ClusterFailure(f"{problem} after {seconds} s")
-        time.sleep(0.05)

@@ -4,8 +4,8 @@ import base64
 import subprocess
 
 from .. import agents, brokers
-from ..cluster.nodes import ENVIRONMENT
-from .logins import write_properties
+from ..brokers import ENVIRONMENT
+from ..paths import write_properties
 
 # For each client, regular expressions for a failed SASL login and for TOPIC_AUTHORIZATION_FAILED.
 ERRORS = {

@@ -4,12 +4,11 @@ import base64
 import hashlib
 import hmac
 import secrets
-import socket
 import ssl
 import struct
 
-from .. import topics
-from ..topics import Cursor, string
+from .. import connection, topics
+from ..connection import array, string
 
 FETCH, SASL_HANDSHAKE, CREATE_ACLS, DELETE_ACLS, SASL_AUTHENTICATE = 1, 17, 30, 31, 36
 ALTER_CLIENT_QUOTAS, ALTER_USER_SCRAM_CREDENTIALS = 49, 51
@@ -31,55 +30,32 @@ class RequestFailed(OSError):
         self.code = code
 
 
-def array(items):
-    return struct.pack(">i", len(items)) + b"".join(items)
-
-
 def compact(data):
     """Encodes up to 126 bytes as a compact string or compact bytes."""
     return bytes([len(data) + 1]) + data
 
 
-class Connection:
+class Connection(connection.Connection):
     """Connects and logs in with PLAIN or SCRAM. Use it in a `with` statement."""
 
     def __init__(self, host, port, login):
-        self.socket = socket.create_connection((host, port), timeout=30)
+        context = None
+        if login.ca:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            context.load_verify_locations(login.ca)
+            if login.identity:
+                context.load_cert_chain(login.identity.cert, login.identity.key)
+        super().__init__(port, host, tls=context)
         try:
-            if login.ca:
-                context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-                context.load_verify_locations(login.ca)
-                if login.identity:
-                    context.load_cert_chain(login.identity.cert, login.identity.key)
-                self.socket = context.wrap_socket(self.socket, server_hostname=host)
             if login.mechanism:
                 self.log_in(login)
         except OSError:
-            self.socket.close()
+            self.close()
             raise
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.socket.close()
 
     def certificate(self):
         """Returns the node's certificate in DER."""
         return self.socket.getpeercert(binary_form=True)
-
-    def exchange(self, api, version, body):
-        frame = struct.pack(">hhi", api, version, 1) + string("conformance") + body
-        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
-        return Cursor(self.receive(int.from_bytes(self.receive(4), "big"))[4:])
-
-    def receive(self, size):
-        data = b""
-        while len(data) < size:
-            if not (part := self.socket.recv(size - len(data))):
-                raise ConnectionError("the node closed the connection")
-            data += part
-        return data
 
     def log_in(self, login):
         if code := self.exchange(SASL_HANDSHAKE, 1, string(login.mechanism)).read("h"):

@@ -29,11 +29,6 @@ def jaas(mechanism, options):
     return " ".join([LOGIN_MODULES[mechanism], "required", *(f'{k}="{v}"' for k, v in options.items())]) + ";"
 
 
-def write_properties(path, properties):
-    path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
-    return path
-
-
 @dataclasses.dataclass(frozen=True)
 class Login:
     ca: pathlib.Path | None = None  # the trusted certificates; None without TLS

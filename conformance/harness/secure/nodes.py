@@ -3,10 +3,10 @@
 import dataclasses
 
 from ..cluster.nodes import Cluster
-from ..paths import free_port
+from ..paths import free_port, write_properties
 from . import certificates
 from .connection import SASL_AUTHENTICATION_FAILED, Connection, RequestFailed
-from .logins import Login, jaas, password_of, write_properties
+from .logins import Login, jaas, password_of
 
 RELOAD_INTERVAL_MS = 200
 NODE_USER, ADMIN_USER = "node", "admin"  # super users, with passwords in the JAAS configuration

@@ -1,7 +1,7 @@
 """The secured broker. Ottla and Apache Kafka get the same properties."""
 
-from .. import brokers, install
-from ..paths import free_port, run
+from .. import install
+from ..paths import free_port
 from ..replicated import ReplicatedBroker
 
 ADMIN = "admin"
@@ -55,6 +55,8 @@ class SecuredBroker(ReplicatedBroker):
         super().__init__(run_dir / "secured", count)
         jaas = login_module(ADMIN, options="".join(f' user_{user}="{password_of(user)}"' for user in (ADMIN, *users)))
         logins = {f"listener.name.{name}.plain.sasl.jaas.config": jaas for name in ("sasl", "expiring", "controller")}
+        if name == "kafka":
+            install.kafka()
         self.listeners = {}  # the ports, by node ID and listener name
         for node in self.nodes:
             ports = self.listeners[node.number] = {
@@ -63,13 +65,9 @@ class SecuredBroker(ReplicatedBroker):
                 "PLAINTEXT": node.port,
                 "CONTROLLER": node.controller_port,
             }
-            values = dict(line.split("=", 1) for line in node.config.read_text().splitlines()) | SETTINGS | logins
-            values["listeners"] = ",".join(f"{listener}://127.0.0.1:{port}" for listener, port in ports.items())
-            node.config.write_text("".join(f"{key}={value}\n" for key, value in values.items()))
-            if name == "kafka":
-                install.kafka()
-                storage_tool = brokers.jvm_command("kafka.tools.StorageTool")
-                run(*storage_tool, "format", "-t", values["ottla.cluster.id"], "-c", node.config)
+            listeners = ",".join(f"{listener}://127.0.0.1:{port}" for listener, port in ports.items())
+            node.configure(node.properties | SETTINGS | logins | {"listeners": listeners})
+            node.format_storage(node.properties["ottla.cluster.id"])
         self.bootstrap = f"127.0.0.1:{self.listeners[1]['SASL']}"
 
     def await_metadata(self):

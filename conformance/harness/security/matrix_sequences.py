@@ -2,7 +2,7 @@
 
 import time
 
-from .. import topics
+from ..paths import wait_until
 from ..wire import batch, produce_body
 from ..wire_transactions import error_codes
 from . import grants
@@ -34,7 +34,7 @@ def auto_creation(s):
                 s.broker.await_metadata()
                 result = f"E{min(denials)}, {'created' if s.wire.find(topic) else 'not created'}"
             else:
-                topics.wait_until(lambda topic=topic: s.wire.find(topic), lambda: "the topic is not created")
+                wait_until(lambda topic=topic: s.wire.find(topic), "the topic is not created")
                 result = "created"
             s.note(f"v{version}, {user_grants or 'no ACL'}", result)
 

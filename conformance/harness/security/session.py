@@ -4,7 +4,7 @@ import base64
 import itertools
 
 from .. import topics
-from ..paths import HarnessError
+from ..paths import HarnessError, wait_until
 from ..wire import ABSENT_ID, NO_ID
 from ..wire_transactions import TRANSIENT_ERRORS, error_codes
 from .broker import ADMIN, password_of
@@ -88,7 +88,7 @@ class Client:
             response = self.send(ADMIN, api, version, body)
             return not error_codes(response) & TRANSIENT_ERRORS
 
-        topics.wait_until(is_final, lambda: f"{api} still returns {response}")
+        wait_until(is_final, lambda: f"{api} still returns {response}")
         if error_codes(response) - {0} or "closed" in response or "silent" in response:
             raise HarnessError(f"{api} failed: {response}")
         return response
