@@ -1,43 +1,28 @@
-"""Starts and measures the brokers under test: Ottla, Apache Kafka, and the minimal brokers of `src/bin/sink.rs`."""
+"""Configures and measures the brokers under test: Ottla, Apache Kafka, and the minimal brokers of `src/bin/sink.rs`."""
 
-import base64
 import json
 import os
 import pathlib
-import random
 import shutil
-import signal
-import socket
 import struct
 import subprocess
+import sys
 import time
 import urllib.request
-import uuid
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-TARGET_DIR = pathlib.Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target"))
+# Makes `harness` importable, here and in every module that imports this one first.
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "conformance"))
+
+from harness import connection
+from harness.brokers import Node
+from harness.connection import crc32c, string
+from harness.paths import ROOT, TARGET_DIR, free_port
+
 WORK_DIR = TARGET_DIR / "bench"
 LONGEST_HOLD = "ottla_core_lock_longest_hold_seconds"
 KAFKA_VERSION = "4.4.0"
 LOG4J = "2.25.4"
 TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
-# Shuffled so that concurrent runs rarely collide. Each port is used at most once per run.
-PORTS = iter(random.sample(range(20000, 32768), 12768))
-
-
-def free_port():
-    """Returns a free port below the ephemeral range, which starts at 32768 on Linux.
-
-    If a node listened on an ephemeral port, an outgoing connection could take that port while the node restarts.
-    """
-    for port in PORTS:
-        with socket.socket() as listener:
-            try:
-                listener.bind(("127.0.0.1", port))
-                return port
-            except OSError:
-                continue
-    raise SystemExit("every port from 20000 to 32767 is in use")
 
 
 def run(*command, **options):
@@ -47,25 +32,19 @@ def run(*command, **options):
     return process.stdout
 
 
-class Broker:
+class Broker(Node):
     """A broker process that starts with an empty data directory. As a context manager, it starts and stops itself.
 
     It listens for PLAINTEXT on `port`, and for each of the other security `protocols` on `ports[protocol]`.
     """
 
-    name = "?"
-    cluster_id = None
+    name = kind = cluster_id = None
+    failure = SystemExit
 
     def __init__(self, settings=None, name=None, protocols=()):
-        self.settings = settings or {}
-        self.name = name or self.name
-        self.dir = WORK_DIR / "data" / self.name
-        shutil.rmtree(self.dir, ignore_errors=True)
-        self.dir.mkdir(parents=True)
-        self.port = free_port()
+        super().__init__(WORK_DIR / "data" / (name or self.name), self.kind)
+        self.settings, self.topics = settings or {}, []
         self.ports = {"PLAINTEXT": self.port, **{protocol: free_port() for protocol in protocols}}
-        self.process = None
-        self.topics = []
 
     def __enter__(self):
         return self.start()
@@ -75,11 +54,6 @@ class Broker:
 
     def listeners(self):
         return ",".join(f"{protocol}://127.0.0.1:{port}" for protocol, port in self.ports.items())
-
-    def launch(self, command):
-        self.log = open(self.dir / "log.txt", "ab")
-        self.started = time.monotonic()
-        self.process = subprocess.Popen(command, stdout=self.log, stderr=self.log, stdin=subprocess.DEVNULL)
 
     def cpu(self):
         """Returns the process's total CPU time, in seconds."""
@@ -125,29 +99,8 @@ class Broker:
         return total
 
     def wait(self, timeout=60):
-        deadline = time.monotonic() + timeout
-        while time.monotonic() < deadline:
-            if self.process.poll() is not None:
-                raise SystemExit(f"{self.name} exited during startup; see {self.dir}/log.txt")
-            try:
-                with Connection(self.port) as c:
-                    c.metadata()
-                    return self
-            except OSError:
-                time.sleep(0.002)
-        raise SystemExit(f"{self.name} did not respond within {timeout} s; see {self.dir}/log.txt")
-
-    def kill(self):
-        self.process.send_signal(signal.SIGKILL)
-        self.process.wait()
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        try:
-            self.process.wait(60)
-        except subprocess.TimeoutExpired:
-            self.kill()
-        self.log.close()
+        self.wait_until_serving(timeout, 0.002, min_brokers=0)
+        return self
 
     def create_topic(self, topic, partitions=6, replicas=1, **configs):
         with Connection(self.port) as c:
@@ -163,49 +116,27 @@ class Broker:
         self.topics = []
 
     def wait_for_deletion(self, topics, timeout=120):
-        deadline = time.monotonic() + timeout
-        while any(any((self.dir / "data").glob(f"{topic}-*")) for topic in topics):
-            if time.monotonic() > deadline:
-                raise SystemExit(f"{self.name} did not delete {topics} within {timeout} s; see {self.dir}/log.txt")
-            time.sleep(0.1)
+        def is_deleted():
+            return not any(any(self.data.glob(f"{topic}-*")) for topic in topics)
+
+        self.wait_for(is_deleted, f"did not delete {topics}", timeout, 0.1)
 
 
 class Ottla(Broker):
-    name = "ottla"
+    name = kind = "ottla"
     flags = ()
 
     @staticmethod
     def binary():
         return os.environ.get("OTTLA_BINARY") or TARGET_DIR / "release" / "ottla"
 
-    @property
-    def ready_file(self):
-        return self.dir / "ready.json"
-
-    def start(self):
-        self.ready_file.unlink(missing_ok=True)
-        sets = [part for k, v in self.settings.items() for part in ("--set", f"{k}={v}")]
+    def command(self):
+        settings = dict(self.settings)
         if len(self.ports) > 1:
-            sets += ["--set", f"listeners={self.listeners()}"]
+            settings["listeners"] = self.listeners()
         if self.cluster_id:
-            sets += ["--set", f"ottla.cluster.id={self.cluster_id}"]
-        self.launch(
-            [
-                self.binary(),
-                "start",
-                "--data",
-                self.dir / "data",
-                "--port",
-                str(self.port),
-                "--http-port",
-                "0",
-                "--ready-file",
-                self.ready_file,
-                *self.flags,
-                *sets,
-            ]
-        )
-        return self
+            settings["ottla.cluster.id"] = self.cluster_id
+        return self.ottla_command(self.binary(), settings, *self.flags)
 
     def metric(self, name):
         """Returns the value of a metric without labels."""
@@ -217,7 +148,7 @@ class Ottla(Broker):
     def producer_latency(self, linger_ms, rate=2000, seconds=3):
         """Produces `rate` records per second to the topic `latency`."""
         load = ["--rate", str(rate), "--records", str(rate * seconds), "-X", f"linger.ms={linger_ms}"]
-        command = [self.binary(), "bench", "produce", "latency", "-b", f"127.0.0.1:{self.port}", "-o", "json", *load]
+        command = [self.binary(), "bench", "produce", "latency", "-b", self.bootstrap, "-o", "json", *load]
         return {"p99 ms": json.loads(subprocess.check_output(command))["items"][0]["latency_us"]["p99"] / 1000}
 
     @staticmethod
@@ -227,7 +158,7 @@ class Ottla(Broker):
 
 
 class Kafka(Broker):
-    name = "kafka"
+    name = kind = "kafka"
 
     @staticmethod
     def libs():
@@ -261,48 +192,24 @@ class Kafka(Broker):
         (libs / ".complete").touch()
 
     def start(self):
-        config = self.dir / "server.properties"
-        if not config.exists():
-            controller = free_port()
-            values = {
-                "process.roles": "broker,controller",
-                "node.id": 1,
-                "controller.quorum.voters": f"1@127.0.0.1:{controller}",
-                "listeners": f"{self.listeners()},CONTROLLER://127.0.0.1:{controller}",
-                "controller.listener.names": "CONTROLLER",
-                "listener.security.protocol.map": "".join(f"{p}:{p}," for p in self.ports) + "CONTROLLER:PLAINTEXT",
-                "log.dirs": self.dir / "data",
-                "offsets.topic.replication.factor": 1,
-                "transaction.state.log.replication.factor": 1,
-                "transaction.state.log.min.isr": 1,
-                **self.settings,
-            }
-            config.write_text("".join(f"{k}={v}\n" for k, v in values.items()))
+        if not self.config.exists():
             (self.dir / "log4j2.properties").write_text(
                 "status=error\nappender.out.type=Console\nappender.out.name=out\nappender.out.layout.type=PatternLayout\n"
                 "appender.out.layout.pattern=[%d] %p %m (%c{1})%n\nrootLogger.level=INFO\n"
                 "rootLogger.appenderRef.out.ref=out\n"
             )
-            # The ID must not start with a dash, which the tool would parse as an option.
-            cluster_id = self.cluster_id or base64.urlsafe_b64encode(b"O" + uuid.uuid4().bytes[1:]).decode().rstrip("=")
-            run(*self.java("256m"), "kafka.tools.StorageTool", "format", "-t", cluster_id, "-c", str(config))
+            protocols = "".join(f"{protocol}:{protocol}," for protocol in self.ports) + "CONTROLLER:PLAINTEXT"
+            self.configure_single_kafka({"listener.security.protocol.map": protocols, **self.settings}, self.cluster_id)
+        return super().start()
+
+    def storage_tool(self, *args):
+        run(*self.java("256m"), "kafka.tools.StorageTool", *args)
+
+    def command(self):
         # The JVM options from Kafka's start script.
-        self.launch(
-            [
-                *self.java(
-                    "1g",
-                    "-Xms1g",
-                    "-server",
-                    "-XX:+UseG1GC",
-                    "-XX:MaxGCPauseMillis=20",
-                    "-XX:InitiatingHeapOccupancyPercent=35",
-                    "-XX:+ExplicitGCInvokesConcurrent",
-                ),
-                "kafka.Kafka",
-                config,
-            ]
-        )
-        return self
+        options = ["-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"]
+        options += ["-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent"]
+        return [*self.java("1g", *options), "kafka.Kafka", self.config]
 
     def java(self, heap, *options):
         java = shutil.which("java") or str(pathlib.Path(os.environ.get("JAVA_HOME", "/")) / "bin/java")
@@ -320,19 +227,8 @@ class Kafka(Broker):
 class Sink(Broker):
     mode = "discard"
 
-    def start(self):
-        self.launch(
-            [
-                TARGET_DIR / "release" / "sink",
-                self.mode,
-                self.dir / "data",
-                "--port",
-                str(self.port),
-                "--partitions",
-                "6",
-            ]
-        )
-        return self
+    def command(self):
+        return [TARGET_DIR / "release" / "sink", self.mode, self.data, "--port", str(self.port), "--partitions", "6"]
 
     def create_topic(self, topic, partitions=6, **configs):
         """Does nothing, because a sink accepts any topic."""
@@ -353,37 +249,16 @@ def sink(mode):
     return type(f"Sink_{mode}", (Sink,), {"mode": mode, "name": f"sink-{mode}"})
 
 
-def string(text):
-    return struct.pack(">h", len(text)) + text.encode()
-
-
 def encode_acl(resource_type, name, pattern_type, principal, host, operation, permission):
     resource = bytes([resource_type]) + string(name) + bytes([pattern_type])
     return resource + string(principal) + string(host) + bytes([operation, permission])
 
 
-class Connection:
+class Connection(connection.Connection):
     """A minimal client for setting up measurements. Uses old, non-flexible API versions."""
 
     def __init__(self, port):
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=120)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.stream = self.socket.makefile("rb")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.stream.close()
-        self.socket.close()
-
-    def call(self, key, version, body):
-        frame = struct.pack(">hhi", key, version, 7) + string("bench") + body
-        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
-        size = self.stream.read(4)
-        if len(size) < 4:
-            raise ConnectionError("closed")
-        return self.stream.read(struct.unpack(">i", size)[0])[4:]
+        super().__init__(port, timeout=120, client_id="bench")
 
     def metadata(self):
         return self.call(3, 1, struct.pack(">i", 0))
@@ -435,20 +310,6 @@ class Connection:
         )
         response = self.call(0, 7, body)
         return struct.unpack(">h", response[14 + len(topic) : 16 + len(topic)])[0]
-
-
-def crc32c(data):
-    table = crc32c.__dict__.setdefault("table", [])
-    if not table:
-        for i in range(256):
-            c = i
-            for _ in range(8):
-                c = (c >> 1) ^ 0x82F63B78 if c & 1 else c >> 1
-            table.append(c)
-    c = 0xFFFFFFFF
-    for b in data:
-        c = table[(c ^ b) & 0xFF] ^ (c >> 8)
-    return c ^ 0xFFFFFFFF
 
 
 def one_record(value=b"first"):

@@ -1,12 +1,10 @@
 """Three-node clusters for the throughput and latency benchmarks. CPU and memory are summed over the nodes."""
 
-import base64
 import re
 import struct
-import time
-import uuid
 
 import brokers
+from harness.brokers import new_cluster_id
 
 SIZE = 3
 # With these settings, acknowledged records survive the loss of any one node.
@@ -27,18 +25,14 @@ class Cluster:
     election_pattern = fencing_pattern = None
 
     def __init__(self, settings=None):
-        ports = [brokers.free_port() for _ in range(SIZE)]
-        voters = ",".join(f"{i + 1}@127.0.0.1:{port}" for i, port in enumerate(ports))
-        # The ID must not start with a dash, which Kafka's storage tool would parse as an option.
-        cluster_id = base64.urlsafe_b64encode(b"O" + uuid.uuid4().bytes[1:]).decode().rstrip("=")
-        self.nodes = []
-        for i, port in enumerate(ports):
-            kind = type(
-                self.node_class.__name__, (self.node_class,), {"name": f"{self.name}-{i + 1}", "cluster_id": cluster_id}
-            )
-            node = kind({"node.id": i + 1, "controller.quorum.voters": voters, **SETTINGS, **(settings or {})})
-            node.settings["listeners"] = f"PLAINTEXT://127.0.0.1:{node.port},CONTROLLER://127.0.0.1:{port}"
-            self.nodes.append(node)
+        self.nodes = [self.node_class(name=f"{self.name}-{number}") for number in range(1, SIZE + 1)]
+        cluster_id = new_cluster_id()
+        for number, node in enumerate(self.nodes, 1):
+            node.number, node.cluster_id = number, cluster_id
+        for node in self.nodes:
+            roles = node.role_properties(self.nodes, self.nodes)
+            quorum = {key: roles[key] for key in ("node.id", "controller.quorum.voters", "listeners")}
+            node.settings = quorum | SETTINGS | (settings or {})
 
     @property
     def port(self):
@@ -46,7 +40,7 @@ class Cluster:
 
     @property
     def bootstrap(self):
-        return ",".join(f"127.0.0.1:{node.port}" for node in self.nodes)
+        return ",".join(node.bootstrap for node in self.nodes)
 
     def start(self):
         for node in self.nodes:
@@ -57,11 +51,7 @@ class Cluster:
         """Waits until every node lists all nodes in its metadata."""
         for node in self.nodes:
             node.wait(timeout)
-            deadline = time.monotonic() + timeout
-            while not lists_all_nodes(node.port):
-                if time.monotonic() > deadline:
-                    raise SystemExit(f"{node.name} does not list all nodes; see {node.dir}/log.txt")
-                time.sleep(0.05)
+            node.wait_until_serving(timeout, 0.05, min_brokers=SIZE)
         return self
 
     def stop(self):
@@ -114,15 +104,7 @@ class Cluster:
 
 
 def search_log(node, pattern):
-    return re.findall(pattern, (node.dir / "log.txt").read_text(errors="replace"))
-
-
-def lists_all_nodes(port):
-    try:
-        with brokers.Connection(port) as connection:
-            return struct.unpack(">i", connection.metadata()[:4])[0] == SIZE
-    except (OSError, struct.error):
-        return False
+    return re.findall(pattern, node.log())
 
 
 class Ottla(Cluster):

@@ -330,7 +330,7 @@ class HealthyClient:
             except (OSError, struct.error):
                 self.failed += 1
                 if self.connection:
-                    self.connection.__exit__()
+                    self.connection.close()
                 self.connection = None
                 time.sleep(0.01)
             self.latencies.append(time.monotonic() - intended)
