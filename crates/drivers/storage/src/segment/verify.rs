@@ -170,6 +170,7 @@ impl Verifier {
         match (previous.map(|it| it.leader_epoch), next.map(|it| it.leader_epoch)) {
             (_, Some(next)) if next == epoch => true,
             (Some(previous), Some(next)) if previous <= next => previous < epoch && epoch < next,
+            (None, Some(Some(next))) if epoch.is_some_and(|own| own.get() - next.get() >= MAX_EPOCH_STEP) => false,
             (previous, _) if own.base_offset >= self.expected.epochs_end => {
                 let step = previous.flatten().map(|previous| epoch.map_or(0, LeaderEpoch::get) - previous.get());
                 step.is_none_or(|step| step.abs() < MAX_EPOCH_STEP)

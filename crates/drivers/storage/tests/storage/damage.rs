@@ -50,6 +50,24 @@ fn any_damage_to_a_segment_is_repaired_from_another_replica() {
 }
 
 #[test]
+fn recovery_does_not_accept_a_wrong_leader_epoch_that_no_checkpoint_covers() {
+    for damaged in 0..3 {
+        let disk = MemDisk::new(1);
+        let node = Harness::on(&disk).start();
+        open(&node, config());
+        let batches = [0, 1, 2].map(|offset| batch(offset, &[1]));
+        let epoch_at = (damaged * batches[0].bytes.len() + 12) as u64;
+        append(&node, batches.into()).unwrap();
+        disk.flip_bit(Path::new("/data/d0/t-0/00000000000000000000.log"), epoch_at, 6).unwrap();
+        let node = Harness::on(&disk.crash(CrashKind::Process)).start();
+        let state = open(&node, config());
+        assert_eq!(state.derived.epochs().latest(), Some(LeaderEpoch::new(0)));
+        let read = node.load_records(LOG, at(damaged.try_into().unwrap()), 1);
+        assert_eq!(read.map_err(|error| error.kind), Err(StorageErrorKind::Corrupt), "batch {damaged}");
+    }
+}
+
+#[test]
 fn damaged_header_of_an_old_batch_does_not_corrupt_a_read_of_recent_ones() {
     let source = Replica::new(Topic::Plain);
     let file = &source.files(".log")[1];
@@ -100,6 +118,24 @@ fn replicas_that_are_damaged_in_different_places_repair_each_other() {
         c.heal(&[&b]);
         for replica in [a, b, c] {
             replica.assert_matches(&intact, &format!("{moment:?}"));
+        }
+    }
+}
+
+/// Both damaged ranges include the offsets that compaction has removed between the two batches.
+#[test]
+fn compacted_replicas_that_are_damaged_on_either_side_of_a_gap_repair_each_other() {
+    let intact = Replica::new(Topic::Compacted);
+    for file in intact.files(".log") {
+        for pair in intact.boundaries(&file).windows(2) {
+            let [mut a, mut b] =
+                [0, 1].map(|n| intact.damaged(Moment::Running, |it| it.harm(&file, Harm::Flip(pair[n] + 40))));
+            b.heal(&[]);
+            a.heal(&[&b]);
+            b.heal(&[&a]);
+            for replica in [a, b] {
+                replica.assert_matches(&intact, &format!("{pair:?} in {file}"));
+            }
         }
     }
 }

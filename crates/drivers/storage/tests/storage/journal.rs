@@ -306,13 +306,15 @@ fn housekeeping_does_not_drain_a_busy_log_that_spans_several_areas() {
     let node = Harness::on(&disk).journaled_if(true).start();
     open(&node, LogConfig { segment_bytes: 1 << 20, ..config() });
     let in_file = || disk.file_len(Path::new("/data/d0/t-0/00000000000000000000.log")).unwrap();
+    let mut with_tail = 0;
     for offset in 0..20 {
         append(&node, vec![large(offset, SMALL_JOURNAL.block_bytes as usize)]).unwrap();
         let before = in_file();
         node.run_housekeeping(Timestamp::new(0));
         assert_eq!(in_file(), before, "after offset {offset}");
+        with_tail += u32::from(before < node.describe_log_dirs()[0].logs[0].1);
     }
-    assert!(in_file() < node.describe_log_dirs()[0].logs[0].1);
+    assert!(with_tail >= 10, "housekeeping had something to drain only {with_tail} times");
 }
 
 #[test]

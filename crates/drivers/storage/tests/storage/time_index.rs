@@ -117,8 +117,8 @@ fn restarts_do_not_make_the_indexes_sparser() {
         let disk = MemDisk::new(1);
         for first in (0..12).step_by(batches_per_start.try_into().unwrap()) {
             let node = Harness::on(&disk).start();
-            open(&node, LogConfig { index_interval_bytes: 1_000, ..config() });
-            (first..first + batches_per_start).for_each(|n| drop(append(&node, vec![large(n, 600)]).unwrap()));
+            open(&node, LogConfig { index_interval_bytes: 1_000, ..flush_config() });
+            (first..first + batches_per_start).for_each(|n| _ = append(&node, vec![large(n, 600)]).unwrap());
             node.stop(1).unwrap();
         }
         disk.file_len(Path::new("/data/d0/t-0/00000000000000000000.index")).unwrap()

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{LogRepair, StorageError};
-use ottla_protocol::records::{BatchHeader, BatchView, HEADER_BYTES, batches};
+use ottla_protocol::records::{BatchHeader, BatchView, HEADER_BYTES, batches, parse_header};
 
 use super::SaveCheckpoint;
 use crate::FileMode;
@@ -83,6 +83,10 @@ impl Log {
             damage.is_unreadable |= next.is_unreadable;
         }
         let mut replacement = self.replacement(&damage.offsets, records, self.space_for(segment, &damage));
+        if self.allows_gaps() && replacement.restores_all_of(segment, &damage) {
+            // Compaction has removed the other offsets. The replicas that could confirm this may be damaged there too.
+            replacement.next_offset = damage.offsets.end;
+        }
         let (end, last) = (damage.offsets.end, replacement.headers.last().map(BatchHeader::next_offset));
         let ends_with_gap = replacement.next_offset == end && last.unwrap_or(damage.offsets.start) < end;
         if ends_with_gap && damage.bytes.end == segment.size_bytes() {
@@ -233,5 +237,16 @@ impl Log {
 impl Replacement {
     const fn len(&self) -> u64 {
         self.bytes.len() as u64
+    }
+
+    /// Returns whether these are the batches that `damage` held: they fill its bytes exactly, and the damaged copy of
+    /// the last one still has the same base offset and CRC. At the end of a file, further batches may be missing.
+    fn restores_all_of(&self, segment: &Segment, damage: &Damage) -> bool {
+        let Range { start, end } = damage.bytes;
+        let fits = end - start == self.len() && end < segment.size_bytes() && !damage.is_unreadable;
+        let Some(last) = self.headers.last().filter(|_| fits) else { return false };
+        let (position, mut stored) = (end - u64::from(last.size_bytes), [0; HEADER_BYTES]);
+        segment.file().is_ok_and(|file| file.read_exact_at(position, &mut stored).is_ok())
+            && parse_header(&stored).is_ok_and(|it| (it.base_offset, it.crc) == (last.base_offset, last.crc))
     }
 }
