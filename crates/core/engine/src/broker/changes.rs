@@ -146,13 +146,13 @@ impl Broker {
         }
         if let Some(mut replica) = self.replicas.remove(log) {
             let mut done = Vec::new();
-            replica.fail_waiting(ErrorCode::UnknownTopicOrPartition, &mut done);
+            replica.fail_waiting(cx.image.deleted_replica_error(log), &mut done);
             self.complete(done, cx);
         }
         self.update_shard(log, cx);
         self.fetches.on_log_deleted(log);
         self.fetches.on_partition_changed(log, &self.replicas, cx);
-        self.queries.fail_deletions(log, ErrorCode::UnknownTopicOrPartition, cx);
+        self.queries.fail_deletions(log, cx.image.deleted_replica_error(log), cx);
         self.follow_leader(log);
         self.finish_opening(log, cx);
     }

@@ -222,7 +222,7 @@ impl Broker {
 
     fn on_log_start_advanced(&mut self, log: LogId, result: Result<Offset, StorageError>, cx: &mut Context<'_>) {
         let outcome = result.as_ref().copied().map_err(|error| match error.kind {
-            StorageErrorKind::Missing => ErrorCode::UnknownTopicOrPartition,
+            StorageErrorKind::Missing => cx.image.deleted_replica_error(log),
             StorageErrorKind::Full | StorageErrorKind::Io | StorageErrorKind::Corrupt | StorageErrorKind::Offline => {
                 ErrorCode::KafkaStorageError
             }

@@ -138,12 +138,16 @@ fn partition_data(high_watermark: i64, log_start_offset: i64) -> PartitionData {
 
 /// Appends one record to partition 0 of `orders`, with `acks=1`.
 fn produce(cluster: &mut Cluster) {
+    cluster.node.request(9, produce_request(1));
+}
+
+fn produce_request(acks: i16) -> ProduceRequest {
     let mut batch = BatchBuilder::new();
     batch.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
     let records = Some(Records::Memory(batch.build()));
     let partition_data = vec![PartitionProduceData { records, ..Default::default() }];
     let topic_data = vec![TopicProduceData { name: "orders".into(), partition_data, ..Default::default() }];
-    cluster.node.request(9, ProduceRequest { acks: 1, timeout_ms: 1000, topic_data, ..Default::default() });
+    ProduceRequest { acks, timeout_ms: 1000, topic_data, ..Default::default() }
 }
 
 /// Builds a Fetch request from `broker`, whose log holds the offsets in `log`. The request has no wait time and no
@@ -319,6 +323,16 @@ fn re_added_replica_opens_a_new_log_after_the_old_one_is_deleted() {
     f.cluster.node.jobs.clear();
     f.report(DiskReport::Deleted(log, Ok(())));
     assert!(f.has_job(|job| matches!(job, DiskJob::Open(open) if open.log == log)));
+}
+
+#[test]
+fn request_in_progress_does_not_report_a_reassigned_partition_as_unknown() {
+    let mut cluster = Cluster::new(&[2]);
+    cluster.create("orders", &[&[1, 2]]);
+    let id = cluster.node.send(9, produce_request(-1));
+    assert_eq!(cluster.reassign("orders", Some(vec![2])), 0);
+    let ResponseBody::Produce(response) = cluster.node.take_response(id).unwrap() else { panic!() };
+    assert_eq!(response.responses[0].partition_responses[0].error_code, ErrorCode::NotLeaderOrFollower.code());
 }
 
 #[test]

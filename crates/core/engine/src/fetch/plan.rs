@@ -217,7 +217,8 @@ pub(super) fn read_error_code(
         StorageErrorKind::Corrupt if requester.version <= LAST_VERSION_WITHOUT_STORAGE_ERROR => {
             ErrorCode::NotLeaderOrFollower
         }
-        StorageErrorKind::Missing if replica.is_none() => ErrorCode::UnknownTopicOrPartition,
+        // The replica was deleted during the read. The client's next metadata shows whether the topic still exists.
+        StorageErrorKind::Missing if replica.is_none() => ErrorCode::NotLeaderOrFollower,
         StorageErrorKind::Corrupt
         | StorageErrorKind::Missing
         | StorageErrorKind::Full

@@ -262,8 +262,11 @@ impl PendingProduce {
         let append = Append { batch, check, expected_offset };
         match log.and_then(|log| replicas.get_mut(log)) {
             Some(replica) => replica.append(append, self.acks, Waiter::Produce(waiter), cx.now, done, cx.effects),
-            // The partition was deleted while the batch was being validated.
-            None => self.reject(waiter.slot, ErrorCode::UnknownTopicOrPartition, cx),
+            // The replica was deleted while the batch was being validated.
+            None => {
+                let code = log.map_or(ErrorCode::UnknownTopicOrPartition, |log| cx.image.deleted_replica_error(log));
+                self.reject(waiter.slot, code, cx);
+            }
         }
     }
 }

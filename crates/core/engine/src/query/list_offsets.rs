@@ -201,7 +201,7 @@ impl Search {
 
 const fn storage_error_code(kind: StorageErrorKind) -> ErrorCode {
     match kind {
-        StorageErrorKind::Missing => ErrorCode::UnknownTopicOrPartition,
+        StorageErrorKind::Missing => ErrorCode::NotLeaderOrFollower,
         StorageErrorKind::Corrupt | StorageErrorKind::Full | StorageErrorKind::Io | StorageErrorKind::Offline => {
             ErrorCode::KafkaStorageError
         }

@@ -18,6 +18,7 @@ mod topics;
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::RegisterControllerRecord;
@@ -80,6 +81,15 @@ impl Image {
     #[must_use]
     pub fn is_unfenced(&self, node: NodeId) -> bool {
         self.brokers.get(&node).is_some_and(|broker| !broker.is_fenced)
+    }
+
+    /// Returns the error for a request whose replica was deleted while the request was in progress. If the partition
+    /// still exists, it was reassigned.
+    pub(crate) fn deleted_replica_error(&self, log: LogId) -> ErrorCode {
+        match self.topics.by_id(log.topic_id) {
+            Some(_) => ErrorCode::NotLeaderOrFollower,
+            None => ErrorCode::UnknownTopicOrPartition,
+        }
     }
 
     /// Returns whether the partition's replica on `node` is in an online log directory (KIP-858). An unassigned replica
