@@ -160,6 +160,7 @@ impl Consumer {
 
     pub(super) fn handle_commit_response(&mut self, id: CommitId, response: Response) {
         let Some(commit) = self.member.commits.front_mut().filter(|commit| commit.id == id) else { return };
+        self.member.has_unanswered_commit |= response.is_err();
         let result = response.and_then(|body| check_response(&body, commit.offsets.len()));
         self.coordinator.observe(&mut self.network, result.err());
         let Err(error) = result else { return self.complete_commit(result) };
@@ -190,8 +191,8 @@ impl Consumer {
 
     fn complete_commit(&mut self, result: Result<(), ErrorCode>) {
         let Some(commit) = self.member.commits.pop_front() else { return };
-        // Record the offsets as committed only if no later commit is pending, because that commit may overwrite them.
-        if result.is_ok() && self.member.commits.is_empty() {
+        // Record the offsets as committed only if no other commit may overwrite them.
+        if result.is_ok() && self.member.commits.is_empty() && !self.member.has_unanswered_commit {
             for (name, topic_id, position) in commit.offsets {
                 if let Some(partition) = self.partitions.get_mut(&name).filter(|it| it.topic_id == topic_id) {
                     partition.committed = Some(position.offset);

@@ -58,6 +58,9 @@ pub(super) struct Member {
     pub(super) next_request_us: u64,
     pub(super) failures: u32,
     pub(super) commits: VecDeque<Commit>,
+    /// An OffsetCommit request got no response. It may still reach the coordinator and overwrite a later commit, so the
+    /// member commits all its positions every time, whether or not they have changed.
+    pub(super) has_unanswered_commit: bool,
 
     /// The owned partitions belong to an earlier membership, and the next poll drops them.
     pub(super) is_lost: bool,

@@ -13,7 +13,7 @@
 //! A transactional producer gets its id from the transaction coordinator instead, and bumps its epoch after a failure.
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence};
+use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, TopicId};
 use ottla_protocol::messages::{ApiKey, InitProducerIdRequest, ResponseBody};
 use ottla_protocol::records::ProducerBatch;
 
@@ -70,7 +70,8 @@ impl Idempotence {
 pub(super) struct Sequences {
     identity: Option<ProducerIdAndEpoch>,
     next: Sequence,
-    has_acknowledgement: bool,
+    /// The topic in which a batch with this producer id was last acknowledged.
+    acknowledged_in: Option<TopicId>,
 }
 
 impl Sequences {
@@ -83,14 +84,16 @@ impl Sequences {
         ProducerBatch { id: identity.0, epoch: identity.1, base_sequence }
     }
 
-    pub(super) fn acknowledge(&mut self, batch: Option<ProducerBatch>) {
-        self.has_acknowledgement |= self.identity == identity_of(batch);
+    pub(super) fn acknowledge(&mut self, batch: Option<ProducerBatch>, topic_id: TopicId) {
+        if self.identity == identity_of(batch) {
+            self.acknowledged_in = Some(topic_id);
+        }
     }
 
     /// Returns whether the broker has acknowledged a batch with this producer id for this partition. Until then the
-    /// broker accepts any sequence, so a second batch could overtake the first.
-    pub(super) fn is_established(&self, identity: Option<ProducerIdAndEpoch>) -> bool {
-        self.has_acknowledgement && self.identity == identity
+    /// broker accepts any sequence, so a second batch could overtake the first. So does a re-created topic.
+    pub(super) fn is_established(&self, identity: Option<ProducerIdAndEpoch>, topic_id: TopicId) -> bool {
+        self.acknowledged_in == Some(topic_id) && self.identity == identity
     }
 }
 

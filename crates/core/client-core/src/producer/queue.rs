@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{NodeId, PartitionId};
+use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 
 use super::batch::Batch;
 use super::config::ProducerConfig;
@@ -110,6 +110,7 @@ impl Queue {
     pub(super) fn next(
         &self,
         leader: NodeId,
+        topic_id: TopicId,
         identity: Option<ProducerIdAndEpoch>,
         config: &ProducerConfig,
     ) -> Option<usize> {
@@ -122,7 +123,7 @@ impl Queue {
             let is_behind_first_attempts =
                 self.batches.range(..index).all(|it| it.attempts == 1 && it.in_flight_to == Some(leader));
             let is_in_window = batch.number - oldest.number < u64::from(config.max_in_flight);
-            let is_protected = !config.is_idempotent() || self.sequences.is_established(identity);
+            let is_protected = !config.is_idempotent() || self.sequences.is_established(identity, topic_id);
             index == 0 || (is_behind_first_attempts && is_in_window && is_protected)
         };
         let lacks_identity = config.is_idempotent() && identity.is_none() && batch.producer.is_none();

@@ -88,9 +88,11 @@ impl Producer {
         let results = Results::new(response);
         for (partition, topic_id, id) in batches {
             match results.as_ref().map_err(|error| *error).and_then(|results| results.of(&partition, topic_id)) {
-                Ok(stored) => self.acknowledge(&partition, id, &stored),
+                Ok(stored) => self.acknowledge(&partition, topic_id, id, &stored),
                 // The batch is already in the log, but the broker no longer has its offset.
-                Err(ErrorCode::DuplicateSequenceNumber) => self.acknowledge(&partition, id, &Stored::default()),
+                Err(ErrorCode::DuplicateSequenceNumber) => {
+                    self.acknowledge(&partition, topic_id, id, &Stored::default())
+                }
                 Err(error) => {
                     let entry = results.as_ref().ok().and_then(|results| results.entry(&partition, topic_id));
                     if let Some(entry) = entry.filter(|it| !it.record_errors.is_empty()) {
@@ -120,7 +122,7 @@ impl Producer {
             }
             let identity =
                 self.transactions.as_ref().map_or(self.idempotence.identity, |it| it.identity_for(partition));
-            let Some(index) = queue.next(leader.node, identity, config) else { continue };
+            let Some(index) = queue.next(leader.node, leader.topic_id, identity, config) else { continue };
             let batch = &queue.batches[index];
             let (reason, list) = match batch.closed_by {
                 _ if !network.clock.is_due(batch.retry_us) => continue,
@@ -169,7 +171,7 @@ impl Producer {
         let call = self.transactions.as_mut().map_or(call, |transactions| transactions.prepare_write(call));
         let request = Request::Produce(batches.iter().map(|it| (it.partition.clone(), it.topic_id, it.id)).collect());
         if self.network.send(call, request, |_| body) && self.config.acks == Acks::None {
-            batches.iter().for_each(|it| self.acknowledge(&it.partition, it.id, &Stored::default()));
+            batches.iter().for_each(|it| self.acknowledge(&it.partition, it.topic_id, it.id, &Stored::default()));
         }
     }
 
@@ -197,11 +199,11 @@ impl Producer {
         batch.encode(&self.config)
     }
 
-    fn acknowledge(&mut self, partition: &TopicPartition, id: BatchId, stored: &Stored) {
+    fn acknowledge(&mut self, partition: &TopicPartition, topic_id: TopicId, id: BatchId, stored: &Stored) {
         let Some(queue) = self.queues.get_mut(partition) else { return };
         let Some((_, batch)) = queue.remove(id) else { return };
         queue.last_error = None;
-        queue.sequences.acknowledge(batch.producer);
+        queue.sequences.acknowledge(batch.producer, topic_id);
         self.memory_bytes -= batch.memory_bytes;
         let from = batch.in_flight_to.expect("a batch stays in flight until its request completes");
         let batch = batch.info(partition, self.network.clock.now_us());

@@ -6,7 +6,7 @@ use ottla_client_core::{
     ProduceError, Producer, ProducerConfig, ProducerEvent, ProducerRecord, SendReason, crc32, murmur2,
 };
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::ProducerId;
+use ottla_protocol::ids::{ProducerId, TopicId};
 use ottla_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
 use ottla_protocol::messages::{ProduceResponse, RequestBody};
 use ottla_protocol::records::BatchView;
@@ -145,6 +145,23 @@ fn five_batches_are_pipelined_after_first_ack() {
     assert_eq!(it.requests.len(), 1);
     respond(&mut it, Ok(0));
     assert_eq!(it.requests.len(), 5);
+}
+
+#[test]
+fn batches_are_not_pipelined_to_a_recreated_topic_before_its_first_ack() {
+    for (topic_id, in_flight) in [(1, 3), (2, 1)] {
+        let mut it = producer(&[("batch.size", "0"), ("metadata.max.age.ms", "500")]);
+        it.topic_id = TopicId::from_u128(1);
+        it.advance(1_000);
+        send(&mut it, 0);
+        let (request, mut acknowledgement) = (it.requests.pop_front().unwrap(), response(Ok(0)));
+        acknowledgement.responses[0].topic_id = it.topic_id;
+        it.respond(&request, acknowledgement);
+        it.topic_id = TopicId::from_u128(topic_id);
+        it.advance(1_000);
+        (1..4).for_each(|token| send(&mut it, token));
+        assert_eq!(it.requests.len(), in_flight);
+    }
 }
 
 #[test]

@@ -114,3 +114,19 @@ fn commits_that_wait_are_merged_and_the_newest_offset_wins() {
     assert_eq!([(); 3].map(|()| serve_commit(&mut it, ErrorCode::None)), [Some((4, 1)), Some((4, 2_000)), None]);
     assert_eq!(it.events().iter().filter(|it| matches!(it, ConsumerEvent::Committed { .. })).count(), 2_000);
 }
+
+#[test]
+fn unchanged_position_is_committed_again_if_an_unanswered_commit_may_have_overwritten_it() {
+    for is_unanswered in [false, true] {
+        let mut it = assigned("group.id=g enable.auto.commit=false");
+        it.client.commit(it.now);
+        if is_unanswered {
+            let (connection, _) = it.take(ApiKey::OffsetCommit).unwrap();
+            it.disconnect(connection);
+            it.advance(2_000);
+        }
+        assert_eq!(serve_commit(&mut it, ErrorCode::None), Some((-1, 0)));
+        it.client.commit(it.now);
+        assert_eq!(serve_commit(&mut it, ErrorCode::None), is_unanswered.then_some((-1, 0)));
+    }
+}
