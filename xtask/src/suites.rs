@@ -48,7 +48,7 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("codegen", "the generated messages are current", check_codegen).needs(&[JAVA, MAVEN]),
         Step::new("simulator", "the checkers find injected bugs; scenarios survive random faults", simulator)
             .needs(&[CC]),
-        Step::new("sweep", "600 more simulated runs", sweep).needs(&[CC]),
+        Step::new("sweep", "590 more simulated runs", sweep).needs(&[CC]),
         Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
         Step::new("conformance", "real clients, compared with Apache Kafka", conformance).needs(CLIENT_TOOLS),
         Step::new("registry", "the schema registry, with Python's serializers and the commands", registry)
@@ -66,7 +66,7 @@ pub(crate) const CHECK: Suite = Suite {
 pub(crate) const SOAK: Suite = Suite {
     name: "soak",
     steps: &[
-        Step::new("simulation", "2,000 new seeds on one node and 10,000 on three", soak_simulation).needs(&[CC]),
+        Step::new("simulation", "2,000 new seeds on one node and 11,000 on three", soak_simulation).needs(&[CC]),
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
         Step::new("damage", "each kind of file of three nodes, damaged in each way", damage).needs(&[CC, PYTHON]),
         Step::new("upgrade", "a rolling upgrade and rollback under load", upgrade).needs(LOAD_TOOLS),
@@ -115,23 +115,23 @@ fn simulator(workspace: &Workspace) -> Result<()> {
 }
 
 fn simulation(workspace: &Workspace) -> Result<()> {
-    sweep_seeds(workspace, &workspace.test_binary()?, 0, [50, 50])
+    sweep_seeds(workspace, &workspace.test_binary()?, 0, [50, 10, 40])
 }
 
 fn sweep(workspace: &Workspace) -> Result<()> {
-    sweep_seeds(workspace, &workspace.test_binary()?, 50, [200, 400])
+    sweep_seeds(workspace, &workspace.test_binary()?, 50, [150, 40, 400])
 }
 
 /// Runs many simulations. The first seed is derived from the clock, so that every soak run covers new seeds.
 fn soak_simulation(workspace: &Workspace) -> Result<()> {
     let first_seed = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() * 10_000;
     println!("first seed: {first_seed}");
-    sweep_seeds(workspace, &workspace.test_binary()?, first_seed, [2_000, 10_000])
+    sweep_seeds(workspace, &workspace.test_binary()?, first_seed, [2_000, 1_000, 10_000])
 }
 
-/// Simulates consecutive seeds: `counts[0]` of them on one node, then `counts[1]` on three.
-fn sweep_seeds(workspace: &Workspace, ottla: &Path, first_seed: u64, counts: [u64; 2]) -> Result<()> {
-    for (count, cluster) in counts.into_iter().zip([&[][..], &["--replicas", "3"]]) {
+/// Simulates consecutive seeds: on one node, then on three with two replicas, then with three replicas.
+fn sweep_seeds(workspace: &Workspace, ottla: &Path, first_seed: u64, counts: [u64; 3]) -> Result<()> {
+    for (count, cluster) in counts.into_iter().zip([&[][..], &["--replicas", "2"], &["--replicas", "3"]]) {
         let args = ["sim", "sweep", "--from", &first_seed.to_string(), "--seeds", &count.to_string()];
         workspace.command(ottla, &args).args(cluster).run()?;
     }

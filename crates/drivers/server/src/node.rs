@@ -203,7 +203,7 @@ impl BoundNode {
         security.attach(&driver, &config.cluster_id);
         let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config);
         let endpoints = Endpoints::new(&config, &addresses, security.connectors.clone());
-        let registry = Registry::start(&driver, &config, endpoints.clone(), cores());
+        let registry = Registry::start(&driver, clock, &config, endpoints.clone(), cores());
         if let Some((bound, port)) = registry_port.zip(security.registry.clone()) {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
             registry::serve(

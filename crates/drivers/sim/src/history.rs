@@ -298,6 +298,10 @@ pub struct History {
     pub fault_windows: Vec<FaultWindow>,
     /// The replicas that were emptied because their leader had deleted what they had, each with its new start offset.
     pub resets: Vec<(LogId, i64)>,
+    /// The partitions for which a reassignment was requested.
+    pub reassigned: Vec<LogId>,
+    /// The replicas that were deleted, each with its machine and the time.
+    pub deleted_replicas: Vec<(usize, LogId, u64)>,
     /// The transactional requests that arrived late.
     pub late_requests: Vec<LateRequest>,
     /// The contents of each partition at the end, read directly from storage.
@@ -346,6 +350,8 @@ pub enum MachineFault {
     DiskFailed,
     /// Files of partition logs were damaged.
     Damaged,
+    /// Flushes of partition logs had to wait.
+    FlushesStalled,
     /// The node was down or shutting down.
     Down,
     /// The node was paused, or its network links were partitioned or slow.

@@ -71,7 +71,8 @@ const fn expected_codes(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::FlushErrorIsIgnored => &["A1", "A3", "A4", "I5"],
         InjectedBug::RecreatedTopicInheritsLog => &["I38"],
         InjectedBug::DeletionIsForgotten => &["A27"],
-        InjectedBug::CorruptReadIsEmpty | InjectedBug::DroppedFsyncEmptiesLog => &["L1"],
+        InjectedBug::CorruptReadIsEmpty => &["L1"],
+        InjectedBug::DroppedFsyncEmptiesLog => &["I6"],
         InjectedBug::DiskFullIsIgnored | InjectedBug::LogDirFailureIsIgnored => &["A3", "A4", "I5"],
         InjectedBug::FreeSpaceIsNotSeen => &["A33"],
         InjectedBug::KeysCollide => &["I36"],
@@ -101,6 +102,9 @@ const fn expected_codes(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::CompactionIgnoresTransactions => &["A28"],
         InjectedBug::CompactionDropsMarkers => &["A9"],
         InjectedBug::ZombieOffsetsAreAccepted | InjectedBug::PendingOffsetsAreIgnored => &["A34"],
+        InjectedBug::PrincipalIsMixedUp => &["A37"],
+        InjectedBug::RegistryAppendsUnconditionally => &["A38"],
+        InjectedBug::SchemasAreNotValidated => &["A39"],
     }
 }
 
@@ -164,6 +168,15 @@ fn every_injected_repair_bug_is_detected_by_expected_check() {
             plans.filter(|(_, plan)| plan.damages_logs).map(|(seed, plan)| Simulation::new(seed, plan).run());
         let is_found = reports.any(|report| report.anomalies.iter().any(|a| expected_codes(bug).contains(&a.code)));
         assert!(is_found, "{bug:?} was not detected in 50 cluster seeds");
+    }
+}
+
+#[test]
+fn every_injected_access_or_schema_bug_is_detected_by_expected_check() {
+    for &bug in InjectedBug::WITH_PROBES {
+        let plan = |seed| Plan { bug, has_acls: true, validates_schemas: true, ..Plan::of_cluster(seed, 3) };
+        let mut anomalies = (0..10).flat_map(|seed| Simulation::new(seed, plan(seed)).run().anomalies);
+        assert!(anomalies.any(|it| expected_codes(bug).contains(&it.code)), "{bug:?} was not detected in 10 seeds");
     }
 }
 

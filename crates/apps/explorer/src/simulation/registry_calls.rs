@@ -3,6 +3,7 @@
 
 use ottla_client_core::{Admin, ClientConfig};
 use ottla_protocol::records::REGISTRY_CLIENT_ID;
+use ottla_runtime::registry::{CALL_TIMEOUT_MS, Component};
 
 use super::Simulation;
 use super::actions::addresses;
@@ -12,18 +13,18 @@ use crate::contract::{Detail, Fault, Id};
 
 /// The time that an HTTP request or response takes, in addition to the run's network latency.
 const HTTP_LATENCY_US: u64 = 1_000;
-/// The `request.timeout.ms` of the registry's Kafka client.
-const BROKER_TIMEOUT_MS: u32 = 2_000;
 
 impl Simulation {
     pub(super) fn start_registry(&mut self) {
         let config = ClientConfig {
             bootstrap_servers: addresses(&self.sim),
             client_id: REGISTRY_CLIENT_ID.to_owned(),
-            request_timeout_ms: BROKER_TIMEOUT_MS,
+            request_timeout_ms: CALL_TIMEOUT_MS,
             ..ClientConfig::default()
         };
-        self.processes.registry.start(Admin::new(config, self.random.next()).expect("the cluster has a broker"));
+        let seed = self.random.next();
+        let client = |component| Admin::new(config.clone(), seed ^ component as u64).expect("the cluster has a broker");
+        self.processes.registry.start(Component::ALL.map(client), seed);
         self.recording.record(Id::Registry, Detail::RegistryStarted {});
     }
 

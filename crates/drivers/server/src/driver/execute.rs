@@ -7,11 +7,11 @@ use std::sync::atomic::Ordering;
 use ottla_engine::Input;
 use ottla_engine::effect::Response;
 use ottla_protocol::log::DiskJob;
+use ottla_runtime::disk::LogQueue;
+use ottla_runtime::validation::{PendingChecks, Tier};
 
-use super::check::Checker;
-use super::log_queue::LogQueue;
 use super::work::Work;
-use super::{Driver, Responder};
+use super::{Driver, InboxEntry, Responder};
 
 /// The number of responses that one task delivers. Each delivery usually writes to a socket, and one step can complete
 /// thousands of requests, so the rest go to tasks that other network threads can run.
@@ -20,7 +20,7 @@ const RESPONSES_PER_TASK: usize = 64;
 impl Driver {
     /// Executes the effects of a step. The results of jobs that run inline are added to `reports`. Log queues that this
     /// thread still owns remain in `work`.
-    pub(super) fn execute(self: &Arc<Self>, work: &mut Work, reports: &mut Vec<Input>) {
+    pub(super) fn execute(self: &Arc<Self>, work: &mut Work, reports: &mut Vec<InboxEntry>) {
         work.calls.drain(..).for_each(|queue| queue.wake());
         work.denials.drain(..).for_each(|denial| self.with_security_sink(|sink| sink.on_denied(&denial)));
         self.respond(work);
@@ -29,7 +29,7 @@ impl Driver {
             self.pools.metadata.run(move || driver.step([job.run()]));
         }
         for (ticket, jobs) in work.checks.drain(..) {
-            reports.extend(Checker::run(self, ticket, jobs));
+            reports.extend(self.check(PendingChecks::new(ticket, jobs), Tier::Inline).map(InboxEntry::Input));
         }
         if !work.log_queues.is_empty() || !work.jobs.is_empty() {
             self.execute_disk_jobs(work, reports);
@@ -50,13 +50,13 @@ impl Driver {
         }
     }
 
-    fn execute_disk_jobs(self: &Arc<Self>, work: &mut Work, reports: &mut Vec<Input>) {
+    fn execute_disk_jobs(self: &Arc<Self>, work: &mut Work, reports: &mut Vec<InboxEntry>) {
         let disk = self.congestion.state(self.clock.mono());
         work.log_queues.retain(|log_queue| {
             let Some(jobs) = self.take_jobs(log_queue) else { return false };
             let is_inline = work.inline_budget.admit(&jobs, disk);
             if is_inline {
-                reports.extend(jobs.into_iter().filter_map(|job| self.execute_job(job)));
+                reports.extend(jobs.into_iter().filter_map(|job| self.execute_job(job)).map(InboxEntry::Input));
             } else {
                 self.drain_on_pool(Arc::clone(log_queue), jobs);
             }
@@ -65,7 +65,7 @@ impl Driver {
         });
         for job in work.jobs.drain(..) {
             if work.inline_budget.admit([&job], disk) {
-                reports.extend(self.execute_job(job));
+                reports.extend(self.execute_job(job).map(InboxEntry::Input));
             } else {
                 let driver = Arc::clone(self);
                 self.pools.for_jobs([&job]).run(move || driver.step(driver.execute_job(job)));

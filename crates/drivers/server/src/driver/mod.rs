@@ -2,14 +2,13 @@
 //! executes the resulting effects outside that lock.
 //!
 //! Any thread with an input (a connection, a disk thread, the timer) calls [`Driver::step`], which adds the input to
-//! the inbox. The thread that acquires the core lock processes the whole inbox. `step` never waits for the core lock.
-//! If another thread holds the lock, the input stays in the inbox, and that thread rechecks the inbox after unlocking.
+//! the [`Inbox`]. The thread that acquires the core lock processes the whole inbox, and no other thread waits for it.
 //! Concurrent requests from many connections share one step ([`coalescer`]).
 //!
 //! The thread that stepped the core then executes the effects:
 //!
-//! - Ordered disk jobs go through their log's [`log_queue`], which one thread drains at a time. Cheap jobs run inline,
-//!   unless the disk is congested ([`job`]).
+//! - Ordered disk jobs go through their log's queue ([`LogQueues`]), which one thread drains at a time. Cheap jobs run
+//!   inline, unless the disk is congested ([`job`]).
 //! - Flushes of all partition logs share a small pool, with group commit ([`flush`]).
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
 //! - Responses go to their connections, which send them in request order.
@@ -27,11 +26,9 @@ mod flush;
 mod holds;
 mod housekeeping;
 mod job;
-mod log_queue;
 mod machine;
 mod pool;
 mod pools;
-mod schema_validator;
 mod security_sink;
 mod timer;
 mod work;
@@ -49,29 +46,28 @@ use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
 use ottla_engine::{Effect, Effects, Input, Now, Observer};
-use ottla_protocol::log::{DiskReport, LogId};
+use ottla_protocol::log::LogId;
+use ottla_runtime::Inbox;
+use ottla_runtime::disk::{LogQueues, Queued};
 use ottla_storage::LogManager;
-use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use crate::histogram::Histogram;
 use crate::peers::{PeerError, Peers};
-use check::Checker;
 use coalescer::Coalescer;
 use flush::Flusher;
 use holds::Holds;
 use housekeeping::Housekeeper;
 use job::Congestion;
-use log_queue::LogQueue;
 use pools::Pools;
 use timer::Timer;
 use work::Work;
 
+pub(crate) use check::SchemaValidator;
 pub use clock::{Clock, wall};
 pub use machine::StateMachine;
 pub use pool::Pool;
-pub(crate) use schema_validator::SchemaValidator;
 pub(crate) use security_sink::SecuritySink;
 
 /// A map with a fast hasher. The default hasher is too slow for maps that every request uses under the core lock.
@@ -119,12 +115,11 @@ enum InboxEntry {
 
 /// Runs one node: its core, its storage and the thread pools between them.
 pub struct Driver {
-    core: CachePadded<Mutex<Core>>,
-    inbox: CachePadded<Mutex<Vec<InboxEntry>>>,
+    inbox: Inbox<Core, InboxEntry>,
     storage: Arc<LogManager>,
     clock: Clock,
     timer: Timer,
-    checks: Checker,
+    schema_validator: OnceLock<Weak<dyn SchemaValidator>>,
     flusher: Flusher,
     housekeeper: Housekeeper,
     pools: Pools,
@@ -144,10 +139,8 @@ struct Core {
     machine: Box<dyn StateMachine>,
     observer: Box<dyn Observer + Send>,
     responders: HashMap<RequestId, Box<dyn Responder>>,
-    log_queues: HashMap<LogId, Arc<LogQueue>>,
+    log_queues: LogQueues,
     effects: Effects,
-    /// Swapped with the inbox during a step. Empty between steps, and kept to reuse its allocation.
-    inbox_batch: Vec<InboxEntry>,
     holds: Holds,
 }
 
@@ -159,10 +152,6 @@ impl fmt::Debug for Driver {
 
 /// The number of steps after which `step_bounded` offloads busy log queues to the pool.
 const MAX_BOUNDED_STEPS: usize = 8;
-/// The maximum number of passes over the inbox before a thread executes its own effects.
-const MAX_INBOX_PASSES: usize = 4;
-/// The capacity that an empty inbox keeps.
-const RETAINED_INBOX_CAPACITY: usize = 256;
 
 impl Driver {
     /// Creates a driver, whose first input must be [`Input::Start`]. Its background tasks run on `runtime` until the
@@ -181,18 +170,16 @@ impl Driver {
             machine,
             observer,
             responders: HashMap::default(),
-            log_queues: HashMap::default(),
+            log_queues: LogQueues::default(),
             effects: Effects::default(),
-            inbox_batch: Vec::new(),
             holds: Holds::default(),
         };
         let driver = Arc::new(Self {
-            core: CachePadded::new(Mutex::new(core)),
-            inbox: CachePadded::default(),
+            inbox: Inbox::new(core),
             storage,
             clock,
             timer: Timer::new(),
-            checks: Checker::default(),
+            schema_validator: OnceLock::new(),
             flusher: Flusher::default(),
             housekeeper: Housekeeper::default(),
             pools: Pools::new(cores, runtime),
@@ -219,7 +206,7 @@ impl Driver {
     /// Sets the validator for topics with schema validation. The reference is weak because the validator uses the
     /// driver.
     pub(crate) fn set_schema_validator(&self, validator: Weak<dyn SchemaValidator>) {
-        self.checks.schema_validator.get_or_init(|| validator);
+        self.schema_validator.get_or_init(|| validator);
     }
 
     /// Sets the receiver of denials and security changes. The reference is weak because the receiver uses the driver.
@@ -238,9 +225,7 @@ impl Driver {
     pub(crate) fn release(&self) {
         self.peers.cancel_all();
         self.pools().for_each(Pool::cancel_queued);
-        let inbox = std::mem::take(&mut *self.inbox.lock());
-        let responders = std::mem::take(&mut self.core.lock().responders);
-        drop((inbox, responders));
+        drop((self.inbox.take(), self.inbox.inspect(|core| std::mem::take(&mut core.responders))));
     }
 
     /// Subscribes to the node's lifecycle state.
@@ -264,11 +249,12 @@ impl Driver {
     /// Calls `inspect` under the core lock, then steps the core with any inputs that other threads queued in the
     /// meantime.
     fn inspect<T>(self: &Arc<Self>, inspect: impl FnOnce(&mut Core) -> T) -> T {
-        let mut core = self.core.lock();
-        let started = self.clock.mono();
-        let result = inspect(&mut core);
-        core.holds.record(started, self.clock.mono());
-        drop(core);
+        let result = self.inbox.inspect(|core| {
+            let started = self.clock.mono();
+            let result = inspect(core);
+            core.holds.record(started, self.clock.mono());
+            result
+        });
         self.run();
         result
     }
@@ -372,14 +358,14 @@ impl Driver {
 
     /// Steps the core with these inputs and executes the resulting effects.
     pub fn step(self: &Arc<Self>, inputs: impl IntoIterator<Item = Input>) {
-        self.inbox.lock().extend(inputs.into_iter().map(InboxEntry::Input));
+        self.inbox.push(inputs.into_iter().map(InboxEntry::Input));
         self.run();
     }
 
     /// Like [`step`](Self::step), but offloads log queues that stay busy to the pool. Use this on threads that have
     /// other work to do.
     fn step_bounded(self: &Arc<Self>, inputs: impl IntoIterator<Item = Input>) {
-        self.inbox.lock().extend(inputs.into_iter().map(InboxEntry::Input));
+        self.inbox.push(inputs.into_iter().map(InboxEntry::Input));
         self.run_steps(MAX_BOUNDED_STEPS);
     }
 
@@ -410,15 +396,13 @@ impl Driver {
     }
 
     fn enqueue(&self, requests: impl IntoIterator<Item = (Box<Request>, Box<dyn Responder>)>) {
-        self.inbox
-            .lock()
-            .extend(requests.into_iter().map(|(request, responder)| InboxEntry::Request(request, responder)));
+        self.inbox.push(requests.into_iter().map(|(request, responder)| InboxEntry::Request(request, responder)));
     }
 
     /// Cancels the in-flight requests of a closed connection.
     pub fn disconnected(self: &Arc<Self>, in_flight: Vec<RequestId>) {
         if !in_flight.is_empty() {
-            self.inbox.lock().push(InboxEntry::Disconnected(in_flight));
+            self.inbox.push([InboxEntry::Disconnected(in_flight)]);
             self.run();
         }
     }
@@ -454,45 +438,22 @@ impl Driver {
         }
     }
 
-    /// Steps the core with the inputs in the inbox, followed by `reports`. If another thread holds the core lock, moves
-    /// `reports` to the inbox for that thread to process.
-    fn step_inbox(self: &Arc<Self>, reports: &mut Vec<Input>, work: &mut Work) {
-        for _ in 0..MAX_INBOX_PASSES {
-            let Some(mut core) = self.core.try_lock() else {
-                if reports.is_empty() {
-                    return;
-                }
-                // The lock holder may make its last check of the inbox before these reports arrive, so try the lock
-                // again.
-                self.inbox.lock().extend(reports.drain(..).map(InboxEntry::Input));
-                continue;
-            };
-            self.step_all(&mut core, reports, work);
-            drop(core);
-            if self.inbox.lock().is_empty() {
-                return;
-            }
+    /// Steps the core with the inputs in the inbox, followed by `reports`, unless another thread is doing so.
+    fn step_inbox(self: &Arc<Self>, reports: &mut Vec<InboxEntry>, work: &mut Work) {
+        if !self.inbox.process(reports, |core, entries| self.step_all(core, entries, work)) {
+            // Inputs keep arriving, but this thread must execute its own effects. Continue in a new task.
+            let driver = Arc::clone(self);
+            self.runtime.spawn(async move { driver.run() });
         }
-        // Inputs keep arriving, but this thread must execute its own effects. Continue in a new task.
-        let driver = Arc::clone(self);
-        self.runtime.spawn(async move { driver.run() });
     }
 
-    fn step_all(self: &Arc<Self>, core: &mut Core, reports: &mut Vec<Input>, work: &mut Work) {
-        let Core { machine, observer, responders, log_queues, effects, inbox_batch, holds } = core;
-        std::mem::swap(inbox_batch, &mut *self.inbox.lock());
-        if inbox_batch.is_empty() && reports.is_empty() {
-            return;
-        }
+    fn step_all(self: &Arc<Self>, core: &mut Core, entries: &mut Vec<InboxEntry>, work: &mut Work) {
+        let Core { machine, observer, responders, log_queues, effects, holds } = core;
         self.steps.fetch_add(1, Ordering::Relaxed);
         let now = self.clock.now();
-        // Process the inbox before this thread's reports. For any one log, the reports in the inbox are older.
-        let entries = inbox_batch.drain(..).chain(reports.drain(..).map(InboxEntry::Input));
-        let mut inputs = entries.map(|entry| match entry {
+        let mut inputs = entries.drain(..).map(|entry| match entry {
             InboxEntry::Input(input) => {
-                if let Input::Disk(DiskReport::Deleted(log, Ok(()))) = &input {
-                    log_queues.remove(log);
-                }
+                log_queues.on_input(&input);
                 input
             }
             InboxEntry::Request(request, responder) => {
@@ -508,7 +469,6 @@ impl Driver {
         });
         machine.step_all(now, &mut inputs, effects, &mut **observer);
         drop(inputs);
-        inbox_batch.shrink_to(RETAINED_INBOX_CAPACITY);
         for effect in effects.drain(..) {
             route_effect(self, effect, responders, log_queues, work);
         }
@@ -523,7 +483,7 @@ fn route_effect(
     driver: &Arc<Driver>,
     effect: Effect,
     responders: &mut HashMap<RequestId, Box<dyn Responder>>,
-    log_queues: &mut HashMap<LogId, Arc<LogQueue>>,
+    log_queues: &mut LogQueues,
     work: &mut Work,
 ) {
     let job = match effect {
@@ -556,11 +516,12 @@ fn route_effect(
         Effect::IdTaken => return work.state = Some(NodeState::IdTaken),
         Effect::Disk(job) => job,
     };
-    let Some(log) = job.ordering_key() else { return work.jobs.push(job) };
-    let log_queue = log_queues.entry(log).or_default();
-    driver.queued_jobs.fetch_add(1, Ordering::Relaxed);
-    if log_queue.push(job) {
-        work.log_queues.push(Arc::clone(log_queue));
+    // Count the job first, because the queue's owner may take it at once.
+    driver.queued_jobs.fetch_add(job.ordering_key().is_some().into(), Ordering::Relaxed);
+    match log_queues.push(job) {
+        Queued::Unordered(job) => work.jobs.push(job),
+        Queued::Owned(log_queue) => work.log_queues.push(log_queue),
+        Queued::Waiting => {}
     }
 }
 

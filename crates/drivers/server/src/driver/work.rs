@@ -5,9 +5,9 @@ use std::sync::Arc;
 use ottla_engine::Input;
 use ottla_engine::effect::{CheckJob, Deferred, Denial, Response};
 use ottla_protocol::log::{DiskJob, Ticket};
+use ottla_runtime::disk::LogQueue;
 
 use super::job::InlineBudget;
-use super::log_queue::LogQueue;
 use super::{NodeState, Responder};
 use crate::peers::Queue;
 

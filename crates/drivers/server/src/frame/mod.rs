@@ -11,6 +11,7 @@ use std::mem;
 use std::sync::Arc;
 
 use bytes::{BufMut, Bytes};
+use ottla_runtime::connection::Cost;
 
 use self::budget::{Budget, Charge, SMALL_REQUEST_BYTES, SizeClass};
 use self::buffer::{Buffer, MMAP_THRESHOLD};
@@ -43,10 +44,10 @@ pub struct Frame {
 }
 
 impl Frame {
-    /// Returns the code of the request's API, or `None` if the frame is too short.
+    /// Returns the cost of decoding the request, as far as it is known.
     #[must_use]
-    pub fn api_key(&self) -> Option<i16> {
-        self.bytes.first_chunk().map(|key| i16::from_be_bytes(*key))
+    pub fn cost(&self) -> Cost {
+        Cost::of(&self.bytes, self.is_expensive)
     }
 }
 

@@ -15,7 +15,6 @@ use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 
 use super::Net;
-use super::authentication::Authentication;
 use super::connection::Connection;
 use super::open_connections::{AdmitError, Registration};
 use super::transport::Transport;
@@ -55,7 +54,7 @@ impl AcceptRate {
         }
         let tokens = self.bucket.lock().take(1.0, self.per_second, self.burst_seconds, net.clock.mono().as_micros());
         if let delay_ms @ 1.. = TokenBucket::delay_ms(tokens, self.per_second) {
-            net.quotas.throttled_connections.fetch_add(1, Ordering::Relaxed);
+            net.admission.quotas.throttled_connections.fetch_add(1, Ordering::Relaxed);
             tokio::time::sleep(Duration::from_millis(delay_ms.into())).await;
         }
     }
@@ -150,7 +149,7 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
     let peer = &registration.peer;
     let address = peer.origin.address;
     if peer.listener_type == ListenerType::Broker
-        && let Err(delay) = net.quotas.admit_connection(address)
+        && let Err(delay) = net.admission.quotas.admit_connection(address, net.clock.mono())
     {
         net.closed_connections.record(net.clock.mono(), &peer.origin.peer, "the connection rate quota is exceeded");
         tokio::time::sleep(delay).await;
@@ -175,7 +174,7 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
     };
     let mut connection = Box::new(Connection::new(net, transport, registration));
     if security.sasl().is_some() {
-        connection.require_authentication(Authentication::new(security, address, deadline));
+        connection.require_authentication(deadline);
     } else if let Some(principal) = principal {
         connection.set_principal(principal);
     }

@@ -22,22 +22,19 @@ use ottla_engine::api::ListenerType;
 use ottla_engine::effect::Response;
 use ottla_engine::input::Origin;
 use ottla_engine::{Input, Mono};
-use ottla_protocol::frame::encode_response;
+use ottla_runtime::connection::authentication::Authentication;
+use ottla_runtime::connection::{Cost, Outcome};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::Net;
-use super::authentication::Authentication;
 use super::close_reason::CloseReason;
 use super::open_connections::Registration;
-use super::outbox::Outcome;
 use super::request::{self, Incoming};
 use super::split_request;
 use super::transport::Transport;
 use super::writer::{WriteStatus, Writer};
 use crate::frame::{Frame, FrameError, FrameReader, MAX_READ};
 
-/// The maximum number of in-flight requests per connection.
-const MAX_IN_FLIGHT: usize = 128;
 /// How long a draining connection waits for its responses to be completed and read by the client.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// The task yields after this many rounds without waiting.
@@ -157,7 +154,7 @@ impl Connection {
             self.drain(CloseReason::Finished);
         }
         self.check_authentication_deadline()?;
-        self.muted_until = self.registration.peer.throttle.muted_until(&self.net.clock);
+        self.muted_until = self.registration.peer.throttle.muted_until(|| self.net.clock.mono());
         let has_more = self.read()?;
         self.submit_frames();
         let has_sent = self.send_responses()?;
@@ -186,7 +183,7 @@ impl Connection {
             };
             // The previous frame may have exceeded a quota.
             self.muted_until =
-                self.muted_until.or_else(|| self.registration.peer.throttle.muted_until(&self.net.clock));
+                self.muted_until.or_else(|| self.registration.peer.throttle.muted_until(|| self.net.clock.mono()));
             if !self.may_submit(&frame) {
                 self.deferred = Some(frame);
                 break;
@@ -214,36 +211,26 @@ impl Connection {
         }
     }
 
-    /// Whether a request may be submitted now. Most requests must wait for earlier requests to complete, in order to
-    /// observe their effects. Requests also wait while the client is not reading its responses, because each response
-    /// holds memory or open files. Always false for expensive requests and authentication frames, because the `wait`
-    /// method handles both.
+    /// Whether a request may be submitted now. Requests wait while the client is not reading its responses, because
+    /// each response holds memory or open files. Always false for expensive requests and authentication frames, because
+    /// the `wait` method handles both.
     fn may_submit(&self, frame: &Frame) -> bool {
-        let outbox = &self.registration.peer.outbox;
-        let has_capacity = outbox.in_flight() < MAX_IN_FLIGHT && self.writer.is_empty();
-        let is_ordinary = !request::is_expensive(frame) && !self.is_for_authentication(frame);
-        has_capacity && is_ordinary && self.muted_until.is_none() && outbox.may_pipeline(request::pipelined_api(frame))
+        let is_ordinary = frame.cost() == Cost::Cheap && !self.is_for_authentication(frame);
+        let is_open = self.writer.is_empty() && self.muted_until.is_none();
+        is_ordinary && is_open && self.registration.peer.outbox.may_start(&frame.bytes)
     }
 
     /// Sends completed responses in request order, stopping at the first request that is still pending. Returns true if
     /// more can be sent without blocking, or if the deferred frame should be retried.
     fn send_responses(&mut self) -> Result<bool, CloseReason> {
         let mut has_responses = false;
-        while let Some(slot) = self.registration.peer.outbox.pop() {
+        while let Some((head, outcome)) = self.registration.peer.outbox.pop() {
             has_responses = true;
-            let frame = match slot.outcome {
-                Some(Outcome::Frame(frame)) => frame,
-                Some(Outcome::Response(Response::Body(body))) => {
-                    encode_response(slot.correlation_id, slot.version, &body)
-                        .map_err(|error| CloseReason::Rejected(format!("cannot encode the response: {error}")))?
-                }
-                Some(Outcome::Response(Response::Close(reason))) => {
-                    self.drain(CloseReason::Rejected(reason));
-                    continue;
-                }
-                Some(Outcome::Response(Response::Silent)) | None => continue,
-            };
-            self.writer.push(frame)?;
+            match if let Outcome::Response(response) = outcome { head.encode(response) } else { outcome } {
+                Outcome::Frame(frame) => self.writer.push(frame)?,
+                Outcome::Response(Response::Close(reason)) => self.drain(CloseReason::Rejected(reason)),
+                Outcome::Response(Response::Silent | Response::Body(_)) => {}
+            }
         }
         let has_deferred = self.deferred.is_some();
         if self.writer.is_empty() {

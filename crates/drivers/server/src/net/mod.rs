@@ -1,7 +1,6 @@
 //! The network layer: request framing, response delivery, and the limits that stop one client from starving the others.
 
 mod accept;
-mod authentication;
 mod close_reason;
 mod closed_connections;
 mod connection;
@@ -9,7 +8,6 @@ mod diagnostics;
 mod memory_pressure;
 mod open_connections;
 mod outbox;
-mod quotas;
 mod request;
 mod request_stats;
 mod split_request;
@@ -20,11 +18,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use crossbeam_utils::CachePadded;
 use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::effect::{Denial, SecurityChange};
+use ottla_runtime::connection::Admission;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
@@ -35,7 +33,6 @@ use accept::AcceptRate;
 use closed_connections::ClosedConnections;
 pub(crate) use diagnostics::rebalance_to_json;
 use open_connections::OpenConnections;
-use quotas::QuotaManager;
 use request_stats::RequestStats;
 
 /// Connection and request limits.
@@ -75,11 +72,10 @@ pub struct Net {
     budget: Arc<Budget>,
     connections: Arc<OpenConnections>,
     closed_connections: ClosedConnections,
-    requests: CachePadded<AtomicU64>,
+    admission: Admission,
     request_stats: Arc<RequestStats>,
     semaphores: Semaphores,
     security: Arc<Security>,
-    quotas: Arc<QuotaManager>,
     accept_rate: Option<AcceptRate>,
     /// The number of users deleted since startup.
     deleted_users: AtomicU64,
@@ -156,11 +152,10 @@ impl Net {
                 &config.replication.listener,
             ),
             closed_connections: ClosedConnections::default(),
-            requests: CachePadded::default(),
+            admission: Admission::new(config.security.quota_burst_seconds, limits.max_page_partitions),
             request_stats: Arc::default(),
             semaphores: Semaphores::default(),
             security,
-            quotas: QuotaManager::new(clock, config.security.quota_burst_seconds),
             accept_rate: AcceptRate::of(config),
             deleted_users: AtomicU64::new(0),
         });
@@ -212,13 +207,13 @@ impl Net {
             connections_max: self.limits.max_connections,
             connections_accepted: self.connections.opened(),
             connections_rejected: self.closed_connections.total(),
-            requests: self.requests.load(Ordering::Relaxed),
+            requests: self.admission.requests(),
             memory_bytes: self.budget.used_bytes(),
             memory_max_bytes: self.budget.limit_bytes(),
             waiting_for_memory: self.budget.waiting(),
-            throttled_requests: self.quotas.throttled_requests.load(Ordering::Relaxed),
-            throttle_time_ms: self.quotas.throttle_time_ms.load(Ordering::Relaxed),
-            throttled_connections: self.quotas.throttled_connections.load(Ordering::Relaxed),
+            throttled_requests: self.admission.quotas.throttled_requests.load(Ordering::Relaxed),
+            throttle_time_ms: self.admission.quotas.throttle_time_ms.load(Ordering::Relaxed),
+            throttled_connections: self.admission.quotas.throttled_connections.load(Ordering::Relaxed),
         }
     }
 }
@@ -231,7 +226,7 @@ impl SecuritySink for Net {
     fn on_changed(&self, change: SecurityChange) {
         match change {
             SecurityChange::Quotas(quotas) => {
-                self.quotas.set_quotas(quotas);
+                self.admission.quotas.set_quotas(quotas);
                 self.connections.unmute_all();
             }
             SecurityChange::UserDeleted(name) => {

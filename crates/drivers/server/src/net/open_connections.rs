@@ -14,11 +14,11 @@ use ottla_access::Principal;
 use ottla_engine::api::{ListenerType, is_node_request};
 use ottla_engine::input::{ConnectionId, Origin, Request};
 use ottla_protocol::messages::ApiKey;
+use ottla_runtime::connection::Throttle;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use super::outbox::Outbox;
-use super::quotas::Throttle;
 
 /// The maximum number of connections over the limit that have not sent a node's request yet.
 const MAX_UNIDENTIFIED: usize = 256;

@@ -1,4 +1,4 @@
-//! A connection's in-flight requests. Responses complete in any order and are sent in request order.
+//! Shares a connection's [`Pipeline`] between its task and the threads that complete its requests.
 //!
 //! A response is *due* once all earlier requests have completed. What happens next depends on the connection's task:
 //!
@@ -8,7 +8,6 @@
 //!   never sent this way, and neither is any response over TLS. Both always wake the task.
 //! - If the task is waiting in any other state, the response wakes it.
 
-use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::mem;
 use std::task::{Context, Poll, Waker};
@@ -17,40 +16,18 @@ use bytes::{Buf as _, BytesMut};
 use ottla_engine::effect::Response;
 use ottla_engine::input::RequestId;
 use ottla_protocol::frame::{EncodedFrame, encode_response};
-use ottla_protocol::messages::{ApiKey, ResponseBody};
+use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::wire::Chunk;
+use ottla_runtime::connection::{Outcome, Pipeline, RequestHead};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::sync::OwnedSemaphorePermit;
 
 use crate::frame::budget::Charge;
 
-/// An in-flight request.
-#[derive(Debug)]
-pub(super) struct Slot {
-    pub(super) id: RequestId,
-    pub(super) correlation_id: i32,
-    pub(super) version: i16,
-    /// The request's API, if later requests of the same API may be pipelined behind it.
-    pub(super) pipelined_api: Option<ApiKey>,
-    pub(super) outcome: Option<Outcome>,
-    /// The memory charge for the request's frame.
-    #[expect(dead_code, reason = "held until the request completes")]
-    pub(super) charge: Charge,
-    /// The semaphore permit of an expensive request that was split into parts. Other requests that need the same
-    /// semaphore wait until this request completes.
-    #[expect(dead_code, reason = "held until the request completes")]
-    pub(super) permit: Option<OwnedSemaphorePermit>,
-}
-
-/// The result of a request.
-#[derive(Debug)]
-pub(super) enum Outcome {
-    /// The core's response, not yet encoded.
-    Response(Response),
-    /// An encoded response.
-    Frame(EncodedFrame),
-}
+/// What a request holds until it completes: the memory charge for its frame, and the permit of an expensive request
+/// that was split into parts.
+type Held = (Charge, Option<OwnedSemaphorePermit>);
 
 /// The in-flight requests of one connection.
 #[derive(Debug, Default)]
@@ -60,9 +37,7 @@ pub(super) struct Outbox {
 
 #[derive(Debug, Default)]
 struct State {
-    /// The sequence number of the oldest slot.
-    first: u64,
-    slots: VecDeque<Slot>,
+    pipeline: Pipeline<Held>,
     /// The task has a notification that it has not polled yet.
     is_notified: bool,
     /// The waker of the connection's task, while it is waiting.
@@ -81,28 +56,23 @@ impl Outbox {
     }
 
     /// Adds a request and returns its sequence number.
-    pub(super) fn push(&self, slot: Slot) -> u64 {
-        let mut state = self.state.lock();
-        state.slots.push_back(slot);
-        state.first + state.slots.len() as u64 - 1
+    pub(super) fn push(&self, head: RequestHead, held: Held) -> u64 {
+        self.state.lock().pipeline.push(head, held)
     }
 
     /// Removes and returns the oldest request if it has completed.
-    pub(super) fn pop(&self) -> Option<Slot> {
-        let mut state = self.state.lock();
-        state.slots.front()?.outcome.as_ref()?;
-        state.first += 1;
-        state.slots.pop_front()
+    pub(super) fn pop(&self) -> Option<(RequestHead, Outcome)> {
+        self.state.lock().pipeline.pop()
     }
 
     /// Returns the number of requests in the outbox, including completed ones whose response has not been taken yet.
     pub(super) fn in_flight(&self) -> usize {
-        self.state.lock().slots.len()
+        self.state.lock().pipeline.in_flight()
     }
 
-    /// Whether a request of this API may be submitted before the in-flight requests complete.
-    pub(super) fn may_pipeline(&self, api: Option<ApiKey>) -> bool {
-        self.state.lock().slots.iter().all(|slot| slot.pipelined_api.is_some() && slot.pipelined_api == api)
+    /// Whether the request in `frame` may be submitted before the in-flight requests complete.
+    pub(super) fn may_start(&self, frame: &[u8]) -> bool {
+        self.state.lock().pipeline.may_start(frame)
     }
 
     /// Waits until a response is due or the connection's task has been notified. `may_send` lets other threads send
@@ -114,7 +84,7 @@ impl Outbox {
 
     fn poll_due(&self, cx: &Context<'_>, may_send: bool) -> Poll<()> {
         let mut state = self.state.lock();
-        if mem::take(&mut state.is_notified) || state.slots.front().is_some_and(|slot| slot.outcome.is_some()) {
+        if mem::take(&mut state.is_notified) || state.pipeline.due().next().is_some() {
             return Poll::Ready(());
         }
         (state.waker, state.may_send) = (Some(cx.waker().clone()), may_send);
@@ -130,20 +100,18 @@ impl Outbox {
 
     /// Empties the outbox when the connection closes. Returns the requests that have not completed.
     pub(super) fn clear(&self) -> Vec<RequestId> {
-        let (slots, socket) = {
+        let (pipeline, socket) = {
             let mut state = self.state.lock();
             state.may_send = false;
-            (mem::take(&mut state.slots), state.socket.take())
+            (mem::take(&mut state.pipeline), state.socket.take())
         };
         drop(socket);
-        slots.into_iter().filter(|slot| slot.outcome.is_none()).map(|slot| slot.id).collect()
+        pipeline.into_pending()
     }
 
     /// Whether the request is still waiting for its response.
     pub(super) fn is_pending(&self, number: u64) -> bool {
-        let state = self.state.lock();
-        let index = number.checked_sub(state.first).and_then(|index| usize::try_from(index).ok());
-        index.and_then(|index| state.slots.get(index)).is_some_and(|slot| slot.outcome.is_none())
+        self.state.lock().pipeline.pending(number).is_some()
     }
 
     /// Completes a request with its response.
@@ -155,14 +123,9 @@ impl Outbox {
     /// responses share one write.
     pub(super) fn complete_batched(&self, number: u64, outcome: Outcome, more_follow: bool) {
         let mut state = self.state.lock();
-        let first = state.first;
-        let index = number.checked_sub(first).and_then(|index| usize::try_from(index).ok());
-        if let Some(slot) = index.and_then(|index| state.slots.get_mut(index)) {
-            slot.outcome = Some(outcome);
-            let is_due = state.slots.front().is_some_and(|slot| slot.outcome.is_some());
-            if is_due && !more_follow && !state.send() {
-                wake(state);
-            }
+        state.pipeline.complete(number, outcome);
+        if !more_follow && state.pipeline.due().next().is_some() && !state.send() {
+            wake(state);
         }
     }
 }
@@ -185,21 +148,17 @@ impl State {
         let Some(socket) = self.socket.as_ref().filter(|_| self.may_send) else { return false };
         let mut bytes = BytesMut::new();
         let mut count = 0;
-        for slot in &self.slots {
-            match &slot.outcome {
-                None => break,
-                Some(Outcome::Response(Response::Silent)) => {}
-                Some(Outcome::Response(Response::Body(body))) if matches!(**body, ResponseBody::Fetch(_)) => {
-                    return false;
-                }
-                Some(Outcome::Response(Response::Body(body))) => {
-                    let Ok(frame) = encode_response(slot.correlation_id, slot.version, body) else { return false };
+        for (head, outcome) in self.pipeline.due() {
+            match outcome {
+                Outcome::Response(Response::Silent) => {}
+                Outcome::Response(Response::Body(body)) if !matches!(**body, ResponseBody::Fetch(_)) => {
+                    let Ok(frame) = encode_response(head.correlation_id, head.version, body) else { return false };
                     for chunk in frame.chunks {
                         let Chunk::Memory(chunk) = chunk else { return false };
                         bytes.extend_from_slice(&chunk);
                     }
                 }
-                Some(Outcome::Response(Response::Close(_)) | Outcome::Frame(_)) => return false,
+                Outcome::Response(Response::Body(_) | Response::Close(_)) | Outcome::Frame(_) => return false,
             }
             count += 1;
         }
@@ -209,12 +168,10 @@ impl State {
         bytes.advance(sent);
         // After a partial write, keep the last response's slot and store all of the unsent bytes in it.
         let is_done = bytes.is_empty();
-        let completed = if is_done { count } else { count - 1 };
-        self.slots.drain(..completed);
-        self.first += completed as u64;
-        if !is_done && let Some(last) = self.slots.front_mut() {
-            let rest = EncodedFrame { size_bytes: bytes.len(), chunks: vec![Chunk::Memory(bytes.freeze())] };
-            last.outcome = Some(Outcome::Frame(rest));
+        (u32::from(!is_done)..count).for_each(|_| drop(self.pipeline.pop()));
+        if !is_done && let Some((_, last)) = self.pipeline.due().next() {
+            *last =
+                Outcome::Frame(EncodedFrame { size_bytes: bytes.len(), chunks: vec![Chunk::Memory(bytes.freeze())] });
         }
         is_done
     }
@@ -242,16 +199,9 @@ mod tests {
     use super::*;
     use crate::frame::budget::{Budget, SizeClass};
 
-    fn slot(id: u64, api: ApiKey) -> Slot {
-        Slot {
-            id: RequestId(id),
-            correlation_id: i32::try_from(id).unwrap(),
-            version: 9,
-            pipelined_api: Some(api).filter(|api| *api == ApiKey::Produce),
-            outcome: None,
-            charge: Charge::empty(Budget::new(1), SizeClass::Small),
-            permit: None,
-        }
+    fn push(outbox: &Outbox, correlation_id: i32) -> u64 {
+        let head = RequestHead { id: RequestId(0), correlation_id, version: 9, pipelined_api: None };
+        outbox.push(head, (Charge::empty(Budget::new(1), SizeClass::Small), None))
     }
 
     struct WakeCounter(AtomicUsize);
@@ -270,11 +220,11 @@ mod tests {
         let times = || woken.0.load(Ordering::Relaxed);
         assert!(!is_due());
         drop(Waiting(&outbox));
-        let first = outbox.push(slot(0, ApiKey::Produce));
+        let first = push(&outbox, 0);
         outbox.complete(first, Outcome::Response(Response::Silent));
         assert_eq!(times(), 0);
         assert!(is_due() && outbox.pop().is_some() && !is_due());
-        let [second, third] = [1, 2].map(|id| outbox.push(slot(id, ApiKey::Produce)));
+        let [second, third] = [1, 2].map(|id| push(&outbox, id));
         assert!(!is_due());
         outbox.complete(third, Outcome::Response(Response::Silent));
         assert_eq!(times(), 0, "a response is not due before earlier ones");
@@ -303,7 +253,7 @@ mod tests {
         let waker = Waker::from(Arc::clone(&woken));
         let waits = |may_send| outbox.poll_due(&Context::from_waker(&waker), may_send).is_pending();
         let times = || woken.0.load(Ordering::Relaxed);
-        let [first, second, third, other] = [0, 1, 2, 3].map(|id| outbox.push(slot(id, ApiKey::Produce)));
+        let [first, second, third, other] = [0, 1, 2, 3].map(|id| push(&outbox, id));
 
         assert!(waits(true));
         outbox.complete(second, produced());
@@ -317,7 +267,7 @@ mod tests {
         }
         // Responses completed in one batch are sent together.
         drop(Waiting(&outbox));
-        let [fourth, fifth] = [4, 5].map(|id| outbox.push(slot(id, ApiKey::Produce)));
+        let [fourth, fifth] = [4, 5].map(|id| push(&outbox, id));
         outbox.complete(third, produced());
         outbox.complete(other, produced());
         assert!(outbox.pop().is_some() && outbox.pop().is_some() && waits(true));
@@ -325,45 +275,25 @@ mod tests {
         assert_eq!(outbox.in_flight(), 2);
         outbox.complete_batched(fifth, produced(), false);
         assert_eq!((outbox.in_flight(), times()), (0, 0));
-        let [third, other] = [6, 7].map(|id| outbox.push(slot(id, ApiKey::Produce)));
+        let [third, other] = [6, 7].map(|id| push(&outbox, id));
         assert!(waits(true));
         // Fetch responses are left to the task, as are all responses while the task has other work.
         outbox.complete(other, Outcome::Response(Response::Body(Box::new(FetchResponse::default().into()))));
         outbox.complete(third, Outcome::Response(Response::Silent));
         assert_eq!((outbox.in_flight(), times()), (2, 1));
         assert!(outbox.pop().is_some() && outbox.pop().is_some());
-        let last = outbox.push(slot(8, ApiKey::Produce));
+        let last = push(&outbox, 8);
         assert!(waits(false));
         outbox.complete(last, produced());
         assert_eq!((outbox.in_flight(), times()), (1, 2));
         assert!(outbox.pop().is_some());
 
         // Something else wakes the task, such as the next request. From then on, the response is left to the task.
-        let earlier = outbox.push(slot(9, ApiKey::Produce));
+        let earlier = push(&outbox, 9);
         let mut wait = Box::pin(outbox.due(true));
         assert!(wait.as_mut().poll(&mut Context::from_waker(&waker)).is_pending());
         drop(wait);
         outbox.complete(earlier, produced());
         assert!(outbox.pop().is_some());
-    }
-
-    #[test]
-    fn responses_are_sent_in_request_order() {
-        let outbox = Outbox::default();
-        let numbers: Vec<u64> = (0..3).map(|id| outbox.push(slot(id, ApiKey::Produce))).collect();
-        outbox.complete(numbers[2], Outcome::Response(Response::Silent));
-        assert!(outbox.pop().is_none());
-        outbox.complete(numbers[0], Outcome::Response(Response::Silent));
-        assert_eq!(outbox.pop().unwrap().id, RequestId(0));
-        assert!(outbox.pop().is_none());
-        let may_pipeline = |api| outbox.may_pipeline(Some(api));
-        assert!(outbox.in_flight() == 2 && may_pipeline(ApiKey::Produce) && !may_pipeline(ApiKey::OffsetCommit));
-        let later = outbox.push(slot(3, ApiKey::Metadata));
-        outbox.complete(later, Outcome::Response(Response::Silent));
-        outbox.complete(numbers[0], Outcome::Response(Response::Silent));
-        assert!(outbox.in_flight() == 3 && !may_pipeline(ApiKey::Produce));
-        assert_eq!(outbox.clear(), [RequestId(1)]);
-        outbox.complete(numbers[1], Outcome::Response(Response::Silent));
-        assert!(outbox.pop().is_none());
     }
 }

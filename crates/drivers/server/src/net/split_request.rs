@@ -11,13 +11,11 @@ use std::time::{Duration, Instant};
 use ottla_engine::api::RequestParts;
 use ottla_engine::effect::Response;
 use ottla_engine::input::ConnectionId;
-use ottla_protocol::frame::encode_response;
+use ottla_runtime::connection::{Meter, RequestHead};
 use tokio::sync::oneshot;
 
 use super::Net;
 use super::open_connections::Peer;
-use super::outbox::Outcome;
-use super::quotas::Meter;
 use super::request_stats::RequestTimer;
 use crate::driver::Responder;
 
@@ -29,8 +27,7 @@ pub(super) struct SplitRequest {
     pub(super) meter: Option<Meter>,
     pub(super) timer: RequestTimer,
     pub(super) number: u64,
-    pub(super) correlation_id: i32,
-    pub(super) version: i16,
+    pub(super) head: RequestHead,
 }
 
 /// Forwards the response for one part to the task that serves the request.
@@ -98,11 +95,11 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
         let Some(part) = request.parts.next_part() else {
             let mut response = request.parts.into_response();
             if let Some(meter) = request.meter {
-                meter.finish(&request.peer.throttle, &mut response);
+                meter.finish(&request.peer.throttle, &mut response, net.clock.mono());
             }
             request.timer.finish(&response);
-            let outcome = encode(response, request.correlation_id, request.version);
-            request.peer.outbox.complete(request.number, outcome);
+            // Encoding a large response is slow, so do not leave it to a network thread.
+            request.peer.outbox.complete(request.number, request.head.encode(response));
             return Slice::Done;
         };
         let (sender, mut receiver) = oneshot::channel();
@@ -121,15 +118,4 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
         }
     }
     Slice::Done
-}
-
-/// Encodes a response. Encoding a large response is slow, so do not do it on a network thread.
-pub(super) fn encode(response: Response, correlation_id: i32, version: i16) -> Outcome {
-    match response {
-        Response::Body(body) => match encode_response(correlation_id, version, &body) {
-            Ok(frame) => Outcome::Frame(frame),
-            Err(error) => Outcome::Response(Response::Close(format!("cannot encode the response: {error}"))),
-        },
-        response @ (Response::Silent | Response::Close(_)) => Outcome::Response(response),
-    }
 }

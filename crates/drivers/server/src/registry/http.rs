@@ -13,11 +13,12 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response as AxumResponse};
 use futures_util::StreamExt as _;
 use ottla_registry::{HttpRequest, MAX_BODY_BYTES, Request, Response};
+use ottla_runtime::registry::overloaded;
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout_at};
 
-use super::{REQUEST_TIMEOUT, Registry, overloaded};
+use super::{REQUEST_TIMEOUT, Registry, access};
 use crate::http_listener::{AllowedHosts, ConnectionLimits, serve_router};
 use crate::security::http::{Client, HttpPort, Peer};
 
@@ -84,9 +85,9 @@ impl Port {
             return Box::pin(self.respond_with_body(parts, body, client)).await;
         }
         let request = parse(&parts, &[])?;
-        match self.registry.respond_immediately(&request, &client) {
+        match self.registry.replica.respond_immediately(&request, access(&client)) {
             Some(response) => Ok(response),
-            None => Box::pin(self.registry.handle(request, client, Instant::now() + REQUEST_TIMEOUT)).await,
+            None => Ok(self.registry.handle(request, client, Instant::now() + REQUEST_TIMEOUT).await),
         }
     }
 
@@ -94,7 +95,7 @@ impl Port {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
         let (body, _permit) = self.read(body, deadline).await?;
         let request = self.registry.on_thread(deadline, move || parse(&parts, &body)).await??;
-        self.registry.handle(request, client, deadline).await
+        Ok(self.registry.handle(request, client, deadline).await)
     }
 
     /// Reads a request body. For a large body, also returns a permit, which is acquired only after more than
@@ -130,9 +131,9 @@ impl Registry {
             return Err(too_large());
         }
         let request = self.on_thread(deadline, move || parse(&parts, &body)).await??;
-        match self.respond_immediately(&request, &client) {
+        match self.replica.respond_immediately(&request, access(&client)) {
             Some(response) => Ok(response),
-            None => self.handle(request, client, deadline).await,
+            None => Ok(self.handle(request, client, deadline).await),
         }
     }
 }

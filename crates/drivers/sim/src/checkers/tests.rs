@@ -191,6 +191,11 @@ fn a18_replica_reports_lower_offset_than_before() {
     let read = |at, incarnation, high_watermark| by(incarnation, poll(at, 0, vec![], high_watermark));
     assert_eq!(falls(read(0, 1, 5), read(9, 1, 4)), ["A18"]);
     assert_eq!(falls(read(0, 1, 5), read(9, 2, 4)), [""; 0]);
+    let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
+    for (machine, at, expected) in [(1, 5, &[][..]), (0, 5, &["A18"]), (1, 50, &["A18"])] {
+        let reads = history(vec![sent.clone(), read(0, 1, 5), read(9, 1, 4)], vec![]);
+        assert_eq!(codes(&History { deleted_replicas: vec![(machine, log, at)], ..reads }), expected);
+    }
     let end = |at, incarnation, offset| {
         by(incarnation, op(at, Outcome::Ok, OpKind::EndOffset { tp: tp(0), offset: Some(offset) }))
     };

@@ -1,22 +1,22 @@
 //! Detects anomaly A18: a client saw an end offset, high watermark, last stable offset or log start offset decrease.
 //!
 //! With replication, the high watermark, last stable offset and log start offset are monotonic only per replica and
-//! incarnation. The reason is that followers learn these offsets from the leader, and a restarted replica starts from
-//! its checkpoints. The end offset from ListOffsets must be monotonic across replicas (KIP-207), unless it comes from
-//! an isolated leader that has been replaced.
+//! incarnation. The reason is that followers learn these offsets from the leader, a restarted replica starts from its
+//! checkpoints, and one that is reassigned away and back starts empty. The end offset from ListOffsets must be
+//! monotonic across replicas (KIP-207), unless it comes from an isolated leader that has been replaced.
 
 use std::collections::BTreeMap;
 
 use super::Anomaly;
-use crate::history::{History, OpKind, Server, Tp};
+use crate::history::{History, OpKind, Operation, Server, Tp};
 
 /// The kind of offset, such as "high watermark", and the replica that reported it. The replica is `None` if the offset
 /// must be monotonic across replicas.
 type Field = (&'static str, Option<Server>);
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    // The highest value seen, and when the field was last reported.
-    let mut highest: BTreeMap<(u32, &Tp, Field), (i64, u64)> = BTreeMap::new();
+    // The highest value seen, and the operation that last reported the field.
+    let mut highest: BTreeMap<(u32, &Tp, Field), (i64, &Operation)> = BTreeMap::new();
     let mut found = Vec::new();
     for op in &history.operations {
         let server = op.server;
@@ -41,11 +41,18 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             continue;
         }
         for (field, value) in fields {
-            let (top, observed_at) = highest.entry((op.process, tp, field)).or_insert((value, op.completed));
+            let (top, last) = highest.entry((op.process, tp, field)).or_insert((value, op));
+            let is_new_replica = history.deleted_replicas.iter().any(|(machine, log, at)| {
+                let is_between = (last.invoked..op.completed).contains(at);
+                is_between && tp.may_be(*log) && field.1.is_some_and(|server| server.machine == *machine)
+            });
+            if is_new_replica {
+                *top = value;
+            }
             // If the simulated disk dropped an fsync, the offset may decrease, but only down to the first lost offset.
             let lost = history
                 .losses_of(tp)
-                .filter(|loss| *observed_at <= loss.observed_until && op.completed > loss.observed_until);
+                .filter(|loss| last.completed <= loss.observed_until && op.completed > loss.observed_until);
             *top = lost.map(|loss| loss.from).fold(*top, i64::min);
             if value < *top {
                 let (name, process) = (field.0, op.process);
@@ -53,7 +60,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 found.push(Anomaly { code: "A18", name: "watermark-regress", detail });
             }
             *top = (*top).max(value);
-            *observed_at = op.completed;
+            *last = op;
         }
     }
     found

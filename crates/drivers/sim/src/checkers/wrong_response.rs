@@ -84,6 +84,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
     let is_new = || {
         let mut candidates = op.kind.tp().into_iter().flat_map(|tp| history.incarnations_of(tp));
         candidates.any(|incarnation| incarnation.create_confirmed_at >= window.from)
+            || history.reassigned.iter().any(|log| op.kind.tp().is_some_and(|tp| tp.may_be(*log)))
     };
     window.overlaps(op)
         && match window.kind {
@@ -92,6 +93,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
             MachineFault::DiskFull => !reads || is_new(),
             MachineFault::MissingLog(log) => op.kind.tp().is_some_and(|tp| tp.may_be(log)),
             MachineFault::Down
+            | MachineFault::FlushesStalled
             | MachineFault::Isolated
             | MachineFault::DeposedLeader(_)
             | MachineFault::DeposedCoordinator => false,

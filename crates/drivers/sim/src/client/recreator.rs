@@ -58,8 +58,8 @@ pub(crate) struct Recreator {
     in_flight: Option<(i32, u64, Request)>,
     /// When the pending creation was first requested.
     create_requested_at: Option<u64>,
-    /// For each topic, the send time of the first CreateTopics request that got no response. That request may take
-    /// effect at any later time.
+    /// For each topic, the send time of the first CreateTopics request that got no response or a slow one (see
+    /// `SLOW_US`). That request may take effect at any later time.
     unconfirmed_creations: BTreeMap<usize, u64>,
     /// When a DeleteTopics request last lost its connection or got a slow response (see `SLOW_US`). The deletion may
     /// still take effect for `MAX_IN_FLIGHT_US`.
@@ -182,6 +182,9 @@ impl Recreator {
             (Request::Create, ResponseBody::CreateTopics(response)) => {
                 let result = response.topics.first();
                 let code = result.map_or(-1, |topic| topic.error_code);
+                if io.now > invoked + SLOW_US {
+                    self.unconfirmed_creations.entry(self.at).or_insert(invoked);
+                }
                 let id = result.map(|topic| topic.topic_id).filter(|id| code == 0 && *id != TopicId::ZERO);
                 match id {
                     Some(id) => self.mark_created(id, io),

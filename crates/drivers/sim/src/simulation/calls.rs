@@ -1,21 +1,22 @@
 //! Requests between nodes. They are encoded in the wire format at the latest stable version.
 
 use bytes::Bytes;
-use ottla_engine::input::Input;
-use ottla_engine::peer::{Call, Endpoint};
-use ottla_protocol::frame::{RequestHeader, decode_request, decode_response, encode_request};
+use ottla_engine::peer::Endpoint;
+use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
 use ottla_protocol::messages::ApiKey;
+use ottla_protocol::records::REGISTRY_CLIENT_ID;
+use ottla_runtime::connection::Received;
 
-use super::connections::{Caller, InFlightCall};
+use super::connections::{Caller, Connection, InFlightCall};
 use super::host::Host;
-use super::machine::{CLIENTS, CONTROLLER, Listener, Machine, OutgoingResponse, Task, host};
+use super::machine::{CLIENTS, CONTROLLER, Listener, Machine, OutgoingCall, OutgoingResponse, Sender, Task, host};
 use super::{ConnectionId, Packet, ScheduledEvent, Simulation};
 use crate::checkers::Anomaly;
 
 impl Simulation {
     /// Sends a request from one node to another.
-    pub(super) fn call(&mut self, from: usize, call: Call) {
-        let Call { id: call, to, timeout_ms, mut body } = call;
+    pub(super) fn call(&mut self, from: usize, call: OutgoingCall) {
+        let OutgoingCall { sender, number, to, timeout_ms, mut body } = call;
         let nodes = i32::try_from(self.machines.len()).unwrap_or(i32::MAX);
         let is_first_incarnation = self.machines.get(from).is_some_and(|machine| machine.incarnation() == 1);
         self.plan.bug.tamper_with_call(&mut body, nodes, is_first_incarnation);
@@ -27,33 +28,37 @@ impl Simulation {
                 let direction = (Host::Machine(from), Host::Machine(to));
                 let timeout_us = timeout_ms.unsigned_abs() * 1000;
                 if self.link_faults.is_blocked(direction) {
-                    return self.fail_call(from, Input::PeerResponse(call, None), timeout_us);
+                    return self.fail_call(from, Task::FailCall(sender, number, false), timeout_us);
                 }
                 if self.network_faults.is_blocked(direction, self.now) {
                     // "Connection refused" cannot cross a network partition. The call fails without a response when the
                     // partition heals or the call times out, whichever comes first.
                     let healed = self.network_faults.arrival(direction, self.now, self.now + delay, true) - self.now;
-                    return self.fail_call(from, Input::PeerResponse(call, None), healed.min(timeout_us));
+                    return self.fail_call(from, Task::FailCall(sender, number, false), healed.min(timeout_us));
                 }
             }
-            return self.fail_call(from, Input::ConnectionRefused(call), delay);
+            return self.fail_call(from, Task::FailCall(sender, number, true), delay);
         };
-        let correlation_id = i32::try_from(call.number).unwrap_or(i32::MAX);
+        let correlation_id = i32::try_from(number).unwrap_or(i32::MAX);
         let header = RequestHeader {
             api_key: body.api_key(),
             version: *body.api_key().stable_versions().end(),
             correlation_id,
-            client_id: Some(host(from)),
+            client_id: Some(if matches!(sender, Sender::Registry(_)) {
+                REGISTRY_CLIENT_ID.to_owned()
+            } else {
+                host(from)
+            }),
         };
         let frame = match encode_request(&header, &body) {
             Ok(frame) => frame.to_bytes().slice(4..),
             Err(error) => {
                 let detail = format!("{} cannot encode {body:?}: {error}", host(from));
                 self.anomalies.push(Anomaly { code: "L2", name: "unwritable-request", detail });
-                return self.fail_call(from, Input::PeerResponse(call, None), delay);
+                return self.fail_call(from, Task::FailCall(sender, number, false), delay);
             }
         };
-        let link = (from, to, listener, call.link);
+        let link = (from, to, listener, sender);
         let id = match self.connections.links.get(&link) {
             Some(id) => *id,
             None => {
@@ -65,7 +70,7 @@ impl Simulation {
         };
         if let Some(connection) = self.connections.get_mut(id) {
             let deadline = self.now + timeout_ms.unsigned_abs() * 1000;
-            connection.in_flight.push_back(InFlightCall { call, correlation_id, deadline });
+            connection.in_flight.push_back(InFlightCall { call: (sender, number), correlation_id, deadline });
             if !std::mem::replace(&mut connection.has_timeout_check, true) {
                 self.queue.push(deadline, ScheduledEvent::CallTimeout { connection: id });
             }
@@ -81,9 +86,8 @@ impl Simulation {
     }
 
     /// Fails a call that was never sent, and notifies the node after `delay` µs.
-    fn fail_call(&mut self, from: usize, input: Input, delay: u64) {
+    fn fail_call(&mut self, from: usize, task: Task, delay: u64) {
         let Some(machine) = self.machines.get(from) else { return };
-        let task = Task::Report(Box::new(input));
         self.queue.push(
             self.now + delay,
             ScheduledEvent::Machine { machine: from, incarnation: machine.incarnation(), task },
@@ -91,25 +95,14 @@ impl Simulation {
     }
 
     /// Handles a request that has arrived from another node.
-    pub(super) fn on_node_request(&mut self, id: ConnectionId, frame: Bytes) {
-        let Some(connection) = self.connections.get_mut(id) else { return };
-        match decode_request(frame) {
-            Ok(request) => {
-                let (at, caller, origin) = (connection.machine, connection.caller, connection.origin.clone());
-                self.observe_request(at, caller.into(), &request.body);
-                self.record_late_markers(id, &request.body);
-                if let Some(body) = self.plan.bug.fake_call_response(&request.body) {
-                    let RequestHeader { correlation_id, version, .. } = request.header;
-                    let response = OutgoingResponse { connection: id, correlation_id, version, body: Some(body) };
-                    self.send_response(self.machines[at].incarnation(), response);
-                } else if let Some(machine) = self.machines.get_mut(at) {
-                    machine.on_request(self.now, self.epoch_ms, origin, request);
-                }
-            }
-            Err(error) => {
-                let detail = format!("{} sent an undecodable request: {error}", connection.origin.peer);
-                self.anomalies.push(Anomaly { code: "L2", name: "unreadable-request", detail });
-            }
+    pub(super) fn on_node_request(&mut self, received: Received) {
+        let (id, body) = (received.request.origin.connection, &received.request.body);
+        let Some(&mut Connection { machine, incarnation, caller, .. }) = self.connections.get_mut(id) else { return };
+        self.observe_request(machine, caller.into(), body);
+        self.record_late_markers(id, body);
+        match self.plan.bug.fake_call_response(body) {
+            Some(body) => self.send_response(incarnation, OutgoingResponse::fake(&received, body)),
+            None => self.machines[machine].on_request(self.now, self.epoch_ms, received),
         }
     }
 

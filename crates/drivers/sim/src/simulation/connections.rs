@@ -1,8 +1,5 @@
 //! TCP-like connections. Packets stay in order in each direction, and a peer learns of a closed connection after a
 //! delay. [`network`](super::network) determines the delays.
-//!
-//! A client's requests are processed as they arrive. Another node's requests are processed one at a time: each one
-//! waits until the node has responded to the previous one.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -10,13 +7,15 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_access::Principal;
 use ottla_engine::input::{ConnectionId, Origin};
-use ottla_engine::peer::{CallId, Link};
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::ApiKey;
 
 use super::host::Host;
-use super::machine::{Listener, Task, host};
-use super::{CLOSED_WITHIN_US, Observation, ScheduledEvent, Simulation};
+use super::machine::{ADMIN, Listener, Sender, Task, host};
+use super::{Anomaly, CLOSED_WITHIN_US, Observation, ScheduledEvent, Simulation};
+
+/// The user that all clients connect as.
+pub(super) const APPLICATION: &str = "application";
 
 /// The party that opened a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,7 +44,7 @@ pub(super) enum Packet {
 /// A call from another node that is awaiting its response.
 #[derive(Debug)]
 pub(super) struct InFlightCall {
-    pub(super) call: CallId,
+    pub(super) call: (Sender, u64),
     pub(super) correlation_id: i32,
     /// When the call times out.
     pub(super) deadline: u64,
@@ -65,8 +64,6 @@ pub(super) struct Connection {
     to_caller: u64,
     /// Requests that have arrived but have not been processed yet.
     pub(super) backlog: VecDeque<Bytes>,
-    /// Whether the node is handling a request, which blocks the following ones.
-    pub(super) is_busy: bool,
     /// The calling node's in-flight calls, in send order.
     pub(super) in_flight: VecDeque<InFlightCall>,
     /// The topics of each pending Produce request with acks=all, by correlation id.
@@ -84,8 +81,8 @@ pub(super) struct Connection {
 #[derive(Debug, Default)]
 pub(super) struct Connections {
     open: BTreeMap<ConnectionId, Connection>,
-    /// Connections between nodes, keyed by caller, target, listener and purpose.
-    pub(super) links: BTreeMap<(usize, usize, Listener, Link), ConnectionId>,
+    /// Connections between nodes, keyed by caller, target, listener and sender.
+    pub(super) links: BTreeMap<(usize, usize, Listener, Sender), ConnectionId>,
     last: u64,
 }
 
@@ -100,28 +97,19 @@ impl Connections {
     ) -> ConnectionId {
         self.last += 1;
         let id = ConnectionId(self.last);
-        let peer = match caller {
-            Caller::Client(_) | Caller::External(_) => Arc::from("client"),
-            Caller::Node(at) => Arc::from(host(at)),
-        };
-        let origin = Origin {
-            connection: id,
-            listener: Arc::from(listener.name),
-            dialled: (Arc::from(host(machine)), listener.port),
-            peer,
-            address: [127, 0, 0, 1].into(),
-            principal: Principal::anonymous(),
+        let (peer, user) = match caller {
+            Caller::Client(_) | Caller::External(_) => (Arc::from("client"), APPLICATION),
+            Caller::Node(at) => (Arc::from(host(at)), ADMIN),
         };
         let connection = Connection {
             caller,
             machine,
             incarnation,
             listener,
-            origin: Arc::new(origin),
+            origin: origin(id, peer, Principal::user(user), machine, listener),
             to_machine: 0,
             to_caller: 0,
             backlog: VecDeque::new(),
-            is_busy: false,
             in_flight: VecDeque::new(),
             acks_all_requests: BTreeMap::new(),
             has_timeout_check: false,
@@ -152,6 +140,18 @@ impl Connections {
         let waiting = self.open.iter().filter(|(_, it)| it.machine == machine && !it.backlog.is_empty());
         waiting.map(|(id, _)| *id).collect()
     }
+}
+
+/// Describes a connection to a machine's listener.
+pub(super) fn origin(
+    connection: ConnectionId,
+    peer: Arc<str>,
+    principal: Principal,
+    machine: usize,
+    listener: Listener,
+) -> Arc<Origin> {
+    let (listener, dialled) = (Arc::from(listener.name), (Arc::from(host(machine)), listener.port));
+    Arc::new(Origin { connection, listener, dialled, peer, address: [127, 0, 0, 1].into(), principal })
 }
 
 impl Connection {
@@ -199,16 +199,31 @@ impl Simulation {
             && let Some(machine) = self.machines.get(connection.machine)
             && machine.incarnation() == connection.incarnation
             && machine.accepts_requests(connection.listener)
-            && !connection.is_busy
-            && let Some(frame) = connection.backlog.pop_front()
+            && connection.backlog.front().is_some_and(|frame| machine.may_start(id, frame))
         {
-            match connection.caller {
-                Caller::Client(client) | Caller::External(client) => self.on_client_request(client, id, frame),
-                Caller::Node(_) => {
-                    connection.is_busy = true;
-                    self.on_node_request(id, frame);
+            if let Some(at) = machine.muted_until(self.now, id) {
+                return self.queue.push(at, ScheduledEvent::ReadyForRequest { connection: id });
+            }
+            let frame = connection.backlog.pop_front().expect("the backlog has a frame");
+            match (machine.decode(connection.listener, &connection.origin, &frame), connection.caller) {
+                (Ok(request), Caller::Client(client) | Caller::External(client)) => {
+                    self.on_client_request(client, request)
+                }
+                (Ok(request), Caller::Node(_)) => self.on_node_request(request),
+                (Err(error), caller) => {
+                    let detail = format!("{caller:?} sent an undecodable request: {error}");
+                    self.anomalies.push(Anomaly { code: "L2", name: "unreadable-request", detail });
                 }
             }
+        }
+    }
+
+    /// Closes a connection from the machine's side.
+    pub(super) fn reset(&mut self, id: ConnectionId) {
+        if let Some(connection) = self.connections.get_mut(id) {
+            connection.drops_requests = true;
+            connection.backlog.clear();
+            self.send_soon(id, Packet::Reset);
         }
     }
 

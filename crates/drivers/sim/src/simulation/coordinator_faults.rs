@@ -1,11 +1,10 @@
 //! Crashes or isolates a transaction coordinator at the moment it responds to EndTxn. The outcome is then decided, but
 //! the markers are not written yet, so the next coordinator must write them.
 
-use ottla_engine::peer::Call;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 
 use super::host::Host;
-use super::machine::OutgoingResponse;
+use super::machine::{OutgoingCall, OutgoingResponse};
 use super::network::Fault;
 use super::{CLOSED_WITHIN_US, Simulation};
 
@@ -43,7 +42,7 @@ impl Simulation {
     pub(super) fn interrupt_coordinator(
         &mut self,
         at: usize,
-        calls: &mut Vec<Call>,
+        calls: &mut Vec<OutgoingCall>,
         responses: &[OutgoingResponse],
     ) -> Option<u64> {
         let is_decision =

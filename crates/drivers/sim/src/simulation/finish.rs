@@ -22,6 +22,7 @@ impl Simulation {
         self.history.resolve_topic_ids();
         self.resolve_losses();
         self.history.resets = self.machines.iter().flat_map(|machine| machine.resets.clone()).collect();
+        self.history.deleted_replicas = self.machines.iter().flat_map(|it| it.deleted_replicas.clone()).collect();
         let topics = std::mem::take(&mut self.topics);
         for topic in &topics {
             for partition in 0..topic.partitions {

@@ -113,6 +113,12 @@ pub enum InjectedBug {
     ZombieOffsetsAreAccepted,
     /// OffsetFetch does not wait for pending transactional commits.
     PendingOffsetsAreIgnored,
+    /// The intruder's requests are attributed to the application's user.
+    PrincipalIsMixedUp,
+    /// The schema registry appends its records even if the log has changed since it read it.
+    RegistryAppendsUnconditionally,
+    /// Records are accepted whatever their schema id.
+    SchemasAreNotValidated,
 }
 
 impl InjectedBug {
@@ -161,6 +167,10 @@ impl InjectedBug {
     /// The bugs that are detectable only if logs are damaged.
     pub const WITH_DAMAGE: &'static [Self] = &[Self::RepairIsSkipped, Self::ScrubIsSkipped];
 
+    /// The bugs that are detectable only with ACLs or schema validation.
+    pub const WITH_PROBES: &'static [Self] =
+        &[Self::PrincipalIsMixedUp, Self::RegistryAppendsUnconditionally, Self::SchemasAreNotValidated];
+
     /// The bugs that are detectable only with transactional clients.
     pub const TRANSACTIONAL: &'static [Self] = &[
         Self::MarkerIsRepeated,
@@ -206,6 +216,12 @@ impl InjectedBug {
                 for partition in topics.flat_map(|topic| &mut topic.partitions) {
                     partition.last_fetched_epoch = -1;
                 }
+            }
+            (Self::RegistryAppendsUnconditionally, RequestBody::Produce(request)) => {
+                let records = &mut request.topic_data[0].partition_data[0].records;
+                let batch = records.as_ref().and_then(Records::in_memory).expect("the registry sends a batch");
+                // The condition is in the base offset.
+                *records = Some(Records::Memory([&[0; 8], &batch[8..]].concat().into()));
             }
             (Self::LaggardsAreInSync, RequestBody::AlterPartition(request)) => {
                 for partition in request.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {

@@ -12,11 +12,10 @@
 //!
 //! Most late requests arrive just after the first write of the next transaction. The others arrive after a random time.
 
-use ottla_protocol::frame::DecodedRequest;
+use ottla_engine::input::Request;
 use ottla_protocol::messages::{ApiKey, RequestBody};
 use ottla_protocol::records::parse_header;
 
-use super::connections::Packet;
 use super::{ConnectionId, Machine, ScheduledEvent, Simulation};
 use crate::history::{LateRequest, ProducerIdentity};
 use crate::random::Random;
@@ -50,16 +49,16 @@ impl LateRequests {
 
 impl Simulation {
     /// Handles a client's request that has reached a machine. Returns true if the request is held back.
-    pub(super) fn maybe_delay(&mut self, id: ConnectionId, machine: usize, request: &DecodedRequest) -> bool {
+    pub(super) fn maybe_delay(&mut self, machine: usize, request: &Request) -> bool {
         let Some(planned) = self.plan.transactions.filter(|_| !self.is_draining) else { return false };
         let Some(producer) = producer_of(&request.body) else { return false };
         self.release_waiting_requests(machine, producer, &request.body);
-        let (api, late) = (request.header.api_key, &mut self.late_requests);
+        let (api, late) = (request.body.api_key(), &mut self.late_requests);
         if !planned.late_apis.contains(&api) || !late.random.chance(1, planned.late_one_in) {
             return false;
         }
         let is_duplicate = matches!(api, ApiKey::Produce | ApiKey::EndTxn) && late.random.chance(2, 3);
-        let (version, body) = (request.header.version, request.body.clone());
+        let (version, body) = (request.version, request.body.clone());
         let delayed =
             DelayedRequest { machine, version, body, producer, duplicate_of: is_duplicate.then_some(self.now) };
         if late.random.chance(3, 4) {
@@ -68,10 +67,8 @@ impl Simulation {
             let at = self.now + late.random.between(10_000, DELAY_MAX_US);
             self.queue.push(at, ScheduledEvent::LateRequest(Box::new(delayed)));
         }
-        if !is_duplicate && let Some(connection) = self.connections.get_mut(id) {
-            connection.drops_requests = true;
-            connection.backlog.clear();
-            self.send_soon(id, Packet::Reset);
+        if !is_duplicate {
+            self.reset(request.origin.connection);
         }
         !is_duplicate
     }

@@ -7,6 +7,7 @@
 //! | work | all active | crashes, graceful shutdowns, disk and network faults |
 //! | drain | finish pending work and read to the end | none |
 
+mod access;
 mod calls;
 mod clients;
 mod compaction;
@@ -31,10 +32,13 @@ mod network;
 mod observation;
 mod pauses;
 mod plan;
+mod probes;
 mod propagation;
 mod queue;
 mod raw;
+mod reassignments;
 mod replicas;
+mod schemas;
 mod setup;
 #[cfg(test)]
 mod tests;
@@ -65,8 +69,11 @@ use self::network::Network;
 pub use self::observation::Observation;
 use self::pauses::Pauses;
 pub use self::plan::{GroupProtocol, IsolationFaults, Plan, PlannedGroup, PlannedTransactions};
+use self::probes::Probes;
 use self::propagation::Propagation;
 use self::queue::Queue;
+use self::reassignments::Move;
+use self::schemas::Schemas;
 use crate::checkers::Anomaly;
 use crate::client::{ClientEvent, Topic};
 use crate::history::{History, MachineFault};
@@ -89,8 +96,6 @@ const CLOSED_WITHIN_US: u64 = 2_000;
 /// Time allowed for recovery from a full disk, in µs. A log that could not be opened is retried after 5 s; appends
 /// succeed as soon as there is free space.
 const SPACE_SEEN_WITHIN_US: u64 = 6_000_000;
-/// The pseudo-connection for setup requests and late requests.
-const SETUP: ConnectionId = ConnectionId(u64::MAX);
 
 /// An entry in the event queue.
 #[derive(Debug)]
@@ -101,7 +106,7 @@ enum ScheduledEvent {
     Machine { machine: usize, incarnation: u32, task: machine::Task },
     /// A packet reaches one end of a connection.
     Arrival { connection: ConnectionId, packet: Packet },
-    /// A node has responded to another node and can process the connection's next request.
+    /// A node may be able to start the connection's next request.
     ReadyForRequest { connection: ConnectionId },
     /// A call on this connection may have timed out.
     CallTimeout { connection: ConnectionId },
@@ -122,6 +127,8 @@ enum ScheduledEvent {
     Fault,
     /// Damaged logs are checked, and another log may be damaged.
     Damage,
+    /// The simulation sends its own requests.
+    Probe,
     /// A delayed transactional request reaches its machine.
     LateRequest(Box<DelayedRequest>),
     /// A full disk has free space again.
@@ -166,6 +173,10 @@ pub struct Simulation {
     network: Random,
     faults: Random,
     damage: LogDamage,
+    probes: Probes,
+    probe_random: Random,
+    schemas: Schemas,
+    undone_move: Option<Move>,
     history: History,
     propagation: Propagation,
     leaders: Leaders,
@@ -216,6 +227,10 @@ impl Simulation {
             network: Random::stream(seed, "network"),
             faults: Random::stream(seed, "faults"),
             damage: LogDamage::new(seed),
+            probes: Probes::default(),
+            probe_random: Random::stream(seed, "probes"),
+            schemas: Schemas::default(),
+            undone_move: None,
             history,
             propagation: Propagation::default(),
             leaders: Leaders::default(),
@@ -317,12 +332,7 @@ impl Simulation {
                 }
             }
             ScheduledEvent::Arrival { connection, packet } => self.on_packet(connection, packet),
-            ScheduledEvent::ReadyForRequest { connection } => {
-                if let Some(connection) = self.connections.get_mut(connection) {
-                    connection.is_busy = false;
-                }
-                self.process_requests(connection);
-            }
+            ScheduledEvent::ReadyForRequest { connection } => self.process_requests(connection),
             ScheduledEvent::CallTimeout { connection } => self.check_call_timeouts(connection),
             ScheduledEvent::PartitionTimeout { connection, sent } => self.on_partition_timeout(connection, sent),
             ScheduledEvent::Resume { machine, incarnation } => {
@@ -340,6 +350,7 @@ impl Simulation {
             ScheduledEvent::Alarm { client } => self.observations.push(Observation::Alarm(client)),
             ScheduledEvent::Fault => self.inject_fault(),
             ScheduledEvent::Damage => self.on_damage_timer(),
+            ScheduledEvent::Probe => self.on_probe_timer(),
             ScheduledEvent::LateRequest(request) => self.deliver_late_request(*request),
             ScheduledEvent::SpaceFreed { machine, incarnation } => self.free_disk(machine, incarnation),
             ScheduledEvent::Drain => self.drain(),
@@ -389,6 +400,12 @@ impl Simulation {
         }
         let (mut calls, responses) = (machine.take_calls(), machine.take_responses());
         let (is_ready, has_stopped) = (machine.take_ready(), machine.take_stopped());
+        let registered = machine.take_registry_responses();
+        for connection in machine.take_unblocked() {
+            if self.connections.get_mut(connection).is_some_and(|it| !it.backlog.is_empty()) {
+                self.queue.push(self.now, ScheduledEvent::ReadyForRequest { connection });
+            }
+        }
         self.check_truncations(at, &truncations);
         let downtime_us = self.interrupt_coordinator(at, &mut calls, &responses);
         for call in calls {
@@ -396,6 +413,9 @@ impl Simulation {
         }
         for response in responses {
             self.send_response(incarnation, response);
+        }
+        for (number, response) in registered {
+            self.on_registered(at, number, &response);
         }
         if is_ready {
             self.on_ready(at);

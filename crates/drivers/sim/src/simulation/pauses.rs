@@ -79,6 +79,7 @@ impl Simulation {
             | ScheduledEvent::Alarm { .. }
             | ScheduledEvent::Fault
             | ScheduledEvent::Damage
+            | ScheduledEvent::Probe
             | ScheduledEvent::LateRequest(_)
             | ScheduledEvent::SpaceFreed { .. }
             | ScheduledEvent::Drain => None,

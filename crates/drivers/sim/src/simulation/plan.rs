@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use ottla_client_core::{Assignor, IsolationLevel, TransactionProtocol};
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::ApiKey;
 use ottla_storage::{CrashKind, JournalConfig};
 
@@ -212,6 +211,14 @@ pub struct Plan {
     pub deletes_records: bool,
     /// Whether an admin client deletes and re-creates topics.
     pub recreates_topics: bool,
+    /// Whether replicas are moved between brokers. Requires a broker without a replica, and no dropped fsyncs.
+    pub reassigns: bool,
+    /// Whether ACLs protect the topics, and an intruder tries to access them.
+    pub has_acls: bool,
+    /// The quota of each producer, per broker. Consumers then have a quota too.
+    pub quota_bytes_per_second: Option<u32>,
+    /// Whether schemas are registered, and records are validated against them.
+    pub validates_schemas: bool,
     /// The consumer group.
     pub group: PlannedGroup,
     /// The transactional clients, if any. They cannot be combined with `drops_fsyncs` or `recreates_topics`.
@@ -262,6 +269,7 @@ impl Plan {
             })
             .collect();
         maybe_compact_first_topic(seed, &mut topics);
+        let mut access = Random::stream(seed, "access");
         let mut plan = Self {
             machines: 1,
             voters: 1,
@@ -288,6 +296,10 @@ impl Plan {
             fills_up: random.chance(1, 3),
             journal: journal_of(seed),
             max_step_us: *Random::stream(seed, "step time").pick(&[0, 0, 100, 1_000]),
+            reassigns: false,
+            has_acls: access.chance(1, 3),
+            quota_bytes_per_second: *access.pick(&[None, None, None, None, Some(30_000), Some(100_000)]),
+            validates_schemas: access.chance(1, 4),
             group: PlannedGroup::of(seed),
             transactions: None,
             bug: InjectedBug::None,
@@ -317,6 +329,7 @@ impl Plan {
             && Random::stream(seed, "unflushed").chance(2, 3);
         plan.damages_logs =
             replication_factor == 3 && !plan.drops_fsyncs && Random::stream(seed, "damages").chance(1, 2);
+        plan.reassigns = replication_factor == 2 && !plan.drops_fsyncs && Random::stream(seed, "moves").chance(1, 2);
         let mut random = Random::stream(seed, "lost data");
         plan.has_elr = random.chance(2, 3);
         plan.damages_metadata = random.chance(1, 2);
@@ -366,15 +379,11 @@ impl Plan {
             log_dirs: &["/data"],
             journal: JournalConfig { areas: 0, ..journal_of(0) },
             max_step_us: 0,
+            has_acls: false,
             transactions: None,
             is_manual: true,
             ..Self::of(0)
         }
-    }
-
-    /// Returns whether `job` is a flush that may complete after later jobs of its log.
-    pub(super) fn reorders_flushes(&self, job: &DiskJob) -> bool {
-        !self.is_manual && matches!(job, DiskJob::Flush(log, _) if *log != LogId::METADATA)
     }
 
     /// Returns whether the nodes need cluster configuration.

@@ -98,8 +98,24 @@ mod tests {
     use std::io::IoSlice;
 
     use ottla_protocol::records::BatchBuilder;
+    use ottla_storage::{CrashKind, FaultPlan};
 
     use super::*;
+
+    #[test]
+    fn loss_is_found_in_a_segment_whose_first_batch_is_corrupt() {
+        let (disk, dir) = (MemDisk::new(1), Path::new("/topic-0"));
+        disk.create_dir_all(dir).unwrap();
+        let file = disk.open(&dir.join("00000000000000000007.log"), FileMode::CreateEmpty).unwrap();
+        [Path::new("/"), dir].into_iter().for_each(|dir| disk.sync_dir(dir).unwrap());
+        disk.set_faults(FaultPlan { lying_syncs_ppm: 1_000_000, ..FaultPlan::default() });
+        file.write_at(0, &[IoSlice::new(&[0xff; 50_000])]).unwrap();
+        file.sync_data().unwrap();
+        let (segments, batches) = (segments(&disk, dir), stored(&disk, dir));
+        assert_eq!(first_lost(&disk, &segments, &batches), None);
+        let disk = disk.crash(CrashKind::Power { reorders_dir_entries: false });
+        assert_eq!(first_lost(&disk, &segments, &batches), Some(Offset::new(7)));
+    }
 
     #[test]
     fn segment_ends_at_the_next_base_offset() {

@@ -3,15 +3,12 @@
 //! 1. FindCoordinator makes the node create `__consumer_offsets` and, if the plan needs it, `__transaction_state`.
 //! 2. IncrementalAlterConfigs makes those topics compact frequently. It also sets `flush.messages=1` if crashes are
 //!    power failures, and `min.insync.replicas=2` if the first planned topic sets it.
-//! 3. UpdateFeatures disables ELR if the plan requires it.
+//! 3. The requests that the plan calls for disable ELR, and create ACLs and quotas.
 //! 4. CreateTopics creates the planned topics.
 
 use std::sync::Arc;
 
-use ottla_access::Principal;
-use ottla_engine::input::Origin;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::frame::{RequestHeader, decode_request, encode_request};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::update_features_request::FeatureUpdateKey;
 use ottla_protocol::messages::{
@@ -20,8 +17,8 @@ use ottla_protocol::messages::{
 };
 use ottla_storage::CrashKind;
 
-use super::machine::{CLIENTS, host};
-use super::{PlannedTopic, SETUP, ScheduledEvent, Simulation};
+use super::connections::APPLICATION;
+use super::{PlannedTopic, ScheduledEvent, Simulation, access, schemas};
 use crate::checkers::Anomaly;
 use crate::client::Topic;
 use crate::history::TopicIncarnation;
@@ -60,15 +57,18 @@ impl Simulation {
                 }
                 found => self.fail_setup(format!("FindCoordinator failed: {found:?}")),
             },
-            ResponseBody::IncrementalAlterConfigs(response) => {
-                match response.responses.iter().find(|it| it.error_code != 0) {
-                    None if self.plan.has_elr => self.create_topics(),
-                    None => self.disable_elr(),
-                    Some(failed) => self.fail_setup(format!("configuring an internal topic failed: {failed:?}")),
-                }
+            ResponseBody::IncrementalAlterConfigs(it) if it.responses.iter().all(|it| it.error_code == 0) => {
+                self.disable_elr()
             }
-            ResponseBody::UpdateFeatures(response) if response.error_code == 0 => self.create_topics(),
-            ResponseBody::UpdateFeatures(response) => self.fail_setup(format!("disabling ELR failed: {response:?}")),
+            ResponseBody::UpdateFeatures(it) if it.error_code == 0 => self.create_acls(),
+            ResponseBody::CreateAcls(it) if it.results.iter().all(|it| it.error_code == 0) => self.create_quotas(),
+            ResponseBody::AlterClientQuotas(it) if it.entries.iter().all(|it| it.error_code == 0) => {
+                self.create_topics()
+            }
+            ResponseBody::IncrementalAlterConfigs(_)
+            | ResponseBody::UpdateFeatures(_)
+            | ResponseBody::CreateAcls(_)
+            | ResponseBody::AlterClientQuotas(_) => self.fail_setup(format!("a request failed: {body:?}")),
             ResponseBody::CreateTopics(response) => self.on_topics_created(response),
             _ => {}
         }
@@ -101,38 +101,41 @@ impl Simulation {
 
     fn disable_elr(&mut self) {
         const SAFE_DOWNGRADE: i8 = 2;
+        if self.plan.has_elr {
+            return self.create_acls();
+        }
         let feature = "eligible.leader.replicas.version".to_owned();
         let feature_updates = vec![FeatureUpdateKey { feature, upgrade_type: SAFE_DOWNGRADE, ..Default::default() }];
         self.send_setup_request(2, UpdateFeaturesRequest { feature_updates, ..Default::default() }.into());
     }
 
+    fn create_acls(&mut self) {
+        if self.plan.has_acls {
+            self.send_setup_request(3, access::grant(APPLICATION).into())
+        } else {
+            self.create_quotas()
+        }
+    }
+
+    fn create_quotas(&mut self) {
+        match self.plan.quota_bytes_per_second {
+            Some(rate) => self.send_setup_request(1, access::limit(rate).into()),
+            None => self.create_topics(),
+        }
+    }
+
     fn create_topics(&mut self) {
         let mut topics: Vec<_> = self.plan.topics.iter().map(PlannedTopic::to_wire).collect();
         self.plan.bug.tamper_with_topics(&mut topics);
+        topics.extend(
+            self.plan.validates_schemas.then(|| schemas::validated_topic(self.plan.replication_factor()).to_wire()),
+        );
         let body = CreateTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
         self.send_setup_request(7, RequestBody::CreateTopics(body));
     }
 
     pub(super) fn send_setup_request(&mut self, version: i16, body: RequestBody) {
         self.send_to(0, version, body);
-    }
-
-    /// Sends a request to one machine, bypassing the network and the history.
-    pub(super) fn send_to(&mut self, at: usize, version: i16, body: RequestBody) {
-        let header = RequestHeader { api_key: body.api_key(), version, correlation_id: 0, client_id: None };
-        let frame = encode_request(&header, &body).expect("the request is valid for its version");
-        let request = decode_request(frame.to_bytes().slice(4..)).expect("an encoded request can be decoded");
-        let origin = Origin {
-            connection: SETUP,
-            listener: Arc::from(CLIENTS.name),
-            dialled: (Arc::from(host(at)), CLIENTS.port),
-            peer: Arc::from("client"),
-            address: [127, 0, 0, 1].into(),
-            principal: Principal::anonymous(),
-        };
-        if let Some(machine) = self.machines.get_mut(at) {
-            machine.on_request(self.now, self.epoch_ms, Arc::new(origin), request);
-        }
     }
 
     fn fail_setup(&mut self, detail: String) {
@@ -160,5 +163,6 @@ impl Simulation {
         self.queue.push(end, ScheduledEvent::Drain);
         self.schedule_fault(end);
         self.connect_all();
+        self.on_probe_timer();
     }
 }

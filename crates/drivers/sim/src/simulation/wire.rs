@@ -1,54 +1,41 @@
 //! Traffic between clients and machines. Every frame passes through the codec and has a network delay.
 
 use bytes::Bytes;
-use ottla_protocol::frame::{RequestHeader, decode_request, decode_response, encode_response};
+use ottla_protocol::frame::{decode_response, encode_response};
 use ottla_protocol::messages::{ApiKey, RequestBody};
+use ottla_runtime::connection::Received;
 
 use super::connections::{Caller, Packet};
 use super::leaders::produced_topics;
 use super::machine::OutgoingResponse;
-use super::{ConnectionId, Host, Observation, SETUP, ScheduledEvent, Simulation};
+use super::{ConnectionId, Host, Observation, ScheduledEvent, Simulation};
 use crate::checkers::Anomaly;
 use crate::client::{Client, ClientEvent, ClientIo};
 use crate::history::Server;
 
 impl Simulation {
     /// Handles a request that has arrived from a client.
-    pub(super) fn on_client_request(&mut self, client: usize, id: ConnectionId, frame: Bytes) {
-        let Some(connection) = self.connections.get_mut(id) else { return };
-        let (machine, incarnation, origin) = (connection.machine, connection.incarnation, connection.origin.clone());
-        match decode_request(frame) {
-            Ok(mut request) => {
-                let RequestHeader { correlation_id, version, .. } = request.header;
-                if let (RequestBody::Produce(body), Some(machine)) = (&request.body, self.machines.get(machine))
-                    && body.acks == -1
-                {
-                    connection.acks_all_requests.insert(correlation_id, produced_topics(machine, body));
-                }
-                self.observe_request(machine, Host::Client(client), &request.body);
-                if self.maybe_delay(id, machine, &request) {
-                    return;
-                }
-                self.plan.bug.tamper_with_request(&mut request.body, &mut self.faults);
-                if let Some(body) = self.plan.bug.early_response(&request.body) {
-                    self.send_response(
-                        incarnation,
-                        OutgoingResponse { connection: id, correlation_id, version, body: Some(body) },
-                    );
-                }
-                if let Some(body) = self.plan.bug.fake_response(&request.body) {
-                    self.send_response(
-                        incarnation,
-                        OutgoingResponse { connection: id, correlation_id, version, body: Some(body) },
-                    );
-                } else if let Some(machine) = self.machines.get_mut(machine) {
-                    machine.on_request(self.now, self.epoch_ms, origin, request);
-                }
-            }
-            Err(error) => {
-                let detail = format!("client {client} sent an undecodable request: {error}");
-                self.anomalies.push(Anomaly { code: "L2", name: "unreadable-request", detail });
-            }
+    pub(super) fn on_client_request(&mut self, client: usize, mut received: Received) {
+        let Some(connection) = self.connections.get_mut(received.request.origin.connection) else { return };
+        let (machine, incarnation) = (connection.machine, connection.incarnation);
+        if let RequestBody::Produce(body) = &received.request.body
+            && body.acks == -1
+        {
+            connection
+                .acks_all_requests
+                .insert(received.correlation_id, produced_topics(&self.machines[machine], body));
+        }
+        self.observe_request(machine, Host::Client(client), &received.request.body);
+        if self.maybe_delay(machine, &received.request) {
+            return;
+        }
+        self.plan.bug.tamper_with_request(&mut received.request.body, &mut self.faults);
+        if let Some(body) = self.plan.bug.early_response(&received.request.body) {
+            self.send_response(incarnation, OutgoingResponse::fake(&received, body));
+        }
+        match self.plan.bug.fake_response(&received.request.body) {
+            Some(body) => self.send_response(incarnation, OutgoingResponse::fake(&received, body)),
+            None => self.machines[machine].on_request(self.now, self.epoch_ms, received),
         }
     }
 
@@ -62,10 +49,10 @@ impl Simulation {
     /// Checks and sends a response from the given incarnation of a node.
     pub(super) fn send_response(&mut self, incarnation: u32, response: OutgoingResponse) {
         let OutgoingResponse { connection: id, correlation_id, version, body } = response;
-        let Some(mut body) = body else { return self.send_soon(id, Packet::Reset) };
-        if id == SETUP {
-            return self.on_setup_response(&body);
+        if self.on_probe_response(id, body.as_ref()) {
+            return;
         }
+        let Some(mut body) = body else { return self.reset(id) };
         let Some(connection) = self.connections.get_mut(id) else { return };
         let (is_client, has_exited) =
             (!matches!(connection.caller, Caller::Node(_)), connection.incarnation != incarnation);
@@ -87,9 +74,6 @@ impl Simulation {
                 let detail = format!("cannot encode a {} response at version {version}: {error}", api.name());
                 self.anomalies.push(Anomaly { code: "L3", name: "unwritable-response", detail });
             }
-        }
-        if !is_client {
-            self.queue.push(self.now, ScheduledEvent::ReadyForRequest { connection: id });
         }
     }
 

@@ -4,20 +4,21 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use ottla_access::Principal;
+use ottla_engine::Mono;
 use ottla_engine::input::Origin;
+use ottla_runtime::connection::authentication::{Action, Authentication, Failure, Outcome};
 use ottla_sasl::Mechanism;
 
 use super::Connection;
 use super::wait::sleep_until;
 use crate::frame::Frame;
-use crate::net::authentication::{self, Authentication};
 use crate::net::close_reason::CloseReason;
 
 impl Connection {
     /// Makes the client authenticate with SASL before its requests are served.
-    pub(in crate::net) fn require_authentication(&mut self, authentication: Authentication) {
+    pub(in crate::net) fn require_authentication(&mut self, deadline: Mono) {
         self.reader.set_max_frame(self.net.limits.max_unauthenticated_frame_bytes);
-        self.authentication = Some(Box::new(authentication));
+        self.authentication = Some(Box::new(Authentication::new(deadline, self.net.limits.authentication_timeout_ms)));
     }
 
     pub(in crate::net) fn set_principal(&mut self, principal: Principal) {
@@ -25,13 +26,15 @@ impl Connection {
     }
 
     pub(super) fn is_for_authentication(&self, frame: &Frame) -> bool {
-        self.authentication.as_ref().is_some_and(|authentication| authentication.intercepts(frame, &self.net))
+        self.authentication
+            .as_ref()
+            .is_some_and(|it| it.intercepts(&frame.bytes, frame.cost(), || self.net.clock.mono()))
     }
 
     pub(super) fn check_authentication_deadline(&self) -> Result<(), CloseReason> {
         match &self.authentication {
             Some(it) if self.draining.is_none() && it.deadline().is_some_and(|at| self.net.clock.mono() >= at) => {
-                Err(CloseReason::Unauthenticated(it.audit(&self.net, "SASL authentication timed out".into())))
+                Err(self.audit(Failure::Violation("SASL authentication timed out".into())))
             }
             _ => Ok(()),
         }
@@ -42,13 +45,21 @@ impl Connection {
         let Some(authentication) = &mut self.authentication else { return Ok(()) };
         let (net, deadline) = (&self.net, authentication.deadline());
         let deleted_users = net.deleted_users.load(Ordering::SeqCst);
-        let authentication::Outcome { response, authenticated, failure } = tokio::select! {
-            outcome = authentication.handle(frame.bytes, net) => outcome,
-            () = sleep_until(net, deadline), if deadline.is_some() => return Ok(()),
-        };
+        let listener = net.security.listener(&self.origin.listener);
+        let config = listener.sasl().expect("only connections on a SASL listener authenticate");
+        let Outcome { response, authenticated, failure } =
+            match authentication.handle(frame.bytes, config, net.clock.mono()) {
+                Action::Done(outcome) => outcome,
+                Action::Verify(session, message, exchange) => tokio::select! {
+                    verified = listener.sasl_step(*session, exchange.mechanism, message, self.origin.address) => {
+                        authentication.on_verified(exchange, verified, config, net.clock.now())
+                    }
+                    () = sleep_until(net, deadline), if deadline.is_some() => return Ok(()),
+                },
+            };
         response.map(|response| self.writer.push(response)).transpose()?;
-        if let Some(reason) = failure {
-            self.drain(CloseReason::Unauthenticated(reason));
+        if let Some(failure) = failure {
+            self.drain(self.audit(failure));
         }
         if let Some((mechanism, principal)) = authenticated {
             if mechanism != Mechanism::OAuthBearer {
@@ -63,5 +74,16 @@ impl Connection {
             self.set_principal(principal);
         }
         Ok(())
+    }
+
+    /// Writes a violation to the audit log. Wrong credentials are already in it.
+    fn audit(&self, failure: Failure) -> CloseReason {
+        if let Failure::Violation(reason) = &failure {
+            let user = self.authentication.as_ref().and_then(|it| it.principal()).map(Principal::name);
+            let listener = self.net.security.listener(&self.origin.listener);
+            self.net.security.audit().authentication_failed(&listener.name, self.origin.address, user, reason);
+        }
+        let (Failure::Violation(reason) | Failure::Rejected(reason)) = failure;
+        CloseReason::Unauthenticated(reason)
     }
 }

@@ -85,9 +85,9 @@ impl Connection {
     /// Returns the semaphore to wait on, if the deferred frame is an expensive request that is waiting only for a
     /// permit.
     fn expensive_semaphore(&self) -> Option<Arc<Semaphore>> {
-        let frame = self.deferred.as_ref().filter(|frame| request::is_expensive(frame))?;
+        let frame = self.deferred.as_ref()?;
         let is_due = self.is_deferred_next() && self.muted_until.is_none() && !self.is_for_authentication(frame);
-        is_due.then(|| request::semaphore(&self.net, frame))
+        request::semaphore(&self.net, frame).filter(|_| is_due)
     }
 
     /// Whether all requests before the deferred frame are complete, and their responses sent.

@@ -10,30 +10,16 @@ use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::input::Input;
 use ottla_engine::node::{Node, NodeSetup};
 use ottla_protocol::ids::{NodeId, Uuid};
+use ottla_runtime::connection::Admission;
+use ottla_runtime::disk::{Flushes, LogQueues};
 use ottla_storage::{LogManager, LogManagerConfig};
 
 use super::super::InjectedBug;
-use super::{HOUSEKEEPING_US, Machine, NodeProcess, Task, VERIFY_METADATA_MS};
+use super::listeners::{ADMIN, CLIENTS, CONTROLLER, Listener, host};
+use super::{HOUSEKEEPING_US, Machine, NodeProcess, Registry, Task, VERIFY_METADATA_MS};
 use crate::checkers::Anomaly;
 use crate::client::SESSION_MS;
 use crate::random::Random;
-
-/// A listener of a machine's node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Listener {
-    pub(crate) name: &'static str,
-    pub(crate) port: u16,
-}
-
-/// The listener for clients and for replication.
-pub(crate) const CLIENTS: Listener = Listener { name: "PLAINTEXT", port: 9092 };
-/// The listener for the metadata quorum and for broker-to-controller requests. Only voters have it.
-pub(crate) const CONTROLLER: Listener = Listener { name: "CONTROLLER", port: 9093 };
-
-/// Returns the host name of a machine.
-pub(crate) fn host(at: usize) -> String {
-    format!("node-{}", at + 1)
-}
 
 impl Machine {
     /// Starts the node. Returns an anomaly if startup fails.
@@ -59,15 +45,19 @@ impl Machine {
             Err(errors) => return startup_failure(format!("{errors:?}")),
         };
         let seed = ((self.at as u128) << 96) | (u128::from(self.seed) << 32) | u128::from(self.incarnation);
-        let node = Node::new(NodeSetup { config, incarnation_id, seed });
+        let node = Node::new(NodeSetup { config: config.clone(), incarnation_id, seed });
         self.process = Some(NodeProcess {
             node,
             manager,
             started_at: now,
+            admission: Admission::new(config.security.quota_burst_seconds, config.max_request_partition_size_limit),
+            config,
+            sessions: BTreeMap::new(),
             requests: BTreeMap::new(),
-            next_request: 0,
-            job_at: BTreeMap::new(),
-            report_at: BTreeMap::new(),
+            log_queues: LogQueues::default(),
+            flushes: Flushes::default(),
+            // Write ids count up from the seed, so leave them room.
+            registry: Registry::new(seed.rotate_left(24)),
             tick_at: None,
             inbox: Vec::new(),
             busy_until: 0,
@@ -77,7 +67,7 @@ impl Machine {
             hit_disk_full: BTreeSet::new(),
         });
         self.tasks.push((now + HOUSEKEEPING_US, Task::Housekeeping));
-        self.step(now, epoch_ms, Input::Start(found));
+        self.step(now, epoch_ms, [Input::Start(found)]);
         None
     }
 
@@ -112,6 +102,11 @@ impl Machine {
         if self.custom_properties.is_none() {
             self.shorten_timeouts(&mut set);
         }
+        if self.plan.has_acls {
+            set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+            set("super.users", &format!("User:{ADMIN}"));
+            set("allow.everyone.if.no.acl.found", "true");
+        }
         if self.plan.is_manual {
             set("ottla.log.scrub.bytes.per.second", "0");
         }
@@ -122,6 +117,7 @@ impl Machine {
     fn shorten_timeouts(&self, set: &mut impl FnMut(&str, &str)) {
         set("log.retention.check.interval.ms", "1000");
         set("log.cleaner.backoff.ms", "1000");
+        set("quota.window.num", "2");
         set("offsets.topic.num.partitions", "1");
         set("group.initial.rebalance.delay.ms", "200");
         set("group.min.session.timeout.ms", "100");

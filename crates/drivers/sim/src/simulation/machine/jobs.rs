@@ -1,42 +1,18 @@
-//! Executes disk jobs on the real storage, where an injected bug may alter the job or its report. Reports are delivered
-//! in order per log, except those of flushes.
+//! Executes disk jobs on the real storage, where an injected bug may alter the job or its report.
 
 use std::collections::btree_map::Entry;
 use std::path::PathBuf;
 
-use ottla_engine::input::Input;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId};
 
 use super::super::{InjectedBug, Observation, compaction, dump};
 use super::log_aliases::LogAliases;
-use super::{Machine, OpenedLog, Task};
+use super::{Machine, OpenedLog};
 
 impl Machine {
-    /// Executes a disk job and schedules its report.
-    pub(super) fn run_job(&mut self, now: u64, job: DiskJob) {
-        let log = job.ordering_key().filter(|_| !self.plan.reorders_flushes(&job));
-        if let Some(report) = self.execute(job) {
-            self.schedule_report(now, log, Input::Disk(report));
-        }
-    }
-
-    /// Schedules an input for the node after a short delay, preserving the order of inputs for the same log.
-    pub(super) fn schedule_report(&mut self, now: u64, log: Option<LogId>, input: Input) {
-        let Some(process) = &mut self.process else { return };
-        let delay = self.delays.between(5, 600);
-        let at = match log {
-            Some(log) => {
-                let last = process.report_at.entry(log).or_insert(0);
-                *last = (now + delay).max(*last + 1);
-                *last
-            }
-            None => now + delay,
-        };
-        self.tasks.push((at, Task::Report(Box::new(input))));
-    }
-
-    fn execute(&mut self, mut job: DiskJob) -> Option<DiskReport> {
+    /// Executes a disk job, and returns its report if it has one.
+    pub(super) fn execute(&mut self, mut job: DiskJob) -> Option<DiskReport> {
         let requested = job.clone();
         if self.plan.transactions.is_some() {
             self.transactional_batches.on_job(&job);
@@ -140,8 +116,9 @@ impl Machine {
                 }
             }
             (_, DiskReport::Flushed(log, Ok(flushed))) => self.log_history.flushed(*log, flushed.up_to),
-            (_, DiskReport::Deleted(log, _)) => {
+            (_, DiskReport::Deleted(log, Ok(()))) => {
                 process.opened.remove(log);
+                self.log_history.forget(*log);
             }
             _ => {}
         }

@@ -4,40 +4,50 @@ mod boot;
 mod damaged_logs;
 mod disk_bugs;
 mod jobs;
+mod listeners;
 mod log_aliases;
 mod metadata_faults;
 mod observed;
+mod queues;
 mod recovery;
+mod registry;
 #[cfg(test)]
 mod scripted_faults;
+mod sessions;
 mod steps;
 mod uncommitted;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_engine::config::Properties;
-use ottla_engine::effect::{CheckJob, Effect, Response};
-use ottla_engine::input::{ConnectionId, Input, Origin, Request, RequestId};
+use ottla_engine::config::{NodeConfig, Properties};
+use ottla_engine::effect::{Effect, SecurityChange};
+use ottla_engine::input::{ConnectionId, Input, RequestId};
 use ottla_engine::node::Node;
-use ottla_engine::peer::{Call, CallId};
-use ottla_protocol::frame::DecodedRequest;
+use ottla_engine::peer::{Call, CallId, Endpoint, Link};
+use ottla_engine::{Mono, Now};
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId, Uuid};
-use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch, Ticket};
-use ottla_protocol::messages::ResponseBody;
-use ottla_protocol::records::check;
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch};
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_runtime::connection::Admission;
+use ottla_runtime::disk::{FlushGroup, Flushes, LogQueues};
+use ottla_runtime::registry::{Component, Finished, Job};
+use ottla_runtime::validation::{PendingChecks, Tier};
 use ottla_storage::{CrashKind, Disk as _, FaultPlan, LogManager, MemDisk, Operation};
 
-pub(super) use self::boot::{CLIENTS, CONTROLLER, Listener, host};
+pub(super) use self::listeners::{ADMIN, CLIENTS, CONTROLLER, Listener, host};
 use self::log_aliases::LogAliases;
 use self::metadata_faults::MetadataFaults;
 pub(super) use self::metadata_faults::{FileDamage, VERIFY_METADATA_MS};
+use self::queues::QueueOwner;
 use self::recovery::LogHistory;
+use self::registry::Registry;
+pub(super) use self::sessions::OutgoingResponse;
+use self::sessions::Session;
 use self::uncommitted::UncommittedBatches;
 use super::plan::Plan;
-use super::{Observation, dump};
+use super::{InjectedBug, Observation, dump};
 use crate::checkers::Anomaly;
 use crate::random::Random;
 
@@ -47,10 +57,22 @@ const HOUSEKEEPING_US: u64 = 3_000_000;
 /// Work that a machine schedules for itself.
 #[derive(Debug)]
 pub(crate) enum Task {
-    /// Execute a disk job.
+    /// Execute a disk job that need not run in order.
     Job(Box<DiskJob>),
+    /// Continue with the jobs of a log.
+    Queue(Box<QueueOwner>),
+    /// Deliver the reports of a group's last flush, if any, and start its next flush.
+    Flush(FlushGroup, Vec<Input>),
     /// Validate record batches.
-    Check(Ticket, Vec<CheckJob>),
+    Check(Box<PendingChecks>, Tier),
+    /// Run a job of the schema registry.
+    RegistryJob(Box<Job>),
+    /// Report the result of such a job.
+    RegistryJobFinished(Box<Finished>),
+    /// Fire the timers of the schema registry.
+    PollRegistry,
+    /// Fail the call with this number. The flag is set if the connection was refused.
+    FailCall(Sender, u64, bool),
     /// Deliver an input to the node.
     Report(Box<Input>),
     /// Step the node with the inputs that arrived while it was busy.
@@ -63,26 +85,35 @@ pub(crate) enum Task {
     Housekeeping,
 }
 
-/// A response that the node has produced.
+/// The part of a node that sends a request. Each has its own connections.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Sender {
+    Engine(Link),
+    Registry(Component),
+}
+
+/// A request to a node. Its sender recognizes the response by `number`.
 #[derive(Debug)]
-pub(crate) struct OutgoingResponse {
-    pub(crate) connection: ConnectionId,
-    pub(crate) correlation_id: i32,
-    pub(crate) version: i16,
-    /// `None` if the node closes the connection instead of responding.
-    pub(crate) body: Option<ResponseBody>,
+pub(crate) struct OutgoingCall {
+    pub(crate) sender: Sender,
+    pub(crate) number: u64,
+    pub(crate) to: Endpoint,
+    pub(crate) timeout_ms: i64,
+    pub(crate) body: RequestBody,
 }
 
 struct NodeProcess {
     node: Node,
+    config: NodeConfig,
     manager: LogManager,
     started_at: u64,
-    /// The pending requests, each with its connection, correlation id and version.
-    requests: BTreeMap<RequestId, (ConnectionId, i32, i16)>,
-    next_request: u64,
-    /// The time of each log's last scheduled job, used to keep jobs in order. `report_at` does the same for reports.
-    job_at: BTreeMap<LogId, u64>,
-    report_at: BTreeMap<LogId, u64>,
+    admission: Admission,
+    sessions: BTreeMap<ConnectionId, Session>,
+    /// The pending requests, each with its connection and its number in that connection's pipeline.
+    requests: BTreeMap<RequestId, (ConnectionId, u64)>,
+    log_queues: LogQueues,
+    flushes: Flushes,
+    registry: Registry,
     tick_at: Option<u64>,
     /// The inputs for the next step. Unless it is empty, a [`Task::Step`] is scheduled.
     inbox: Vec<Input>,
@@ -94,6 +125,17 @@ struct NodeProcess {
     opened: BTreeMap<LogId, OpenedLog>,
     /// Logs that hit a full disk in this incarnation. Used by the `FreeSpaceIsNotSeen` bug.
     hit_disk_full: BTreeSet<LogId>,
+}
+
+impl NodeProcess {
+    /// Converts a simulation time to the node's monotonic clock.
+    const fn mono(&self, now: u64) -> Mono {
+        Mono::from_micros(now - self.started_at)
+    }
+
+    fn now(&self, now: u64, epoch_ms: i64) -> Now {
+        Now { mono: self.mono(now), wall: Timestamp::new(wall(now, epoch_ms)) }
+    }
 }
 
 /// A log that is open in the current incarnation.
@@ -129,7 +171,11 @@ pub(crate) struct Machine {
     crashes: u32,
     tasks: Vec<(u64, Task)>,
     responses: Vec<OutgoingResponse>,
-    calls: Vec<Call>,
+    /// The connections whose next request may be able to start.
+    unblocked: Vec<ConnectionId>,
+    calls: Vec<OutgoingCall>,
+    registry_responses: Vec<(u64, ottla_registry::Response)>,
+    flushes_stalled_until: u64,
     became_ready: bool,
     became_stopped: bool,
     events: Vec<String>,
@@ -144,6 +190,8 @@ pub(crate) struct Machine {
     retention_ends: BTreeMap<LogId, (Offset, i64)>,
     /// The logs that were emptied, each with the offset at which it restarted.
     pub(super) resets: Vec<(LogId, i64)>,
+    /// The logs that the node deleted, each with this machine's index and the time.
+    pub(super) deleted_replicas: Vec<(usize, LogId, u64)>,
     elections: Vec<i32>,
     anomalies: Vec<Anomaly>,
 }
@@ -171,7 +219,10 @@ impl Machine {
             crashes: 0,
             tasks: Vec::new(),
             responses: Vec::new(),
+            unblocked: Vec::new(),
             calls: Vec::new(),
+            registry_responses: Vec::new(),
+            flushes_stalled_until: 0,
             became_ready: false,
             became_stopped: false,
             events: Vec::new(),
@@ -183,6 +234,7 @@ impl Machine {
             truncations: Vec::new(),
             retention_ends: BTreeMap::new(),
             resets: Vec::new(),
+            deleted_replicas: Vec::new(),
             elections: Vec::new(),
             anomalies: Vec::new(),
         }
@@ -223,8 +275,12 @@ impl Machine {
         std::mem::take(&mut self.responses)
     }
 
+    pub(crate) fn take_unblocked(&mut self) -> Vec<ConnectionId> {
+        std::mem::take(&mut self.unblocked)
+    }
+
     /// Takes the node's pending requests to other nodes.
-    pub(crate) fn take_calls(&mut self) -> Vec<Call> {
+    pub(crate) fn take_calls(&mut self) -> Vec<OutgoingCall> {
         std::mem::take(&mut self.calls)
     }
 
@@ -348,7 +404,7 @@ impl Machine {
         if let Some(process) = &mut self.process {
             process.is_stopping = true;
         }
-        self.step(now, epoch_ms, Input::Stop);
+        self.step(now, epoch_ms, [Input::Stop]);
     }
 
     /// Returns the log start offset if the log is open.
@@ -396,59 +452,53 @@ impl Machine {
         first.map_or(0, Offset::get)
     }
 
-    /// Delivers a request to the node.
-    pub(crate) fn on_request(&mut self, now: u64, epoch_ms: i64, origin: Arc<Origin>, request: DecodedRequest) {
-        let Some(process) = &mut self.process else { return };
-        process.next_request += 1;
-        let id = RequestId(process.next_request);
-        let header = request.header;
-        process.requests.insert(id, (origin.connection, header.correlation_id, header.version));
-        let request = Request { id, origin, client_id: header.client_id, version: header.version, body: request.body };
-        self.step(now, epoch_ms, Input::Request(request.into()));
-    }
-
-    /// Notifies the node that a connection to `listener` has closed, and drops its pending requests.
-    pub(crate) fn disconnected(&mut self, now: u64, epoch_ms: i64, connection: ConnectionId, listener: Listener) {
-        let Some(process) = &mut self.process else { return };
-        let in_flight = process.requests.iter().filter(|(_, (requester, ..))| *requester == connection);
-        let in_flight: Vec<RequestId> = in_flight.map(|(id, _)| *id).collect();
-        process.requests.retain(|_, (requester, ..)| *requester != connection);
-        if !in_flight.is_empty() {
-            self.step(now, epoch_ms, Input::Disconnected(in_flight));
-        }
-        if listener == CONTROLLER {
-            self.step(now, epoch_ms, Input::PeerDisconnected(connection));
-        }
-    }
-
     /// Delivers the response to a call, or `None` if the call failed.
-    pub(crate) fn on_call_response(&mut self, now: u64, epoch_ms: i64, call: CallId, body: Option<ResponseBody>) {
-        let input = body.map_or(Input::PeerResponse(call, None), |body| Input::peer_response(call, Box::new(body)));
-        self.step(now, epoch_ms, input);
+    pub(crate) fn on_call_response(
+        &mut self,
+        now: u64,
+        epoch_ms: i64,
+        (sender, number): (Sender, u64),
+        body: Option<ResponseBody>,
+    ) {
+        match sender {
+            Sender::Engine(link) => {
+                let id = CallId { link, number };
+                let input = body.map_or(Input::PeerResponse(id, None), |body| Input::peer_response(id, Box::new(body)));
+                self.step(now, epoch_ms, [input]);
+            }
+            Sender::Registry(component) => {
+                let result = body.ok_or_else(|| "no response".to_owned());
+                self.with_registry(now, epoch_ms, |service| service.on_response(component, result));
+            }
+        }
     }
 
     pub(crate) fn run_task(&mut self, now: u64, epoch_ms: i64, task: Task) {
         match task {
-            Task::Job(job) => self.run_job(now, *job),
-            Task::Check(ticket, jobs) => {
-                let checked = jobs.iter().map(|job| check(&job.records, &job.rules)).collect();
-                self.schedule_report(now, None, Input::RecordsChecked(ticket, checked));
+            Task::Job(job) => self.execute(*job).into_iter().for_each(|it| self.schedule_report(now, Input::Disk(it))),
+            Task::Queue(owner) => self.run_queue(now, epoch_ms, owner),
+            Task::Flush(group, reports) => self.run_flush(now, epoch_ms, group, reports),
+            Task::Check(checks, tier) => self.run_checks(now, epoch_ms, *checks, tier),
+            Task::RegistryJob(job) => self.run_registry_job(now, *job),
+            Task::RegistryJobFinished(finished) => self.with_registry(now, epoch_ms, |it| it.on_finished(*finished)),
+            Task::PollRegistry => self.poll_registry(now, epoch_ms),
+            Task::FailCall(Sender::Engine(link), number, true) => {
+                self.step(now, epoch_ms, [Input::ConnectionRefused(CallId { link, number })]);
             }
-            Task::Report(input) => self.step(now, epoch_ms, *input),
+            Task::FailCall(sender, number, _) => self.on_call_response(now, epoch_ms, (sender, number), None),
+            Task::Report(input) => self.step(now, epoch_ms, [*input]),
             Task::Step => self.step_inbox(now, epoch_ms),
             Task::Disconnected(connection, listener) => self.disconnected(now, epoch_ms, connection, listener),
             Task::Tick(set) => {
                 if self.process.as_mut().is_some_and(|process| process.tick_at.take_if(|at| *at == set).is_some()) {
-                    self.step(now, epoch_ms, Input::Tick);
+                    self.step(now, epoch_ms, [Input::Tick]);
                 }
             }
             Task::Housekeeping => {
                 let wall = Timestamp::new(wall(now, epoch_ms));
                 let errors =
                     self.process.as_ref().map(|process| process.manager.run_housekeeping(wall)).unwrap_or_default();
-                for error in errors {
-                    self.step(now, epoch_ms, Input::Disk(DiskReport::LogDirFailed(error)));
-                }
+                self.step(now, epoch_ms, errors.into_iter().map(|it| Input::Disk(DiskReport::LogDirFailed(it))));
                 self.tasks.push((now + HOUSEKEEPING_US, Task::Housekeeping));
             }
         }
@@ -457,20 +507,9 @@ impl Machine {
     fn execute_effect(&mut self, now: u64, effect: Effect) {
         let Some(process) = &mut self.process else { return };
         match effect {
-            Effect::Respond(id, response) => {
-                let Some((connection, correlation_id, version)) = process.requests.remove(&id) else { return };
-                let body = match response {
-                    Response::Body(body) => Some(*body),
-                    Response::Close(_) if self.plan.is_cluster() => None,
-                    // A single-node simulation ignores `Close`. For a stopping node this makes no difference, because
-                    // its connections close shortly afterwards. After a failed acks=0 Produce, however, the connection
-                    // stays open, unlike in production.
-                    Response::Close(_) | Response::Silent => return,
-                };
-                self.responses.push(OutgoingResponse { connection, correlation_id, version, body });
-            }
-            Effect::RespondLater(id, response) => self.execute_effect(now, Effect::Respond(id, response.run())),
-            Effect::EncodeSnapshot(job) => self.schedule_report(now, None, job.run()),
+            Effect::Respond(id, response) => self.on_response(now, id, response),
+            Effect::RespondLater(id, response) => self.on_response(now, id, response.run()),
+            Effect::EncodeSnapshot(job) => self.schedule_report(now, job.run()),
             Effect::Ready => {
                 process.is_serving = true;
                 self.became_ready = true;
@@ -490,36 +529,29 @@ impl Machine {
                 self.terminate(self.plan.crash);
                 self.became_stopped = true;
             }
-            // Simulated connections have no authentication or quotas, and there is no audit log.
-            Effect::Denied(_) | Effect::SecurityChanged(_) => {}
+            Effect::SecurityChanged(SecurityChange::Quotas(quotas)) => self.set_quotas(quotas),
+            // Simulated clients have no passwords, and there is no audit log.
+            Effect::Denied(_) | Effect::SecurityChanged(SecurityChange::UserDeleted(_)) => {}
             Effect::IdTaken => unreachable!("simulated nodes have fixed, unique ids"),
             Effect::Call(call) => {
                 self.observe(Observation::of_call(self.at, &call.body));
-                self.calls.push(*call);
+                let Call { id: CallId { link, number }, to, timeout_ms, body } = *call;
+                self.calls.push(OutgoingCall { sender: Sender::Engine(link), number, to, timeout_ms, body });
             }
-            Effect::CheckRecords(ticket, jobs) => {
-                self.tasks.push((now + self.delays.between(5, 400), Task::Check(ticket, jobs)));
+            Effect::CheckRecords(ticket, mut jobs) => {
+                if self.plan.bug == InjectedBug::SchemasAreNotValidated {
+                    jobs.iter_mut().for_each(|job| job.schema_rules = None);
+                }
+                self.schedule_checks(now, PendingChecks::new(ticket, jobs), Tier::Inline);
             }
             Effect::Disk(job) => {
                 if let DiskJob::UpdateHighWatermark(log, to) = job {
                     process.opened.entry(log).and_modify(|opened| opened.node_high_watermark = to);
                 }
-                let delay = self.delays.between(5, 400);
-                let at = match job.ordering_key() {
-                    // As in production, a flush starts after the log's earlier jobs but does not delay the later ones.
-                    Some(log) if self.plan.reorders_flushes(&job) => {
-                        let is_stalled = delay.is_multiple_of(64);
-                        let earliest = process.job_at.get(&log).map_or(now, |last| now.max(*last));
-                        earliest + if is_stalled { delay * 100 } else { delay }
-                    }
-                    Some(log) => {
-                        let last = process.job_at.entry(log).or_insert(0);
-                        *last = (now + delay).max(*last + 1);
-                        *last
-                    }
-                    None => now + delay,
-                };
-                self.tasks.push((at, Task::Job(Box::new(job))));
+                if let DiskJob::Delete(log) = job {
+                    self.deleted_replicas.push((self.at, log, now));
+                }
+                self.queue_job(now, job);
             }
         }
     }

@@ -69,7 +69,7 @@ impl LogHistory {
         self.flushed.remove(&log);
     }
 
-    /// Drops what is known about a log whose files were damaged on purpose.
+    /// Drops what is known about a log whose files were deleted, or damaged on purpose.
     pub(super) fn forget(&mut self, log: LogId) {
         self.before_restart.remove(&log);
         self.flushed.remove(&log);

@@ -1,11 +1,10 @@
 //! Steps the node. As in production, the inputs that arrive during a step are handled together in the next one.
 
+use ottla_engine::Input;
 use ottla_engine::event::{Event, EventKind};
 use ottla_engine::metadata::MetadataEventKind;
-use ottla_engine::{Input, Mono, Now};
-use ottla_protocol::ids::Timestamp;
 
-use super::{Machine, Task, wall};
+use super::{Machine, Task};
 use crate::checkers::Anomaly;
 use crate::simulation::Observation;
 
@@ -15,15 +14,18 @@ const SLOW_STEP_ONE_IN: u64 = 100;
 const SLOW_STEP_FACTOR: u64 = 20;
 
 impl Machine {
-    /// Passes an input to the node, or queues it if the node is busy.
-    pub(super) fn step(&mut self, now: u64, epoch_ms: i64, input: Input) {
+    /// Passes inputs to the node, or queues them if the node is busy.
+    pub(super) fn step(&mut self, now: u64, epoch_ms: i64, inputs: impl IntoIterator<Item = Input>) {
         let Some(process) = &mut self.process else { return };
-        process.inbox.push(input);
-        match process.inbox.len() {
-            1 if now >= process.busy_until => self.step_inbox(now, epoch_ms),
-            1 => self.tasks.push((process.busy_until, Task::Step)),
-            _ => {}
+        let is_scheduled = !process.inbox.is_empty();
+        process.inbox.extend(inputs);
+        if is_scheduled || process.inbox.is_empty() {
+            return;
         }
+        if now < process.busy_until {
+            return self.tasks.push((process.busy_until, Task::Step));
+        }
+        self.step_inbox(now, epoch_ms);
     }
 
     /// Passes all queued inputs to the node in one step, and executes the effects.
@@ -31,9 +33,9 @@ impl Machine {
         let Some(process) = &mut self.process else { return };
         let stretch = if self.step_times.chance(1, SLOW_STEP_ONE_IN) { SLOW_STEP_FACTOR } else { 1 };
         process.busy_until = now + self.step_times.below(self.plan.max_step_us + 1) * stretch;
-        self.disk.set_now(Timestamp::new(wall(now, epoch_ms)));
-        let clock =
-            Now { mono: Mono::from_micros(now - process.started_at), wall: Timestamp::new(wall(now, epoch_ms)) };
+        let clock = process.now(now, epoch_ms);
+        self.disk.set_now(clock.wall);
+        process.inbox.iter().for_each(|input| process.log_queues.on_input(input));
         let mut effects = Vec::new();
         let mut events: Vec<Event> = Vec::new();
         // Scan for lost wakeups only on ticks and requests. That is enough, because a lost wakeup remains detectable

@@ -5,12 +5,9 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use ottla_protocol::messages::{
-    AlterPartitionReassignmentsRequest, DeleteRecordsRequest, ElectLeadersRequest, ProduceRequest,
-};
+use ottla_protocol::messages::{DeleteRecordsRequest, ElectLeadersRequest, ProduceRequest};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 use ottla_storage::CrashKind;
 
@@ -64,7 +61,7 @@ impl Simulation {
     }
 
     pub(super) fn with_replicas_apart_from_controller(mut self) -> Self {
-        self.reassign([2, 3, 4]);
+        self.reassign(self.log(), &[2, 3, 4].map(NodeId::new));
         self.run_until("the reassignment completes", |sim| {
             sim.metadata.partition(sim.log()).unwrap().replicas == [2, 3, 4].map(NodeId::new)
         });
@@ -139,16 +136,6 @@ impl Simulation {
             let power_loss = CrashKind::Power { reorders_dir_entries: false };
             self.crash_as(at, if at == loses_power { power_loss } else { CrashKind::Process });
         }
-    }
-
-    fn reassign(&mut self, to: [i32; 3]) {
-        let partition = ReassignablePartition { replicas: Some(to.to_vec()), ..Default::default() };
-        let name = self.topics[0].name.to_string();
-        let topics = vec![ReassignableTopic { name, partitions: vec![partition], ..Default::default() }];
-        self.send_setup_request(
-            0,
-            AlterPartitionReassignmentsRequest { topics, timeout_ms: 10_000, ..Default::default() }.into(),
-        );
     }
 }
 
@@ -384,7 +371,7 @@ fn reassignment_completes_while_nodes_crash() {
         let replicas = sim.metadata.partition(sim.log()).unwrap().replicas.clone();
         let newcomer = (1..=4).map(NodeId::new).find(|node| !replicas.contains(node)).unwrap();
         let target = [newcomer, replicas[1], replicas[2]];
-        sim.reassign(target.map(NodeId::get));
+        sim.reassign(sim.log(), &target);
         sim.run_until("the reassignment starts", |sim| {
             let partition = sim.metadata.partition(sim.log()).unwrap();
             partition.replicas.contains(&newcomer)
@@ -433,7 +420,7 @@ fn records_deleted_inside_a_batch_stay_deleted_on_a_new_replica() {
         let replicas = sim.metadata.partition(log).unwrap().replicas.clone();
         let newcomer = sim.machines.iter().position(|machine| !replicas.contains(&machine.node_id())).unwrap();
         let kept = replicas.iter().filter(|node| **node != sim.machines[leader].node_id()).collect::<Vec<_>>();
-        sim.reassign([sim.machines[newcomer].node_id(), *kept[0], *kept[1]].map(NodeId::get));
+        sim.reassign(sim.log(), &[sim.machines[newcomer].node_id(), *kept[0], *kept[1]]);
         sim.run_until("the new replica leads", |sim| sim.leader() == Some(newcomer));
         assert_eq!(sim.machines[newcomer].start_of(log), Some(start));
         sim.await_convergence();

@@ -10,9 +10,6 @@
 //!
 //! Any other frame, and any failure, closes the connection.
 
-use std::net::IpAddr;
-use std::sync::Arc;
-
 use bytes::{BufMut as _, Bytes, BytesMut};
 use ottla_access::Principal;
 use ottla_engine::api::illegal_sasl_state;
@@ -24,9 +21,8 @@ use ottla_protocol::wire::Chunk;
 use ottla_sasl::Mechanism;
 use ottla_sasl::server::{Identity, ServerConfig, ServerSession, Step};
 
-use super::Net;
-use crate::frame::Frame;
-use crate::security::ListenerSecurity;
+use super::admission::Cost;
+use super::pipeline::api_of;
 
 /// The minimum time between re-authentications. As in Kafka, a handshake within this interval is an error.
 const MIN_REAUTHENTICATION_INTERVAL_MS: i64 = 1000;
@@ -35,9 +31,8 @@ const MIN_REAUTHENTICATION_INTERVAL_MS: i64 = 1000;
 const MAX_DECODED_BYTES: usize = 1024 * 1024;
 
 /// Authenticates one connection on a SASL listener.
-pub(super) struct Authentication {
-    listener: Arc<ListenerSecurity>,
-    address: IpAddr,
+pub struct Authentication {
+    timeout_ms: u32,
     state: State,
     /// The result of the first authentication, which a re-authentication must not change.
     first: Option<(Mechanism, Principal)>,
@@ -54,85 +49,123 @@ enum State {
 
 /// What to do after a frame.
 #[derive(Debug, Default)]
-pub(super) struct Outcome {
-    pub(super) response: Option<EncodedFrame>,
+pub struct Outcome {
+    /// The response to send.
+    pub response: Option<EncodedFrame>,
     /// Set if the client has just authenticated.
-    pub(super) authenticated: Option<(Mechanism, Principal)>,
+    pub authenticated: Option<(Mechanism, Principal)>,
     /// Set if the connection must be closed once the response is sent.
-    pub(super) failure: Option<String>,
+    pub failure: Option<Failure>,
+}
+
+/// Why a connection must be closed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Failure {
+    /// The client has broken the protocol. The driver must write this to the audit log.
+    Violation(String),
+    /// The credentials were wrong, or the session has expired.
+    Rejected(String),
+}
+
+/// The result of [`Authentication::handle`].
+pub enum Action {
+    /// The frame has been handled.
+    Done(Outcome),
+    /// The driver must pass the message to the session, which may take long, and then call
+    /// [`Authentication::on_verified`].
+    Verify(Box<ServerSession>, Bytes, Exchange),
+}
+
+/// A SASL message that is being verified.
+#[derive(Debug)]
+pub struct Exchange {
+    /// The mechanism of the session.
+    pub mechanism: Mechanism,
+    /// `None` after SaslHandshake v0, where messages have no request header.
+    header: Option<RequestHeader>,
 }
 
 impl Outcome {
-    fn failed(reason: impl Into<String>) -> Self {
-        Self { failure: Some(reason.into()), ..Self::default() }
-    }
-
     fn respond(header: &RequestHeader, body: impl Into<ResponseBody>) -> Self {
         match encode_response(header.correlation_id, header.version, &body.into()) {
             Ok(frame) => Self { response: Some(frame), ..Self::default() },
-            Err(error) => Self::failed(format!("cannot encode the response: {error}")),
+            Err(error) => Self::default().and_reject(format!("cannot encode the response: {error}")),
         }
     }
 
-    fn and_fail(self, reason: impl Into<String>) -> Self {
-        Self { failure: Some(reason.into()), ..self }
+    fn and_fail(self, violation: impl Into<String>) -> Self {
+        Self { failure: Some(Failure::Violation(violation.into())), ..self }
+    }
+
+    fn and_reject(self, reason: impl Into<String>) -> Self {
+        Self { failure: Some(Failure::Rejected(reason.into())), ..self }
     }
 }
 
 impl Authentication {
-    pub(super) const fn new(listener: Arc<ListenerSecurity>, address: IpAddr, deadline: Mono) -> Self {
+    /// The client must authenticate by `deadline`, and complete each re-authentication within `timeout_ms`.
+    #[must_use]
+    pub const fn new(deadline: Mono, timeout_ms: u32) -> Self {
         let (state, may_reauthenticate_at) = (State::Unauthenticated, Mono::from_micros(0));
-        Self { listener, address, state, first: None, deadline: Some(deadline), may_reauthenticate_at }
+        Self { timeout_ms, state, first: None, deadline: Some(deadline), may_reauthenticate_at }
     }
 
     /// Returns when the connection must be closed unless it has authenticated.
-    pub(super) const fn deadline(&self) -> Option<Mono> {
+    #[must_use]
+    pub const fn deadline(&self) -> Option<Mono> {
         self.deadline
     }
 
-    /// Returns whether a frame must go to [`Self::handle`] instead of the core.
-    pub(super) fn intercepts(&self, frame: &Frame, net: &Net) -> bool {
-        let is = |api: ApiKey| frame.api_key() == Some(api.code());
+    /// Returns the principal of the first authentication.
+    #[must_use]
+    pub fn principal(&self) -> Option<&Principal> {
+        self.first.as_ref().map(|(_, principal)| principal)
+    }
+
+    /// Returns whether a frame must go to [`Self::handle`] instead of the engine.
+    pub fn intercepts(&self, frame: &[u8], cost: Cost, clock: impl FnOnce() -> Mono) -> bool {
         match self.state {
-            State::Unauthenticated => !is(ApiKey::ApiVersions) || super::request::is_expensive(frame),
+            State::Unauthenticated => api_of(frame) != Some(ApiKey::ApiVersions) || cost != Cost::Cheap,
             State::Exchanging { .. } => true,
             State::Authenticated { expires_at: None } => false,
             State::Authenticated { expires_at: Some(expires_at) } => {
-                let now = net.clock.mono();
-                now >= expires_at || (is(ApiKey::SaslHandshake) && now >= self.may_reauthenticate_at)
+                let now = clock();
+                now >= expires_at || (api_of(frame) == Some(ApiKey::SaslHandshake) && now >= self.may_reauthenticate_at)
             }
         }
     }
 
-    /// Handles an intercepted frame. If this is cancelled, the connection must be closed.
-    pub(super) async fn handle(&mut self, frame: Bytes, net: &Net) -> Outcome {
+    /// Handles an intercepted frame. Until a resulting [`Action::Verify`] has succeeded, the connection counts as
+    /// unauthenticated.
+    pub fn handle(&mut self, frame: Bytes, config: &ServerConfig, now: Mono) -> Action {
         let state = std::mem::replace(&mut self.state, State::Unauthenticated);
         if let State::Exchanging { mechanism, session, is_framed: false } = state {
-            return self.exchange(mechanism, session, None, frame, net).await;
+            return Action::Verify(session, frame, Exchange { mechanism, header: None });
         }
-        let api = frame.first_chunk().and_then(|key| ApiKey::from_code(i16::from_be_bytes(*key)));
-        let api = api.map_or("an unknown request", ApiKey::name);
+        let api = api_of(&frame).map_or("an unknown request", ApiKey::name);
         let request = decode_supported_request(frame, &|_| true, Some(MAX_DECODED_BYTES)).ok();
-        match (state, request.map(|DecodedRequest { header, body, .. }| (header, body))) {
+        Action::Done(match (state, request.map(|DecodedRequest { header, body, .. }| (header, body))) {
             (State::Exchanging { mechanism, session, .. }, Some((header, RequestBody::SaslAuthenticate(body)))) => {
-                self.exchange(mechanism, session, Some(header), body.auth_bytes, net).await
+                return Action::Verify(session, body.auth_bytes, Exchange { mechanism, header: Some(header) });
             }
             (State::Exchanging { .. }, Some((header, body))) => {
                 let response = illegal_sasl_state(&body, header.version);
                 let outcome = response.map(|body| Outcome::respond(&header, body)).unwrap_or_default();
-                outcome.and_fail(self.audit(net, format!("received {api} instead of SaslAuthenticate")))
+                outcome.and_fail(format!("received {api} instead of SaslAuthenticate"))
             }
-            (_, Some((header, RequestBody::SaslHandshake(body)))) => self.handshake(&header, &body.mechanism, net),
-            (State::Authenticated { .. }, _) => Outcome::failed("the SASL session expired without re-authentication"),
-            (State::Unauthenticated | State::Exchanging { .. }, _) => Outcome::failed(self.audit(
-                net,
-                format!("received {api} before SASL authentication; check the client's security.protocol"),
-            )),
-        }
+            (_, Some((header, RequestBody::SaslHandshake(body)))) => {
+                self.handshake(&header, &body.mechanism, config, now)
+            }
+            (State::Authenticated { .. }, _) => {
+                Outcome::default().and_reject("the SASL session expired without re-authentication")
+            }
+            (State::Unauthenticated | State::Exchanging { .. }, _) => Outcome::default()
+                .and_fail(format!("received {api} before SASL authentication; check the client's security.protocol")),
+        })
     }
 
-    fn handshake(&mut self, header: &RequestHeader, name: &str, net: &Net) -> Outcome {
-        let enabled = self.config().mechanisms();
+    fn handshake(&mut self, header: &RequestHeader, name: &str, config: &ServerConfig, now: Mono) -> Outcome {
+        let enabled = config.mechanisms();
         let respond = |code: ErrorCode| {
             let mechanisms = enabled.iter().map(|mechanism| mechanism.name().to_owned()).collect();
             Outcome::respond(
@@ -141,33 +174,30 @@ impl Authentication {
             )
         };
         let Some(&mechanism) = enabled.iter().find(|mechanism| mechanism.name() == name) else {
-            let reason = self.audit(net, format!("the SASL mechanism {name:.32} is not enabled"));
+            let reason = format!("the SASL mechanism {name:.32} is not enabled");
             return respond(ErrorCode::UnsupportedSaslMechanism).and_fail(reason);
         };
         let outcome = respond(ErrorCode::None);
         if let Some((first, _)) = &self.first {
             if *first != mechanism {
-                return outcome.and_fail(self.audit(net, "a re-authentication changed the SASL mechanism".into()));
+                return outcome.and_fail("a re-authentication changed the SASL mechanism");
             }
-            let now = net.clock.mono();
             self.may_reauthenticate_at = now.plus_ms(MIN_REAUTHENTICATION_INTERVAL_MS);
-            self.deadline = Some(now.plus_ms(net.limits.authentication_timeout_ms.into()));
+            self.deadline = Some(now.plus_ms(self.timeout_ms.into()));
         }
         let session = Box::new(ServerSession::new(mechanism));
         self.state = State::Exchanging { mechanism, session, is_framed: header.version >= 1 };
         outcome
     }
 
-    /// Processes one SASL message. `header` is `None` after SaslHandshake v0, where messages have no request header.
-    async fn exchange(
+    /// Continues after an [`Action::Verify`], with the session and the step that it has taken.
+    pub fn on_verified(
         &mut self,
-        mechanism: Mechanism,
-        session: Box<ServerSession>,
-        header: Option<RequestHeader>,
-        message: Bytes,
-        net: &Net,
+        Exchange { mechanism, header }: Exchange,
+        (session, step): (ServerSession, Step),
+        config: &ServerConfig,
+        now: Now,
     ) -> Outcome {
-        let (session, step) = self.listener.sasl_step(*session, mechanism, message, self.address).await;
         let respond = |message: Vec<u8>, session_lifetime_ms| {
             let Some(header) = &header else { return bare_message(&message) };
             let (auth_bytes, error_message) = (message.into(), None);
@@ -181,37 +211,30 @@ impl Authentication {
                 respond(message, 0)
             }
             Step::Success(_, identity) if self.first.as_ref().is_some_and(|(_, it)| *it != identity.principal) => {
-                let reason = self.audit(net, "a re-authentication changed the principal".into());
-                rejection(header.as_ref(), mechanism).and_fail(reason)
+                rejection(header.as_ref(), mechanism).and_fail("a re-authentication changed the principal")
             }
             Step::Success(message, identity) => {
-                let lifetime_ms = self.begin_session(mechanism, identity, net.clock.now());
+                let lifetime_ms = self.begin_session(mechanism, identity, config, now);
                 Outcome { authenticated: self.first.clone(), ..respond(message, lifetime_ms.unwrap_or(0)) }
             }
-            Step::Failure(_) => rejection(header.as_ref(), mechanism).and_fail("invalid credentials"),
+            Step::Failure(_) => rejection(header.as_ref(), mechanism).and_reject("invalid credentials"),
         }
     }
 
     /// Returns the session's lifetime in ms, if it has one.
-    fn begin_session(&mut self, mechanism: Mechanism, identity: Identity, now: Now) -> Option<i64> {
+    fn begin_session(
+        &mut self,
+        mechanism: Mechanism,
+        identity: Identity,
+        config: &ServerConfig,
+        now: Now,
+    ) -> Option<i64> {
         let remaining_ms = identity.expires_at_ms.map(|at| at.saturating_sub(now.wall.get()));
         // Use at least 1 ms, because clients interpret a lifetime of 0 as a session that never expires.
-        let lifetime_ms =
-            remaining_ms.into_iter().chain(self.config().max_session_ms(mechanism)).min().map(|ms| ms.max(1));
+        let lifetime_ms = remaining_ms.into_iter().chain(config.max_session_ms(mechanism)).min().map(|ms| ms.max(1));
         self.state = State::Authenticated { expires_at: lifetime_ms.map(|ms| now.mono.plus_ms(ms)) };
         (self.first, self.deadline) = (Some((mechanism, identity.principal)), None);
         lifetime_ms
-    }
-
-    /// Writes a failure to the audit log, and returns its reason.
-    pub(super) fn audit(&self, net: &Net, reason: String) -> String {
-        let user = self.first.as_ref().map(|(_, principal)| principal.name());
-        net.security.audit().authentication_failed(&self.listener.name, self.address, user, &reason);
-        reason
-    }
-
-    fn config(&self) -> &ServerConfig {
-        self.listener.sasl().expect("only connections on a SASL listener authenticate")
     }
 }
 

@@ -16,34 +16,33 @@ use ottla_engine::input::Request;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 use parking_lot::Mutex;
 
-use crate::driver::Clock;
-
 /// As in Kafka, the request and connection rate quotas delay a client by at most this long at a time.
 const MAX_SHORT_DELAY_MS: u32 = 1000;
 
 /// The quotas of a node, and the usage of its clients.
 #[derive(Debug)]
-pub(super) struct QuotaManager {
-    clock: Clock,
+pub struct QuotaManager {
     /// The version of the current quotas, or 0 if there are none. If there are no quotas, checking a request takes just
     /// one atomic load of this field.
     generation: AtomicU64,
     quotas: Mutex<(u64, Arc<Quotas>)>,
     throttler: Mutex<Throttler>,
-    pub(super) throttled_requests: AtomicU64,
-    pub(super) throttle_time_ms: AtomicU64,
-    pub(super) throttled_connections: AtomicU64,
+    /// The number of requests that completed while their connection was muted.
+    pub throttled_requests: AtomicU64,
+    /// The sum of the throttle times of those requests.
+    pub throttle_time_ms: AtomicU64,
+    /// The number of connections that a connection rate quota has delayed or closed.
+    pub throttled_connections: AtomicU64,
 }
 
 /// The quota state of one connection.
 #[derive(Debug, Default)]
-pub(super) struct Throttle {
+pub struct Throttle {
     /// The limits of the most recent request.
     limits: Mutex<Option<Arc<ClientLimits>>>,
     /// When the connection is unmuted, in microseconds since startup, or 0 if it has not been muted under the current
     /// quotas.
     muted_until: AtomicU64,
-    /// Whether a request quota applies, so that the connection must report its busy time.
     is_timed: AtomicBool,
     /// The busy time that has not been charged yet.
     busy_micros: AtomicU64,
@@ -60,16 +59,15 @@ struct ClientLimits {
 
 /// Charges one request to its client's quotas.
 #[derive(Debug)]
-pub(super) struct Meter {
+pub struct Meter {
     manager: Arc<QuotaManager>,
     limits: Arc<ClientLimits>,
     is_inter_broker: bool,
 }
 
 impl QuotaManager {
-    pub(super) fn new(clock: Clock, burst_seconds: u32) -> Arc<Self> {
+    pub(super) fn new(burst_seconds: u32) -> Arc<Self> {
         Arc::new(Self {
-            clock,
             generation: AtomicU64::new(0),
             quotas: Mutex::default(),
             throttler: Mutex::new(Throttler::new(burst_seconds.into())),
@@ -79,21 +77,24 @@ impl QuotaManager {
         })
     }
 
-    pub(super) fn set_quotas(&self, quotas: Arc<Quotas>) {
+    /// Replaces the quotas. The caller must then [reset](Throttle::reset) every connection.
+    pub fn set_quotas(&self, quotas: Arc<Quotas>) {
         let mut current = self.quotas.lock();
         *current = (current.0 + 1, quotas);
         self.generation.store(if current.1.is_empty() { 0 } else { current.0 }, Ordering::Release);
     }
 
-    /// Charges a new connection to its address. If the quota is exceeded, returns how long to wait before closing the
-    /// connection.
-    pub(super) fn admit_connection(&self, address: IpAddr) -> Result<(), Duration> {
+    /// Charges a new connection to its address.
+    ///
+    /// # Errors
+    /// The quota is exceeded. The caller must wait for this long, and then close the connection.
+    pub fn admit_connection(&self, address: IpAddr, now: Mono) -> Result<(), Duration> {
         let Some(limit) = self.quotas.lock().1.for_ip(address) else { return Ok(()) };
-        match self.charge(&limit, 1.0) {
+        match self.charge(&limit, 1.0, now) {
             0 => Ok(()),
             delay_ms => {
                 // Refund the charge for a rejected connection, so that a retrying client eventually succeeds.
-                self.record(&limit, -1.0);
+                self.record(&limit, -1.0, now);
                 self.throttled_connections.fetch_add(1, Ordering::Relaxed);
                 Err(Duration::from_millis(delay_ms.min(MAX_SHORT_DELAY_MS).into()))
             }
@@ -108,6 +109,7 @@ impl QuotaManager {
         throttle: &Throttle,
         request: &mut Request,
         size_bytes: usize,
+        clock: impl FnOnce() -> Mono,
     ) -> Option<Meter> {
         let generation = self.generation.load(Ordering::Acquire);
         // ApiVersions is exempt. It precedes authentication, so it would otherwise count against a quota that all new
@@ -118,16 +120,16 @@ impl QuotaManager {
         {
             return None;
         }
-        let is_inter_broker = is_inter_broker_request(request);
+        let (is_inter_broker, now) = (is_inter_broker_request(request), clock());
         let limits = self.limits(throttle, request, generation);
         if let (RequestBody::Produce(_), Some(limit)) = (&request.body, &limits.produce) {
-            throttle.mute(self.clock.mono(), self.charge(limit, size_bytes as f64));
+            throttle.mute(now, self.charge(limit, size_bytes as f64, now));
         }
         if let (RequestBody::Fetch(fetch), Some(limit), false) = (&mut request.body, &limits.fetch, is_inter_broker) {
             // Cap the response size so that the resulting throttle time is about a second at most. The consumer still
             // makes progress, because a Fetch returns its first batch even if it exceeds the limit.
             #[expect(clippy::cast_possible_truncation, reason = "the cast saturates, as intended")]
-            let affordable_bytes = (self.record(limit, 0.0) + limit.rate) as i32;
+            let affordable_bytes = (self.record(limit, 0.0, now) + limit.rate) as i32;
             fetch.max_bytes = fetch.max_bytes.min(affordable_bytes.max(1));
         }
         Some(Meter { manager: Arc::clone(self), limits, is_inter_broker })
@@ -153,35 +155,34 @@ impl QuotaManager {
     }
 
     /// Records usage, and returns the resulting delay in ms.
-    fn charge(&self, limit: &Limit, amount: f64) -> u32 {
-        TokenBucket::delay_ms(self.record(limit, amount), limit.rate)
+    fn charge(&self, limit: &Limit, amount: f64, now: Mono) -> u32 {
+        TokenBucket::delay_ms(self.record(limit, amount, now), limit.rate)
     }
 
-    fn record(&self, limit: &Limit, amount: f64) -> f64 {
-        self.throttler.lock().record(limit, amount, self.clock.mono().as_micros())
+    fn record(&self, limit: &Limit, amount: f64, now: Mono) -> f64 {
+        self.throttler.lock().record(limit, amount, now.as_micros())
     }
 }
 
 impl Meter {
     /// Charges the response, mutes the connection if needed, and sets the response's throttle time.
-    pub(super) fn finish(self, throttle: &Throttle, response: &mut Response) {
+    pub fn finish(self, throttle: &Throttle, response: &mut Response, now: Mono) {
         let Self { manager, limits, is_inter_broker } = self;
         if is_inter_broker && !matches!(response, Response::Body(body) if is_inter_node_denial(body)) {
             return throttle.busy_micros.store(0, Ordering::Relaxed);
         }
         let mut delay_ms = limits.request.as_ref().map_or(0, |limit| {
             let percent_seconds = throttle.busy_micros.swap(0, Ordering::Relaxed) as f64 / 1e4;
-            manager.charge(limit, percent_seconds).min(MAX_SHORT_DELAY_MS)
+            manager.charge(limit, percent_seconds, now).min(MAX_SHORT_DELAY_MS)
         });
         if let Response::Body(body) = response {
             // Keep any throttle time that the controller has already set for the controller mutation quota.
             delay_ms = delay_ms.max(body.throttle_time_ms());
             if let (ResponseBody::Fetch(fetch), Some(limit)) = (&**body, &limits.fetch) {
                 let records = fetch.responses.iter().flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref());
-                delay_ms = delay_ms.max(manager.charge(limit, records.map(|it| it.size_bytes() as f64).sum()));
+                delay_ms = delay_ms.max(manager.charge(limit, records.map(|it| it.size_bytes() as f64).sum(), now));
             }
         }
-        let now = manager.clock.mono();
         throttle.mute(now, delay_ms);
         let remaining_ms = throttle.muted_until.load(Ordering::Relaxed).saturating_sub(now.as_micros()).div_ceil(1000);
         if remaining_ms > 0 {
@@ -195,25 +196,26 @@ impl Meter {
 }
 
 impl Throttle {
-    /// Returns when the connection is unmuted, or `None` if it is not muted.
-    pub(super) fn muted_until(&self, clock: &Clock) -> Option<Mono> {
+    /// Returns when the connection is unmuted, or `None` if it is not muted. The clock is rarely read.
+    pub fn muted_until(&self, clock: impl FnOnce() -> Mono) -> Option<Mono> {
         let until = self.muted_until.load(Ordering::Relaxed);
-        (until != 0 && until > clock.mono().as_micros()).then(|| Mono::from_micros(until))
+        (until != 0 && until > clock().as_micros()).then(|| Mono::from_micros(until))
     }
 
     /// Forgets everything that was derived from the previous quotas. Returns whether the connection may have been
-    /// muted, in which case its task must be woken.
-    pub(super) fn reset(&self) -> bool {
+    /// muted, in which case the driver must look at it again.
+    pub fn reset(&self) -> bool {
         self.is_timed.store(false, Ordering::Relaxed);
         self.muted_until.swap(0, Ordering::Relaxed) != 0
     }
 
-    pub(super) fn is_timed(&self) -> bool {
+    /// Returns whether a request quota applies, so that the driver must report the connection's busy time.
+    pub fn is_timed(&self) -> bool {
         self.is_timed.load(Ordering::Relaxed)
     }
 
     /// Records time that a network thread spent on this connection.
-    pub(super) fn add_busy_time(&self, time: Duration) {
+    pub fn add_busy_time(&self, time: Duration) {
         self.busy_micros.fetch_add(u64::try_from(time.as_micros()).unwrap_or_default(), Ordering::Relaxed);
     }
 

@@ -1,0 +1,17 @@
+//! What a node does around its engine, without I/O. The production driver and the simulator both run this code.
+//!
+//! Nothing here opens a socket, starts a thread or reads a clock. The types that a driver may share between its threads
+//! have their own locks, so that connections do not contend for the engine's.
+#![forbid(unsafe_code)]
+#![warn(missing_docs)]
+
+pub mod connection;
+pub mod disk;
+mod inbox;
+pub mod registry;
+pub mod validation;
+
+// The model checks in `tests/locking.rs` substitute their own lock.
+use parking_lot::Mutex;
+
+pub use inbox::Inbox;

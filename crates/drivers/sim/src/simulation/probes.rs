@@ -1,0 +1,97 @@
+//! Requests that the simulation itself sends to a node. They bypass the network and the history, and each has a
+//! connection of its own.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_access::Principal;
+use ottla_engine::input::ConnectionId;
+use ottla_protocol::frame::{RequestHeader, encode_request};
+use ottla_protocol::messages::{RequestBody, ResponseBody};
+
+use super::connections::origin;
+use super::machine::{ADMIN, CLIENTS};
+use super::{ScheduledEvent, Simulation};
+
+/// The mean interval of the probes in the work phase, in µs.
+const INTERVAL_US: u64 = 250_000;
+
+/// What to do with the response to a probe.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Purpose {
+    /// The setup continues. Responses to other requests than those of the setup are ignored.
+    Setup,
+    /// The request must be denied.
+    Intrusion,
+    /// A record was produced at this time, with a schema that is registered or not.
+    Validation { sent_at: u64, is_registered: bool },
+}
+
+/// The probes that have no response yet.
+#[derive(Debug, Default)]
+pub(super) struct Probes {
+    pending: BTreeMap<ConnectionId, (usize, Purpose)>,
+    sent: u64,
+}
+
+impl Simulation {
+    /// Sends a request as a super user.
+    pub(super) fn send_to(&mut self, at: usize, version: i16, body: RequestBody) {
+        self.probe(at, ADMIN, Purpose::Setup, version, &body);
+    }
+
+    pub(super) fn probe(&mut self, at: usize, user: &str, purpose: Purpose, version: i16, body: &RequestBody) {
+        let Some(machine) = self.machines.get_mut(at).filter(|machine| machine.is_running()) else { return };
+        let id = ConnectionId(u64::MAX - self.probes.sent);
+        self.probes.sent += 1;
+        self.probes.pending.insert(id, (at, purpose));
+        let header = RequestHeader { api_key: body.api_key(), version, correlation_id: 0, client_id: None };
+        let frame = encode_request(&header, body).expect("the request is valid for its version").to_bytes().slice(4..);
+        let origin = origin(id, Arc::from("client"), Principal::user(user), at, CLIENTS);
+        let received = machine.decode(CLIENTS, &origin, &frame).expect("an encoded request can be decoded");
+        machine.on_request(self.now, self.epoch_ms, received);
+    }
+
+    /// Returns false if `id` is not the connection of a probe.
+    pub(super) fn on_probe_response(&mut self, id: ConnectionId, body: Option<&ResponseBody>) -> bool {
+        let Some((at, purpose)) = self.probes.pending.remove(&id) else { return false };
+        self.machines[at].disconnected(self.now, self.epoch_ms, id, CLIENTS);
+        match (purpose, body) {
+            (_, None) => {}
+            (Purpose::Setup, Some(body)) => self.on_setup_response(body),
+            (Purpose::Intrusion, Some(body)) => self.check_intrusion(at, body),
+            (Purpose::Validation { sent_at, is_registered }, Some(body)) => {
+                self.check_validation(at, sent_at, is_registered, body);
+            }
+        }
+        true
+    }
+
+    /// Sends the probes that the plan calls for, and schedules the next call.
+    pub(super) fn on_probe_timer(&mut self) {
+        if self.is_draining || !(self.plan.has_acls || self.plan.validates_schemas || self.plan.reassigns) {
+            return;
+        }
+        self.queue.push(self.now + self.probe_random.below(2 * INTERVAL_US), ScheduledEvent::Probe);
+        if self.plan.has_acls {
+            self.intrude();
+        }
+        if self.plan.validates_schemas {
+            self.register_schemas();
+        }
+        if self.plan.reassigns {
+            self.maybe_reassign();
+        }
+    }
+
+    /// Returns whether a machine would process a client's request now.
+    pub(super) fn is_reachable(&self, at: usize) -> bool {
+        self.machines[at].accepts_requests(CLIENTS) && !self.pauses.is_paused(at)
+    }
+
+    /// Picks a machine that would process a client's request now.
+    pub(super) fn pick_reachable(&mut self) -> Option<usize> {
+        let reachable: Vec<usize> = (0..self.machines.len()).filter(|at| self.is_reachable(*at)).collect();
+        (!reachable.is_empty()).then(|| *self.probe_random.pick(&reachable))
+    }
+}

@@ -1,0 +1,77 @@
+//! Moves replicas to brokers that have none, while the clients and the faults continue.
+//!
+//! Half of the moves are undone as soon as they have completed. The first broker's flushes stall meanwhile, so that it
+//! gets the partition back while a flush of the deleted replica is still running.
+
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::AlterPartitionReassignmentsRequest;
+use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+
+use super::Simulation;
+use crate::history::{FaultWindow, MachineFault};
+
+/// The longest time for which flushes stall, in µs.
+const STALL_MAX_US: u64 = 4_000_000;
+
+/// A move that will be undone.
+#[derive(Debug)]
+pub(super) struct Move {
+    log: LogId,
+    from: Vec<NodeId>,
+    /// The broker that loses its replica.
+    source: NodeId,
+    /// When to give up waiting for the move.
+    until: u64,
+}
+
+impl Simulation {
+    pub(super) fn maybe_reassign(&mut self) {
+        let is_over = |it: &mut Move| {
+            self.now > it.until || self.metadata.partition(it.log).is_none_or(|now| !now.replicas.contains(&it.source))
+        };
+        if let Some(Move { log, from, .. }) = self.undone_move.take_if(is_over) {
+            return self.reassign(log, &from);
+        }
+        let planned = self.metadata.partitions().filter(|(_, topic, _)| self.plan.topic(topic).is_some());
+        let partitions: Vec<_> = planned.map(|(log, _, partition)| (log, partition.replicas.to_vec())).collect();
+        if self.undone_move.is_some() || partitions.is_empty() || !self.probe_random.chance(1, 4) {
+            return;
+        }
+        let (log, from) = self.probe_random.pick(&partitions).clone();
+        let Some(target) = self.machines.iter().map(|it| it.node_id()).find(|node| !from.contains(node)) else {
+            return;
+        };
+        let source = *self.probe_random.pick(&from);
+        let to: Vec<NodeId> = from.iter().map(|node| if *node == source { target } else { *node }).collect();
+        self.reassign(log, &to);
+        if self.probe_random.chance(1, 2) {
+            let machine = self.machines.iter().position(|it| it.node_id() == source).expect("replicas are on machines");
+            let until = self.now + self.probe_random.below(STALL_MAX_US);
+            self.machines[machine].stall_flushes(self.now, until);
+            self.history.fault_windows.push(FaultWindow {
+                machine,
+                kind: MachineFault::FlushesStalled,
+                from: self.now,
+                until,
+            });
+            self.undone_move = Some(Move { log, from, source, until });
+        }
+    }
+
+    /// Asks any node to move a partition to these brokers.
+    pub(super) fn reassign(&mut self, log: LogId, to: &[NodeId]) {
+        let name = self.metadata.partitions().find(|(other, ..)| *other == log).map(|(_, name, _)| name.to_owned());
+        let Some((name, at)) = name.zip(self.pick_reachable()) else { return };
+        self.history.reassigned.push(log);
+        let replicas = Some(to.iter().map(|node| node.get()).collect());
+        let partitions =
+            vec![ReassignablePartition { partition_index: log.partition.get(), replicas, ..Default::default() }];
+        let topics = vec![ReassignableTopic { name, partitions, ..Default::default() }];
+        self.send_to(
+            at,
+            0,
+            AlterPartitionReassignmentsRequest { topics, timeout_ms: 10_000, ..Default::default() }.into(),
+        );
+    }
+}
