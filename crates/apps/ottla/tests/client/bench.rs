@@ -1,6 +1,7 @@
 //! `ottla bench`.
 
-use crate::harness::{Cluster, Signal, eventually};
+use crate::harness::Signal;
+use crate::testkit::{Cluster, eventually};
 
 #[test]
 fn benchmarks_report_record_counts_and_ascending_percentiles() {

@@ -1,12 +1,9 @@
 //! `ottla console`. With an external cluster, this is the console's smoke test against Apache Kafka.
 
-#[path = "../node/console/harness.rs"]
-mod api;
-
 use serde_json::{Value, json};
 
-use self::api::{CSRF, Console, item};
-use crate::harness::{Cluster, Running, command, unique};
+use crate::harness::{Running, unique};
+use crate::testkit::{CSRF, Cluster, Console, command, item};
 
 fn start(cluster: &Cluster) -> (Running, Console) {
     let mut running = cluster.spawn(&["console", "--listen", "127.0.0.1:0", "--allowed-host", "ours.example"]);

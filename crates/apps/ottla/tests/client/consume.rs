@@ -5,12 +5,11 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::process::Stdio;
 
 use ottla_client::{Producer, Record};
-use rustix::process::{Pid, kill_process};
 use serde_json::{Value, json};
 
 use crate::consumer::write;
-use crate::harness::{Cluster, Running, Signal, command, eventually, unique};
-use crate::process::KillOnDrop;
+use crate::harness::{Running, Signal, unique};
+use crate::testkit::{Cluster, Process, command};
 
 /// Runs `ottla consume` with the space-separated `flags`, and returns the printed numbers in ascending order.
 fn numbers(cluster: &Cluster, topic: &str, flags: &str) -> Vec<i32> {
@@ -144,7 +143,7 @@ fn bad_input_is_explained() {
 #[test]
 fn shutdown_is_bounded_by_the_timeout_if_the_cluster_is_down() {
     let exit_code = |stop: fn(&mut Running)| {
-        let cluster = Cluster::own(1);
+        let cluster = Cluster::own_process(1, &[]);
         let topic = cluster.create_topic(1);
         cluster.ottla(&["produce", &topic, "a"]).success();
         let slow = ["-X", "request.timeout.ms=3600000", "-X", "auto.commit.interval.ms=3600000"];
@@ -165,12 +164,10 @@ fn signal_ends_a_blocked_write_without_a_commit() {
     // The record is larger than a pipe's buffer, so `consume` blocks while printing it.
     cluster.ottla_with_input(&["produce", &topic], "x".repeat(900_000)).success();
     let mut consume = command(&["consume", &topic, "-g", &group, "--timeout", "8s", "-b", cluster.bootstrap()]);
-    let mut consume = KillOnDrop(consume.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap());
-    consume.0.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
-    kill_process(Pid::from_child(&consume.0), Signal::TERM).unwrap();
-    assert_eq!(eventually(|| consume.0.try_wait().unwrap()).signal(), Some(Signal::TERM.as_raw()));
-    let stderr = std::io::read_to_string(consume.0.stderr.take().unwrap()).unwrap();
-    assert!(stderr.contains("cannot stop cleanly within 8s"), "{stderr}");
+    let consume = Process::spawn(consume.stdout(Stdio::piped()));
+    consume.child().stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    assert_eq!(consume.stop().signal(), Some(Signal::TERM.as_raw()));
+    consume.lines.expect("cannot stop cleanly within 8s");
     let lag = cluster.ottla(&["group", "lag", &group, "-o", "json"]).json();
     assert_ne!(lag["items"][0]["partitions"][0]["committed_offset"], json!(1), "{lag}");
 }

@@ -11,8 +11,8 @@ use ottla_client::{
     TopicPattern,
 };
 
-use crate::harness::{Cluster, eventually, unique};
-use crate::process::TEST_TIMEOUT;
+use crate::harness::unique;
+use crate::testkit::{Cluster, TEST_TIMEOUT, eventually};
 
 fn builder(cluster: &Cluster) -> ConsumerBuilder {
     Consumer::builder(cluster.bootstrap())

@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use crate::harness::{Cluster, Outcome, Running, Signal, command, eventually, unique};
+use crate::harness::{Outcome, Running, Signal, unique};
+use crate::testkit::{Cluster, command, wait_until};
 
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
@@ -98,6 +99,6 @@ fn missing_confirmation_is_reported_only_if_confirming_would_help() {
     // Consume in a group, so that the broker creates `__consumer_offsets`.
     run(&cluster, &format!("produce {topic} a")).success();
     run(&cluster, &format!("consume {topic} --group readers --from @earliest --limit 1")).success();
-    eventually(|| run(&cluster, "topic list --internal -o name").success().contains("__consumer").then_some(()));
+    wait_until(|| run(&cluster, "topic list --internal -o name").success().contains("__consumer"));
     assert_eq!(error_code("topic delete __consumer_offsets --yes"), "UNSAFE");
 }

@@ -4,19 +4,19 @@ use std::collections::BTreeSet;
 
 use ottla_client::Admin;
 
-use crate::harness::{Cluster, eventually};
+use crate::testkit::{Cluster, wait_until};
 
 /// Waits until all members of the demo's groups have joined.
 pub(crate) fn wait_for_groups(cluster: &Cluster) {
     for (group, members) in [("billing", 3), ("analytics", 2)] {
         let has_all_members = |text: String| (1..=members).all(|number| text.contains(&format!("{group}-{number}")));
-        eventually(|| has_all_members(cluster.ottla(&["group", "describe", group]).text()).then_some(()));
+        wait_until(|| has_all_members(cluster.ottla(&["group", "describe", group]).text()));
     }
 }
 
 #[tokio::test]
 async fn demo_runs_three_producers_and_two_groups_on_a_bounded_topic() {
-    let cluster = Cluster::own_with(3, &["--demo"]);
+    let cluster = Cluster::own_process(3, &["--demo"]);
     wait_for_groups(&cluster);
     let admin = Admin::builder(cluster.bootstrap()).connect().await.unwrap();
     let topic = admin.describe_topic("orders").await.unwrap();

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use crate::failures::{closed_port, other_server, run};
-use crate::harness::{Cluster, Outcome, eventually};
-use crate::ports::free_port;
+use crate::harness::Outcome;
 use crate::proxy;
+use crate::testkit::{Cluster, eventually, free_port};
 
 /// Returns the broker id and the failed step of each address.
 fn failed_steps(outcome: &Outcome) -> Value {
@@ -37,7 +37,7 @@ fn each_bootstrap_address_fails_at_its_own_step() {
 #[test]
 fn unreachable_advertised_address_is_blamed_on_its_broker() {
     let advertised = closed_port();
-    let cluster = Cluster::own_with(1, &["--set", &format!("advertised.listeners=PLAINTEXT://{advertised}")]);
+    let cluster = Cluster::own_process(1, &["--set", &format!("advertised.listeners=PLAINTEXT://{advertised}")]);
     let error = cluster.ottla(&["doctor"]).failure(10);
     assert!(error.contains(&format!("broker 1 advertises {advertised}, which does not accept connections")), "{error}");
 }
@@ -46,7 +46,7 @@ fn unreachable_advertised_address_is_blamed_on_its_broker() {
 fn advertised_address_of_another_broker_fails_the_identity_step() {
     // The nodes advertise three consecutive ports, and proxies forward all three to broker 1.
     let port = free_port();
-    let cluster = Cluster::own_with(3, &["--set", &format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port}")]);
+    let cluster = Cluster::own_process(3, &["--set", &format!("advertised.listeners=PLAINTEXT://127.0.0.1:{port}")]);
     let first = cluster.bootstrap().split(',').next().unwrap();
     (port..port + 3).for_each(|port| proxy::start(&format!("127.0.0.1:{port}"), first, |_, _| {}));
     // Retry, because the other brokers can report that they are ready before they appear in broker 1's metadata.

@@ -11,9 +11,8 @@ use std::process::Command;
 use std::sync::Mutex;
 
 use crate::demo::wait_for_groups;
-use crate::harness::{Cluster, Running, Signal, environment, test_name};
-use crate::help::HelpPage;
-use crate::process::TempDir;
+use crate::harness::{Running, Signal, test_name};
+use crate::testkit::{Cluster, HelpPage, TempDir, environment};
 
 /// How many help pages are tested at once, each on its own cluster. This saves time, because a cluster
 /// mostly waits for elections and rebalances.
@@ -57,7 +56,7 @@ fn run_page(page: &HelpPage) {
     assert!(examples.iter().any(|example| example.contains(&page.command)), "`{}` has no example", page.command);
     let is_local = ["ottla profile", "ottla completion"].iter().any(|prefix| page.command.starts_with(prefix));
     let is_security = SECURITY_COMMANDS.iter().any(|prefix| page.command.starts_with(prefix));
-    let start = || if is_security { Cluster::own_with(1, &AUTHORIZER) } else { Cluster::own(3) };
+    let start = || if is_security { Cluster::own_process(1, &AUTHORIZER) } else { Cluster::own(3) };
     let (dir, cluster) = (TempDir::new("examples"), (!is_local).then(start));
     let fixture = FIXTURE.into_iter().filter(|_| !is_local && !is_security);
     fixture.chain(examples).for_each(|example| run(example, &dir, cluster.as_ref()));
@@ -89,12 +88,14 @@ fn run_document(path: &str) {
     for example in examples {
         let words: Vec<&str> = example.split_whitespace().take_while(|word| *word != "#").collect();
         match words[..] {
-            ["ottla", "start", "--nodes", count] => cluster = Cluster::own(count.parse().unwrap()),
+            ["ottla", "start", "--nodes", count] => {
+                cluster = Cluster::own_process(count.parse().unwrap(), &[]).await_brokers();
+            }
             ["ottla", "start", "--demo"] => {
-                cluster = Cluster::own_with(3, &["--demo"]);
+                cluster = Cluster::own_process(3, &["--demo"]);
                 wait_for_groups(&cluster);
             }
-            ["ottla", "start", ref args @ ..] => cluster = Cluster::own_with(1, args),
+            ["ottla", "start", ref args @ ..] => cluster = Cluster::own_process(1, args),
             _ => run(example, &dir, Some(&cluster)),
         }
     }

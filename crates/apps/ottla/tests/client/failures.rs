@@ -5,8 +5,8 @@ use std::net::TcpListener;
 
 use serde_json::Value;
 
-use crate::harness::{Cluster, Outcome, Running, Signal, command};
-use crate::ports::free_port;
+use crate::harness::{Outcome, Running, Signal};
+use crate::testkit::{Cluster, command, free_port};
 
 pub(crate) fn run(args: &[&str]) -> Outcome {
     Running::spawn(&mut command(args)).wait()

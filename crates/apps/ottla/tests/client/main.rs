@@ -8,21 +8,14 @@
 //! |---|---|
 //! | `start`, `with_three_brokers` | yes, together with other tests |
 //! | `exclusive*`, in tests named `exclusive_*` | only with `OTTLA_TEST_CONTROL`; one at a time, after the others |
-//! | `own`, `own_with` | no |
+//! | `own`, `own_process` | no |
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a test failure")]
 
-#[path = "../node/client.rs"]
-#[allow(dead_code, reason = "the node tests use the rest of this module")]
-mod client;
 mod harness;
-#[path = "../node/help.rs"]
-mod help;
-#[path = "../node/ports.rs"]
-mod ports;
-#[path = "../node/process.rs"]
-#[allow(dead_code, reason = "the node tests use the rest of this module")]
-mod process;
 mod proxy;
+#[path = "../testkit/mod.rs"]
+#[allow(dead_code, reason = "the node tests use the rest of this module")]
+mod testkit;
 
 mod admin;
 mod bench;

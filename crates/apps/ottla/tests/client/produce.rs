@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::{Cluster, Signal, unique};
-use crate::process::TempDir;
+use crate::harness::{Signal, unique};
+use crate::testkit::{Cluster, TempDir};
 
 fn consume_json(cluster: &Cluster, topic: &str, isolation: &str) -> String {
     let isolation = format!("isolation.level={isolation}");
@@ -130,7 +130,7 @@ fn signal_ends_the_input_and_reports_what_was_delivered() {
 #[test]
 fn lost_cluster_fails_the_command_while_its_input_is_open() {
     // The test stops the whole cluster, so it cannot use a shared one.
-    let cluster = Cluster::own(1);
+    let cluster = Cluster::own_process(1, &[]);
     let topic = cluster.create_topic(1);
     let mut produce = cluster.spawn(&["produce", &topic, "-X", "delivery.timeout.ms=8000"]);
     produce.write("a\n");

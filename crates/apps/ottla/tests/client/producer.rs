@@ -9,7 +9,8 @@ use ottla_client::{
     TransactionState,
 };
 
-use crate::harness::{Cluster, unique};
+use crate::harness::unique;
+use crate::testkit::Cluster;
 
 /// A linger time so long that only a full batch, a full buffer or a flush causes a request.
 const NEVER: Duration = Duration::from_secs(100);
@@ -245,7 +246,7 @@ async fn exclusive_killed_leader_causes_no_loss_duplicate_or_reordering() {
 #[tokio::test]
 async fn delivery_timeout_reports_why_the_broker_is_unreachable() {
     // The test stops the whole cluster, so it cannot use a shared one.
-    let cluster = Cluster::own(1);
+    let cluster = Cluster::own_process(1, &[]);
     let topic = create(&cluster, |it| it).await;
     let producer = builder(&cluster).delivery_timeout(Duration::from_secs(1)).build().unwrap();
     producer.partition_count(&topic).await.unwrap();

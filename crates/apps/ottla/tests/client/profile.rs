@@ -1,7 +1,7 @@
 //! Profiles, and the order in which a command looks for its cluster.
 
-use crate::harness::{Outcome, Running, command};
-use crate::process::TempDir;
+use crate::harness::{Outcome, Running};
+use crate::testkit::{TempDir, command};
 
 fn run(home: &TempDir, variables: &[(&str, &str)], line: &str) -> Outcome {
     let mut command = command(&line.split(' ').collect::<Vec<_>>());

@@ -8,7 +8,8 @@ use ottla_operations::records::{Filter, Match, Origin, Query, Scan, Step, Transa
 use ottla_operations::registry::{Decoder, unexpected_response};
 
 use crate::consumer::write;
-use crate::harness::{Cluster, eventually, unique};
+use crate::harness::unique;
+use crate::testkit::{Cluster, eventually};
 
 fn query(topic: &str, order: Order) -> Query {
     let position = if order == NewestFirst { Position::Latest } else { Position::Earliest };
@@ -131,7 +132,7 @@ async fn aborted_and_open_transactions_are_hidden_or_labelled() {
 
 #[tokio::test]
 async fn gaps_from_compaction_are_crossed() {
-    let cluster = Cluster::own_with(1, &["--set", "log.cleaner.backoff.ms=20"]);
+    let cluster = Cluster::own_process(1, &["--set", "log.cleaner.backoff.ms=20"]);
     let topic = NewTopic::new("t").partitions(1).config("cleanup.policy", "compact").config("segment.ms", "1000");
     admin(&cluster).create_topic(topic.config("min.cleanable.dirty.ratio", "0")).await.unwrap();
     let (producer, start_ms) = (Producer::builder(cluster.bootstrap()).build().unwrap(), ottla_operations::now_ms());

@@ -3,8 +3,8 @@
 
 use serde_json::{Value, json};
 
-use crate::harness::{Cluster, Outcome, eventually};
-use crate::process::TempDir;
+use crate::harness::Outcome;
+use crate::testkit::{Cluster, TempDir, eventually, wait_until};
 
 const AVRO: &str = r#"{"type":"record","name":"Order","fields":[{"name":"total","type":"int"}]}"#;
 const PROTOBUF: &str = "syntax = \"proto3\"; message Other { string a = 1; } message Order { int32 total = 1; }";
@@ -26,7 +26,7 @@ impl Fixture {
         }
         it.run("topic create t -p 1").success();
         // Wait for the topic, because the broker may respond before it has applied the change.
-        eventually(|| (it.run("config get --topic t").code == 0).then_some(()));
+        wait_until(|| it.run("config get --topic t").code == 0);
         it
     }
 
@@ -202,7 +202,7 @@ fn validation_configs_can_be_read_and_set_before_they_are_listed() {
         assert!(it.run(&format!("config get --topic t {key}")).success().contains("false"));
         it.run(&format!("config explain --topic t {key}")).success();
         it.run(&format!("config set --topic t {key}=true")).success();
-        eventually(|| it.run("config get --topic t").success().contains(key).then_some(()));
+        wait_until(|| it.run("config get --topic t").success().contains(key));
     }
 }
 

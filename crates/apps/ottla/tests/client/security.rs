@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use crate::harness::{Cluster, Outcome, eventually};
+use crate::harness::Outcome;
+use crate::testkit::{Cluster, eventually, wait_until};
 
 const SETTINGS: [&str; 7] = [
     "listeners=SASL_PLAINTEXT://127.0.0.1:9092",
@@ -19,7 +20,7 @@ struct Secured(Cluster);
 
 impl Secured {
     fn start() -> Self {
-        Self(Cluster::own_with(1, &Vec::from_iter(SETTINGS.into_iter().flat_map(|setting| ["--set", setting]))))
+        Self(Cluster::own_process(1, &Vec::from_iter(SETTINGS.into_iter().flat_map(|setting| ["--set", setting]))))
     }
 
     fn admin(&self, line: &str) -> Outcome {
@@ -90,7 +91,7 @@ fn acl_check_agrees_with_the_broker_and_suggests_commands_that_grant_access() {
 fn quotas_are_set_listed_and_deleted() {
     let it = Secured::start();
     let await_quotas = |expected| {
-        eventually(|| (it.admin("quota list --user bob -o json").json()["items"] == expected).then_some(()));
+        wait_until(|| it.admin("quota list --user bob -o json").json()["items"] == expected);
     };
     let quota = |key: &str, value: f64| json!({ "entity": { "user": "bob" }, "key": key, "value": value });
     it.admin("quota set --ip 192.0.2.7 --connections 5").success();

@@ -8,14 +8,12 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::Instant;
 
-use rustix::process::{Pid, kill_process};
-
-use crate::harness::{Cluster, Signal, command, eventually};
-use crate::process::{KillOnDrop, TEST_TIMEOUT, TempDir, open_terminal};
+use crate::harness::Signal;
+use crate::testkit::{Cluster, Process, TEST_TIMEOUT, TempDir, command, open_terminal, wait_until};
 
 /// A command whose input and output are a pseudo-terminal.
 struct Terminal {
-    process: KillOnDrop,
+    process: Process,
     keyboard: File,
     output: Receiver<Vec<u8>>,
     screen: String,
@@ -32,7 +30,7 @@ impl Terminal {
     fn run(mut command: Command) -> Self {
         let (keyboard, device) = open_terminal();
         command.stdin(device.try_clone().unwrap()).stdout(device.try_clone().unwrap()).stderr(device);
-        let process = KillOnDrop(command.spawn().unwrap());
+        let process = Process::spawn_unread(&mut command);
         let (mut reader, (sender, output)) = (keyboard.try_clone().unwrap(), mpsc::channel());
         thread::spawn(move || {
             let mut buffer = [0; 4096];
@@ -61,7 +59,7 @@ impl Terminal {
     /// Asserts that the command exits with `code`, and returns all its output.
     fn finish(mut self, code: i32) -> String {
         while self.read() {}
-        assert_eq!(self.process.0.wait().unwrap().code(), Some(code), "{:?}", self.screen);
+        assert_eq!(self.process.wait().code(), Some(code), "{:?}", self.screen);
         self.screen
     }
 }
@@ -91,7 +89,7 @@ fn terminal_shows_colours_progress_and_prompts() {
         writeln!(delete.keyboard, "{reply}").unwrap();
         delete.finish(code);
     }
-    eventually(|| (cluster.ottla(&["topic", "describe", &topic]).code == 3).then_some(()));
+    wait_until(|| cluster.ottla(&["topic", "describe", &topic]).code == 3);
 }
 
 #[test]
@@ -115,17 +113,15 @@ fn consume_explains_its_wait_for_an_offset_beyond_the_log_end() {
 
 #[test]
 fn slow_shutdown_suggests_a_second_ctrl_c() {
-    let cluster = Cluster::own(1);
+    let cluster = Cluster::own_process(1, &[]);
     let topic = cluster.create_topic(1);
     cluster.ottla(&["produce", &topic, "printed"]).success();
     let args = ["consume", &topic, "-g", "g", "--timeout", "1h", "-X", "auto.commit.interval.ms=3600000"];
     let mut consume = Terminal::spawn(&cluster, &args, &[]);
     consume.wait_for("printed");
     drop(cluster);
-    let pid = Pid::from_child(&consume.process.0);
-    kill_process(pid, Signal::INT).unwrap();
+    consume.process.signal(Signal::INT);
     consume.wait_for("A second Ctrl-C");
-    kill_process(pid, Signal::INT).unwrap();
-    let status = eventually(|| consume.process.0.try_wait().unwrap());
-    assert_eq!(status.signal(), Some(Signal::INT.as_raw()));
+    consume.process.signal(Signal::INT);
+    assert_eq!(consume.process.wait().signal(), Some(Signal::INT.as_raw()));
 }

@@ -1,18 +1,13 @@
 //! Multi-node clusters and the operations that an operator performs on them.
 
-use std::io::Write as _;
-use std::net::SocketAddr;
-use std::process::Stdio;
-
 use ottla_protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use ottla_protocol::messages::{
-    CreateTopicsRequest, DescribeQuorumRequest, RequestBody, ResponseBody, UnregisterBrokerRequest, VoteRequest,
+    CreateTopicsRequest, DescribeQuorumRequest, RequestBody, UnregisterBrokerRequest, VoteRequest,
     describe_quorum_request, vote_request,
 };
 
-use super::client::{Client, batch};
 use super::explorer::Socket;
-use super::process::{KillOnDrop, Node, TempDir, spawn, spawn_with_stdin};
+use crate::testkit::{Client, Cluster, Node, Process, TempDir, batch, call, socket_address, wait_until};
 
 /// Short broker sessions, so that failed brokers are fenced quickly.
 pub(crate) const SHORT_SESSION: [&str; 4] =
@@ -32,10 +27,9 @@ pub(crate) fn join(first: &Node, dir: &TempDir, id: &str) -> Node {
 }
 
 pub(crate) fn join_as(role: &[&str], first: &Node, dir: &TempDir, id: &str) -> Node {
-    let join_hint = first.lines.find("Other nodes can join").unwrap();
-    let address = join_hint["message"].as_str().unwrap().split_whitespace().last().unwrap();
+    let address = first.join_address();
     let id_setting = format!("node.id={id}");
-    let args = ["--join", address, "--set", &id_setting];
+    let args = ["--join", &address, "--set", &id_setting];
     Node::start_on(&dir.join(id), &[&args, role, &SHORT_SESSION[..]].concat())
 }
 
@@ -50,23 +44,17 @@ pub(crate) fn create_topic(client: &mut Client, name: &str, broker_ids: &[i32]) 
         ..Default::default()
     };
     let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 30_000, ..Default::default() };
-    let ResponseBody::CreateTopics(response) = client.request(5, &request.into()).unwrap() else {
-        panic!("unexpected response type")
-    };
+    let response = call!(client, CreateTopics, 5, request);
     assert_eq!(response.topics[0].error_code, 0, "{response:?}");
 }
 
 /// Waits until this node's metadata shows an ISR of `count` replicas for the topic's first partition.
 pub(crate) fn wait_for_isr(client: &mut Client, topic: &str, count: usize) {
-    loop {
-        let ResponseBody::Metadata(response) = client.metadata().unwrap() else { panic!("unexpected response type") };
+    wait_until(|| {
         // A broker may apply a new topic shortly after the CreateTopics response was sent.
-        let found = response.topics.iter().find(|found| found.name.as_deref() == Some(topic));
-        if found.and_then(|found| found.partitions.first()).is_some_and(|it| it.isr_nodes.len() == count) {
-            return;
-        }
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    }
+        let found = client.metadata().unwrap().topics.into_iter().find(|found| found.name.as_deref() == Some(topic));
+        found.is_some_and(|found| found.partitions.first().is_some_and(|it| it.isr_nodes.len() == count))
+    });
 }
 
 #[test]
@@ -144,9 +132,8 @@ fn vote_from_unknown_node_does_not_disrupt_the_controller() {
     let dir = TempDir::new("stranger");
     let ready = dir.join("ready.json");
     let args = ["--controller-port", "0", "--ready-file", &ready];
-    let mut node = Node::start_on(&dir.join("1"), &args);
-    let ready_info: serde_json::Value = serde_json::from_slice(&std::fs::read(&ready).unwrap()).unwrap();
-    let address: SocketAddr = ready_info["listeners"]["CONTROLLER"].as_str().unwrap().parse().unwrap();
+    let node = Node::start_on(&dir.join("1"), &args);
+    let address = socket_address(&node.ready_file(&ready)["listeners"]["CONTROLLER"]);
     let partition = vote_request::PartitionData {
         replica_epoch: i32::MAX,
         replica_id: 2,
@@ -160,9 +147,7 @@ fn vote_from_unknown_node_does_not_disrupt_the_controller() {
         ..Default::default()
     };
     let request = VoteRequest { voter_id: 1, topics: vec![topic], ..Default::default() };
-    let ResponseBody::Vote(response) = Client::connect(address).request(2, &request.into()).unwrap() else {
-        panic!("unexpected response type")
-    };
+    let response = call!(Client::connect(address), Vote, 2, request);
     assert!(!response.topics[0].partitions[0].vote_granted);
     Client::connect(node.kafka).create_topic("orders", &[]);
     assert!(node.is_running());
@@ -173,21 +158,18 @@ fn joined_broker_requires_join_flag_on_restart() {
     let dir = TempDir::new("without-join");
     let first = start_first_node(&dir);
     assert_eq!(join(&first, &dir, "2").stop().code(), Some(0));
-    let (mut second, lines) = spawn(&["--data", &dir.join("2"), "--port", "0", "--http-port", "0"]);
-    assert_eq!(second.wait().unwrap().code(), Some(1));
-    assert!(lines.find("add --join").is_some());
+    Process::start(&["--data", &dir.join("2")]).assert_fails(1, "add --join");
 }
 
-/// Returns the number of voters in the metadata quorum.
-pub(crate) fn voters(client: &mut Client) -> usize {
+/// Waits until the metadata quorum has at least `count` voters.
+pub(crate) fn wait_for_voters(client: &mut Client, count: usize) {
     let partitions = vec![describe_quorum_request::PartitionData::default()];
     let topic_name = "__cluster_metadata".to_owned();
     let topic = describe_quorum_request::TopicData { topic_name, partitions, ..Default::default() };
     let request = DescribeQuorumRequest { topics: vec![topic], ..Default::default() };
-    let ResponseBody::DescribeQuorum(response) = client.request(2, &request.into()).unwrap() else {
-        panic!("unexpected response type")
-    };
-    response.topics[0].partitions[0].current_voters.len()
+    wait_until(|| {
+        call!(client, DescribeQuorum, 2, request.clone()).topics[0].partitions[0].current_voters.len() >= count
+    });
 }
 
 #[test]
@@ -196,9 +178,7 @@ fn joined_controllers_survive_loss_of_the_first_node() {
     let first = start_first_node(&dir);
     let [second, _third] = ["2", "3"].map(|id| join_as(&["--controller-port", "0"], &first, &dir, id));
     let mut client = Client::connect(second.kafka);
-    while voters(&mut client) < 3 {
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    }
+    wait_for_voters(&mut client, 3);
     create_topic(&mut client, "before", &[1, 2, 3]);
     first.kill();
     create_topic(&mut client, "after", &[2, 3]);
@@ -208,15 +188,10 @@ fn joined_controllers_survive_loss_of_the_first_node() {
 #[test]
 fn in_process_cluster_kills_and_starts_nodes_on_stdin_commands() {
     let dir = TempDir::new("nodes");
-    let data = dir.join("data");
-    let args = ["--nodes", "3", "--data", &data, "--port", "0", "--http-port", "0"];
     for round in 0..2 {
-        let (child, lines) = spawn_with_stdin(Stdio::piped(), &args);
-        let mut child = KillOnDrop(child);
-        let mut commands = child.0.stdin.take().unwrap();
-        let ready_info = lines.find("3 nodes are ready").unwrap();
-        let mut addresses = ready_info["kafka"].as_str().unwrap().split(',').map(|address| address.parse().unwrap());
-        let mut clients = [0, 1].map(|step| Client::connect(addresses.nth(step).unwrap()));
+        let cluster = Cluster::launch(3, &["--data", &dir.join("data")]);
+        let ready_info = cluster.process().lines.expect("3 nodes are ready");
+        let mut clients = [0, 2].map(|index| cluster.connect(index));
         if round == 0 {
             create_topic(&mut clients[0], "orders", &[2, 1, 3]);
         }
@@ -225,16 +200,12 @@ fn in_process_cluster_kills_and_starts_nodes_on_stdin_commands() {
         // Open an explorer simulation on node 2. It must not keep the log directories locked after the node is killed.
         let _simulation =
             Socket::open(ready_info["http"].as_str().unwrap().split(',').nth(1).unwrap().parse().unwrap());
-        writeln!(commands, "kill 2").unwrap();
-        assert!(lines.find("Node 2 was killed").is_some());
+        cluster.kill(2);
         // Retry until another replica is the leader. As in Kafka, a write that failed in the meantime may still be in
         // the log.
         while !clients.iter_mut().any(|client| client.produce("orders", batch(&["a"])).unwrap().is_ok()) {}
-        writeln!(commands, "start 2").unwrap();
-        assert!(lines.find("Node 2 is ready again").is_some());
+        cluster.start_node(2);
         wait_for_isr(&mut clients[0], "orders", 3);
-        rustix::process::kill_process(rustix::process::Pid::from_child(&child.0), rustix::process::Signal::TERM)
-            .unwrap();
-        assert_eq!(child.0.wait().unwrap().code(), Some(0));
+        assert_eq!(cluster.process().stop().code(), Some(0));
     }
 }

@@ -5,8 +5,7 @@ use std::net::SocketAddr;
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
 
-use super::client::{Client, batch};
-use super::process::{Node, TempDir};
+use crate::testkit::{Client, Node, TempDir, batch};
 
 const KILLS: usize = 50;
 const TOPIC: &str = "numbered";

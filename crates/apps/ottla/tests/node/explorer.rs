@@ -7,8 +7,7 @@ use std::net::{SocketAddr, TcpStream};
 use serde_json::{Value, json};
 use tungstenite::{ClientRequestBuilder, Error, HandshakeError, Message, WebSocket};
 
-use super::client::{Client, batch};
-use super::process::{Node, TEST_TIMEOUT, TempDir, http_get, http_get_with_host};
+use crate::testkit::{Client, Node, TempDir, batch, http};
 
 /// The browser's end of a simulation WebSocket.
 pub(crate) struct Socket(WebSocket<TcpStream>);
@@ -30,9 +29,7 @@ impl Socket {
     fn open_by_name(http: SocketAddr, host: &str, headers: &[(&str, &str)]) -> Result<Self, u16> {
         let request = ClientRequestBuilder::new(format!("ws://{host}/api/v1/sim").parse().unwrap());
         let request = headers.iter().fold(request, |request, (name, value)| request.with_header(*name, *value));
-        let stream = TcpStream::connect(http).unwrap();
-        stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
-        match tungstenite::client(request, stream) {
+        match tungstenite::client(request, Client::connect(http).stream) {
             Ok((socket, _)) => Ok(Self(socket)),
             Err(HandshakeError::Failure(Error::Http(response))) => Err(response.status().as_u16()),
             Err(error) => panic!("{error}"),
@@ -84,7 +81,7 @@ fn every_route_serves_the_page_with_a_relative_base_href() {
         ("/explore/groups?a=b/c", "../"),
         ("/explore/run/kafka-101", "../../"),
     ] {
-        let (head, body) = http_get(node.http, path, "");
+        let (_, head, body) = http::get(node.http, path, &[]);
         assert_eq!(body, format!(r#"<base href="{base}">"#), "{path}");
         for header in ["content-security-policy: default-src 'self';", "nosniff", "cache-control: no-cache"] {
             assert!(head.contains(header), "{head}");
@@ -97,7 +94,7 @@ fn assets_use_the_best_accepted_encoding() {
     let dir = TempDir::new("encodings");
     let node = with_bundle(&dir);
     for (accepted, expected) in [("identity", None), ("gzip, br", Some("br")), ("br;q=0, GZIP; q=0.5", Some("gzip"))] {
-        let (head, body) = http_get(node.http, "/assets/a.js", &format!("Accept-Encoding: {accepted}\r\n"));
+        let (_, head, body) = http::get(node.http, "/assets/a.js", &[&format!("Accept-Encoding: {accepted}")]);
         assert_eq!(body, expected.unwrap_or("plain"));
         assert_eq!(head.lines().find_map(|line| line.strip_prefix("content-encoding: ")), expected);
         assert!(head.contains("content-type: text/javascript") && head.contains("immutable"), "{head}");
@@ -119,7 +116,7 @@ fn path_traversal_is_rejected() {
         "/explore/a.js",
         "/api/v1/other",
     ] {
-        assert!(node.get(path).0.contains("404"), "{path}");
+        assert_eq!(node.get(path).0, 404, "{path}");
     }
 }
 
@@ -127,20 +124,21 @@ fn path_traversal_is_rejected() {
 fn explorer_can_be_disabled() {
     let node = Node::start(&["--ephemeral", "--no-explorer"]);
     assert!(node.get("/").1.contains("switched off"));
-    assert!(node.get("/explore").0.contains("404") && node.get("/api/v1/state").0.contains("404"));
+    assert_eq!([node.get("/explore").0, node.get("/api/v1/state").0], [404, 404]);
     assert_eq!(Socket::open_with(node.http, &[]).err(), Some(404));
-    assert!(node.get("/metrics").0.contains("200"));
+    assert_eq!(node.get("/metrics").0, 200);
 }
 
 #[test]
 fn dns_rebinding_is_rejected_and_allowed_hosts_are_served() {
     let node = Node::start(&["--ephemeral", "--set", "ottla.http.allowed.hosts=proxy.example"]);
     for path in ["/", "/explore", "/metrics", "/api/v1/state", "/api/v1/groups", "/healthz/../metrics"] {
-        let (head, body) = http_get_with_host(node.http, "evil.example:9080", path, "X-Forwarded-Host: localhost\r\n");
-        assert!(head.starts_with("HTTP/1.1 403") && body.contains("ottla.http.allowed.hosts"), "{path}: {head}");
+        let (status, head, body) =
+            http::get(node.http, path, &["Host: evil.example:9080", "X-Forwarded-Host: localhost"]);
+        assert!(status == 403 && body.contains("ottla.http.allowed.hosts"), "{path}: {head}");
     }
-    assert!(http_get_with_host(node.http, "evil.example", "/readyz", "").0.starts_with("HTTP/1.1 200"));
-    assert!(http_get_with_host(node.http, "proxy.example:8443", "/api/v1/state", "").0.starts_with("HTTP/1.1 200"));
+    assert_eq!(http::get(node.http, "/readyz", &["Host: evil.example"]).0, 200);
+    assert_eq!(http::get(node.http, "/api/v1/state", &["Host: proxy.example:8443"]).0, 200);
 
     let open = |host: &str| Socket::open_by_name(node.http, host, &[("Origin", &format!("http://{host}"))]).err();
     assert_eq!(open("evil.example:9080"), Some(403));

@@ -2,11 +2,10 @@
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::decode_response;
-use ottla_protocol::messages::{ApiKey, DeleteTopicsRequest, JoinGroupResponse, ResponseBody};
+use ottla_protocol::messages::{ApiKey, DeleteTopicsRequest, JoinGroupResponse};
 
-use super::client::Client;
 use super::members::{JOIN_VERSION, SoleMember, committed, expect_join_response, find_coordinator, join};
-use super::process::{Node, TempDir};
+use crate::testkit::{Client, Node, TempDir, call};
 
 const SETTINGS: [&str; 4] = ["--set", "group.initial.rebalance.delay.ms=0", "--set", "offsets.topic.num.partitions=2"];
 
@@ -17,8 +16,7 @@ fn read_join_response(client: &mut Client) -> JoinGroupResponse {
 
 #[test]
 fn member_joining_on_two_connections_counts_once() {
-    let dir = TempDir::new("twice");
-    let node = Node::start_on(&dir.join("data"), &SETTINGS);
+    let node = Node::start_empty(&SETTINGS);
     let mut first_member = SoleMember::join(node.kafka, "group");
     let [mut older, mut newer] = [(); 2].map(|()| Client::connect(node.kafka));
     let id = expect_join_response(older.request(JOIN_VERSION, &join("group", "").into()).unwrap()).member_id;
@@ -39,8 +37,7 @@ fn member_joining_on_two_connections_counts_once() {
 
 #[test]
 fn group_id_is_escaped_in_metrics() {
-    let dir = TempDir::new("names");
-    let node = Node::start_on(&dir.join("data"), &SETTINGS);
+    let node = Node::start_empty(&SETTINGS);
     Client::connect(node.kafka).create_topic("target", &[]);
     SoleMember::join(node.kafka, "a\"b\\\nc").commit(7);
     let page = node.get("/metrics").1;
@@ -59,9 +56,7 @@ fn groups_are_reset_when_the_offsets_topic_is_deleted() {
     member.commit(5);
 
     let request = DeleteTopicsRequest { topic_names: vec!["__consumer_offsets".to_owned()], ..Default::default() };
-    let ResponseBody::DeleteTopics(response) = client.request(5, &request.into()).unwrap() else {
-        panic!("unexpected response type")
-    };
+    let response = call!(client, DeleteTopics, 5, request);
     assert_eq!(response.responses[0].error_code, 0, "{response:?}");
     assert_eq!(member.heartbeat(), ErrorCode::NotCoordinator);
     // FindCoordinator re-creates the offsets topic.

@@ -1,14 +1,10 @@
 //! The probes, the metrics and the commands agree about a node's problems, and `ottla log` resolves the last of them.
 
-use std::process::Command;
-use std::time::{Duration, Instant};
-
 use ottla_protocol::ErrorCode;
 use serde_json::{Value, json};
 
-use super::client::{Client, batch, error_codes, fetch_request};
 use super::cluster::{create_topic, join, start_first_node};
-use super::process::{Node, TEST_TIMEOUT, TempDir, run_json};
+use crate::testkit::{Client, Node, TempDir, batch, command, error_codes, fetch_request, run_json, wait_until};
 
 /// Returns one check of `ottla cluster health`, which must fail.
 fn failed_check(node: &Node, name: &str) -> Value {
@@ -26,7 +22,7 @@ fn node_without_a_quorum_is_alive_but_not_ready_until_the_quorum_returns() {
     first.signal(rustix::process::Signal::STOP);
     assert!(second.lines.find("ctrl.missing").is_some());
     assert_eq!(second.get("/readyz").1, "no active controller\n");
-    assert!(second.get("/healthz").0.contains("200"), "a restart would not bring the quorum back");
+    assert_eq!(second.get("/healthz").0, 200, "a restart would not bring the quorum back");
     assert_eq!(second.metrics()["ottla_controller_missing"], 1.0);
 
     first.signal(rustix::process::Signal::CONT);
@@ -69,11 +65,7 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
     std::fs::write(&segment, &bytes).unwrap();
 
     let node = Node::start_on(&data, &["--set", "ottla.log.scrub.interval.ms=100"]);
-    let deadline = Instant::now() + TEST_TIMEOUT;
-    while node.metrics()["ottla_log_unrepairable_ranges"] < 2.0 {
-        assert!(Instant::now() < deadline, "the damage was not found");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    wait_until(|| node.metrics()["ottla_log_unrepairable_ranges"] >= 2.0);
     let check = failed_check(&node, "unrepairable_records");
     let subjects = json!(["orders-0 on broker 1 (offsets 2 to 3)", "orders-0 on broker 1 (offsets 6 to 7)"]);
     assert_eq!((&check["status"], &check["subjects"]), (&json!("failing"), &subjects));
@@ -106,10 +98,7 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
     let node = Node::start_on(&data, &[]);
     assert_eq!(Client::connect(node.kafka).fetch_all("orders").unwrap().len(), 6);
     // The node first rebuilds the partition's producer state, which it reports as a repair in progress.
-    let deadline = Instant::now() + TEST_TIMEOUT;
-    while run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0 != 0 {
-        assert!(Instant::now() < deadline, "the cluster did not become healthy");
-    }
+    wait_until(|| run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0 == 0);
 }
 
 #[test]
@@ -117,7 +106,7 @@ fn log_commands_read_a_directory_of_apache_kafka() {
     let log_dir = concat!(env!("CARGO_MANIFEST_DIR"), "/../../drivers/storage/testdata/kafka-log");
     assert_eq!(run_json(&["log", "verify", log_dir]), (0, json!([])));
     let args = ["log", "dump", log_dir, "--from", "20", "--records", "-o", "ndjson"];
-    let output = Command::new(env!("CARGO_BIN_EXE_ottla")).args(args).output().unwrap();
+    let output = command(&args).output().unwrap();
     let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>().map(Result::unwrap);
     let offsets = lines.filter(|it| it["type"] == "record").map(|it| it["offset"].as_i64().unwrap());
     assert_eq!(Vec::from_iter(offsets), Vec::from_iter(20..42));

@@ -1,22 +1,19 @@
 //! The HTTP endpoints for metrics and groups.
 
-use super::client::Client;
 use super::members::SoleMember;
-use super::process::{Node, TempDir, http_get};
+use crate::testkit::{Client, Node, http};
 
 #[test]
 fn metrics_format_follows_the_accept_header() {
-    let dir = TempDir::new("formats");
-    let node = Node::start_on(&dir.join("data"), &[]);
-    for accept in ["", "Accept: */*\r\n", "Accept: text/plain;version=0.0.4\r\n"] {
-        let (head, body) = http_get(node.http, "/metrics", accept);
-        assert!(head.to_lowercase().contains("content-type: text/plain; version=0.0.4"), "{accept}: {head}");
+    let node = Node::start_empty(&[]);
+    for accept in [&[][..], &["Accept: */*"], &["Accept: text/plain;version=0.0.4"]] {
+        let (_, head, body) = http::get(node.http, "/metrics", accept);
+        assert!(head.to_lowercase().contains("content-type: text/plain; version=0.0.4"), "{accept:?}: {head}");
         assert!(body.contains("\n# TYPE ottla_requests_total counter\nottla_requests_total 0\n"), "{body}");
         assert!(!body.contains("# EOF") && !body.contains("# UNIT"), "{body}");
     }
-    let accept =
-        "Accept: application/openmetrics-text;version=1.0.0;q=0.5,text/plain;version=0.0.4;q=0.2,*/*;q=0.1\r\n";
-    let (head, body) = http_get(node.http, "/metrics", accept);
+    let accept = "Accept: application/openmetrics-text;version=1.0.0;q=0.5,text/plain;version=0.0.4;q=0.2,*/*;q=0.1";
+    let (_, head, body) = http::get(node.http, "/metrics", &[accept]);
     assert!(head.to_lowercase().contains("content-type: application/openmetrics-text; version=1.0.0"), "{head}");
     assert!(body.contains("\n# TYPE ottla_requests counter\nottla_requests_total 0\n"), "{body}");
     assert!(body.ends_with("\n# EOF\n"), "{body}");
@@ -24,9 +21,8 @@ fn metrics_format_follows_the_accept_header() {
 
 #[test]
 fn groups_are_sorted_by_id() {
-    let dir = TempDir::new("order");
     let settings = ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=7"];
-    let node = Node::start_on(&dir.join("data"), &settings.map(|setting| ["--set", setting]).concat());
+    let node = Node::start_empty(&settings.map(|setting| ["--set", setting]).concat());
     Client::connect(node.kafka).create_topic("target", &[]);
     let ids = ["a", "b", "c", "d", "e", "f", "g", "h"];
     for id in ids.iter().rev() {

@@ -4,10 +4,9 @@ use ottla_access::acl::Operation;
 use ottla_engine::config::STANDARD_AUTHORIZER;
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
-use ottla_protocol::messages::{CreateAclsRequest, DescribeConfigsRequest, ResponseBody};
+use ottla_protocol::messages::{CreateAclsRequest, DescribeConfigsRequest};
 
-use super::client::Client;
-use super::process::{Node, TempDir, assert_start_fails};
+use crate::testkit::{Client, Node, Process, TempDir, call, socket_address};
 
 const FOREVER: &str = "--set=log.retention.hours=-1";
 
@@ -16,8 +15,8 @@ fn start_cluster(dir: &TempDir, args: &[&str]) -> (Node, String) {
     let ready = dir.join("ready.json");
     let node =
         Node::start_on(&dir.join("1"), &[&["--controller-port", "0", "--ready-file", &ready, FOREVER], args].concat());
-    let ready: serde_json::Value = serde_json::from_slice(&std::fs::read(ready).unwrap()).unwrap();
-    (node, ready["listeners"]["CONTROLLER"].as_str().unwrap().to_owned())
+    let controller = socket_address(&node.ready_file(&ready)["listeners"]["CONTROLLER"]);
+    (node, controller.to_string())
 }
 
 /// Returns `log.retention.ms` of broker 2, and stops it.
@@ -30,8 +29,7 @@ fn retention_ms(node: Node) -> Option<String> {
         ..Default::default()
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
-    let response = Client::connect(node.kafka).request(4, &request.into()).unwrap();
-    let ResponseBody::DescribeConfigs(response) = response else { panic!("unexpected response type") };
+    let response = call!(Client::connect(node.kafka), DescribeConfigs, 4, request);
     assert!(node.stop().success());
     response.results[0].configs[0].value.clone()
 }
@@ -63,12 +61,11 @@ fn new_broker_is_rejected_if_its_defaults_differ_or_cannot_be_compared() {
     let (first, controller) = start_cluster(&dir, &[]);
     let (data, join) = (format!("--data={}", dir.join("2")), format!("--join={}", first.kafka));
     // The first attempt leaves a metadata log, which must not make the node count as a member.
-    assert_start_fails(&[&data, "--join", &controller, "--set=node.id=2"], "Point --join at a running broker, such as");
-    assert_start_fails(&[&data, "--join=no..name:9092"], "Point --join at a running broker");
-    assert_start_fails(
-        &[&data, &join, "--set=log.retention.hours=1"],
-        "log.retention.ms is 3600000 on this node, but -1",
-    );
+    Process::start(&[&data, "--join", &controller, "--set=node.id=2"])
+        .assert_fails(1, "Point --join at a running broker, such as");
+    Process::start(&[&data, "--join=no..name:9092"]).assert_fails(1, "Point --join at a running broker");
+    Process::start(&[&data, &join, "--set=log.retention.hours=1"])
+        .assert_fails(1, "log.retention.ms is 3600000 on this node, but -1");
 }
 
 #[test]
@@ -88,5 +85,6 @@ fn new_broker_is_rejected_if_it_may_not_read_the_defaults() {
     };
     let creations = [Operation::Describe, Operation::ClusterAction].map(allow).into();
     Client::connect(first.kafka).request(3, &CreateAclsRequest { creations, ..Default::default() }.into()).unwrap();
-    assert_start_fails(&["--data", &dir.join("2"), "--join", &first.kafka.to_string()], "allow it DescribeConfigs");
+    Process::start(&["--data", &dir.join("2"), "--join", &first.kafka.to_string()])
+        .assert_fails(1, "allow it DescribeConfigs");
 }

@@ -1,17 +1,16 @@
 //! Consumer lag in a cluster, as reported by each node's HTTP API and metrics.
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use serde_json::{Value, json};
 
-use super::client::Client;
 use super::cluster::{create_topic, join, start_first_node, wait_for_isr};
 use super::live::wait_for_json;
 use super::members::{commit, find_coordinator, send_commit};
-use super::process::{Node, TEST_TIMEOUT, TempDir};
+use crate::testkit::{Client, Node, TempDir, wait_until};
 
 const HOUR_MS: i64 = 3_600_000;
 
@@ -91,14 +90,5 @@ fn every_node_reports_every_group_and_unknown_lag_is_null() {
     first.kill();
     let unknown = json!({ "state": "Unknown", "lag_records": null, "lag_ms": null, "verdict": "unknown" });
     wait_for_json(&second, "/api/v1/groups", &json!({ "complete": false, "groups": [unknown, unknown] }));
-    assert!(second.get("/api/v1/groups/other").0.contains("503"));
-}
-
-#[track_caller]
-pub(crate) fn wait_until(is_done: impl Fn() -> bool) {
-    let started_at = Instant::now();
-    while !is_done() {
-        assert!(started_at.elapsed() < TEST_TIMEOUT);
-        std::thread::sleep(Duration::from_millis(100));
-    }
+    assert_eq!(second.get("/api/v1/groups/other").0, 503);
 }

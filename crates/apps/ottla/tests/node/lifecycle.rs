@@ -1,13 +1,11 @@
 //! Node startup, shutdown and restart, and errors that prevent startup.
 
 use std::os::unix::process::ExitStatusExt as _;
-use std::process::Child;
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 
-use super::client::{Client, batch};
-use super::process::{Node, TempDir, spawn};
+use crate::testkit::{Client, FETCH_VERSION, Node, Process, TempDir, batch, fetch_request, start_command};
 
 #[test]
 fn records_survive_a_clean_restart() {
@@ -19,15 +17,15 @@ fn records_survive_a_clean_restart() {
     assert_eq!(client.produce("orders", batch(&["a", "b"])).unwrap(), Ok(0));
     assert_eq!(client.produce("orders", batch(&["c"])).unwrap(), Ok(2));
 
-    assert!(node.get("/healthz").0.contains("200"));
+    assert_eq!(node.get("/healthz").0, 200);
     let (status, body) = node.get("/readyz");
-    assert!(status.contains("200") && body == "ready\n", "{status} {body}");
+    assert!(status == 200 && body == "ready\n", "{status} {body}");
     let metrics = node.metrics();
     assert_eq!(metrics["ottla_records_appended_total"], 3.0);
     assert_eq!(metrics["ottla_produce_ack_seconds_count"], 2.0);
     assert!(metrics["ottla_connections"] >= 1.0);
     let written: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(&ready).unwrap()).unwrap();
-    assert_eq!(written["pid"], node.pid());
+    assert_eq!(written["pid"], node.pid.as_raw_nonzero().get());
     assert_eq!(written["kafka"], node.kafka.to_string());
     assert_eq!(written["http"], node.http.to_string());
     assert_eq!(written["node_id"], 1);
@@ -53,12 +51,11 @@ fn records_survive_a_clean_restart() {
 
 #[test]
 fn shutdown_completes_pending_requests() {
-    let dir = TempDir::new("stop");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     let mut client = Client::connect(node.kafka);
     client.create_topic("t", &[]);
     // Keep two connections open: one with a fetch that waits for up to ten minutes, and one that is idle.
-    client.send(super::client::FETCH_VERSION, &super::client::fetch_request("t", 0, 600_000)).unwrap();
+    client.send(FETCH_VERSION, &fetch_request("t", 0, 600_000)).unwrap();
     let idle = Client::connect(node.kafka);
     while node.metrics()["ottla_requests_in_flight"] < 1.0 {}
     let reader = std::thread::spawn(move || {
@@ -74,10 +71,9 @@ fn shutdown_completes_pending_requests() {
 fn log_dir_is_locked_by_one_node() {
     let dir = TempDir::new("lock");
     let node = Node::start_on(&dir.join("data"), &[]);
-    let (mut second, lines) = spawn(&["--data", &dir.join("data"), "--port", "0", "--http-port", "0"]);
-    assert_eq!(second.wait().unwrap().code(), Some(1));
-    assert!(lines.find("Node is ready").is_none());
-    let error = lines.find("in use").expect("the error must be logged").to_string();
+    let second = Process::start(&["--data", &dir.join("data")]);
+    let error = second.assert_fails(1, "in use");
+    assert!(second.lines.find("Node is ready").is_none());
     assert!(error.contains(&dir.join("data")), "{error}");
     drop(node);
     assert_eq!(Node::start_on(&dir.join("data"), &[]).stop().code(), Some(0));
@@ -98,9 +94,7 @@ fn records_survive_reordered_and_missing_log_dirs() {
     }
     assert_eq!(node.stop().code(), Some(0));
     for (list, reason) in [(vec![&b, &a], "metadata.log.dir"), (vec![&b], "__cluster_metadata-0")] {
-        let (mut child, lines) = spawn(&["--set", &dirs(&list), "--port", "0", "--http-port", "0"]);
-        assert_eq!(child.wait().unwrap().code(), Some(1));
-        assert!(lines.find(reason).is_some(), "{:?}", lines.all());
+        Process::start(&["--set", &dirs(&list)]).assert_fails(1, reason);
     }
     // With one log directory missing, the node starts and that directory's partitions are offline.
     assert_eq!(Node::start(&["--set", &dirs(&[&a])]).stop().code(), Some(0));
@@ -113,15 +107,13 @@ fn records_survive_reordered_and_missing_log_dirs() {
 
 #[test]
 fn port_flag_keeps_the_configured_host() {
-    let dir = TempDir::new("host");
-    let node = Node::start_on(&dir.join("data"), &["--set", "listeners=PLAINTEXT://127.0.0.1:9092"]);
+    let node = Node::start_empty(&["--set", "listeners=PLAINTEXT://127.0.0.1:9092"]);
     assert!(node.kafka.ip().is_loopback() && node.kafka.port() != 9092, "{}", node.kafka);
 }
 
 #[test]
 fn port_zero_picks_a_free_port() {
-    let (child, lines) = spawn(&["--ephemeral", "--port=0", "--http-port=0"]);
-    let node = Node::wait_until_ready(child, lines);
+    let node = Node::spawn(&mut start_command(&["--ephemeral", "--port=0", "--http-port=0"]));
     assert!(Client::connect(node.kafka).metadata().is_ok());
     assert_eq!(node.get("/readyz").1, "ready\n");
 }
@@ -131,10 +123,9 @@ fn port_in_use_is_reported() {
     let dir = TempDir::new("port");
     let node = Node::start_on(&dir.join("a"), &[]);
     let port = node.kafka.port().to_string();
-    let (mut second, lines) = spawn(&["--data", &dir.join("b"), "--port", &port, "--http-port", "0"]);
-    assert_eq!(second.wait().unwrap().code(), Some(1));
-    assert!(lines.find(&format!(":{port}")).is_some(), "{:?}", lines.all());
-    assert!(lines.find("--port 0").is_some(), "{:?}", lines.all());
+    let second = Process::spawn(&mut start_command(&["--data", &dir.join("b"), "--port", &port, "--http-port", "0"]));
+    second.assert_fails(1, &format!(":{port}"));
+    second.lines.expect("--port 0");
 }
 
 #[test]
@@ -143,9 +134,7 @@ fn invalid_value_is_an_error_and_unknown_key_is_a_warning() {
     let file = dir.join("server.properties");
     let data = dir.join("data");
     std::fs::write(&file, format!("log.dirs={data}\nlog.retension.ms=1\nnum.partitions=none\n")).unwrap();
-    let (mut child, lines) = spawn(&["--config", &file, "--port", "0", "--http-port", "0"]);
-    assert_eq!(child.wait().unwrap().code(), Some(2));
-    let error = lines.find("num.partitions").unwrap().to_string();
+    let error = Process::start(&["--config", &file]).assert_fails(2, "num.partitions");
     assert!(error.contains("server.properties line 3"), "{error}");
 
     std::fs::write(&file, format!("log.dirs={data}\nlog.retension.ms=1\nnum.partitions=3\n")).unwrap();
@@ -157,28 +146,23 @@ fn invalid_value_is_an_error_and_unknown_key_is_a_warning() {
 
 #[test]
 fn an_ephemeral_node_leaves_nothing_behind() {
-    let left = |pid: u32| {
+    let left = |node: &Process| {
+        let pid = node.pid.as_raw_nonzero();
         std::fs::read_dir(std::env::temp_dir())
             .unwrap()
             .filter(|entry| entry.as_ref().unwrap().file_name().to_string_lossy().starts_with(&format!("ottla-{pid}-")))
             .count()
     };
-    let start = || spawn(&["--ephemeral", "--port", "0", "--http-port", "0"]);
-    let stop = |child: &mut Child| {
-        kill_process(Pid::from_child(child), Signal::TERM).unwrap();
-        child.wait().unwrap()
-    };
-    let (mut child, lines) = start();
-    assert!(lines.find("Node is ready").is_some());
-    assert_eq!(left(child.id()), 1);
-    assert_eq!(stop(&mut child).code(), Some(0));
-    assert_eq!(left(child.id()), 0);
+    let node = Node::start(&["--ephemeral"]);
+    assert_eq!(left(&node), 1);
+    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(left(&node), 0);
     // Also send the signal during startup, including before the signal handlers are installed.
     for delay_ms in 0..20 {
-        let (mut child, lines) = start();
+        let node = Process::start(&["--ephemeral"]);
         std::thread::sleep(Duration::from_millis(delay_ms));
-        let status = stop(&mut child);
-        assert!(status.success() || status.signal() == Some(Signal::TERM.as_raw()), "{status}: {:?}", lines.all());
-        assert_eq!(left(child.id()), 0, "after {delay_ms} ms: {:?}", lines.all());
+        let status = node.stop();
+        assert!(status.success() || status.signal() == Some(Signal::TERM.as_raw()), "{status}");
+        assert_eq!(left(&node), 0, "after {delay_ms} ms");
     }
 }

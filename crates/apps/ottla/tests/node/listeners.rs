@@ -5,8 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
 use ottla_protocol::messages::{ResponseBody, VoteRequest};
 use rustix::io::Errno;
 
-use super::client::Client;
-use super::process::{KillOnDrop, Node, TempDir, http_get, spawn};
+use crate::testkit::{Client, Node, Process, TempDir, http, socket_address, start_command};
 
 /// A local address other than `localhost`, used in place of an external interface.
 const EXTERNAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
@@ -19,21 +18,16 @@ fn loopbacks() -> Vec<IpAddr> {
 
 /// Returns the broker host advertised to a client that connects to `address`.
 fn advertised_host(address: SocketAddr) -> String {
-    let ResponseBody::Metadata(response) = Client::connect(address).metadata().unwrap() else {
-        panic!("unexpected response type")
-    };
-    response.brokers[0].host.clone()
+    Client::connect(address).metadata().unwrap().brokers.remove(0).host
 }
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs the loopback address 127.0.0.2")]
 fn node_listens_on_loopback_by_default() {
-    let dir = TempDir::new("local");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     for ip in loopbacks() {
         assert_eq!(advertised_host(SocketAddr::new(ip, node.kafka.port())), ip.to_string());
-        let (head, _) = http_get(SocketAddr::new(ip, node.http.port()), "/readyz", "");
-        assert!(head.contains("200"), "{ip}: {head}");
+        assert_eq!(http::get(SocketAddr::new(ip, node.http.port()), "/readyz", &[]).0, 200, "{ip}");
     }
     for port in [node.kafka.port(), node.http.port()] {
         let refused = TcpStream::connect((EXTERNAL_IP, port)).unwrap_err();
@@ -45,15 +39,14 @@ fn node_listens_on_loopback_by_default() {
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs the loopback address 127.0.0.2")]
 fn listen_flag_exposes_the_node_and_logs_a_warning() {
-    let dir = TempDir::new("open");
-    let node = Node::start_on(&dir.join("data"), &["--listen", "0.0.0.0"]);
+    let node = Node::start_empty(&["--listen", "0.0.0.0"]);
     for ip in loopbacks().into_iter().chain([EXTERNAL_IP]) {
         assert_eq!(
             advertised_host(SocketAddr::new(ip, node.kafka.port())),
             ip.to_string(),
             "the address that the client connected to is advertised"
         );
-        assert!(http_get(SocketAddr::new(ip, node.http.port()), "/readyz", "").0.contains("200"), "{ip}");
+        assert_eq!(http::get(SocketAddr::new(ip, node.http.port()), "/readyz", &[]).0, 200, "{ip}");
     }
     let warning = node.lines.find("reachable from other machines").unwrap();
     assert!(warning["open"].as_str().unwrap().contains(&format!("0.0.0.0:{}", node.kafka.port())), "{warning}");
@@ -91,7 +84,7 @@ fn port_flag_changes_the_advertised_port_only_if_it_matched_the_listener_port() 
         let lines = format!("listeners=PLAINTEXT://:9092\nadvertised.listeners=PLAINTEXT://localhost:{advertised}\n");
         std::fs::write(&file, lines).unwrap();
         let node = Node::start_on(&dir.join(&number.to_string()), &["--config", &file]);
-        let ResponseBody::Metadata(response) = Client::connect(node.kafka).metadata().unwrap() else { panic!() };
+        let response = Client::connect(node.kafka).metadata().unwrap();
         let expected = if follows { node.kafka.port().into() } else { advertised };
         assert_eq!(response.brokers[0].port, expected);
     }
@@ -102,9 +95,9 @@ fn controller_and_broker_listeners_serve_separate_apis() {
     let dir = TempDir::new("controller");
     let ready = dir.join("ready.json");
     let node = Node::start_on(&dir.join("data"), &["--controller-port", "0", "--ready-file", &ready]);
-    let written: serde_json::Value = serde_json::from_str(&std::fs::read_to_string(&ready).unwrap()).unwrap();
+    let written = node.ready_file(&ready);
     assert_eq!(written["kafka"], node.kafka.to_string());
-    let controller: SocketAddr = written["listeners"]["CONTROLLER"].as_str().unwrap().parse().unwrap();
+    let controller = socket_address(&written["listeners"]["CONTROLLER"]);
     assert_ne!(controller, node.kafka);
     assert!(node.lines.find(&format!("ottla start --join localhost:{}", node.kafka.port())).is_some());
 
@@ -117,16 +110,12 @@ fn controller_and_broker_listeners_serve_separate_apis() {
 
 #[test]
 fn join_flag_requires_host_and_port() {
-    let (mut child, lines) = spawn(&["--join", "node-1"]);
-    assert_eq!(child.wait().unwrap().code(), Some(2));
-    assert!(lines.find("HOST:PORT").is_some(), "{:?}", lines.all());
+    Process::spawn(&mut start_command(&["--join", "node-1"])).assert_fails(2, "HOST:PORT");
 }
 
 #[test]
 fn listen_flag_rejects_a_port() {
-    let (mut child, lines) = spawn(&["--listen", "0.0.0.0:9092"]);
-    assert_eq!(child.wait().unwrap().code(), Some(2));
-    assert!(lines.find("--port").is_some(), "{:?}", lines.all());
+    Process::spawn(&mut start_command(&["--listen", "0.0.0.0:9092"])).assert_fails(2, "--port");
 }
 
 #[test]
@@ -140,10 +129,8 @@ fn missing_listener_is_fatal_for_a_new_broker_and_a_warning_for_a_registered_one
     let (data, join) = (dir.join("2"), format!("--join={}", first.kafka));
     // Try twice. The first attempt leaves a metadata log on disk, and the second attempt must still be rejected.
     for _ in 0..2 {
-        let (child, lines) = spawn(&["--data", &data, &join, "--port", "0", "--http-port", "0"]);
-        let mut rejected = KillOnDrop(child);
-        assert!(lines.find("lacks listeners that all other brokers have: EXTERNAL.").is_some(), "{:?}", lines.all());
-        assert_eq!(rejected.0.wait().unwrap().code(), Some(1));
+        Process::start(&["--data", &data, &join])
+            .assert_fails(1, "lacks listeners that all other brokers have: EXTERNAL.");
     }
     assert_eq!(Node::start_on(&data, &[&BOTH[..], &[&join]].concat()).stop().code(), Some(0));
 

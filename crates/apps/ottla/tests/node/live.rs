@@ -1,16 +1,13 @@
 //! `api/v1/state`: the state of the whole cluster, as reported by any node.
 
-use std::time::{Duration, Instant};
-
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
 use ottla_protocol::messages::{CreateTopicsRequest, ResponseBody};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use super::client::{Client, batch};
 use super::cluster::{create_topic, join, start_first_node, wait_for_isr};
 use super::members::{CONSUMER_HEARTBEAT_VERSION, SoleMember, consumer_heartbeat, find_coordinator};
-use super::process::{Node, TEST_TIMEOUT, TempDir};
+use crate::testkit::{Client, Node, TempDir, batch, retry};
 
 #[track_caller]
 fn wait_for(node: &Node, expected: &Value) -> Value {
@@ -20,15 +17,10 @@ fn wait_for(node: &Node, expected: &Value) -> Value {
 /// Waits until the JSON at `path` includes `expected`, and returns it.
 #[track_caller]
 pub(crate) fn wait_for_json(node: &Node, path: &str, expected: &Value) -> Value {
-    let started_at = Instant::now();
-    loop {
+    retry(|| {
         let found = serde_json::from_str(&node.get(path).1).unwrap();
-        if includes(&found, expected) {
-            return found;
-        }
-        assert!(started_at.elapsed() < TEST_TIMEOUT, "expected {expected}\nfound {found}");
-        std::thread::sleep(Duration::from_millis(100));
-    }
+        if includes(&found, expected) { Ok(found) } else { Err(format!("expected {expected}\nfound {found}")) }
+    })
 }
 
 /// Compares like `==`, except that objects in `found` may have additional fields.

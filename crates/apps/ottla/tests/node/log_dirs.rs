@@ -3,9 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use super::client::{Client, batch};
 use super::cluster::wait_for_isr;
-use super::process::{Node, TempDir, assert_start_fails};
+use crate::testkit::{Client, Node, Process, TempDir, batch};
 
 #[test]
 fn partition_moved_by_hand_is_served_even_if_its_old_log_dir_is_removed() {
@@ -39,6 +38,6 @@ fn rejected_takeover_changes_no_file() {
     fs::create_dir(path.join("t-0.0123456789abcdef0123456789abcdef-future")).unwrap();
     let modified = || [path, &path.join("__cluster_metadata-0")].map(|dir| dir.metadata().unwrap().modified().unwrap());
     let before = modified();
-    assert_start_fails(&["--data", &data], "let the move finish");
+    Process::start(&["--data", &data]).assert_fails(1, "let the move finish");
     assert_eq!(modified(), before);
 }

@@ -1,15 +1,16 @@
 //! Black-box tests of the `ottla` process: lifecycle, clustering, hostile clients and crash recovery.
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a test failure")]
 
+#[path = "../testkit/mod.rs"]
+mod testkit;
+
 mod api_versions;
-mod client;
 mod cluster;
 mod console;
 mod crash;
 mod explorer;
 mod groups;
 mod health;
-mod help;
 mod hostile;
 mod http;
 mod join_defaults;
@@ -25,8 +26,6 @@ mod monitoring;
 #[cfg(target_os = "linux")]
 mod open_files;
 mod outage;
-mod ports;
-mod process;
 mod producer;
 mod quorum;
 mod reference;

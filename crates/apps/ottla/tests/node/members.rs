@@ -10,12 +10,12 @@ use ottla_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, Of
 use ottla_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use ottla_protocol::messages::{
     ConsumerGroupHeartbeatRequest, ConsumerProtocolSubscription, FindCoordinatorRequest, HeartbeatRequest,
-    JoinGroupRequest, JoinGroupResponse, OffsetCommitRequest, OffsetFetchRequest, RequestBody, ResponseBody,
-    SyncGroupRequest, SyncGroupResponse,
+    JoinGroupRequest, JoinGroupResponse, OffsetCommitRequest, OffsetFetchRequest, ResponseBody, SyncGroupRequest,
+    SyncGroupResponse,
 };
 use ottla_protocol::wire::{Message as _, Writer};
 
-use super::client::Client;
+use crate::testkit::{Client, call, wait_until};
 
 pub(crate) const JOIN_VERSION: i16 = 9;
 pub(crate) const SYNC_VERSION: i16 = 5;
@@ -126,23 +126,15 @@ pub(crate) fn consumer_heartbeat(group: &str, member_id: &str, member_epoch: i32
 /// Waits until the node that `client` is connected to coordinates the group and has loaded its offsets. The
 /// FindCoordinator request creates the offsets topic if it does not exist.
 pub(crate) fn find_coordinator(client: &mut Client, group: &str) {
-    loop {
+    wait_until(|| {
         let request = FindCoordinatorRequest { coordinator_keys: vec![group.to_owned()], ..Default::default() };
-        let ResponseBody::FindCoordinator(found) = client.request(4, &RequestBody::FindCoordinator(request)).unwrap()
-        else {
-            panic!("unexpected response type")
-        };
-        if found.coordinators[0].error_code == 0 && committed(client, group).is_ok() {
-            return;
-        }
-        std::thread::sleep(std::time::Duration::from_millis(5));
-    }
+        call!(client, FindCoordinator, 4, request).coordinators[0].error_code == 0 && committed(client, group).is_ok()
+    });
 }
 
 /// Returns the committed offset of partition 0 of `target`, or -1 if there is none.
 pub(crate) fn committed(client: &mut Client, group: &str) -> Result<i64, ErrorCode> {
-    let response = client.request(OFFSET_FETCH_VERSION, &RequestBody::OffsetFetch(offset_fetch(group))).unwrap();
-    let ResponseBody::OffsetFetch(response) = response else { panic!("unexpected response type") };
+    let response = call!(client, OffsetFetch, OFFSET_FETCH_VERSION, offset_fetch(group));
     match response.groups[0].error_code {
         0 => Ok(response.groups[0].topics[0].partitions[0].committed_offset),
         code => Err(ErrorCode::from_code(code).unwrap()),
@@ -151,8 +143,7 @@ pub(crate) fn committed(client: &mut Client, group: &str) -> Result<i64, ErrorCo
 
 /// Sends an OffsetCommit request and returns the error code of its first partition.
 pub(crate) fn send_commit(client: &mut Client, request: OffsetCommitRequest) -> ErrorCode {
-    let response = client.request(COMMIT_VERSION, &RequestBody::OffsetCommit(request)).unwrap();
-    let ResponseBody::OffsetCommit(response) = response else { panic!("unexpected response type") };
+    let response = call!(client, OffsetCommit, COMMIT_VERSION, request);
     ErrorCode::from_code(response.topics[0].partitions[0].error_code).unwrap()
 }
 
@@ -196,8 +187,7 @@ impl SoleMember {
     /// Sends a heartbeat and returns its error code.
     pub(crate) fn heartbeat(&mut self) -> ErrorCode {
         let body = heartbeat(&self.group, &self.member_id, self.generation_id);
-        let response = self.client.request(HEARTBEAT_VERSION, &body.into()).unwrap();
-        let ResponseBody::Heartbeat(response) = response else { panic!("unexpected response type") };
+        let response = call!(self.client, Heartbeat, HEARTBEAT_VERSION, body);
         ErrorCode::from_code(response.error_code).unwrap()
     }
 

@@ -2,10 +2,8 @@
 
 use ottla_protocol::ErrorCode;
 
-use super::client::{Client, batch};
 use super::cluster::{create_topic, join, start_first_node};
-use super::lag::wait_until;
-use super::process::{Node, TempDir};
+use crate::testkit::{Client, Node, TempDir, batch, wait_until};
 
 #[test]
 fn client_traffic_is_counted_apart_from_replication() {

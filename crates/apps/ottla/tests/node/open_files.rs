@@ -2,21 +2,17 @@
 
 use std::process::{Command, Stdio};
 
-use rustix::process::{Pid, Resource, Rlimit, prlimit};
+use rustix::process::{Resource, Rlimit, prlimit};
 
-use crate::client::{Client, batch};
-use crate::process::{Node, TempDir, read_log};
+use crate::testkit::{Client, Node, TempDir, batch, node_command};
 
 const LIMIT: u64 = 256;
 
 fn start(data: &TempDir) -> Node {
     let mut command = Command::new("sh");
     command.args(["-c", &format!("ulimit -n {LIMIT} && exec \"$0\" \"$@\""), env!("CARGO_BIN_EXE_ottla")]);
-    command
-        .args(super::process::command(&["--port", "0", "--http-port", "0", "--data", &data.join("data")]).get_args());
-    let mut child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-    let lines = read_log(&mut child);
-    Node::wait_until_ready(child, lines)
+    command.args(node_command(&["--data", &data.join("data")]).get_args());
+    Node::spawn(command.stdin(Stdio::null()).stdout(Stdio::null()))
 }
 
 #[test]
@@ -54,8 +50,8 @@ fn a_node_without_any_free_descriptor_waits_and_keeps_its_log_directory() {
     let node = start(&data);
     let mut client = Client::connect(node.kafka);
     client.metadata().unwrap();
-    let pid = Pid::from_raw(node.pid().try_into().unwrap());
-    let limit_to = |current| prlimit(pid, Resource::Nofile, Rlimit { current: Some(current), maximum: Some(LIMIT) });
+    let limit_to =
+        |current| prlimit(Some(node.pid), Resource::Nofile, Rlimit { current: Some(current), maximum: Some(LIMIT) });
     limit_to(0).unwrap();
     std::thread::scope(|scope| {
         scope.spawn(|| client.create_topic("t", &[]));

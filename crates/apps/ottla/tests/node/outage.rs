@@ -1,13 +1,11 @@
 //! All brokers go down, and one of them returns with data loss or does not return.
 
 use std::path::Path;
-use std::time::Instant;
 
 use rustix::process::Signal;
 
-use super::client::{Client, batch};
 use super::cluster::{create_topic, wait_for_isr};
-use super::process::{Node, TEST_TIMEOUT, TempDir};
+use crate::testkit::{Client, Node, TempDir, batch, retry};
 
 const RECORDS: usize = 100;
 
@@ -33,13 +31,7 @@ fn start_broker(controller: &Node, dir: &TempDir, id: i32) -> Node {
 /// Produces a batch and returns its base offset. Retries on errors, because a broker applies metadata slightly later
 /// than the controller.
 fn produce(client: &mut Client, values: &[&str]) -> usize {
-    let deadline = Instant::now() + TEST_TIMEOUT;
-    loop {
-        match client.produce("orders", batch(values)).unwrap() {
-            Ok(offset) => return usize::try_from(offset).unwrap(),
-            Err(code) => assert!(Instant::now() < deadline, "the broker still responds with error {code}"),
-        }
-    }
+    usize::try_from(retry(|| client.produce("orders", batch(values)).unwrap())).unwrap()
 }
 
 /// Broker 2 is the leader and is killed last, so an election based only on metadata would choose it.

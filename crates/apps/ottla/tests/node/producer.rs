@@ -1,6 +1,6 @@
 //! A minimal transactional producer for the tests. It uses the protocol from before KIP-890 and writes to partition 0.
 
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
@@ -11,8 +11,7 @@ use ottla_protocol::messages::{
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, TransactionResult};
 
-use super::client::{Client, error_codes, produce_request};
-use super::process::TEST_TIMEOUT;
+use crate::testkit::{Client, error_codes, produce_request, retry};
 
 /// The version of all requests to the transaction coordinator. It predates KIP-890 in each of those APIs.
 const VERSION: i16 = 3;
@@ -112,11 +111,11 @@ fn send(client: &mut Client, version: i16, request: impl Into<RequestBody>) -> R
         ErrorCode::ConcurrentTransactions,
         ErrorCode::NotLeaderOrFollower,
     ];
-    let (request, started_at) = (request.into(), Instant::now());
-    loop {
+    let request = request.into();
+    retry(|| {
         let response = client.request(version, &request).unwrap();
-        let Some(&code) = error_codes(&response).first() else { return response };
-        assert!(retriable.iter().any(|it| it.code() == code) && started_at.elapsed() < TEST_TIMEOUT, "{response:?}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+        let Some(&code) = error_codes(&response).first() else { return Ok(response) };
+        assert!(retriable.iter().any(|it| it.code() == code), "{response:?}");
+        Err(format!("{response:?}"))
+    })
 }

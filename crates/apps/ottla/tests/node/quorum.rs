@@ -1,20 +1,9 @@
 //! Changes to the metadata quorum, and recovery of a voter that lost its log.
 
-use std::time::{Duration, Instant};
-
-use super::client::{Client, batch};
-use super::cluster::{create_topic, join_as, start_first_node, voters, wait_for_isr};
-use super::process::{KillOnDrop, Node, TEST_TIMEOUT, TempDir, spawn};
+use super::cluster::{create_topic, join_as, start_first_node, wait_for_isr, wait_for_voters};
+use crate::testkit::{Client, Node, Process, TempDir, batch, free_port, start_command};
 
 const CONTROLLER: [&str; 2] = ["--controller-port", "0"];
-
-fn wait_for_voters(client: &mut Client, count: usize) {
-    let deadline = Instant::now() + TEST_TIMEOUT;
-    while voters(client) < count {
-        assert!(Instant::now() < deadline, "the quorum never had {count} voters");
-        std::thread::sleep(Duration::from_millis(10));
-    }
-}
 
 #[test]
 fn a_voter_that_lost_its_metadata_log_recovers_and_votes_again() {
@@ -43,7 +32,7 @@ fn a_voter_that_lost_its_metadata_log_recovers_and_votes_again() {
 #[test]
 fn static_voters_grow_from_one_to_three_without_forming_a_second_quorum() {
     let dir = TempDir::new("static-voters");
-    let first_port = super::ports::free_port();
+    let first_port = free_port();
     let address = |id: u32| format!("127.0.0.1:{}", first_port + id - 1);
     let args = |id: u32, count: u32| {
         let listed: Vec<String> = (1..=count).map(|voter| format!("{voter}@{}", address(voter))).collect();
@@ -63,12 +52,9 @@ fn static_voters_grow_from_one_to_three_without_forming_a_second_quorum() {
 
     // Nodes 2 and 3 are a majority of the new voter list. They must not form their own quorum while node 1, the only
     // node with the metadata, is down.
-    let newcomers = [2, 3].map(|id| {
-        let (child, lines) = spawn(&[&args(id, 3).each_ref().map(String::as_str)[..], &["--http-port=0"]].concat());
-        (KillOnDrop(child), lines)
-    });
-    for (_, lines) in &newcomers {
-        assert!(lines.find("ctrl.missing").is_some());
+    let newcomers = [2, 3].map(|id| Process::spawn(start_command(&["--http-port=0"]).args(args(id, 3))));
+    for newcomer in &newcomers {
+        newcomer.lines.expect("ctrl.missing");
     }
     let first = start(1, 3);
     assert!(first.lines.find("voters.differ").is_some());

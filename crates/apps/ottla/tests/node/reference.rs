@@ -9,7 +9,7 @@ use ottla_engine::config::{CLIENT_METRICS, ConfigKey, GROUP, Status, Validator, 
 use ottla_protocol::api::ApiKey;
 use ottla_server::http::Metric;
 
-use super::help::HelpPage;
+use crate::testkit::HelpPage;
 
 fn assert_current(name: &str, text: &str) {
     assert_file_current(

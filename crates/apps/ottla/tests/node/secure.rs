@@ -2,13 +2,11 @@
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::process::{Child, Command, Output};
-use std::sync::Arc;
+use std::process::Command;
 
 use serde_json::Value;
 
-use super::client::Client;
-use super::process::{KillOnDrop, LogLines, Node, TempDir, command, read_log};
+use crate::testkit::{Client, Node, Process, TempDir, command, node_command};
 
 /// A directory for data directories and profiles, so that no test touches the profiles of the real user.
 struct Home(TempDir);
@@ -18,36 +16,25 @@ impl Home {
         Self(TempDir::new("secure"))
     }
 
-    fn spawn(&self, data: &str, args: &[&str]) -> (Child, Arc<LogLines>) {
-        let data = self.0.join(data);
-        let mut command = command(&[&["--data", &data, "--port", "0", "--http-port", "0"], args].concat());
-        let mut child = command.env("XDG_CONFIG_HOME", &self.0.0).spawn().unwrap();
-        let lines = read_log(&mut child);
-        (child, lines)
+    fn command(&self, data: &str, args: &[&str]) -> Command {
+        let mut command = node_command(&[&["--data", &self.0.join(data)], args].concat());
+        command.env("XDG_CONFIG_HOME", &self.0.0);
+        command
     }
 
     fn start(&self, data: &str, args: &[&str]) -> Node {
-        let (child, lines) = self.spawn(data, args);
-        Node::wait_until_ready(child, lines)
+        Node::spawn(&mut self.command(data, args))
     }
 
     #[track_caller]
     fn assert_rejected(&self, data: &str, args: &[&str], message: &str) {
-        let (child, lines) = self.spawn(data, args);
-        let mut child = KillOnDrop(child);
-        assert!(lines.find(message).is_some(), "{:#?}", lines.all());
-        assert_eq!(child.0.wait().unwrap().code(), Some(2));
+        Process::spawn(&mut self.command(data, args)).assert_fails(2, message);
     }
 
     /// Runs a command with the current profile, unless `args` name a cluster.
-    fn ottla(&self, args: &[&str]) -> Output {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_ottla"));
-        command.args(args).env_clear().env("XDG_CONFIG_HOME", &self.0.0).output().unwrap()
-    }
-
     #[track_caller]
     fn success(&self, args: &[&str]) -> String {
-        let output = self.ottla(args);
+        let output = command(args).env("XDG_CONFIG_HOME", &self.0.0).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     }
@@ -65,12 +52,6 @@ impl Home {
     }
 }
 
-/// Returns the address in the log line about joining.
-fn address_to_join(node: &Node) -> String {
-    let hint = node.lines.find("Other nodes can join").unwrap();
-    hint["message"].as_str().unwrap().split_whitespace().last().unwrap().to_owned()
-}
-
 #[test]
 fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
     let home = Home::new();
@@ -85,10 +66,9 @@ fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
     assert_eq!(mode(&dir), 0o700);
     fs::read_dir(&dir).unwrap().for_each(|entry| assert_eq!(mode(&entry.unwrap().path()), 0o600));
 
-    let lines = Arc::clone(&node.lines);
     assert_eq!(node.stop().code(), Some(0));
-    lines.find("Shutdown complete").unwrap();
-    let published = Value::from(lines.all()).to_string() + &home.read("ready.json");
+    node.lines.expect("Shutdown complete");
+    let published = Value::from(node.lines.all()).to_string() + &home.read("ready.json");
     let bundle: Value = serde_json::from_str(&home.read("data/security/join.bundle")).unwrap();
     for password in [home.read("data/security/admin.password").trim(), bundle["node_password"].as_str().unwrap()] {
         assert!(!published.contains(password));
@@ -108,7 +88,7 @@ fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
 fn second_node_joins_with_the_bundle_and_restarts_without_it() {
     let home = Home::new();
     let first = home.start("1", &["--secure", "--controller-port", "0", "--set=log.retention.hours=-1"]);
-    let (address, bundle) = (address_to_join(&first), home.0.join("1/security/join.bundle"));
+    let (address, bundle) = (first.join_address(), home.0.join("1/security/join.bundle"));
     home.assert_rejected("2", &["--secure", "--join", &address], "--join-bundle");
     let second = home.start("2", &["--secure", "--join", &address, "--join-bundle", &bundle]);
     assert!(!home.0.0.join("2/security/admin.password").exists());
@@ -121,9 +101,8 @@ fn second_node_joins_with_the_bundle_and_restarts_without_it() {
 #[test]
 fn in_process_cluster_replicates() {
     let home = Home::new();
-    let (child, lines) = home.spawn("data", &["--secure", "--nodes", "3"]);
-    let _cluster = KillOnDrop(child);
-    assert!(lines.find("3 nodes are ready").is_some(), "{:#?}", lines.all());
+    let cluster = Process::spawn(&mut home.command("data", &["--secure", "--nodes", "3"]));
+    cluster.lines.expect("3 nodes are ready");
     home.assert_replicates(3);
     home.assert_rejected("data/node1", &[], "was secured with --secure");
 }
@@ -158,6 +137,6 @@ fn node_joins_a_cluster_that_was_secured_by_hand() {
     let file = home.0.join("server.properties");
     fs::write(&file, settings).unwrap();
     let first = home.start("1", &["--config", &file, "--controller-port", "0"]);
-    let second = home.start("2", &["--config", &file, "--join", &address_to_join(&first)]);
+    let second = home.start("2", &["--config", &file, "--join", &first.join_address()]);
     assert_eq!(second.lines.find("Node is ready").unwrap()["node_id"], 2);
 }

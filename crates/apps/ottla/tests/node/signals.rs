@@ -4,10 +4,11 @@ use std::io::Read as _;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::Signal;
 
-use super::client::{Client, FETCH_VERSION, batch, fetch_request};
-use super::process::{Node, TempDir, command, open_terminal, read_log};
+use crate::testkit::{
+    Client, FETCH_VERSION, Node, Process, TempDir, batch, fetch_request, node_command, open_terminal,
+};
 
 /// A response of this size does not fit in the socket buffers.
 const RESPONSE_BYTES: usize = 16 << 20;
@@ -38,9 +39,8 @@ fn repeated_signals_without_a_terminal_shut_down_gracefully() {
             node.signal(again);
         }
         assert!(client.wait_for_close() > RESPONSE_BYTES / 2);
-        let lines = std::sync::Arc::clone(&node.lines);
         assert_eq!(node.wait().code(), Some(0));
-        assert!(lines.find("Shutdown complete").is_some());
+        assert!(node.lines.find("Shutdown complete").is_some());
     }
 }
 
@@ -49,20 +49,18 @@ fn repeated_signals_without_a_terminal_shut_down_gracefully() {
 fn sighup_shuts_down_gracefully_unless_ignored() {
     let inherits_ignore = Command::new("sh").args(["-c", "kill -HUP $$"]).status().unwrap().success();
     for (script, is_ignored) in [("exec \"$@\"", inherits_ignore), ("trap '' HUP; exec \"$@\"", true)] {
-        let ottla = command(&["--ephemeral", "--port", "0", "--http-port", "0"]);
+        let ottla = node_command(&["--ephemeral"]);
         let mut shell = Command::new("sh");
         shell.args(["-c", script, "sh"]).arg(ottla.get_program()).args(ottla.get_args());
-        let mut child = shell.stdin(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
-        let lines = read_log(&mut child);
-        let node = Node::wait_until_ready(child, std::sync::Arc::clone(&lines));
+        let node = Node::spawn(shell.stdin(Stdio::null()));
         node.signal(Signal::HUP);
         if is_ignored {
             assert_eq!(node.get("/readyz").1, "ready\n");
             node.signal(Signal::TERM);
         }
         assert_eq!(node.wait().code(), Some(0));
-        assert!(lines.find(if is_ignored { "Received SIGTERM" } else { "Received SIGHUP" }).is_some());
-        assert!(lines.find("Shutdown complete").is_some());
+        assert!(node.lines.find(if is_ignored { "Received SIGTERM" } else { "Received SIGHUP" }).is_some());
+        assert!(node.lines.find("Shutdown complete").is_some());
     }
 }
 
@@ -70,22 +68,17 @@ fn sighup_shuts_down_gracefully_unless_ignored() {
 fn node_survives_a_closed_log_pipe() {
     let dir = TempDir::new("unread");
     let ready = dir.join("ready.json");
-    let data = dir.join("data");
-    let mut child =
-        command(&["--data", &data, "--ready-file", &ready, "--port", "0", "--http-port", "0"]).spawn().unwrap();
-    drop(child.stderr.take());
-    while !std::path::Path::new(&ready).exists() {
-        assert_eq!(child.try_wait().unwrap(), None, "the node exited");
-    }
-    kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
-    assert_eq!(child.wait().unwrap().code(), Some(0));
+    let node = Process::spawn_unread(&mut node_command(&["--data", &dir.join("data"), "--ready-file", &ready]));
+    drop(node.child().stderr.take());
+    node.ready_file(&ready);
+    assert_eq!(node.stop().code(), Some(0));
 }
 
 #[test]
 fn second_ctrl_c_at_a_terminal_exits_immediately() {
     let dir = TempDir::new("terminal");
     let (_keyboard, stdin) = open_terminal();
-    let mut node = Node::start_with_stdin(Stdio::from(stdin), &["--data", &dir.join("data")]);
+    let node = Node::spawn(node_command(&["--data", &dir.join("data")]).stdin(stdin));
     let _client = delay_shutdown(&node);
     node.signal(Signal::INT);
     assert!(node.lines.find("Press Ctrl-C again").is_some());

@@ -1,16 +1,14 @@
 //! `ottla sim` on scenarios, specs and run files.
 
-use std::process::Command;
-
 use serde_json::{Value, json};
 
 use super::explorer::Socket;
-use super::process::{Node, TempDir};
+use crate::testkit::{Node, TempDir, command};
 
 /// Runs `ottla sim`, asserts that it exits with `code`, and returns its standard output and standard error.
 #[track_caller]
 fn sim(args: &[&str], code: i32) -> [String; 2] {
-    let output = Command::new(env!("CARGO_BIN_EXE_ottla")).arg("sim").args(args).output().unwrap();
+    let output = command(&["sim"]).args(args).output().unwrap();
     let texts = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert_eq!(output.status.code(), Some(code), "{texts:?}");
     texts

@@ -1,13 +1,9 @@
 //! Startup in a container: peers and DNS names may be unavailable, and settings come from the environment.
 
 use std::net::TcpListener;
-use std::time::Duration;
 
-use rustix::process::{Pid, Signal, kill_process};
-
-use super::client::{Client, batch};
-use super::cluster::{create_topic, join, join_as, start_first_node, voters};
-use super::process::{KillOnDrop, Node, TempDir, command, read_log, spawn};
+use super::cluster::{create_topic, join, join_as, start_first_node, wait_for_voters};
+use crate::testkit::{Client, Cluster, Node, Process, TempDir, batch, node_command};
 
 #[test]
 fn broker_restarts_using_newer_voters_if_its_join_node_is_down() {
@@ -16,9 +12,7 @@ fn broker_restarts_using_newer_voters_if_its_join_node_is_down() {
     let broker = join(&first, &dir, "4");
     let [second, _third] = ["2", "3"].map(|id| join_as(&["--controller-port", "0"], &first, &dir, id));
     let mut client = Client::connect(second.kafka);
-    while voters(&mut client) < 3 {
-        std::thread::sleep(Duration::from_millis(10));
-    }
+    wait_for_voters(&mut client, 3);
     // Once the broker accepts a write to this topic, its metadata log contains the topic. The voter changes came before
     // the topic, so the log contains them too.
     create_topic(&mut Client::connect(broker.kafka), "orders", &[4]);
@@ -36,10 +30,8 @@ fn broker_restarts_using_newer_voters_if_its_join_node_is_down() {
 #[test]
 fn a_broker_of_a_static_quorum_restarts_without_its_join_node() {
     let dir = TempDir::new("static-join-node-down");
-    let (cluster, lines) = spawn(&["--nodes", "3", "--data", &dir.join("cluster"), "--port", "0", "--http-port", "0"]);
-    let _cluster = KillOnDrop(cluster);
-    let ready = lines.find("3 nodes are ready").unwrap();
-    let address = ready["kafka"].as_str().unwrap().split(',').next().unwrap();
+    let cluster = Cluster::launch(3, &["--data", &dir.join("cluster")]);
+    let address = cluster.bootstrap().split(',').next().unwrap();
     assert_eq!(Node::start_on(&dir.join("4"), &["--join", address]).stop().code(), Some(0));
 
     let unresponsive = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -62,12 +54,10 @@ fn new_node_retries_unresolvable_names_until_stopped() {
         ],
     ];
     for args in cases {
-        let (child, lines) = spawn(&[&["--ephemeral", "--port", "0", "--http-port", "0"], args].concat());
-        let mut node = KillOnDrop(child);
-        let warning = lines.find("will retry").unwrap_or_else(|| panic!("{args:?}: {:#?}", lines.all()));
+        let node = Process::start(&[&["--ephemeral"], args].concat());
+        let warning = node.lines.expect("will retry");
         assert!(warning.to_string().contains("no..name"), "{warning}");
-        kill_process(Pid::from_child(&node.0), Signal::TERM).unwrap();
-        assert_eq!(node.0.wait().unwrap().code(), Some(0), "{args:?}");
+        assert_eq!(node.stop().code(), Some(0), "{args:?}");
     }
 }
 
@@ -79,9 +69,7 @@ fn kafka_image_env_vars_are_applied_and_logged_by_name() {
         ("KAFKA_SSL_KEY_PASSWORD", "hunter2"),
         ("KAFKA_PORT", "tcp://10.0.0.1:9092"),
     ];
-    let mut child = command(&["--ephemeral", "--port", "0", "--http-port", "0"]).envs(variables).spawn().unwrap();
-    let lines = read_log(&mut child);
-    let node = Node::wait_until_ready(child, lines);
+    let node = Node::spawn(node_command(&["--ephemeral"]).envs(variables));
     let ready = node.lines.find("Node is ready").unwrap();
     assert!(ready["node_id"] == 7 && ready["cluster_id"] == variables[1].1, "{ready}");
     assert!(node.lines.find("Applied environment").unwrap().to_string().contains("KAFKA_NODE_ID"));

@@ -3,12 +3,10 @@
 use ottla_protocol::records::TransactionResult::{Abort, Commit};
 use serde_json::{Value, json};
 
-use super::client::Client;
-use super::lag::wait_until;
 use super::live::wait_for_json;
 use super::members::SoleMember;
-use super::process::{Node, TempDir};
 use super::producer::Producer;
+use crate::testkit::{Client, Node, TempDir, wait_until};
 
 const TOPIC: &str = "target";
 /// A `ConsumerProtocolAssignment` of version 0 with partition 0 of the topic.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::column;
-use crate::harness::{Cluster, eventually};
+use crate::testkit::{Cluster, eventually, wait_until};
 
 /// Waits until exactly the `expected` checks of `cluster health` have findings, and the command exits with `code`.
 fn wait_for_findings(cluster: &Cluster, expected: &[&str], code: i32) {
@@ -53,5 +53,5 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
         cluster.run("partition elect").success();
         (cluster.partitions(&replicated, "leader") == leaders).then_some(())
     });
-    eventually(|| (cluster.run("cluster health").code == 0).then_some(()));
+    wait_until(|| cluster.run("cluster health").code == 0);
 }

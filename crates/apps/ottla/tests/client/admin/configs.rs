@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use crate::harness::{Cluster, eventually, unique};
+use crate::harness::unique;
+use crate::testkit::{Cluster, eventually};
 
 #[test]
 fn a_config_is_set_explained_and_restored() {

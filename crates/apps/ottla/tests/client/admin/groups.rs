@@ -3,7 +3,8 @@
 use serde_json::{Value, json};
 
 use super::column;
-use crate::harness::{Cluster, eventually, unique};
+use crate::harness::unique;
+use crate::testkit::{Cluster, eventually};
 
 fn describe(cluster: &Cluster, group: &str) -> Value {
     cluster.items(&format!("group describe {group}"))[0].take()

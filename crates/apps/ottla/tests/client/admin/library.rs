@@ -6,7 +6,8 @@ use ottla_client::admin::{ConfigResource, NewTopic, OffsetSpec};
 use ottla_client::protocol::messages::ApiKey;
 use ottla_client::{Admin, AdminBuilder, ErrorCode, IsolationLevel, Offset, TopicPartition};
 
-use crate::harness::{Cluster, unique};
+use crate::harness::unique;
+use crate::testkit::Cluster;
 
 /// Maximum API versions that emulate an old broker. They predate the protocol changes that `Admin` hides from its
 /// callers. Version -1 disables an API.

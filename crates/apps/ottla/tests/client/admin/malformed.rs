@@ -7,8 +7,8 @@ use std::thread;
 use ottla_protocol::random::split_mix;
 
 use crate::failures::closed_port;
-use crate::harness::{Cluster, eventually};
 use crate::proxy;
+use crate::testkit::{Cluster, wait_until};
 
 const SEEDS_PER_COMMAND: usize = 8;
 const COMMANDS_PER_THREAD: usize = 3;
@@ -90,7 +90,7 @@ fn start_proxy(address: &str, cluster: &Cluster) {
 #[test]
 fn no_command_panics_or_hangs() {
     let address = closed_port();
-    let cluster = Cluster::own_with(1, &["--set", &format!("advertised.listeners=PLAINTEXT://{address}")]);
+    let cluster = Cluster::own_process(1, &["--set", &format!("advertised.listeners=PLAINTEXT://{address}")]);
     start_proxy(&address, &cluster);
     cluster.run("topic create orders -p 2").success();
     cluster.run("produce orders a b c").success();
@@ -99,7 +99,7 @@ fn no_command_panics_or_hangs() {
     member.read_line();
     let mut transaction = cluster.spawn(&["produce", "orders", "--transactional-id", "checkout"]);
     transaction.write("d\n");
-    eventually(|| cluster.run("txn list --open -o name").text().contains("checkout").then_some(()));
+    wait_until(|| cluster.run("txn list --open -o name").text().contains("checkout"));
 
     let check = |index: usize, command: &str| {
         // With intact responses, the command works. Exit code 10 only means that a check found a problem.

@@ -12,7 +12,8 @@ mod transactions;
 use ottla_client::{Admin, Consumer, Producer, Record};
 use serde_json::Value;
 
-use crate::harness::{Cluster, Outcome, unique};
+use crate::harness::{Outcome, unique};
+use crate::testkit::Cluster;
 
 impl Cluster {
     /// Runs a command whose arguments contain no spaces.

@@ -5,7 +5,8 @@ use ottla_client::{Admin, NodeId, Producer, Record};
 use serde_json::{Value, json};
 
 use super::column;
-use crate::harness::{Cluster, Signal, eventually};
+use crate::harness::Signal;
+use crate::testkit::{Cluster, eventually, wait_until};
 
 fn sorted(values: &Value) -> Vec<i64> {
     let mut values: Vec<_> = values.as_array().unwrap().iter().filter_map(Value::as_i64).collect();
@@ -23,14 +24,14 @@ async fn partitions_are_moved_and_balanced_with_their_records() {
     cluster.run(&format!("partition move {topic} -p 0 --to {a},99 --yes")).failure(3);
     cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b}")).failure(11);
     cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b} --yes")).success();
-    eventually(|| (cluster.partitions(&topic, "leader") == json!([a, a, a])).then_some(()));
-    eventually(|| (cluster.partitions(&topic, "replicas") == json!([[a, b], [a, b], [a, b]])).then_some(()));
+    wait_until(|| cluster.partitions(&topic, "leader") == json!([a, a, a]));
+    wait_until(|| cluster.partitions(&topic, "replicas") == json!([[a, b], [a, b], [a, b]]));
     cluster.await_metadata();
 
     let plan = &cluster.items(&format!("partition balance -t {topic} --yes"))[0];
     assert_eq!(column(&plan["brokers"], "replicas_after"), json!([2, 2, 2]));
-    eventually(|| (sorted(&cluster.partitions(&topic, "leader")) == brokers).then_some(()));
-    eventually(|| (cluster.partitions(&topic, "records") == json!([2, 0, 0])).then_some(()));
+    wait_until(|| sorted(&cluster.partitions(&topic, "leader")) == brokers);
+    wait_until(|| cluster.partitions(&topic, "records") == json!([2, 0, 0]));
     cluster.await_metadata();
     assert_eq!(cluster.items(&format!("partition balance -t {topic}"))[0]["moves"], json!([]));
 }
@@ -42,12 +43,12 @@ fn exclusive_dead_broker_is_drained() {
     assert!(cluster.run("broker drain 3 --yes").failure(8).contains(&full));
     cluster.run(&format!("topic delete {full} --yes")).success();
     cluster.kill(3);
-    eventually(|| (cluster.items("broker list")[2]["state"] == "down").then_some(()));
+    wait_until(|| cluster.items("broker list")[2]["state"] == "down");
     cluster.await_metadata();
     cluster.run("partition balance --yes").failure(8);
     cluster.run("broker drain 3 --yes").success();
     let is_drained = || cluster.partitions(&topic, "isr").as_array().unwrap().iter().all(|isr| sorted(isr) == [1, 2]);
-    eventually(|| is_drained().then_some(()));
+    wait_until(is_drained);
 }
 
 #[test]
@@ -57,7 +58,7 @@ fn exclusive_move_outlives_its_command_until_it_is_cancelled() {
     cluster.run(&format!("partition move {topic} -p 0 --to 3 --yes")).success();
     // Kill the only replica, so that the next move cannot finish: its new replica has no leader to fetch from.
     cluster.kill(3);
-    eventually(|| (cluster.partitions(&topic, "leader") == json!([null])).then_some(()));
+    wait_until(|| cluster.partitions(&topic, "leader") == json!([null]));
     cluster.await_metadata();
     let moving = cluster.spawn(&["partition", "move", &topic, "-p", "0", "--to", "2", "--yes"]);
     let running = eventually(|| cluster.items("partition status").get(0).cloned());
@@ -136,11 +137,11 @@ async fn throttled_move_is_held_back_until_its_rate_is_raised() {
     cluster.run("partition throttle 1GiB/s").success();
     waiting.wait().success();
     assert_eq!([of_topic(&slow).await.len(), of_broker(1).await.len(), of_broker(2).await.len()], [0, 0, 0]);
-    eventually(|| (cluster.partitions(&slow, "records") == json!([10])).then_some(()));
+    wait_until(|| cluster.partitions(&slow, "records") == json!([10]));
 
     // If no command waits for the move, its throttle remains after it completes.
     cluster.run(&format!("partition move {slow} -p 0 --to 3 --throttle 1GiB --no-wait --yes")).success();
-    eventually(|| (cluster.items("partition status") == json!([])).then_some(()));
+    wait_until(|| cluster.items("partition status") == json!([]));
     assert_eq!(of_topic(&slow).await, ["0:3", "0:2"]);
     cluster.run("partition throttle off").success();
     assert_eq!([of_topic(&slow).await.len(), of_broker(2).await.len(), of_broker(3).await.len()], [0, 0, 0]);

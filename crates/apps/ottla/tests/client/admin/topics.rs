@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use crate::harness::{Cluster, unique};
+use crate::harness::unique;
+use crate::testkit::Cluster;
 
 #[test]
 fn a_topic_is_created_grown_and_deleted() {

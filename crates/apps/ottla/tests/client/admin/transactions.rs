@@ -7,7 +7,8 @@ use ottla_client::protocol::records::{BatchBuilder, NewRecord, ProducerBatch, Re
 use ottla_client::{Producer, Record, Target, Timestamp};
 use serde_json::json;
 
-use crate::harness::{Cluster, eventually, unique};
+use crate::harness::unique;
+use crate::testkit::{Cluster, eventually, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
@@ -55,7 +56,7 @@ async fn exclusive_hanging_transaction_is_found_and_aborted() {
     let admin = cluster.admin_client().await;
     let leader = admin.describe_topic(&topic).await.unwrap().partitions[0].leader.unwrap();
     // Wait until the leader serves the partition, because the raw request is not retried.
-    eventually(|| (cluster.partitions(&topic, "records") == json!([0])).then_some(()));
+    wait_until(|| cluster.partitions(&topic, "records") == json!([0]));
     let producer =
         ProducerBatch { id: ProducerId::new(77), epoch: ProducerEpoch::new(0), base_sequence: Some(Sequence::new(0)) };
     let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis().try_into().unwrap();

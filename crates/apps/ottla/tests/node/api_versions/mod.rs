@@ -11,11 +11,10 @@ mod schema;
 use ottla_engine::api::ListenerType;
 use ottla_protocol::messages::{ApiKey, ApiVersionsRequest, ResponseBody};
 
-use super::client::{Client, error_codes};
 use super::cluster::{create_topic, wait_for_isr};
 use super::members::{COMMIT_VERSION, commit, find_coordinator};
-use super::process::{Node, TempDir};
 use super::producer::Producer;
+use crate::testkit::{Client, Node, TempDir, error_codes, socket_address};
 use requests::{Names, Resources, Sample};
 
 /// Returns whether a request built from the schema alone can succeed. For other requests, only the error paths are
@@ -84,16 +83,16 @@ fn every_advertised_version_gets_a_response() {
     find_coordinator(&mut admin, "group");
     Producer::init(&mut admin, "producer", Producer::LONG_TIMEOUT_MS);
     // Start node 2 without `--join`, so that it stays an observer and there is never an election.
-    let controller = read_when_written(&ready_files[0])["listeners"]["CONTROLLER"].as_str().unwrap().to_owned();
+    let controller = first.ready_file(&ready_files[0])["listeners"]["CONTROLLER"].as_str().unwrap().to_owned();
     let bootstrap = format!("--set=controller.quorum.bootstrap.servers={controller}");
-    let _second = Node::start_on(&dir.join("2"), &[&args(1)[..], &["--set=node.id=2", &bootstrap]].concat());
-    let ready = ready_files.each_ref().map(|path| read_when_written(path));
+    let second = Node::start_on(&dir.join("2"), &[&args(1)[..], &["--set=node.id=2", &bootstrap]].concat());
+    let ready = [first.ready_file(&ready_files[0]), second.ready_file(&ready_files[1])];
     let cluster_id = ready[0]["cluster_id"].as_str().unwrap();
     create_topic(&mut admin, "target", &[1]);
     let mut number = 0;
     let mut failures = Vec::new();
     for (listener, name) in [(ListenerType::Broker, "PLAINTEXT"), (ListenerType::Controller, "CONTROLLER")] {
-        let addresses = ready.each_ref().map(|it| it["listeners"][name].as_str().unwrap().parse().unwrap());
+        let addresses = ready.each_ref().map(|it| socket_address(&it["listeners"][name]));
         let mut clients = addresses.map(Client::connect);
         let shared = create_resources(&mut admin, &format!("shared-{name}"), cluster_id, &dir);
         for (api, version) in advertised(&mut clients[0]) {
@@ -174,13 +173,4 @@ fn begin_transaction(admin: &mut Client, resources: &Resources) -> Producer {
     producer.add_partition(admin, &resources.topic);
     producer.add_offsets(admin, &resources.group);
     producer
-}
-
-fn read_when_written(path: &str) -> serde_json::Value {
-    loop {
-        match std::fs::read(path).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok()) {
-            Some(value) => return value,
-            None => std::thread::sleep(std::time::Duration::from_millis(10)),
-        }
-    }
 }

@@ -7,8 +7,8 @@ use ottla_protocol::messages::{ApiKey, DescribeQuorumRequest, RequestBody};
 use ottla_protocol::wire::{Reader, Writer};
 
 use super::schema::{self, FieldSchema, FieldType, MessageKind, MessageSchema, VersionRange};
-use crate::client::{batch, request_frame};
 use crate::producer::Producer;
+use crate::testkit::{batch, request_frame};
 
 /// A node id that is not in the cluster.
 const UNKNOWN_NODE_ID: i64 = 99;

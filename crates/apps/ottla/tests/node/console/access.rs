@@ -1,19 +1,14 @@
 //! Who may make changes, and what is recorded about them.
 
-use std::io::{BufRead as _, BufReader, Write as _};
-use std::net::TcpStream;
-
 use serde_json::json;
 
-use super::harness::{CSRF, Console};
-use crate::process::{Node, TEST_TIMEOUT, TempDir};
+use crate::testkit::{CSRF, Console, Node, http};
 
 const PROXIED: &str = "X-Forwarded-For: 203.0.113.7";
 
 #[test]
 fn every_change_rejects_other_origins_and_remote_visitors() {
-    let dir = TempDir::new("console");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     let console = Console(node.http);
     let description = console.get("openapi.json");
     let paths = description["paths"].as_object().unwrap().iter();
@@ -38,8 +33,7 @@ fn every_change_rejects_other_origins_and_remote_visitors() {
 #[test]
 fn anonymous_access_can_be_extended_to_remote_visitors() {
     for (level, can_read, status) in [("local", false, 403), ("read", true, 403), ("write", true, 200)] {
-        let dir = TempDir::new("console");
-        let node = Node::start_on(&dir.join("data"), &["--set", &format!("ottla.console.anonymous.access={level}")]);
+        let node = Node::start_empty(&["--set", &format!("ottla.console.anonymous.access={level}")]);
         let console = Console(node.http);
         assert_eq!(console.send("session", &[PROXIED], None).1["can_read_records"], can_read, "{level}");
         assert_eq!(console.send("topics/create", &[CSRF, PROXIED], Some(&json!({ "name": "a" }))).0, status, "{level}");
@@ -48,16 +42,12 @@ fn anonymous_access_can_be_extended_to_remote_visitors() {
 
 #[test]
 fn stalled_uploads_do_not_block_changes() {
-    let dir = TempDir::new("console");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     // Starts an upload but never sends the body. `100 Continue` shows that the node has started to wait for the body.
     let stall = |size_bytes: usize| {
-        let (mut stream, mut status) = (TcpStream::connect(node.http).unwrap(), String::new());
-        let head = format!("POST /api/v1/console/topics/create HTTP/1.1\r\nHost: localhost\r\n{CSRF}\r\n{PROXIED}");
-        write!(stream, "{head}\r\nExpect: 100-continue\r\nContent-Length: {size_bytes}\r\n\r\n").unwrap();
-        stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
-        BufReader::new(&stream).read_line(&mut status).unwrap();
-        status.contains(" 100 ").then_some(stream)
+        let headers = [CSRF, PROXIED, "Expect: 100-continue", &format!("Content-Length: {size_bytes}")];
+        let (status, stream) = http::open(node.http, "POST /api/v1/console/topics/create", &headers, "");
+        (status == 100).then_some(stream)
     };
     let _stalled = [10, 1 << 20].map(|size_bytes| [size_bytes; 8].map(|it| stall(it).unwrap()));
     assert!(stall(1 << 20).is_none());
@@ -66,16 +56,14 @@ fn stalled_uploads_do_not_block_changes() {
 
 #[test]
 fn policy_violation_is_not_reported_as_a_missing_permission() {
-    let dir = TempDir::new("console");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     let topic = json!({ "name": "a", "partitions": i32::MAX });
     assert_eq!(Console(node.http).rejection("topics/create?dry_run=true", &topic), "invalid");
 }
 
 #[test]
 fn oversized_body_is_not_parsed() {
-    let dir = TempDir::new("console");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     // With its JSON quotes, the body exceeds the limit by only one byte. The node therefore reads all of it and does
     // not reset the connection.
     let (_, response) = Console(node.http).send("records/produce", &[CSRF], Some(&json!("x".repeat((2 << 20) - 1))));
@@ -84,8 +72,7 @@ fn oversized_body_is_not_parsed() {
 
 #[test]
 fn changes_are_confirmed_and_audited() {
-    let dir = TempDir::new("console");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     let (console, topic) = (Console(node.http), json!({ "name": "a" }));
     console.post("topics/create?dry_run=true", &topic);
     assert_eq!(console.rejection("topics/create?dryrun=true", &topic), "invalid");

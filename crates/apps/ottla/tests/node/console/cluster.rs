@@ -4,11 +4,9 @@ use ottla_protocol::messages::AlterPartitionReassignmentsRequest;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use serde_json::json;
 
-use super::harness::{Console, item};
-use crate::client::{Client, batch};
 use crate::cluster::{create_topic, join, join_as, start_first_node};
 use crate::members::SoleMember;
-use crate::process::{Node, TempDir, run_json};
+use crate::testkit::{Client, Console, Node, TempDir, batch, item, run_json};
 
 #[test]
 fn killed_broker_and_its_partitions_are_named() {
@@ -46,8 +44,7 @@ fn killed_broker_and_its_partitions_are_named() {
 
 #[test]
 fn node_does_not_need_to_reach_its_advertised_address() {
-    let dir = TempDir::new("console");
-    let node = Node::start_on(&dir.join("data"), &["--set", "advertised.listeners=PLAINTEXT://outside.invalid:1"]);
+    let node = Node::start_empty(&["--set", "advertised.listeners=PLAINTEXT://outside.invalid:1"]);
     let created = Console(node.http).post("topics/create", &json!({ "name": "a" }));
     assert_eq!(created["command"], "ottla topic create a -b outside.invalid:1");
     Console(node.http).until("topic?name=a", |it| it["records"] == 0);

@@ -6,8 +6,7 @@ use std::sync::mpsc;
 
 use serde_json::json;
 
-use super::harness::Console;
-use crate::process::{Node, TempDir};
+use crate::testkit::{Console, Node};
 
 const STATUS: &str = r#"{"a/b": {"status": {"name": "a/b", "type": "sink",
     "connector": {"state": "RUNNING", "worker_id": "w:8083"},
@@ -16,7 +15,7 @@ const STATUS: &str = r#"{"a/b": {"status": {"name": "a/b", "type": "sink",
 #[test]
 fn connectors_are_listed_and_controlled_through_the_worker() {
     let (worker, (sender, requests)) = (TcpListener::bind("127.0.0.1:0").unwrap(), mpsc::channel());
-    let (address, dir) = (worker.local_addr().unwrap(), TempDir::new("console"));
+    let address = worker.local_addr().unwrap();
     std::thread::spawn(move || {
         for mut stream in worker.incoming().map(Result::unwrap) {
             let head = BufReader::new(&stream).lines().map(Result::unwrap).take_while(|line| !line.is_empty());
@@ -24,8 +23,7 @@ fn connectors_are_listed_and_controlled_through_the_worker() {
             write!(stream, "HTTP/1.0 200 OK\r\n\r\n{STATUS}").unwrap();
         }
     });
-    let node =
-        Node::start_on(&dir.join("data"), &["--set", &format!("ottla.console.connect.url=http://a:b@{address}")]);
+    let node = Node::start_empty(&["--set", &format!("ottla.console.connect.url=http://a:b@{address}")]);
     let console = Console(node.http);
 
     let preview = console.post("connectors/control?dry_run=true", &json!({ "name": "a/b", "action": "pause" }));

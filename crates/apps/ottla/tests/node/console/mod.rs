@@ -3,5 +3,4 @@
 mod access;
 mod cluster;
 mod connect;
-pub(crate) mod harness;
 mod records;

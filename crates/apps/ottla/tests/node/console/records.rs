@@ -1,18 +1,17 @@
 //! Who may read records, and the bounds of scans. The client tests cover what a scan returns.
 
-use std::io::{BufRead as _, BufReader, Write as _};
+use std::io::{BufRead as _, BufReader};
 use std::net::TcpStream;
 use std::time::Instant;
 
 use serde_json::json;
 
-use super::harness::{CSRF, Console};
-use crate::process::{Node, TEST_TIMEOUT, TempDir};
+use crate::testkit::{CSRF, Console, Node, TEST_TIMEOUT, http};
 
 const RECORD: &str = "record?topic=t&partition=0&offset=0";
 
-fn start_with_record(dir: &TempDir) -> (Node, Console) {
-    let node = Node::start_on(&dir.join("data"), &[]);
+fn start_with_record() -> (Node, Console) {
+    let node = Node::start_empty(&[]);
     let console = Console(node.http);
     console.post("topics/create", &json!({ "name": "t", "partitions": 1 }));
     console
@@ -22,20 +21,15 @@ fn start_with_record(dir: &TempDir) -> (Node, Console) {
 
 /// Starts a live tail, which runs until the connection is dropped.
 fn tail(console: Console) -> TcpStream {
-    let (mut stream, mut status) = (TcpStream::connect(console.0).unwrap(), String::new());
     let body = json!({ "topic": "t", "mode": "tail" }).to_string();
-    let head = format!("POST /api/v1/console/records/scan HTTP/1.0\r\n{CSRF}\r\nContent-Length: {}", body.len());
-    write!(stream, "{head}\r\n\r\n{body}").unwrap();
-    stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
-    BufReader::new(&stream).read_line(&mut status).unwrap();
-    assert!(status.contains(" 200 "), "{status}");
+    let (status, stream) = http::open(console.0, "POST /api/v1/console/records/scan HTTP/1.0", &[CSRF], &body);
+    assert_eq!(status, 200);
     stream
 }
 
 #[test]
 fn scans_are_limited_and_end_when_their_client_disconnects() {
-    let dir = TempDir::new("console");
-    let (_node, console) = start_with_record(&dir);
+    let (_node, console) = start_with_record();
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "t", "limit": 100_001 })), "invalid");
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "absent" })), "not_found");
     let mut tails = Vec::from_iter((0..4).map(|_| tail(console)));
@@ -46,8 +40,7 @@ fn scans_are_limited_and_end_when_their_client_disconnects() {
 
 #[test]
 fn live_tail_includes_added_partitions() {
-    let dir = TempDir::new("console");
-    let (_node, console) = start_with_record(&dir);
+    let (_node, console) = start_with_record();
     let updates = BufReader::new(tail(console)).lines();
     console.post("topics/add-partitions?confirm=t", &json!({ "name": "t", "total": 2 }));
     console.until("topic?name=t", |it| it["partition_count"] == 2);
@@ -58,8 +51,7 @@ fn live_tail_includes_added_partitions() {
 
 #[test]
 fn record_contents_reach_neither_remote_visitors_nor_the_audit_log() {
-    let dir = TempDir::new("console");
-    let (node, console) = start_with_record(&dir);
+    let (node, console) = start_with_record();
     let scan = json!({ "topic": "t" });
     for (path, body) in [(RECORD, None), (&RECORD.replace('?', "/value?"), None), ("records/scan", Some(&scan))] {
         assert!(console.send(path, &[CSRF], body).1.to_string().contains("s3cret"), "{path}");

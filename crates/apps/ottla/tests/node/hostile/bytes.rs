@@ -10,8 +10,9 @@ use ottla_protocol::messages::{ApiKey, ApiVersionsRequest, MetadataRequest, Requ
 use ottla_protocol::wire::{Reader, Writer};
 
 use super::{BASE_MIB, CREATED_TOPICS_MIB, Harness, Random};
-use crate::client::{Client, PRODUCE_VERSION, batch, fetch_request, produce_request, request_frame, supported_apis};
-use crate::process::Node;
+use crate::testkit::{
+    Client, Node, PRODUCE_VERSION, batch, fetch_request, produce_request, request_frame, supported_apis,
+};
 
 fn send_raw(address: SocketAddr, bytes: &[u8]) -> Client {
     let mut client = Client::connect(address);
@@ -183,8 +184,7 @@ fn api_versions() -> ApiVersionsRequest {
 
 #[test]
 fn unsupported_api_versions_request_gets_a_v0_response() {
-    let dir = crate::process::TempDir::new("versions");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     let mut frame = vec![0, 0, 0, 12, 0, 18, 0, 99];
     frame.extend([0, 0, 0, 5, 0, 0, 0, 0]);
     let mut client = send_raw(node.kafka, &frame);
@@ -204,8 +204,7 @@ fn unsupported_api_versions_request_gets_a_v0_response() {
 /// librdkafka 2.16 sends trailing bytes when it requests metadata for all topics.
 #[test]
 fn trailing_bytes_in_a_request_are_ignored() {
-    let dir = crate::process::TempDir::new("extra");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     let frame = b"\0\0\0\x19\0\x03\0\x0d\0\0\0\x03\0\x07rdkafka\0\0\0\0\0\x01\0\0";
     let mut client = send_raw(node.kafka, frame);
     let (_, response) = decode_response(ApiKey::Metadata, 13, client.read_frame().unwrap()).unwrap();

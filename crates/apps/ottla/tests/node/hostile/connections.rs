@@ -1,12 +1,11 @@
 //! Large numbers of idle, slow and half-closed connections.
 
 use std::io::Write as _;
-use std::time::Duration;
 
 use ottla_protocol::messages::{MetadataRequest, RequestBody};
 
 use super::{BASE_MIB, Harness};
-use crate::client::{Client, request_frame};
+use crate::testkit::{Client, request_frame, wait_until};
 
 #[test]
 fn node_survives_thousands_of_idle_slow_and_half_closed_connections() {
@@ -38,9 +37,7 @@ fn node_survives_thousands_of_idle_slow_and_half_closed_connections() {
         client.read_frame().unwrap();
     }
     drop((idle, slow));
-    while harness.node.metrics()["ottla_connections"] > 1.0 {
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    wait_until(|| harness.node.metrics()["ottla_connections"] <= 1.0);
     harness.finish("thousands of connections", BASE_MIB);
 }
 

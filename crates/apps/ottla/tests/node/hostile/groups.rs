@@ -16,12 +16,11 @@ use ottla_protocol::messages::{
 };
 
 use super::{BASE_MIB, Harness, Random};
-use crate::client::{Client, request_frame};
 use crate::members::{
     CONSUMER_HEARTBEAT_VERSION, SoleMember, commit, committed, consumer_heartbeat, expect_join_response,
     find_coordinator, heartbeat, join, offset_fetch, sync,
 };
-use crate::process::{Node, TempDir};
+use crate::testkit::{Client, Node, TempDir, call, request_frame, wait_until};
 
 /// Short timeouts, so that groups rebalance and expire members quickly.
 const SETTINGS: [&str; 14] = [
@@ -242,9 +241,7 @@ fn with_short_timeouts(join: JoinGroupRequest) -> JoinGroupRequest {
 
 /// Returns the id and state of every group.
 fn list_groups(client: &mut Client) -> Vec<(String, String)> {
-    let ResponseBody::ListGroups(response) = client.request(5, &ListGroupsRequest::default().into()).unwrap() else {
-        panic!("unexpected response type")
-    };
+    let response = call!(client, ListGroups, 5, ListGroupsRequest::default());
     assert_eq!(response.error_code, 0);
     response.groups.into_iter().map(|group| (group.group_id, group.group_state)).collect()
 }
@@ -272,9 +269,7 @@ fn groups_reload_after_corrupted_and_replayed_requests() {
     });
     // Wait until the attackers' members have expired.
     let is_done = |(id, state): &(String, String)| state == "Empty" || id.starts_with("well");
-    while !list_groups(&mut client).iter().all(is_done) {
-        thread::sleep(Duration::from_millis(10));
-    }
+    wait_until(|| list_groups(&mut client).iter().all(is_done));
     let before = list_groups(&mut client);
     assert!(before.iter().any(|(id, _)| id == "a"), "{before:?}");
     node.kill();

@@ -16,8 +16,7 @@ use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, Records};
 use ottla_protocol::wire::{Message as _, Reader};
 
 use super::{BASE_MIB, CREATED_TOPICS_MIB, Harness};
-use crate::client::{Client, FETCH_VERSION, batch, fetch_request, produce_request, request_frame};
-use crate::process::{Node, TempDir};
+use crate::testkit::{Client, FETCH_VERSION, Node, batch, fetch_request, produce_request, request_frame};
 
 const MIB: usize = 1024 * 1024;
 
@@ -132,8 +131,7 @@ fn unread_responses_do_not_accumulate() {
 /// Without backpressure, each unread response would keep a file open and take engine time away from other clients.
 #[test]
 fn client_that_does_not_read_is_backpressured() {
-    let dir = TempDir::new("deaf");
-    let node = Node::start_on(&dir.join("data"), &[]);
+    let node = Node::start_empty(&[]);
     let mut client = Client::connect(node.kafka);
     client.create_topic("target", &[]);
     for _ in 0..8 {

@@ -10,8 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use super::client::{Client, batch};
-use super::process::{Node, TempDir};
+use crate::testkit::{Client, Node, batch};
 
 /// The memory allowed in addition to request memory: the process itself, its responses, and allocator overhead.
 /// The allowance is lower on Linux, where the measurement excludes the large debug executable.
@@ -24,7 +23,6 @@ struct Harness {
     node: Node,
     stop: Arc<AtomicBool>,
     healthy: JoinHandle<Report>,
-    _dir: TempDir,
 }
 
 struct Report {
@@ -34,8 +32,7 @@ struct Report {
 
 impl Harness {
     fn start(args: &[&str]) -> Self {
-        let dir = TempDir::new("hostile");
-        let node = Node::start_on(&dir.join("data"), args);
+        let node = Node::start_empty(args);
         let mut client = Client::connect(node.kafka);
         // The test records have old timestamps, so disable retention.
         client.create_topic("healthy", &[("retention.ms", "-1")]);
@@ -60,7 +57,7 @@ impl Harness {
                 }
             }
         });
-        Self { node, stop, healthy, _dir: dir }
+        Self { node, stop, healthy }
     }
 
     /// Asserts that the healthy client was served throughout, peak memory stayed within the limit, and the node shuts
@@ -72,7 +69,7 @@ impl Harness {
         eprintln!("{name}: {} healthy rounds, worst {:?}, peak {peak} MiB", report.rounds, report.max_latency);
         assert!(report.rounds > 0);
         assert!(peak <= max_memory_mib, "{name}: {peak} MiB");
-        assert!(self.node.get("/healthz").0.contains("200"));
+        assert_eq!(self.node.get("/healthz").0, 200);
         assert_eq!(self.node.stop().code(), Some(0));
     }
 }

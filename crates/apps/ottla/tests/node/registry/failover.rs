@@ -7,20 +7,18 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::harness::{Cluster, Registry, TOPIC, eventually, leader, record, record_text};
-use crate::client::Client;
-use crate::cluster::wait_for_isr;
-use crate::process::TempDir;
+use super::harness::{Registry, TOPIC, leader, record, record_text, registries};
+use crate::cluster::{SHORT_SESSION, wait_for_isr, wait_for_voters};
+use crate::testkit::{Cluster, TempDir, eventually, wait_until};
 
 /// Maps the name of each acknowledged schema to its id. The name is also the schema's subject.
 type Acknowledged = BTreeMap<String, i64>;
 
 #[test]
 fn write_through_one_node_is_visible_on_the_others_at_once() {
-    let dir = TempDir::new("read-your-writes");
-    let cluster = Cluster::start(&dir);
+    let cluster = Cluster::embed(3, &[]).await_brokers();
     for round in 0..9 {
-        let [writer, second, third] = [0, 1, 2].map(|step| cluster.registries[(round + step) % 3]);
+        let [writer, second, third] = [0, 1, 2].map(|step| registries(&cluster)[(round + step) % 3]);
         let name = format!("R{round}");
         let id = writer.register(&name, &record(&name));
         assert_eq!(second.get(&format!("/schemas/ids/{id}"))["schema"], record_text(&name));
@@ -33,14 +31,18 @@ fn write_through_one_node_is_visible_on_the_others_at_once() {
 #[test]
 fn no_schema_is_lost_and_no_id_is_reused_while_leaders_are_killed() {
     let dir = TempDir::new("leader-kills");
-    let mut cluster = Cluster::start(&dir);
-    let registries = cluster.registries;
-    let first_id = registries[0].register("First", &record("First"));
+    let start = || {
+        let cluster = Cluster::launch(3, &[&["--data", &dir.join("data")], &SHORT_SESSION[..]].concat());
+        wait_for_voters(&mut cluster.connect(0), 3);
+        cluster
+    };
+    let cluster = start();
+    let first_id = registries(&cluster)[0].register("First", &record("First"));
     let acknowledged = Mutex::new(Acknowledged::from([("First".to_owned(), i64::from(first_id))]));
     thread::scope(|scope| {
-        let killer = scope.spawn(|| (0..3).for_each(|_| restart_leader(&mut cluster, &acknowledged)));
+        let killer = scope.spawn(|| (0..3).for_each(|_| restart_leader(&cluster, &acknowledged)));
         thread::scope(|writers| {
-            for (index, registry) in registries.into_iter().enumerate() {
+            for (index, registry) in registries(&cluster).into_iter().enumerate() {
                 let (killer, acknowledged) = (&killer, &acknowledged);
                 writers.spawn(move || {
                     for number in (0_u32..).take_while(|_| !killer.is_finished()) {
@@ -54,16 +56,16 @@ fn no_schema_is_lost_and_no_id_is_reused_while_leaders_are_killed() {
     assert_consistent(&cluster, &acknowledged);
     drop(cluster);
 
-    let cluster = Cluster::start(&dir);
+    let cluster = start();
     assert_consistent(&cluster, &acknowledged);
-    let next_id = cluster.registries[2].register("Last", &record("Last"));
+    let next_id = registries(&cluster)[2].register("Last", &record("Last"));
     assert!(acknowledged.values().all(|id| *id < i64::from(next_id)));
 }
 
 /// Makes one attempt to register a schema. It does not retry, so that the test also covers writes whose outcome remains
 /// unknown.
 fn try_register(registry: Registry, name: String, acknowledged: &Mutex<Acknowledged>) {
-    let Some((status, body)) = registry.attempt(&format!("POST /subjects/{name}/versions"), "", &record(&name)) else {
+    let Some((status, body)) = registry.attempt(&format!("POST /subjects/{name}/versions"), &[], &record(&name)) else {
         // Back off while this node is down, to leave CPU time for the other nodes.
         return thread::sleep(Duration::from_millis(10));
     };
@@ -74,21 +76,19 @@ fn try_register(registry: Registry, name: String, acknowledged: &Mutex<Acknowled
 
 /// Kills the leader of the topic, waits until the other nodes have acknowledged more schemas, and restarts the killed
 /// node.
-fn restart_leader(cluster: &mut Cluster, acknowledged: &Mutex<Acknowledged>) {
+fn restart_leader(cluster: &Cluster, acknowledged: &Mutex<Acknowledged>) {
     let count = || acknowledged.lock().unwrap().len();
-    for address in &cluster.kafka {
-        wait_for_isr(&mut Client::connect(*address), TOPIC, 3);
-    }
-    let mut client = Client::connect(cluster.kafka[0]);
+    (0..3).for_each(|index| wait_for_isr(&mut cluster.connect(index), TOPIC, 3));
+    let mut client = cluster.connect(0);
     let victim = eventually(|| leader(&mut client).filter(|id| *id > 0));
-    cluster.control(&format!("kill {victim}"), &format!("Node {victim} was killed"));
+    cluster.kill(victim);
     let before = count();
-    eventually(|| (count() > before + 10).then_some(()));
-    cluster.control(&format!("start {victim}"), &format!("Node {victim} is ready again"));
+    wait_until(|| count() > before + 10);
+    cluster.start_node(victim);
 }
 
 fn assert_consistent(cluster: &Cluster, acknowledged: &Acknowledged) {
-    for registry in cluster.registries {
+    for registry in registries(cluster) {
         let mut stored = BTreeMap::new();
         let subjects = registry.get("/subjects").as_array().unwrap().len();
         while stored.len() < subjects {
@@ -105,7 +105,7 @@ fn assert_consistent(cluster: &Cluster, acknowledged: &Acknowledged) {
     }
     // Retry, because a write that failed may still commit between two of these requests.
     eventually(|| {
-        let [first, second, third] = cluster.registries.map(|registry| registry.get("/schemas"));
+        let [first, second, third] = registries(cluster).map(|registry| registry.get("/schemas"));
         (first == second && second == third).then_some(())
     });
 }

@@ -5,15 +5,12 @@ use std::net::TcpListener;
 
 use serde_json::json;
 
-use super::harness::{eventually, leader, record, schema, start, start_with};
-use crate::client::Client;
-use crate::process::{KillOnDrop, TempDir, spawn};
+use super::harness::{leader, record, schema, start, start_process};
+use crate::testkit::{Client, Process, TempDir, eventually, wait_until};
 
 #[test]
 fn only_a_write_creates_the_topic() {
-    let dir = TempDir::new("unused");
-    let (node, registry) = start(&dir);
-    let mut client = Client::connect(node.kafka);
+    let (_cluster, mut client, registry) = start();
     assert_eq!(registry.get("/subjects"), json!([]));
     assert_eq!(registry.send("GET /schemas/ids/1", "").0, 404);
     assert_eq!(leader(&mut client), None);
@@ -24,19 +21,19 @@ fn only_a_write_creates_the_topic() {
 #[test]
 fn disabled_registry_has_no_port() {
     let dir = TempDir::new("disabled");
-    assert!(start_with(&dir, &["--no-registry"]).1.is_none());
+    assert!(start_process(&dir, &["--no-registry"]).1.is_none());
 }
 
 #[test]
 fn taken_default_port_is_only_a_warning() {
     let dir = TempDir::new("default-port");
     let held = TcpListener::bind("127.0.0.1:8081");
-    let (node, registry) = start_with(&dir, &["--set", "ottla.registry.enable=true"]);
+    let (node, registry) = start_process(&dir, &["--set", "ottla.registry.enable=true"]);
     if registry.is_some() {
         assert!(held.is_err(), "the node bound port 8081 while this test was holding it");
     } else {
         let is_warning = |line: String| line.contains("8081") && line.to_uppercase().contains("WARN");
-        eventually(|| node.lines.all().iter().map(ToString::to_string).any(is_warning).then_some(()));
+        wait_until(|| node.lines.all().iter().map(ToString::to_string).any(is_warning));
     }
     Client::connect(node.kafka).create_topic("orders", &[]);
 }
@@ -46,18 +43,15 @@ fn taken_explicit_port_is_an_error() {
     let dir = TempDir::new("explicit-port");
     let held = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = held.local_addr().unwrap().port().to_string();
-    let (child, lines) =
-        spawn(&["--data", &dir.join("data"), "--port", "0", "--http-port", "0", "--registry-port", &port]);
-    let mut child = KillOnDrop(child);
-    assert_eq!(lines.find("Node is ready"), None);
-    assert_eq!(child.0.wait().unwrap().code(), Some(1));
-    assert!(lines.find(&format!(":{port}")).is_some(), "{:#?}", lines.all());
+    let node = Process::start(&["--data", &dir.join("data"), "--registry-port", &port]);
+    assert_eq!(node.lines.find("Node is ready"), None);
+    node.assert_fails(1, &format!(":{port}"));
 }
 
 #[test]
 fn hostile_requests_are_rejected_without_harm() {
     let dir = TempDir::new("hostile-schemas");
-    let (node, registry) = start(&dir);
+    let (node, Some(registry)) = start_process(&dir, &[]) else { panic!("no registry") };
     let post = |body: &str| registry.send("POST /subjects/s/versions", body).0;
     assert_eq!(post(&" ".repeat((4 << 20) + 1)), 413);
 
@@ -73,15 +67,14 @@ fn hostile_requests_are_rejected_without_harm() {
     assert!(post(&schema("JSON", &json!({"$schema": url}).to_string())) < 500);
     assert_eq!(listener.accept().unwrap_err().kind(), ErrorKind::WouldBlock, "the node opened a connection");
 
-    assert!(node.get("/healthz").0.contains("200"));
+    assert_eq!(node.get("/healthz").0, 200);
     registry.register("t", &record("A"));
 }
 
 #[test]
 fn page_of_another_origin_cannot_write() {
-    let dir = TempDir::new("origin");
-    let (_node, registry) = start(&dir);
-    let origin = "Origin: http://attacker.example\r\n";
+    let (_cluster, _, registry) = start();
+    let origin = &["Origin: http://attacker.example"];
     assert_eq!(eventually(|| registry.attempt("POST /subjects/s/versions", origin, &record("A"))).0, 403);
     assert_eq!(registry.get("/subjects"), json!([]));
 }

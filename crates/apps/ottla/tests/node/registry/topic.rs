@@ -9,16 +9,17 @@ use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::leave_group_request::MemberIdentity;
 use ottla_protocol::messages::{
-    ApiKey, CreatePartitionsRequest, DeleteTopicsRequest, JoinGroupRequest, LeaveGroupRequest, ResponseBody,
-    SyncGroupRequest,
+    ApiKey, CreatePartitionsRequest, DeleteTopicsRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest,
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use serde_json::json;
 
-use super::harness::{TOPIC, eventually, record, record_text, start};
-use crate::client::{Client, FETCH_VERSION, PRODUCE_VERSION, error_codes, fetch_request, produce_request};
+use super::harness::{TOPIC, record, record_text, start, start_process};
 use crate::members::{JOIN_VERSION, SYNC_VERSION, expect_join_response, find_coordinator, join, sync};
-use crate::process::TempDir;
+use crate::testkit::{
+    Client, FETCH_VERSION, PRODUCE_VERSION, TempDir, call, error_codes, eventually, fetch_request, produce_request,
+    wait_until,
+};
 
 const REGISTER: &str = "POST /subjects/new/versions";
 const GROUP: &str = "schema-registry";
@@ -26,22 +27,21 @@ const GROUP: &str = "schema-registry";
 #[test]
 fn highest_id_survives_permanent_deletion_and_a_crash() {
     let dir = TempDir::new("highest-id");
-    let (node, registry) = start(&dir);
+    let (node, Some(registry)) = start_process(&dir, &[]) else { panic!("no registry") };
     assert_eq!(registry.register("a", &record("A")), 1);
     assert_eq!(registry.register("b", &record("B")), 2);
     registry.send("DELETE /subjects/b", "");
     registry.send("DELETE /subjects/b?permanent=true", "");
     node.kill();
-    let (_node, registry) = start(&dir);
+    let (_node, Some(registry)) = start_process(&dir, &[]) else { panic!("no registry") };
     assert_eq!(registry.get("/subjects?deleted=true"), json!(["a"]));
     assert_eq!(registry.register("c", &record("C")), 3);
 }
 
 #[test]
 fn log_of_confluents_registry_keeps_its_ids() {
-    let dir = TempDir::new("migration");
-    let (node, registry) = start(&dir);
-    write_confluent_log(&mut Client::connect(node.kafka));
+    let (_cluster, mut client, registry) = start();
+    write_confluent_log(&mut client);
     assert_eq!(registry.get("/schemas/ids/41")["schema"], record_text("Old"));
     assert_eq!(registry.register("other", &record("Old")), 41);
     assert_eq!(registry.register("new", &record("New")), 42);
@@ -49,9 +49,7 @@ fn log_of_confluents_registry_keeps_its_ids() {
 
 #[test]
 fn writes_are_rejected_while_another_registry_uses_the_topic() {
-    let dir = TempDir::new("other-writer");
-    let (node, registry) = start(&dir);
-    let mut client = Client::connect(node.kafka);
+    let (_cluster, mut client, registry) = start();
     let member_id = join_registry_group(&mut client);
     write_confluent_log(&mut client);
 
@@ -63,15 +61,14 @@ fn writes_are_rejected_while_another_registry_uses_the_topic() {
     let members = vec![MemberIdentity { member_id, ..Default::default() }];
     let leave = LeaveGroupRequest { group_id: GROUP.to_owned(), members, ..Default::default() };
     assert!(error_codes(&client.request(5, &leave.into()).unwrap()).is_empty());
-    eventually(|| (registry.send(REGISTER, &record("New")).0 == 200).then_some(()));
+    wait_until(|| registry.send(REGISTER, &record("New")).0 == 200);
     assert_eq!(registry.get("/subjects/new/versions/1")["id"], 42);
 }
 
 #[test]
 fn writes_are_rejected_if_the_topic_would_expire_schemas() {
-    let dir = TempDir::new("retention");
-    let (node, registry) = start(&dir);
-    Client::connect(node.kafka).create_topic(TOPIC, &[("cleanup.policy", "compact,delete")]);
+    let (_cluster, mut client, registry) = start();
+    client.create_topic(TOPIC, &[("cleanup.policy", "compact,delete")]);
     let (status, error) = registry.send(REGISTER, &record("New"));
     assert_eq!((status, error["error_code"].as_i64()), (422, Some(42205)), "{error}");
     assert!(error["message"].as_str().unwrap().contains("compact"), "{error}");
@@ -79,25 +76,22 @@ fn writes_are_rejected_if_the_topic_would_expire_schemas() {
 
 #[test]
 fn topic_cannot_be_deleted_or_given_more_partitions() {
-    let dir = TempDir::new("protected");
-    let (node, registry) = start(&dir);
+    let (_cluster, mut client, registry) = start();
     registry.register("s", &record("A"));
     let request = DeleteTopicsRequest { topic_names: vec![TOPIC.to_owned()], ..Default::default() };
-    let response = Client::connect(node.kafka).request(5, &request.into()).unwrap();
+    let response = client.request(5, &request.into()).unwrap();
     assert_eq!(error_codes(&response), [ErrorCode::TopicDeletionDisabled.code()]);
     let topic = CreatePartitionsTopic { name: TOPIC.to_owned(), count: 2, assignments: None, ..Default::default() };
     let request = CreatePartitionsRequest { topics: vec![topic], timeout_ms: 30_000, ..Default::default() };
-    let response = Client::connect(node.kafka).request(3, &request.into()).unwrap();
+    let response = client.request(3, &request.into()).unwrap();
     assert_eq!(error_codes(&response), [ErrorCode::InvalidPartitions.code()]);
     assert_eq!(registry.get("/subjects"), json!(["s"]));
 }
 
 #[test]
 fn conditional_append_succeeds_only_at_the_log_end_offset() {
-    let dir = TempDir::new("conditional");
-    let (node, registry) = start(&dir);
+    let (_cluster, mut client, registry) = start();
     registry.register("s", &record("A"));
-    let mut client = Client::connect(node.kafka);
     let end = high_watermark(&mut client);
     for offset in [0, end - 1, end + 1] {
         assert_eq!(append_at(&mut client, offset), [ErrorCode::OffsetOutOfRange.code()], "{offset}");
@@ -148,8 +142,6 @@ fn append_at(client: &mut Client, offset: i64) -> Vec<i16> {
 }
 
 fn high_watermark(client: &mut Client) -> i64 {
-    let ResponseBody::Fetch(response) = client.request(FETCH_VERSION, &fetch_request(TOPIC, 0, 0)).unwrap() else {
-        panic!("unexpected response type")
-    };
+    let response = call!(client, Fetch, FETCH_VERSION, fetch_request(TOPIC, 0, 0));
     response.responses[0].partitions[0].high_watermark
 }

@@ -6,9 +6,8 @@ use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, RecordHeader};
 
-use super::harness::{Cluster, eventually, record, schema, start};
-use crate::client::{Client, PRODUCE_VERSION, batch, produce_request};
-use crate::process::TempDir;
+use super::harness::{record, registries, schema, start};
+use crate::testkit::{Client, Cluster, PRODUCE_VERSION, batch, eventually, produce_request};
 
 const VALIDATE_VALUES: (&str, &str) = ("confluent.value.schema.validation", "true");
 /// The Avro encoding of a record whose `customer` is "a".
@@ -16,9 +15,7 @@ const PAYLOAD: &[u8] = b"\x02a";
 
 #[test]
 fn id_must_be_registered_under_the_subject_of_the_strategy() {
-    let dir = TempDir::new("strategies");
-    let (node, registry) = start(&dir);
-    let mut client = Client::connect(node.kafka);
+    let (_cluster, mut client, registry) = start();
     let unrelated = registry.register("unrelated", &record("Unrelated"));
     for (topic, strategy, subject, name) in [
         ("a", "TopicNameStrategy", "a-value", "A"),
@@ -39,9 +36,7 @@ fn id_must_be_registered_under_the_subject_of_the_strategy() {
 
 #[test]
 fn keys_are_validated_separately_and_nulls_pass() {
-    let dir = TempDir::new("keys");
-    let (node, registry) = start(&dir);
-    let mut client = Client::connect(node.kafka);
+    let (_cluster, mut client, registry) = start();
     client.create_topic("t", &[("confluent.key.schema.validation", "true"), VALIDATE_VALUES]);
     let key = framed(registry.register("t-key", &record("Key")), PAYLOAD);
     let value = framed(registry.register("t-value", &record("Value")), PAYLOAD);
@@ -56,9 +51,7 @@ fn keys_are_validated_separately_and_nulls_pass() {
 
 #[test]
 fn guid_in_a_header_is_validated_under_every_compression() {
-    let dir = TempDir::new("headers");
-    let (node, registry) = start(&dir);
-    let mut client = Client::connect(node.kafka);
+    let (_cluster, mut client, registry) = start();
     client.create_topic("t", &[("ottla.value.payload.validation", "true")]);
     let id = registry.register("t-value", &record("A"));
     let guid = registry.get(&format!("/schemas/ids/{id}"))["guid"].as_str().unwrap().replace('-', "");
@@ -75,9 +68,7 @@ fn guid_in_a_header_is_validated_under_every_compression() {
 
 #[test]
 fn poison_pill_is_rejected_with_its_index_and_field() {
-    let dir = TempDir::new("poison");
-    let (node, registry) = start(&dir);
-    let mut client = Client::connect(node.kafka);
+    let (_cluster, mut client, registry) = start();
     let json = schema("JSON", r#"{"type":"object","properties":{"customer":{"type":"string"}}}"#);
     let protobuf = schema("PROTOBUF", r#"syntax = "proto3"; message M { string customer = 1; }"#);
     let cases: [(&str, String, &[u8], &[u8]); 3] = [
@@ -97,14 +88,13 @@ fn poison_pill_is_rejected_with_its_index_and_field() {
 
 #[test]
 fn schema_that_another_node_just_registered_is_accepted() {
-    let dir = TempDir::new("fresh-schema");
-    let cluster = Cluster::start(&dir);
-    let mut clients: Vec<_> = cluster.kafka.iter().map(|address| Client::connect(*address)).collect();
+    let cluster = Cluster::embed(3, &[]).await_brokers();
+    let (mut clients, registries) = ([0, 1, 2].map(|index| cluster.connect(index)), registries(&cluster));
     clients[0].create_topic("t", &[VALIDATE_VALUES]);
-    assert_eq!(cluster.registries[0].send("PUT /config", r#"{"compatibility":"NONE"}"#).0, 200);
+    assert_eq!(registries[0].send("PUT /config", r#"{"compatibility":"NONE"}"#).0, 200);
     // The registering node rotates, so it differs from the partition leader in most rounds.
     for round in 0..9 {
-        let id = cluster.registries[round % 3].register("t-value", &record(&format!("R{round}")));
+        let id = registries[round % 3].register("t-value", &record(&format!("R{round}")));
         let records = batch(&[framed(id, PAYLOAD)]);
         eventually(|| clients.iter_mut().find_map(|client| attempt(client, "t", &records))).unwrap();
     }

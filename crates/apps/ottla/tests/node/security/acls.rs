@@ -11,10 +11,10 @@ use ottla_protocol::messages::{FetchRequest, ProduceRequest};
 use ottla_protocol::records::Records;
 
 use super::admin::set_quota;
-use super::cluster::{Cluster, MUTUAL, eventually};
+use super::cluster::{MUTUAL, Secured};
 use super::credentials::{issue, password};
 use super::login::{REJECTED, SCRAM};
-use crate::client::{FETCH_VERSION, PRODUCE_VERSION, batch, produce_request};
+use crate::testkit::{FETCH_VERSION, PRODUCE_VERSION, batch, call, eventually, produce_request};
 
 const DENIED: i16 = ErrorCode::TopicAuthorizationFailed.code();
 /// Large enough that the node splits a request into three parts, with two topics crossing a part boundary.
@@ -23,7 +23,7 @@ const TOPICS: [&str; 3] = ["closed", "open", "absent"];
 
 #[test]
 fn denials_are_audited_and_apply_to_every_part_of_a_split_request() {
-    let cluster = Cluster::start(&[]);
+    let cluster = Secured::start(&[]);
     cluster.create_user("alice");
     cluster.create_topic("open", &[1]);
     cluster.create_topic("closed", &[1]);
@@ -33,13 +33,13 @@ fn denials_are_audited_and_apply_to_every_part_of_a_split_request() {
     split_fetch(&cluster);
 }
 
-fn audit_log_names_the_deciding_rule(cluster: &Cluster) {
+fn audit_log_names_the_deciding_rule(cluster: &Secured) {
     cluster.create_acl(Permission::Deny, "alice", Operation::Write, (ResourceType::Topic, "payroll"));
     let mut alice = cluster.log_in(0, "alice");
     for (topic, rule) in [("payroll", "DENY User:alice from * to WRITE TOPIC:LITERAL:payroll"), ("other", "no ACL")] {
         assert_eq!(alice.produce(topic, batch(&["a"])).unwrap(), Err(DENIED));
         let is_denial = |line: &serde_json::Value| line["rule"].as_str().is_some_and(|it| it.contains(rule));
-        let line = eventually(|| cluster.lines.all().into_iter().find(is_denial));
+        let line = eventually(|| cluster.process.lines.all().into_iter().find(is_denial));
         let fields = [
             ("message", "access denied"),
             ("principal", "User:alice"),
@@ -56,7 +56,7 @@ fn audit_log_names_the_deciding_rule(cluster: &Cluster) {
     assert!(cluster.metric("ottla_authorization_denials_total") >= 2.0);
 }
 
-fn split_produce(cluster: &Cluster) {
+fn split_produce(cluster: &Secured) {
     let records = Some(Records::Memory(batch(&["split"])));
     let partition = |index| PartitionProduceData { index, records: records.clone(), ..Default::default() };
     let topic = |name: &str| TopicProduceData {
@@ -75,7 +75,7 @@ fn split_produce(cluster: &Cluster) {
     assert_eq!(cluster.admin().produce("closed", batch(&["classified"])).unwrap(), Ok(0));
 }
 
-fn split_fetch(cluster: &Cluster) {
+fn split_fetch(cluster: &Secured) {
     let partition = |partition| FetchPartition { partition, partition_max_bytes: 1024, ..Default::default() };
     let topic = |name: &str| FetchTopic {
         topic: name.to_owned(),
@@ -109,7 +109,7 @@ fn assert_only_open_is_served<'a>(results: impl Iterator<Item = (&'a str, i32, i
 #[test]
 fn acls_users_and_quotas_survive_a_restart_and_a_snapshot() {
     // With this setting, a node that served requests before loading its ACLs would allow everything and fail the test.
-    let mut cluster = Cluster::start(&["--set=allow.everyone.if.no.acl.found=true"]);
+    let mut cluster = Secured::start(&["--set=allow.everyone.if.no.acl.found=true"]);
     cluster.create_topic("payroll", &[1]);
     cluster.create_user("alice");
     cluster.create_user("leaver");
@@ -127,9 +127,8 @@ fn acls_users_and_quotas_survive_a_restart_and_a_snapshot() {
     restart_and_check(&mut cluster, &[]);
 }
 
-fn restart_and_check(cluster: &mut Cluster, args: &[&str]) {
+fn restart_and_check(cluster: &mut Secured, args: &[&str]) {
     let mallory = issue(&cluster.authority, "mallory");
-    cluster.stop();
     cluster.respawn(args);
     let first_response = eventually(|| {
         let mut client = cluster.try_connect(cluster.address(0, MUTUAL), Some(&mallory)).ok()?;
@@ -146,7 +145,7 @@ fn restart_and_check(cluster: &mut Cluster, args: &[&str]) {
 }
 
 /// Returns the newest snapshot's file name. Names start with the zero-padded end offset, so the newest sorts last.
-fn newest_snapshot(cluster: &Cluster) -> Option<String> {
+fn newest_snapshot(cluster: &Secured) -> Option<String> {
     let entries = fs::read_dir(cluster.dir.join("data/__cluster_metadata-0")).unwrap();
     let names = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap());
     names.filter(|name| name.ends_with(".checkpoint")).max()

@@ -16,17 +16,17 @@ use ottla_protocol::messages::{
     DescribeAclsRequest, RequestBody,
 };
 
-use super::cluster::{Cluster, MUTUAL, TlsClient, eventually};
+use super::cluster::{MUTUAL, Secured, TlsClient};
 use super::credentials::password;
-use crate::client::{error_codes, fetch_request};
+use crate::testkit::{call, error_codes, eventually, fetch_request, wait_until};
 
-impl Cluster {
+impl Secured {
     /// Creates a topic with one partition, and waits until the first node leads it.
     pub(super) fn create_topic(&self, name: &str, broker_ids: &[i32]) {
         let mut admin = self.admin();
         succeed(&mut admin, 5, create_topic_request(name, broker_ids));
         let fetch = fetch_request(name, 0, 0);
-        eventually(|| error_codes(&admin.request(12, &fetch).unwrap()).is_empty().then_some(()));
+        wait_until(|| error_codes(&admin.request(12, &fetch).unwrap()).is_empty());
     }
 
     pub(super) fn create_user(&self, name: &str) {

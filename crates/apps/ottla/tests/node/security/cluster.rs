@@ -1,10 +1,8 @@
 //! A process with one or more nodes, in which every listener is secured.
 
-use std::io::{self, Read as _, Write as _};
+use std::io;
 use std::net::{SocketAddr, TcpStream};
-use std::process::ExitStatus;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use std::{fs, thread};
 
 use ottla_access::acl::Operation;
@@ -12,14 +10,13 @@ use ottla_engine::config::STANDARD_AUTHORIZER;
 use ottla_protocol::messages::ApiVersionsRequest;
 use ottla_tls::generate::{Authority, Issued};
 use ottla_tls::rustls::{ClientConnection, StreamOwned};
-use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use super::credentials::{AUDIENCE, ISSUER, SigningKey, basic, issue, key_store, password, tls_config};
 use super::login::SCRAM;
-use crate::client::{Client, batch};
-use crate::ports::free_port;
-use crate::process::{KillOnDrop, LogLines, TEST_TIMEOUT, TempDir, spawn};
+use crate::testkit::{
+    Client, Process, TempDir, batch, eventually, free_port, http, socket_address, start_command, wait_until,
+};
 
 /// The SASL_SSL listener, whose security settings also apply to the HTTP port and the registry.
 pub(super) const CLIENT: &str = "CLIENT";
@@ -36,23 +33,9 @@ pub(super) const READY_FILE: &str = "ready.json";
 
 pub(super) type TlsClient = Client<StreamOwned<ClientConnection, TcpStream>>;
 
-/// Polls until `attempt` returns a value.
-#[track_caller]
-pub(super) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + TEST_TIMEOUT;
-    loop {
-        if let Some(value) = attempt() {
-            return value;
-        }
-        assert!(Instant::now() < deadline, "the condition never held");
-        thread::sleep(Duration::from_millis(10));
-    }
-}
-
 /// A secured cluster. Its super users are the nodes and `admin`, which has both a certificate and a password.
-pub(super) struct Cluster {
-    process: KillOnDrop,
-    pub(super) lines: Arc<LogLines>,
+pub(super) struct Secured {
+    pub(super) process: Process,
     pub(super) authority: Authority,
     /// Each node's entry in the ready file.
     pub(super) nodes: Vec<Value>,
@@ -60,7 +43,7 @@ pub(super) struct Cluster {
     pub(super) dir: TempDir,
 }
 
-impl Cluster {
+impl Secured {
     /// Starts the process with additional arguments, and waits until it is ready.
     pub(super) fn start(args: &[&str]) -> Self {
         let mut cluster = Self::spawn(args);
@@ -77,32 +60,22 @@ impl Cluster {
         let mut args = flags.map(str::to_owned).to_vec();
         args.extend(properties(&dir).iter().map(|property| format!("--set={property}")));
         args.extend(extra_args.iter().map(|arg| (*arg).to_owned()));
-        let (child, lines) = spawn(&args.iter().map(String::as_str).collect::<Vec<_>>());
-        Self { process: KillOnDrop(child), lines, authority, nodes: Vec::new(), args, dir }
+        let process = Process::spawn(&mut start_command(&Vec::from_iter(args.iter().map(String::as_str))));
+        Self { process, authority, nodes: Vec::new(), args, dir }
     }
 
     pub(super) fn wait_until_ready(&mut self) {
         let has_several = self.args.iter().any(|arg| arg == "--nodes");
-        self.lines.find(if has_several { "nodes are ready" } else { "Node is ready" }).expect("the process started");
-        let ready: Value = serde_json::from_slice(&fs::read(self.dir.join(READY_FILE)).unwrap()).unwrap();
+        self.process.lines.expect(if has_several { "nodes are ready" } else { "Node is ready" });
+        let ready = self.process.ready_file(&self.dir.join(READY_FILE));
         self.nodes = ready["nodes"].as_array().cloned().unwrap_or_else(|| vec![ready]);
     }
 
-    /// Waits for the process to exit.
-    pub(super) fn wait(&mut self) -> ExitStatus {
-        self.process.0.wait().unwrap()
-    }
-
-    pub(super) fn stop(&mut self) {
-        kill_process(Pid::from_child(&self.process.0), Signal::TERM).unwrap();
-        assert_eq!(self.wait().code(), Some(0));
-    }
-
-    /// Starts a stopped process again, without waiting until it is ready. The Kafka listeners keep their ports.
+    /// Restarts the process cleanly, without waiting until it is ready. The Kafka listeners keep their ports.
     pub(super) fn respawn(&mut self, extra_args: &[&str]) {
         let args: Vec<&str> = self.args.iter().map(String::as_str).chain(extra_args.iter().copied()).collect();
-        let (child, lines) = spawn(&args);
-        (self.process, self.lines) = (KillOnDrop(child), lines);
+        assert_eq!(self.process.stop().code(), Some(0));
+        self.process = Process::spawn(&mut start_command(&args));
     }
 
     /// Replaces a file atomically.
@@ -113,7 +86,7 @@ impl Cluster {
 
     /// Returns the address of a listener of the node at index `node`.
     pub(super) fn address(&self, node: usize, listener: &str) -> SocketAddr {
-        self.nodes[node]["listeners"][listener].as_str().unwrap().parse().unwrap()
+        socket_address(&self.nodes[node]["listeners"][listener])
     }
 
     /// Opens a connection. The TLS handshake happens with its first request.
@@ -176,23 +149,11 @@ impl Cluster {
         round(&mut self.log_in(0, "healthy"));
     }
 
-    /// Sends a request to the first node's `http` or `registry` port. Returns the status, the head and the body.
-    pub(super) fn https(&self, port: &str, line: &str, headers: &[String], body: &str) -> (u16, String, String) {
-        let address = self.nodes[0][port].as_str().unwrap().parse().unwrap();
-        let mut stream = self.try_connect(address, None).unwrap().stream;
-        let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
-        let request = format!(
-            "{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nContent-Type: application/json\r\n\
-             Content-Length: {}\r\n{headers}\r\n{body}",
-            body.len()
-        );
-        // The node may close the socket abruptly once it has responded, so ignore I/O errors.
-        let mut response = Vec::new();
-        let _ = stream.write_all(request.as_bytes());
-        let _ = stream.read_to_end(&mut response);
-        let response = String::from_utf8_lossy(&response);
-        let (head, body) = response.split_once("\r\n\r\n").unwrap_or_default();
-        (head.split(' ').nth(1).map_or(0, |status| status.parse().unwrap()), head.to_owned(), body.to_owned())
+    /// Sends a request to the first node's `http` or `registry` port. The status is 0 if there is no response.
+    pub(super) fn https(&self, port: &str, line: &str, headers: &[String], body: &str) -> http::Response {
+        let stream = self.try_connect(socket_address(&self.nodes[0][port]), None).unwrap().stream;
+        let headers = Vec::from_iter(headers.iter().map(String::as_str).chain([http::JSON]));
+        http::exchange(stream, line, &headers, body).unwrap_or_default()
     }
 
     pub(super) fn metrics(&self) -> String {
@@ -210,16 +171,7 @@ impl Cluster {
     /// Waits until `count` log lines contain `text`.
     #[track_caller]
     pub(super) fn wait_for_lines(&self, count: usize, text: &str) {
-        let found = || self.lines.all().iter().filter(|line| line.to_string().contains(text)).count();
-        eventually(|| (found() >= count).then_some(()));
-    }
-}
-
-impl Drop for Cluster {
-    fn drop(&mut self) {
-        if thread::panicking() {
-            self.lines.all().iter().for_each(|line| eprintln!("{line}"));
-        }
+        wait_until(|| self.process.lines.count(text) >= count);
     }
 }
 

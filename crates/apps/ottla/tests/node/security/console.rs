@@ -1,7 +1,5 @@
 //! The web console has the permissions of its user, and never those of the node, which is a super user.
 
-use std::io::{Read as _, Write as _};
-
 use ottla_access::acl::Operation;
 use ottla_client::admin::Diagnostic;
 use ottla_protocol::ErrorCode;
@@ -9,15 +7,15 @@ use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
 use ottla_protocol::messages::{OffsetCommitRequest, ResponseBody};
 use serde_json::{Value, json};
 
-use super::cluster::{Cluster, eventually};
+use super::cluster::Secured;
 use super::credentials::{SigningKey, basic, issue, password};
-use crate::console::harness::{CSRF, Console, item};
+use crate::testkit::{CSRF, Console, http, item, socket_address, wait_until};
 
 /// A user of the console, with the value of their `Authorization` header.
-struct Visitor<'a>(&'a Cluster, String);
+struct Visitor<'a>(&'a Secured, String);
 
 impl<'a> Visitor<'a> {
-    fn new(cluster: &'a Cluster, user: &str) -> Self {
+    fn new(cluster: &'a Secured, user: &str) -> Self {
         Self(cluster, basic(user, &password(user)))
     }
 
@@ -38,13 +36,13 @@ impl<'a> Visitor<'a> {
 
 #[test]
 fn acls_apply_to_passwords_and_tokens() {
-    let cluster = Cluster::start(&[]);
+    let cluster = Secured::start(&[]);
     let admin = Visitor::new(&cluster, "admin");
     assert_eq!(admin.post("users/create", &json!({ "name": "alice", "password": password("alice") })).0, 200);
     for topic in ["orders", "secret"] {
         cluster.create_topic(topic, &[1]);
         let line = format!("POST /subjects/{topic}-value/versions");
-        eventually(|| (admin.send("registry", &line, r#"{"schema": "\"int\""}"#).0 == 200).then_some(()));
+        wait_until(|| admin.send("registry", &line, r#"{"schema": "\"int\""}"#).0 == 200);
     }
     cluster.allow("alice", Operation::Read, "orders");
     assert_eq!(cluster.https("http", "GET /api/v1/console/topics", &[], "").0, 401);
@@ -66,7 +64,7 @@ fn acls_apply_to_passwords_and_tokens() {
         let (status, response) = alice.post("topics/delete?confirm=orders", &json!({ "name": "orders" }));
         assert!(status == 403 && response.to_string().contains("DELETE on topic orders"), "{response}");
     }
-    assert_eq!(cluster.lines.find("console change failed").unwrap()["principal"], "User:alice");
+    assert_eq!(cluster.process.lines.find("console change failed").unwrap()["principal"], "User:alice");
     let denials = admin.get("denials").1;
     let denial = item(&denials["items"], "resource_name", "orders");
     assert_eq!([&denial["principal"], &denial["operation"]], ["User:alice", "DELETE"]);
@@ -81,7 +79,7 @@ fn acls_apply_to_passwords_and_tokens() {
 
 #[test]
 fn user_is_rejected_if_the_console_could_bypass_their_host_acls() {
-    let cluster = Cluster::start(&[]);
+    let cluster = Secured::start(&[]);
     cluster.create_user("alice");
     let [admin, alice] = ["admin", "alice"].map(|user| Visitor::new(&cluster, user));
     for (principal, permission, host, status) in [
@@ -105,25 +103,23 @@ fn user_is_rejected_if_the_console_could_bypass_their_host_acls() {
 
 #[test]
 fn user_with_only_a_certificate_is_not_impersonated() {
-    let cluster = Cluster::start(&["--set=ottla.http.security.protocol=SSL"]);
-    let address = cluster.nodes[0]["http"].as_str().unwrap().parse().unwrap();
-    let mut stream = cluster.try_connect(address, Some(&issue(&cluster.authority, "alice"))).unwrap().stream;
-    stream.write_all(b"GET /api/v1/console/topics HTTP/1.0\r\n\r\n").unwrap();
-    let mut response = String::new();
-    let _ = stream.read_to_string(&mut response);
-    assert!(response.contains(" 403 ") && response.contains("cannot act as you"), "{response}");
+    let cluster = Secured::start(&["--set=ottla.http.security.protocol=SSL"]);
+    let address = socket_address(&cluster.nodes[0]["http"]);
+    let stream = cluster.try_connect(address, Some(&issue(&cluster.authority, "alice"))).unwrap().stream;
+    let (status, _, body) = http::exchange(stream, "GET /api/v1/console/topics HTTP/1.0", &[], "").unwrap();
+    assert!(status == 403 && body.contains("cannot act as you"), "{status} {body}");
 }
 
 #[test]
 fn open_http_port_gives_no_access_to_secured_listeners() {
-    let cluster = Cluster::start(&["--set=ottla.http.security.protocol=PLAINTEXT"]);
-    let console = Console(cluster.nodes[0]["http"].as_str().unwrap().parse().unwrap());
+    let cluster = Secured::start(&["--set=ottla.http.security.protocol=PLAINTEXT"]);
+    let console = Console(socket_address(&cluster.nodes[0]["http"]));
     assert_eq!(console.send("topics", &[], None).0, 403);
 }
 
 #[test]
 fn records_and_lag_are_limited_to_what_the_user_may_see() {
-    let cluster = Cluster::start(&[]);
+    let cluster = Secured::start(&[]);
     cluster.create_user("alice");
     let [admin, alice] = ["admin", "alice"].map(|user| Visitor::new(&cluster, user));
     for topic in ["orders", "secret"] {
@@ -144,7 +140,7 @@ fn records_and_lag_are_limited_to_what_the_user_may_see() {
         ..Default::default()
     };
     cluster.admin().request(8, &commit.into()).unwrap();
-    eventually(|| (admin.get("group?id=billing").1["history"][0]["lag_records"] == 2).then_some(()));
+    wait_until(|| admin.get("group?id=billing").1["history"][0]["lag_records"] == 2);
     cluster.allow("alice", Operation::Describe, "orders");
     let (status, response) = alice.post("records/scan", &json!({ "topic": "orders" }));
     assert!(status == 403 && response.to_string().contains("READ on topic orders"), "{response}");
@@ -163,7 +159,7 @@ fn records_and_lag_are_limited_to_what_the_user_may_see() {
 
 #[test]
 fn diagnostic_reports_require_authorization() {
-    let cluster = Cluster::start(&[]);
+    let cluster = Secured::start(&[]);
     cluster.create_user("alice");
     for (report, error) in [
         (Diagnostic::Denials, ErrorCode::ClusterAuthorizationFailed),

@@ -7,17 +7,17 @@ use std::time::{Duration, Instant};
 use ottla_protocol::messages::{ApiKey, ApiVersionsRequest};
 use ottla_tls::generate::Authority;
 
-use super::cluster::{CLEAR, CLIENT, Cluster, MUTUAL, eventually};
+use super::cluster::{CLEAR, CLIENT, MUTUAL, Secured};
 use super::credentials::{issue, issue_until, now_seconds, password};
 use super::login::{PLAIN, REJECTED, SCRAM};
-use crate::client::{PRODUCE_VERSION, batch, produce_request};
+use crate::testkit::{PRODUCE_VERSION, batch, eventually, produce_request, wait_until};
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 
 #[test]
 fn clients_without_credentials_are_rejected() {
     // The topic has no ACLs, so this setting lets any principal write to it. Only authentication protects it.
-    let cluster = Cluster::start(&["--set=allow.everyone.if.no.acl.found=true"]);
+    let cluster = Secured::start(&["--set=allow.everyone.if.no.acl.found=true"]);
     cluster.create_topic("orders", &[1]);
     cluster.while_healthy(|| {
         oversized_handshakes(&cluster);
@@ -29,14 +29,14 @@ fn clients_without_credentials_are_rejected() {
 
 #[test]
 fn slow_handshakes_and_login_floods_are_cut_off() {
-    let cluster = Cluster::start(&[&format!("--set=ottla.authentication.timeout.ms={}", TIMEOUT.as_millis())]);
+    let cluster = Secured::start(&[&format!("--set=ottla.authentication.timeout.ms={}", TIMEOUT.as_millis())]);
     cluster.while_healthy(|| {
         slow_handshakes(&cluster);
         login_flood(&cluster);
     });
 }
 
-fn oversized_handshakes(cluster: &Cluster) {
+fn oversized_handshakes(cluster: &Secured) {
     let (record, client_hello) = (b"\x16\x03\x01\xff\xff", b"\x16\x03\x01\x00\x04\x01\xff\xff\xff");
     for announcement in [&record[..], client_hello] {
         let mut client = cluster.connect_in_clear(CLIENT);
@@ -53,7 +53,7 @@ fn oversized_handshakes(cluster: &Cluster) {
     cluster.wait_for_lines(1, "exceeds sasl.server.max.receive.size");
 }
 
-fn requests_before_authentication(cluster: &Cluster) {
+fn requests_before_authentication(cluster: &Secured) {
     for api in ApiKey::ALL.iter().filter(|api| !matches!(api, ApiKey::ApiVersions | ApiKey::SaslHandshake)) {
         let mut client = cluster.connect_in_clear(CLEAR);
         let frame = [&64_u32.to_be_bytes()[..], &api.code().to_be_bytes(), &[0; 62]].concat();
@@ -74,7 +74,7 @@ fn requests_before_authentication(cluster: &Cluster) {
     assert_eq!(cluster.log_in(0, "healthy").produce("orders", batch(&["first"])).unwrap(), Ok(0));
 }
 
-fn replayed_scram_messages(cluster: &Cluster) {
+fn replayed_scram_messages(cluster: &Secured) {
     let recorded = cluster.connect_in_clear(CLEAR).log_in(SCRAM, "healthy", &password("healthy")).unwrap().messages;
     let mut client = cluster.connect_in_clear(CLEAR);
     client.sasl_handshake(SCRAM).unwrap();
@@ -83,7 +83,7 @@ fn replayed_scram_messages(cluster: &Cluster) {
     assert_eq!(client.wait_for_close(), 0);
 }
 
-fn invalid_certificates(cluster: &Cluster) {
+fn invalid_certificates(cluster: &Secured) {
     let expired = issue_until(&cluster.authority, "admin", now_seconds() - 3600);
     // This authority has the same name as the real one.
     let untrusted = issue(&Authority::new("Test authority").unwrap(), "admin");
@@ -98,11 +98,11 @@ fn invalid_certificates(cluster: &Cluster) {
         assert_eq!(client.metadata().is_ok(), is_served, "{name}");
     }
     let failures = format!(r#"ottla_authentications_total{{listener="{MUTUAL}",result="failure"}}"#);
-    eventually(|| (cluster.metric(&failures) >= 3.0).then_some(()));
+    wait_until(|| cluster.metric(&failures) >= 3.0);
 }
 
 /// The timeout counts from the start of the connection, so making progress does not extend it.
-fn slow_handshakes(cluster: &Cluster) {
+fn slow_handshakes(cluster: &Secured) {
     let started_at = Instant::now();
     let (silent, mut trickling) = (cluster.connect_in_clear(CLIENT), cluster.connect_in_clear(CLIENT));
     let (mut chatty, mut halfway) = (cluster.connect(), cluster.connect());
@@ -119,7 +119,7 @@ fn slow_handshakes(cluster: &Cluster) {
     cluster.wait_for_lines(1, "SASL authentication timed out");
 }
 
-fn login_flood(cluster: &Cluster) {
+fn login_flood(cluster: &Secured) {
     cluster.create_user("victim");
     cluster.log_in(0, "victim");
     thread::scope(|scope| {

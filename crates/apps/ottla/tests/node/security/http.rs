@@ -2,15 +2,16 @@
 
 use ottla_access::acl::{CLUSTER_NAME, Operation, Permission, ResourceType};
 
-use super::cluster::{Cluster, eventually};
+use super::cluster::Secured;
 use super::credentials::{SigningKey, basic, now_seconds, password};
+use crate::testkit::eventually;
 
 const REGISTER: &str = "POST /subjects/orders-value/versions";
 const SCHEMA: &str = r#"{"schema": "\"string\""}"#;
 
 #[test]
 fn only_probes_are_open_and_acls_apply() {
-    let cluster = Cluster::start(&[]);
+    let cluster = Secured::start(&[]);
     cluster.create_user("alice");
     cluster.create_user("mallory");
     cluster.allow("alice", Operation::Write, "orders");
@@ -20,7 +21,7 @@ fn only_probes_are_open_and_acls_apply() {
     subjects_need_the_acls_of_their_topic(&cluster);
 }
 
-fn anonymous_visitors(cluster: &Cluster) {
+fn anonymous_visitors(cluster: &Secured) {
     for line in ["GET /healthz", "GET /readyz"] {
         assert_eq!(cluster.https("http", line, &[], "").0, 200, "{line}");
     }
@@ -44,7 +45,7 @@ fn anonymous_visitors(cluster: &Cluster) {
     assert_eq!(cluster.https("http", "GET /api/v1/sim", &upgrade.map(str::to_owned), "").0, 401);
 }
 
-fn invalid_credentials(cluster: &Cluster) {
+fn invalid_credentials(cluster: &Secured) {
     let expired = SigningKey::FIRST.token_with("admin", "exp", now_seconds() - 1);
     for value in [basic("admin", "wrong"), basic("stranger", ""), format!("Bearer {expired}"), "Basic !".to_owned()] {
         for (port, line) in [("http", "GET /metrics"), ("registry", "GET /subjects")] {
@@ -53,7 +54,7 @@ fn invalid_credentials(cluster: &Cluster) {
     }
 }
 
-fn metrics_need_describe_on_the_cluster(cluster: &Cluster) {
+fn metrics_need_describe_on_the_cluster(cluster: &Secured) {
     let token = [format!("Authorization: Bearer {}", SigningKey::FIRST.token("alice"))];
     let statuses = || [login("alice"), token.clone()].map(|it| cluster.https("http", "GET /metrics", &it, "").0);
     assert_eq!(statuses(), [403, 403]);
@@ -62,7 +63,7 @@ fn metrics_need_describe_on_the_cluster(cluster: &Cluster) {
     assert_eq!(statuses(), [200, 200]);
 }
 
-fn subjects_need_the_acls_of_their_topic(cluster: &Cluster) {
+fn subjects_need_the_acls_of_their_topic(cluster: &Secured) {
     // The registry is unavailable until it has created and read its topic.
     let send = |user: &str, line: &str, body: &str| {
         let attempt = || Some(cluster.https("registry", line, &login(user), body)).filter(|it| it.0 < 500);

@@ -12,9 +12,9 @@ use ottla_protocol::messages::{
 };
 
 use super::admin::{create_topic_request, succeed};
-use super::cluster::{CONTROLLER, Cluster, MUTUAL, TlsClient, eventually};
-use crate::client::{
-    FETCH_VERSION, PRODUCE_VERSION, batch, error_codes, fetch_request, produce_request, request_frame,
+use super::cluster::{CONTROLLER, MUTUAL, Secured, TlsClient};
+use crate::testkit::{
+    FETCH_VERSION, PRODUCE_VERSION, batch, call, error_codes, eventually, fetch_request, produce_request, request_frame,
 };
 
 const TOPIC_DENIED: i16 = ErrorCode::TopicAuthorizationFailed.code();
@@ -24,7 +24,7 @@ const CLUSTER_DENIED: i16 = ErrorCode::ClusterAuthorizationFailed.code();
 fn a_client_cannot_act_as_a_node_or_as_another_user() {
     // The inter-broker principal has no ACLs. The followers therefore never make progress, and only
     // a forged fetch could move a high watermark or an ISR.
-    let cluster = Cluster::start(&[
+    let cluster = Secured::start(&[
         "--nodes",
         "3",
         "--no-registry",
@@ -44,7 +44,7 @@ fn a_client_cannot_act_as_a_node_or_as_another_user() {
 }
 
 /// Tries all three nodes. At least two of them are not the active controller, and so must forward the requests.
-fn forwarded_requests_have_the_principal_of_their_client(cluster: &Cluster) {
+fn forwarded_requests_have_the_principal_of_their_client(cluster: &Secured) {
     for node in 0..3 {
         let name = format!("through-{node}");
         cluster.allow("alice", Operation::Create, &name);
@@ -57,7 +57,7 @@ fn forwarded_requests_have_the_principal_of_their_client(cluster: &Cluster) {
     }
 }
 
-fn replica_fetch_does_not_move_the_high_watermark(cluster: &Cluster) {
+fn replica_fetch_does_not_move_the_high_watermark(cluster: &Secured) {
     cluster.create_topic("stalled", &[1, 2]);
     cluster.allow("mallory", Operation::All, "stalled");
     let (mut admin, mut mallory) = (cluster.admin(), cluster.log_in(0, "mallory"));
@@ -74,7 +74,7 @@ fn replica_fetch_does_not_move_the_high_watermark(cluster: &Cluster) {
     eventually(|| admin.fetch("stalled", 0).unwrap().pop());
 }
 
-fn replica_fetch_does_not_expand_the_isr(cluster: &Cluster) {
+fn replica_fetch_does_not_expand_the_isr(cluster: &Secured) {
     cluster.create_topic("growing", &[1]);
     let (mut admin, mut mallory) = (cluster.admin(), cluster.log_in(0, "mallory"));
     let partitions = vec![ReassignablePartition { replicas: Some(vec![1, 2]), ..Default::default() }];
@@ -93,7 +93,7 @@ fn replica_fetch_does_not_expand_the_isr(cluster: &Cluster) {
     });
 }
 
-fn envelopes_and_votes_are_denied(cluster: &Cluster) {
+fn envelopes_and_votes_are_denied(cluster: &Secured) {
     let envelope = RequestBody::from(EnvelopeRequest {
         request_data: request_frame(1, 5, &create_topic_request("forged", &[1])).slice(4..),
         request_principal: Some(Bytes::from_static(b"\0\0\x05User\x06admin\0\0")),
@@ -121,7 +121,7 @@ fn envelopes_and_votes_are_denied(cluster: &Cluster) {
     eventually(|| describe(&mut admin, "forged"));
 }
 
-fn transaction_markers_are_denied(cluster: &Cluster) {
+fn transaction_markers_are_denied(cluster: &Secured) {
     cluster.create_topic("marked", &[1]);
     cluster.allow("mallory", Operation::All, "marked");
     let topic = WritableTxnMarkerTopic { name: "marked".to_owned(), partition_indexes: vec![0], ..Default::default() };

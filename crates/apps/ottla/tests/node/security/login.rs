@@ -6,7 +6,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ResponseBody, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest};
 use ottla_sasl::client::{ClientConfig, ClientSession};
 
-use crate::client::Client;
+use crate::testkit::Client;
 
 pub(super) const PLAIN: &str = "PLAIN";
 pub(super) const SCRAM: &str = "SCRAM-SHA-256";

@@ -6,13 +6,15 @@ use ottla_access::acl::Operation;
 use ottla_protocol::messages::{ApiVersionsRequest, MetadataRequest, RequestBody};
 
 use super::admin::set_quota;
-use super::cluster::{CLEAR, Cluster, MUTUAL, eventually};
-use crate::client::{FETCH_VERSION, PRODUCE_VERSION, batch, error_codes, fetch_request, produce_request};
+use super::cluster::{CLEAR, MUTUAL, Secured};
+use crate::testkit::{
+    FETCH_VERSION, PRODUCE_VERSION, batch, error_codes, eventually, fetch_request, produce_request, wait_until,
+};
 
 #[test]
 fn quotas_throttle_and_mute_only_their_own_clients() {
     // The allowed burst is one second of quota, so each record throttles the client for about a second.
-    let cluster = Cluster::start(&["--set=quota.window.num=2"]);
+    let cluster = Secured::start(&["--set=quota.window.num=2"]);
     let produce = produce_request("orders", -1, batch(&[[0; 10_000]]));
     let metadata = MetadataRequest { topics: None, ..Default::default() }.into();
     cluster.create_topic("orders", &[1]);
@@ -26,7 +28,7 @@ fn quotas_throttle_and_mute_only_their_own_clients() {
 }
 
 /// Sets the quota `key` for a user who is also named `key`, then repeats `request` as that user.
-fn is_throttled(cluster: &Cluster, (key, value): (&str, f64), version: i16, request: &RequestBody) {
+fn is_throttled(cluster: &Secured, (key, value): (&str, f64), version: i16, request: &RequestBody) {
     set_quota(&mut cluster.admin(), ("user", key), key, Some(value));
     cluster.allow(key, Operation::All, "orders");
     let mut client = cluster.certified(0, MUTUAL, key);
@@ -42,7 +44,7 @@ fn is_throttled(cluster: &Cluster, (key, value): (&str, f64), version: i16, requ
     assert!(sent_at.elapsed() >= Duration::from_millis((throttle_time_ms - 1).into()), "{key}: not muted");
 }
 
-fn connection_rate_is_limited(cluster: &Cluster) {
+fn connection_rate_is_limited(cluster: &Secured) {
     let is_burst_served = || {
         let clients: Vec<_> = (0..20).map(|_| cluster.connect_in_clear(CLEAR)).collect();
         clients.into_iter().all(|mut client| client.request(0, &ApiVersionsRequest::default().into()).is_ok())
@@ -50,8 +52,8 @@ fn connection_rate_is_limited(cluster: &Cluster) {
     assert!(is_burst_served());
     let (mut admin, address) = (cluster.admin(), ("ip", "127.0.0.1"));
     set_quota(&mut admin, address, "connection_creation_rate", Some(1.0));
-    eventually(|| (!is_burst_served()).then_some(()));
+    wait_until(|| !is_burst_served());
     set_quota(&mut admin, address, "connection_creation_rate", None);
-    eventually(|| is_burst_served().then_some(()));
+    wait_until(is_burst_served);
     assert!(cluster.metric("ottla_connections_throttled_total") > 0.0);
 }

@@ -4,15 +4,16 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use super::cluster::{CLEAR, Cluster, KEY_SET, eventually};
+use super::cluster::{CLEAR, KEY_SET, Secured};
 use super::credentials::{SigningKey, claims, now_seconds, password};
 use super::login::{PLAIN, REJECTED, SCRAM};
+use crate::testkit::{eventually, wait_until};
 
 const KEY: SigningKey = SigningKey::FIRST;
 
 #[test]
 fn only_valid_tokens_signed_with_published_keys_are_accepted() {
-    let cluster = Cluster::start(&[]);
+    let cluster = Secured::start(&[]);
     cluster.while_healthy(|| {
         eventually(|| cluster.connect().present(&KEY.token("alice")).ok());
         invalid_tokens(&cluster);
@@ -22,7 +23,7 @@ fn only_valid_tokens_signed_with_published_keys_are_accepted() {
 
 #[test]
 fn sessions_end_on_expiry_or_user_deletion() {
-    let cluster = Cluster::start(&["--set=listener.name.clear.connections.max.reauth.ms=500"]);
+    let cluster = Secured::start(&["--set=listener.name.clear.connections.max.reauth.ms=500"]);
     cluster.while_healthy(|| {
         session_ends_with_its_token_unless_renewed(&cluster);
         session_ends_after_the_configured_time(&cluster);
@@ -31,7 +32,7 @@ fn sessions_end_on_expiry_or_user_deletion() {
     });
 }
 
-fn invalid_tokens(cluster: &Cluster) {
+fn invalid_tokens(cluster: &Secured) {
     let none = KEY.sign(&json!({"alg": "none"}), &claims("admin"));
     let tokens = [
         ("alg=none", none[..=none.rfind('.').unwrap()].to_owned()),
@@ -49,7 +50,7 @@ fn invalid_tokens(cluster: &Cluster) {
 }
 
 /// The periodic refresh is an hour away, so only an unknown key id makes the node fetch the keys.
-fn key_rotation(cluster: &Cluster) {
+fn key_rotation(cluster: &Secured) {
     let present = |key: SigningKey| cluster.connect().present(&key.token("alice"));
     let next = SigningKey(2);
     cluster.replace(KEY_SET, &next.key_set());
@@ -57,11 +58,11 @@ fn key_rotation(cluster: &Cluster) {
 
     cluster.replace(KEY_SET, "not JSON");
     assert_eq!(present(KEY), Err(REJECTED), "the key was withdrawn");
-    eventually(|| (cluster.metric("ottla_jwks_refresh_failures_total") > 0.0).then_some(()));
+    wait_until(|| cluster.metric("ottla_jwks_refresh_failures_total") > 0.0);
     assert!(present(next).is_ok(), "a failed fetch keeps the known keys");
 }
 
-fn session_ends_with_its_token_unless_renewed(cluster: &Cluster) {
+fn session_ends_with_its_token_unless_renewed(cluster: &Secured) {
     let (mut renewed, mut expiring, expires_at_seconds) = eventually(|| {
         let expires_at_seconds = now_seconds() + 2;
         let token = KEY.token_with("alice", "exp", expires_at_seconds);
@@ -73,18 +74,18 @@ fn session_ends_with_its_token_unless_renewed(cluster: &Cluster) {
     assert!(renewed.present(&KEY.token("alice")).unwrap() > 2000);
     eventually(|| expiring.metadata().err());
     // The lifetime is rounded to ms, so wait out the remainder before using the renewed session.
-    eventually(|| (now_seconds() >= expires_at_seconds).then_some(()));
+    wait_until(|| now_seconds() >= expires_at_seconds);
     renewed.metadata().unwrap();
 }
 
-fn session_ends_after_the_configured_time(cluster: &Cluster) {
+fn session_ends_after_the_configured_time(cluster: &Secured) {
     let (started_at, mut client) = (Instant::now(), cluster.connect_in_clear(CLEAR));
     assert_eq!(client.log_in(SCRAM, "healthy", &password("healthy")).unwrap().lifetime_ms, 500);
     eventually(|| client.metadata().err());
     assert!(started_at.elapsed() >= Duration::from_millis(490));
 }
 
-fn reauthentication_cannot_change_the_user(cluster: &Cluster) {
+fn reauthentication_cannot_change_the_user(cluster: &Secured) {
     let mut client = cluster.connect();
     client.present(&KEY.token("alice")).unwrap();
     assert_eq!(client.present(&KEY.token("admin")), Err(REJECTED));
@@ -96,7 +97,7 @@ fn reauthentication_cannot_change_the_user(cluster: &Cluster) {
     assert_eq!(client.wait_for_close(), 0);
 }
 
-fn deleted_user_is_disconnected(cluster: &Cluster) {
+fn deleted_user_is_disconnected(cluster: &Secured) {
     cluster.create_user("leaver");
     let (with_scram, mut with_plain) = (cluster.log_in(0, "leaver"), cluster.connect());
     with_plain.log_in(PLAIN, "leaver", &password("leaver")).unwrap();

@@ -5,10 +5,10 @@ use std::fs;
 use ottla_protocol::messages::DescribeConfigsRequest;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 
-use super::cluster::{Cluster, KEY_STORE, READY_FILE, eventually};
+use super::cluster::{KEY_STORE, READY_FILE, Secured};
 use super::credentials::{SigningKey, basic, password};
 use super::login::{PLAIN, REJECTED, SCRAM};
-use crate::process::TempDir;
+use crate::testkit::{TempDir, call, eventually};
 
 const BROKER_RESOURCE: i8 = 4;
 
@@ -29,10 +29,10 @@ fn unsupported_settings_stop_startup() {
         ("sasl.oauthbearer.expected.audience", ""),
     ];
     for (key, value) in cases {
-        let mut cluster = Cluster::spawn(&[&format!("--set={key}={value}")]);
-        assert_eq!(cluster.lines.find("Node is ready"), None, "{key}");
-        assert!(matches!(cluster.wait().code(), Some(1 | 2)), "{key}");
-        let error = cluster.lines.all().into_iter().find(|line| line["level"] == "ERROR").unwrap().to_string();
+        let cluster = Secured::spawn(&[&format!("--set={key}={value}")]);
+        assert_eq!(cluster.process.lines.find("Node is ready"), None, "{key}");
+        assert!(matches!(cluster.process.wait().code(), Some(1 | 2)), "{key}");
+        let error = cluster.process.lines.all().into_iter().find(|line| line["level"] == "ERROR").unwrap().to_string();
         assert!(error.contains(key.trim_start_matches("listener.name.client.plain.")), "{key}: {error}");
         assert!(!value.ends_with(".jks") || error.contains("keytool"), "{error}");
     }
@@ -41,7 +41,7 @@ fn unsupported_settings_stop_startup() {
 #[test]
 fn secrets_appear_in_no_output() {
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule";
-    let mut cluster = Cluster::start(&[
+    let cluster = Secured::start(&[
         "--log-level=trace",
         &format!(r#"--set=listener.name.client.plain.sasl.jaas.config={module} required user_a="{}";"#, password("a")),
         &format!("--set=ssl.key.password={}", password("the-key")),
@@ -56,10 +56,10 @@ fn secrets_appear_in_no_output() {
     let configs = format!("{:?}", call!(cluster.admin(), DescribeConfigs, 4, request));
     assert!(configs.contains("ssl.key.password"), "{configs}");
     let (metrics, ready_file) = (cluster.metrics(), fs::read_to_string(cluster.dir.join(READY_FILE)).unwrap());
-    cluster.stop();
+    assert_eq!(cluster.process.stop().code(), Some(0));
     // Wait for the end of the log by searching for a line that does not exist.
-    assert_eq!(cluster.lines.find("no line contains this"), None);
-    let log: String = cluster.lines.all().iter().map(|line| format!("{line}\n")).collect();
+    assert_eq!(cluster.process.lines.find("no line contains this"), None);
+    let log: String = cluster.process.lines.all().iter().map(|line| format!("{line}\n")).collect();
     assert!(log.contains("authenticated") && log.contains("authentication failed"));
 
     for (name, output) in [("log", log), ("metrics", metrics), ("ready file", ready_file), ("configs", configs)] {
@@ -70,7 +70,7 @@ fn secrets_appear_in_no_output() {
 }
 
 /// Presents valid and invalid credentials over SASL and HTTP. Returns the secret strings that must not leak.
-fn use_secrets(cluster: &Cluster) -> Vec<String> {
+fn use_secrets(cluster: &Secured) -> Vec<String> {
     cluster.create_user("alice");
     cluster.log_in(0, "alice");
     let proof = cluster.connect().log_in(SCRAM, "admin", &password("admin")).unwrap().messages.remove(1);

@@ -7,25 +7,25 @@ use std::time::Duration;
 use ottla_tls::generate::Issued;
 use ottla_tls::rustls::pki_types::CertificateDer;
 
-use super::cluster::{CLIENT, Cluster, KEY_STORE, eventually};
+use super::cluster::{CLIENT, KEY_STORE, Secured};
 use super::credentials::{DAY_SECONDS, der, issue, issue_until, key_store, now_seconds};
-use crate::client::{Client, batch};
+use crate::testkit::{Client, batch, wait_until};
 
 #[test]
 fn certificates_reload_and_large_transfers_arrive_intact() {
-    let cluster = Cluster::start(&["--set=ottla.ssl.reload.interval.ms=100"]);
+    let cluster = Secured::start(&["--set=ottla.ssl.reload.interval.ms=100"]);
     cluster.while_healthy(|| {
         only_a_usable_certificate_replaces_the_current_one(&cluster);
         slow_reader_gets_every_byte(&cluster);
     });
 }
 
-fn only_a_usable_certificate_replaces_the_current_one(cluster: &Cluster) {
+fn only_a_usable_certificate_replaces_the_current_one(cluster: &Secured) {
     let expiry = format!(r#"ottla_tls_certificate_expiry_timestamp_seconds{{listener="{CLIENT}"}}"#);
     let expires_at_seconds = now_seconds() + 90 * DAY_SECONDS;
     let renewed = issue_until(&cluster.authority, "node", expires_at_seconds);
     cluster.replace(KEY_STORE, &key_store(&renewed));
-    eventually(|| (served_certificate(cluster) == der(&renewed)).then_some(()));
+    wait_until(|| served_certificate(cluster) == der(&renewed));
     assert_eq!(cluster.metric(&expiry), expires_at_seconds as f64);
 
     let mismatched = Issued { key_pem: renewed.key_pem.clone(), ..issue(&cluster.authority, "node") };
@@ -40,14 +40,14 @@ fn only_a_usable_certificate_replaces_the_current_one(cluster: &Cluster) {
     assert!(cluster.metric("ottla_tls_reload_failures_total") > 0.0);
 }
 
-fn served_certificate(cluster: &Cluster) -> CertificateDer<'static> {
+fn served_certificate(cluster: &Secured) -> CertificateDer<'static> {
     let mut stream = cluster.connect().stream;
     stream.conn.complete_io(&mut stream.sock).unwrap();
     stream.conn.peer_certificates().unwrap()[0].clone()
 }
 
 /// The responses are larger than the socket buffers, so the node must resume in the middle of a TLS record.
-fn slow_reader_gets_every_byte(cluster: &Cluster) {
+fn slow_reader_gets_every_byte(cluster: &Secured) {
     cluster.create_topic("large", &[1]);
     // The values consist of unique 32-bit integers, so that a repeated or skipped range cannot go unnoticed.
     let value = |index: u32| (index << 20..).take(220_000 + index as usize).flat_map(u32::to_be_bytes).collect();

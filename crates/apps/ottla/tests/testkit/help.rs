@@ -1,7 +1,5 @@
 //! Collects the help texts of all commands.
 
-use std::process::Command;
-
 /// The output of `ottla COMMAND -h`.
 pub(crate) struct HelpPage {
     /// For example `ottla topic create`.
@@ -26,8 +24,7 @@ impl HelpPage {
     }
 
     fn tree(command: String) -> Vec<Self> {
-        let mut ottla = Command::new(env!("CARGO_BIN_EXE_ottla"));
-        let output = ottla.args(command.split(' ').skip(1)).arg("-h").env_clear().output().unwrap();
+        let output = super::command(&[]).args(command.split(' ').skip(1)).arg("-h").output().unwrap();
         assert!(output.status.success(), "{command}: {output:?}");
         let page = Self { command, text: String::from_utf8(output.stdout).unwrap() };
         let below: Vec<_> =

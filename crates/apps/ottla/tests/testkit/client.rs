@@ -12,11 +12,12 @@ use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableT
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{
-    ApiKey, CreateTopicsRequest, FetchRequest, MetadataRequest, ProduceRequest, RequestBody, ResponseBody,
+    ApiKey, CreateTopicsRequest, FetchRequest, MetadataRequest, MetadataResponse, ProduceRequest, RequestBody,
+    ResponseBody,
 };
 use ottla_protocol::records::{BatchBuilder, BatchView, NewRecord, Records, batches};
 
-use super::process::TEST_TIMEOUT;
+use super::{TEST_TIMEOUT, call};
 
 /// One connection to a node.
 pub(crate) struct Client<S = TcpStream> {
@@ -94,9 +95,7 @@ impl<S: Read + Write> Client<S> {
             ..Default::default()
         };
         let request = CreateTopicsRequest { topics: vec![topic], ..Default::default() };
-        let ResponseBody::CreateTopics(response) = self.request(5, &RequestBody::CreateTopics(request)).unwrap() else {
-            panic!("unexpected response type")
-        };
+        let response = call!(self, CreateTopics, 5, request);
         assert_eq!(response.topics[0].error_code, 0, "{response:?}");
     }
 
@@ -136,8 +135,10 @@ impl<S: Read + Write> Client<S> {
     }
 
     /// Requests metadata for all topics.
-    pub(crate) fn metadata(&mut self) -> io::Result<ResponseBody> {
-        self.request(9, &RequestBody::Metadata(MetadataRequest { topics: None, ..Default::default() }))
+    pub(crate) fn metadata(&mut self) -> io::Result<MetadataResponse> {
+        let response = self.request(9, &MetadataRequest { topics: None, ..Default::default() }.into())?;
+        let ResponseBody::Metadata(response) = response else { panic!("unexpected response type") };
+        Ok(response)
     }
 
     /// Reads until the node closes the connection. Returns the number of bytes read.

@@ -1,12 +1,10 @@
 //! A client for the console's API.
 
-use std::io::Write as _;
-use std::net::{SocketAddr, TcpStream};
-use std::time::{Duration, Instant};
+use std::net::SocketAddr;
 
 use serde_json::Value;
 
-use crate::process::TEST_TIMEOUT;
+use super::{Client, http, retry};
 
 pub(crate) const CSRF: &str = "X-Ottla-Console: 1";
 
@@ -18,15 +16,9 @@ impl Console {
     /// Sends a POST if there is a body, and a GET otherwise. A response that is not JSON is returned as a string.
     pub(crate) fn send(self, path: &str, headers: &[&str], body: Option<&Value>) -> (u16, Value) {
         let (method, body) = body.map_or(("GET", String::new()), |body| ("POST", body.to_string()));
-        let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
-        // Use HTTP/1.0, so that the response is never chunked.
-        let head = format!("{method} /api/v1/console/{path} HTTP/1.0\r\n{headers}Content-Length: {}", body.len());
-        let mut stream = TcpStream::connect(self.0).unwrap();
-        stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
-        stream.write_all(format!("{head}\r\n\r\n{body}").as_bytes()).unwrap();
-        let response = std::io::read_to_string(stream).unwrap();
-        let (head, body) = response.split_once("\r\n\r\n").unwrap();
-        (head.split(' ').nth(1).unwrap().parse().unwrap(), serde_json::from_str(body).unwrap_or_else(|_| body.into()))
+        let (stream, line) = (Client::connect(self.0).stream, format!("{method} /api/v1/console/{path} HTTP/1.0"));
+        let (status, _, body) = http::exchange(stream, &line, headers, &body).expect("a complete response");
+        (status, serde_json::from_str(&body).unwrap_or_else(|_| body.into()))
     }
 
     #[track_caller]
@@ -51,15 +43,10 @@ impl Console {
     /// Polls until a response, which may be an error, meets `condition`.
     #[track_caller]
     pub(crate) fn until(self, path: &str, mut condition: impl FnMut(&Value) -> bool) -> Value {
-        let deadline = Instant::now() + TEST_TIMEOUT;
-        loop {
+        retry(|| {
             let (_, response) = self.send(path, &[], None);
-            if condition(&response) {
-                return response;
-            }
-            assert!(Instant::now() < deadline, "{path}: {response}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+            if condition(&response) { Ok(response) } else { Err(format!("{path}: {response}")) }
+        })
     }
 }
 
