@@ -26,13 +26,18 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut ends: Vec<_> = history.operations.iter().filter_map(|op| reported_end(op).map(|end| (op, end))).collect();
     ends.sort_by_key(|(op, _)| op.completed);
     let mut sent: BTreeMap<_, Sent> = BTreeMap::new();
+    let mut known_ends: BTreeMap<&Tp, i64> = BTreeMap::new();
     let mut found = Vec::new();
     for (op, (tp, end)) in ends {
-        while let Some((_, to, values, _)) = sends.next_if(|(send, ..)| send.invoked <= op.completed) {
-            let count = i64::try_from(values.len()).unwrap_or(i64::MAX);
+        while let Some((_, to, values, base)) = sends.next_if(|(send, ..)| send.invoked <= op.completed) {
+            // The first attempt was written at or after the end that was known when the send began.
+            let first = known_ends.get(to).copied().unwrap_or(0);
+            let copies = 1 + usize::from(history.may_have_forgotten(to, first, base.unwrap_or(i64::MAX)));
+            let count = i64::try_from(values.len() * copies).unwrap_or(i64::MAX);
             let sent = sent.entry((&to.topic, to.partition)).or_default();
             *to.id.map_or(&mut sent.by_name, |id| sent.by_id.entry(id).or_default()) += count;
         }
+        known_ends.entry(tp).and_modify(|known| *known = end.max(*known)).or_insert(end);
         let Some(id) = tp.id else { continue };
         let max_end = sent
             .get(&(&tp.topic, tp.partition))

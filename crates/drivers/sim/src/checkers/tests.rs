@@ -385,6 +385,15 @@ fn i38_more_offsets_than_records() {
 }
 
 #[test]
+fn i38_counts_a_retry_only_if_a_replica_was_emptied_since_the_first_attempt() {
+    let sends = vec![send(0, Outcome::Ok, &[1], Some(0)), send(10, Outcome::Ok, &[2], Some(2))];
+    let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
+    let is_reported =
+        |at| codes(&History { resets: vec![(log, at)], ..history(sends.clone(), vec![]) }).contains(&"I38");
+    assert_eq!([1, 2, 3].map(is_reported), [true, false, true]);
+}
+
+#[test]
 fn a29_retention_deletes_too_much() {
     let mut gone = history(vec![send(0, Outcome::Ok, &[1, 2], Some(0))], vec![record(1, 2)]);
     gone.final_logs[0].1.log_start_offset = 1;
