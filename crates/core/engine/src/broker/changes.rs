@@ -104,7 +104,7 @@ impl Broker {
         });
         // A reassignment may have added the partition's first follower.
         self.schedule_isr_check(log, cx);
-        let Some(replica) = self.replicas.get(log) else { return };
+        let replica = self.replicas.get(log).expect("only metadata changes remove a replica");
         if replica.is_leader()
             && !replica.has_min_isr()
             && self.warning_limiter.should_warn(format!("isr:{}", replica.name.topic), cx.now.mono)

@@ -91,7 +91,7 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
         [Source::DynamicBroker, Source::DynamicDefaultBroker, Source::StaticBroker, Source::Default].map(layers);
     let none = ConfigMap::new();
     for key in keys() {
-        let Some(name) = names_of(key).next() else { continue };
+        let name = names_of(key).next().expect("a key without synonyms has its own name");
         // Leave out the cluster-wide dynamic defaults, which reach this node through the metadata log.
         let of_broker = |at: usize| value(key, [&per_broker[at], &files[at], &built_in[at]]);
         let theirs: BTreeSet<String> = (0..brokers.len()).map(of_broker).collect();

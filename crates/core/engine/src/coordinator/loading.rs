@@ -91,13 +91,16 @@ impl<S: Shard> Runtime<S> {
             return self.continue_loading(log, replicas, cx);
         }
         let Some(Slot { phase, state, .. }) = self.slots.get_mut(&log) else { return };
-        let Phase::Loading(loader) = phase else { return };
+        let Phase::Loading(loader) = phase else { unreachable!("a reload marks the pending read as stale") };
         let bytes = result.as_ref().map_err(|error| error.detail.clone());
         match bytes.and_then(|bytes| loader.replay(bytes, state, cx.now)) {
             Ok(()) => self.continue_loading(log, replicas, cx),
             Err(reason) => {
                 (*phase, *state) = (Phase::Failed(reason.clone()), S::default());
-                let Some(part) = replicas.get(log).map(|replica| replica.name.clone()) else { return };
+                let part = replicas
+                    .get(log)
+                    .map(|replica| replica.name.clone())
+                    .expect("a shard is unloaded when its replica is deleted");
                 cx.events.report(Cause::Storage, || EventKind::CoordinatorLoadFailed { part, reason });
             }
         }

@@ -127,7 +127,7 @@ impl Fetches {
 
     /// Looks up every partition and starts the reads. If there is nothing to read, completes or parks the request.
     fn try_complete(&mut self, id: RequestId, is_final: bool, replicas: &Replicas, cx: &mut Context<'_>) {
-        let Some(fetch) = self.pending.get_mut(&id) else { return };
+        let fetch = self.pending.get_mut(&id).expect("a request is pending until it is finished");
         let has_backlog = self.sessions.session_of(fetch.session).is_some_and(|session| {
             fetch.add_partitions(session.list_activated(fetch.slots.len()), cx);
             session.has_backlog
@@ -164,11 +164,13 @@ impl Fetches {
     ) {
         let Some(id) = self.by_ticket.remove(&ticket) else { return };
         let Some(fetch) = self.pending.get_mut(&id) else { return };
-        let Stage::Reading { slots, is_final } = &mut fetch.stage else { return };
+        let Stage::Reading { slots, is_final } = &mut fetch.stage else {
+            unreachable!("only its read ends the Reading stage")
+        };
         let (slots, is_final) = (core::mem::take(slots), *is_final);
         let mut failed = false;
         for (index, result) in slots.into_iter().zip(results) {
-            let Some(slot) = fetch.slots.get_mut(index) else { continue };
+            let slot = &mut fetch.slots[index];
             match result {
                 Ok(read) => slot.read = Some(read),
                 Err(error) => {
@@ -191,7 +193,7 @@ impl Fetches {
 
     /// Parks a request that has read only `size_bytes`. If a partition changed during the read, retries instead.
     fn park(&mut self, id: RequestId, size_bytes: u64, replicas: &Replicas, cx: &mut Context<'_>) {
-        let Some(fetch) = self.pending.get_mut(&id) else { return };
+        let fetch = self.pending.get_mut(&id).expect("a request is pending until it is finished");
         let has_activated = self.sessions.session_of(fetch.session).is_some_and(|session| session.has_activated());
         if has_activated || fetch.is_stale(replicas, cx) {
             self.try_complete(id, false, replicas, cx);
@@ -223,9 +225,11 @@ impl Fetches {
         let Some(waiting) = self.waiting.get_mut(&log) else { return };
         let mut ready = Vec::new();
         for (id, credit) in waiting {
-            let Some(fetch) = self.pending.get_mut(id) else { continue };
+            let fetch = self.pending.get_mut(id).expect("`unpark` removes a request from `waiting`");
             let fetch_isolation = fetch.requester.fetch_isolation();
-            let Stage::Parked { missing_bytes, .. } = &mut fetch.stage else { continue };
+            let Stage::Parked { missing_bytes, .. } = &mut fetch.stage else {
+                unreachable!("only parked requests wait")
+            };
             let gain = advance.of(fetch_isolation).min(*credit);
             *credit -= gain;
             *missing_bytes = missing_bytes.saturating_sub(gain);
@@ -309,13 +313,13 @@ impl Fetches {
     }
 
     fn finish(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
-        let Some(mut fetch) = self.pending.remove(&id) else { return };
+        let mut fetch = self.pending.remove(&id).expect("a request is finished only once");
         fetch.trim();
         if fetch.requester.follower.is_none() {
             fetch.report(id, cx);
         }
         for slot in fetch.slots.iter().filter(|slot| slot.read.is_some()) {
-            let Ok(found) = &slot.lookup else { continue };
+            let found = slot.lookup.as_ref().expect("only a partition that was found is read");
             // The replica may have been deleted during the read.
             let Some(replica) = replicas.get(found.log) else { continue };
             match fetch.requester.follower {

@@ -123,7 +123,7 @@ impl Produces {
         cx: &mut Context<'_>,
     ) {
         let Some(id) = self.by_ticket.remove(&ticket) else { return };
-        let Some(pending) = self.pending.get_mut(&id) else { return };
+        let pending = self.pending.get_mut(&id).expect("a request does not end before it is appended");
         pending.stage = Stage::Checked(results);
         let connection = pending.connection;
         self.append_in_order(connection, replicas, verifier, cx);
@@ -138,7 +138,7 @@ impl Produces {
         verifier: &mut Verifier,
         cx: &mut Context<'_>,
     ) {
-        let Some(pending) = self.pending.get_mut(&id) else { return };
+        let pending = self.pending.get_mut(&id).expect("a request does not end before it is appended");
         let Stage::Verifying(results) = core::mem::replace(&mut pending.stage, Stage::Checking) else {
             unreachable!("a request stays in the Verifying stage until its verdicts arrive")
         };
@@ -158,7 +158,7 @@ impl Produces {
         cx: &mut Context<'_>,
     ) {
         while let Some(id) = self.order.get(&connection).and_then(VecDeque::front).copied() {
-            let Some(pending) = self.pending.get_mut(&id) else { return };
+            let pending = self.pending.get_mut(&id).expect("a request leaves `order` before it can end");
             let Stage::Checked(results) = &mut pending.stage else { return };
             let results = core::mem::take(results);
             if let Some(verification) = pending.prepare_transaction(&results, replicas, cx) {
@@ -171,7 +171,7 @@ impl Produces {
 
     /// Appends the batches of a connection's oldest request.
     fn append(&mut self, id: RequestId, results: Checked, replicas: &mut Replicas, cx: &mut Context<'_>) {
-        let Some(pending) = self.pending.get_mut(&id) else { return };
+        let pending = self.pending.get_mut(&id).expect("the caller has looked the request up");
         if let Some(queue) = self.order.get_mut(&pending.connection) {
             queue.pop_front();
             if queue.is_empty() {
@@ -241,7 +241,7 @@ impl Produces {
     }
 
     fn end(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        let Some(mut pending) = self.pending.remove(&id) else { return };
+        let mut pending = self.pending.remove(&id).expect("the caller has looked the request up");
         if let Stage::Appending { deadline: Some(at) } = pending.stage {
             cx.timers.cancel(at, Timer::Produce(id));
         }

@@ -76,7 +76,7 @@ impl PendingProduce {
     ) {
         self.reject(slot, error.code, cx);
         self.set_log_start(slot, error.code, replicas);
-        let Some(response) = self.response_of(slot) else { return };
+        let response = self.response_of(slot);
         response.error_message = error.message;
         response.record_errors = error
             .record_errors
@@ -90,15 +90,15 @@ impl PendingProduce {
     }
 
     pub(super) fn set_error_message(&mut self, slot: usize, detail: Option<&str>) {
-        if let (Some(detail), Some(response)) = (detail, self.response_of(slot)) {
-            response.error_message = Some(detail.into());
+        if let Some(detail) = detail {
+            self.response_of(slot).error_message = Some(detail.into());
         }
     }
 
     /// Sets the log start offset in the response if `code` reports an invalid record, an invalid timestamp or a
     /// producer state error. For all other errors, the offset stays -1.
     pub(super) fn set_log_start(&mut self, slot: usize, code: ErrorCode, replicas: &Replicas) {
-        let Some(entry) = self.slots.get(slot) else { return };
+        let entry = &self.slots[slot];
         // Omit the log start offset if a verified transactional batch has a stale producer epoch. Kafka omits it too,
         // because Kafka detects that error before looking at the log.
         let is_verified = matches!(entry.check, TransactionCheck::Verified { .. });
@@ -112,9 +112,8 @@ impl PendingProduce {
                 | ErrorCode::UnknownProducerId
         ) || (code == ErrorCode::InvalidProducerEpoch && !is_verified);
         let log = entry.log.filter(|_| includes_log_start);
-        let Some(replica) = log.and_then(|log| replicas.get(log)) else { return };
-        if let Some(response) = self.response_of(slot) {
-            response.log_start_offset = replica.log_start_offset().get();
+        if let Some(replica) = log.and_then(|log| replicas.get(log)) {
+            self.response_of(slot).log_start_offset = replica.log_start_offset().get();
         }
     }
 
@@ -139,11 +138,11 @@ impl PendingProduce {
         entry.is_open = false;
         let log = entry.log;
         self.open_slots -= 1;
-        self.response_of(slot).map(|response| (log, response))
+        Some((log, self.response_of(slot)))
     }
 
-    fn response_of(&mut self, slot: usize) -> Option<&mut PartitionProduceResponse> {
-        let (topic, partition) = self.slots.get(slot)?.position;
-        self.response.responses.get_mut(topic)?.partition_responses.get_mut(partition)
+    fn response_of(&mut self, slot: usize) -> &mut PartitionProduceResponse {
+        let (topic, partition) = self.slots[slot].position;
+        &mut self.response.responses[topic].partition_responses[partition]
     }
 }

@@ -104,10 +104,8 @@ impl Admitter<'_> {
             };
             self.slot(topic_index, partition.index, located.ok(), result, cx);
         }
-        if let Some(response) = self.pending.response.responses.get_mut(topic_index) {
-            response.name = topic.name;
-            response.topic_id = topic.topic_id;
-        }
+        let response = &mut self.pending.response.responses[topic_index];
+        (response.name, response.topic_id) = (topic.name, topic.topic_id);
     }
 
     fn admit(&mut self, log: LogId, data: &PartitionProduceData, cx: &Context<'_>) -> Result<Admitted, ErrorCode> {
@@ -135,7 +133,7 @@ impl Admitter<'_> {
         result: Result<Admitted, ErrorCode>,
         cx: &mut Context<'_>,
     ) {
-        let Some(topic) = self.pending.response.responses.get_mut(topic_index) else { return };
+        let topic = &mut self.pending.response.responses[topic_index];
         let position = (topic_index, topic.partition_responses.len());
         topic.partition_responses.push(PartitionProduceResponse { index, base_offset: -1, ..Default::default() });
         let slot = self.pending.slots.len();

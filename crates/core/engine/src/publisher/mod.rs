@@ -322,7 +322,7 @@ impl Publisher {
                 delta.created.insert(r.topic_id);
             }
             MetadataRecord::PartitionRecord(r) => {
-                let Some(topic) = self.image.topics.by_id(r.topic_id) else { return };
+                let topic = self.image.topics.by_id(r.topic_id).expect("the image has accepted the record");
                 let id = PartitionId::new(r.partition_id);
                 delta.grown.entry(topic.id).or_insert(topic.partitions.len() - 1);
                 delta.added.extend(HostedPartition::of(topic, id, self.node));
@@ -362,9 +362,9 @@ impl Publisher {
         delta: &mut BatchDelta,
     ) {
         let (from, was_hosted) = (before.leader, before.is_hosted);
-        let Some(topic) = self.image.topics.by_id(r.topic_id).cloned() else { return };
+        let topic = self.image.topics.by_id(r.topic_id).cloned().expect("the image has accepted the record");
         let id = PartitionId::new(r.partition_id);
-        let Some(partition) = topic.partition(id) else { return };
+        let partition = topic.partition(id).expect("the image has accepted the record");
         self.partition_changes.count(self.node, from, &before.isr, partition);
         if partition.leader != from {
             let (to, epoch) = (partition.leader, partition.leader_epoch);
@@ -385,7 +385,7 @@ impl Publisher {
     }
 
     fn on_config_changed(&mut self, r: &ConfigRecord, old: Option<String>, cause: &Cause, delta: &mut BatchDelta) {
-        let Some(resource) = resource_of(r) else { return };
+        let resource = resource_of(r).expect("the image has accepted the record");
         let is_sensitive =
             resource.kind == ResourceType::Broker && broker::find(&r.name).is_none_or(|key| key.is_sensitive());
         let mask = |value: Option<String>| value.map(|v| if is_sensitive { "[hidden]".to_string() } else { v });

@@ -160,8 +160,7 @@ pub(super) fn set_result(
     result: Result<Offset, ErrorCode>,
 ) {
     let (topic, partition) = position;
-    let entry = response.topics.get_mut(topic).and_then(|topic| topic.partitions.get_mut(partition));
-    let Some(entry) = entry else { return };
+    let entry = &mut response.topics[topic].partitions[partition];
     match result {
         Ok(start) => entry.low_watermark = start.get(),
         Err(code) => entry.error_code = code.code(),

@@ -183,8 +183,7 @@ impl Search {
         response: &mut ListOffsetsResponse,
     ) {
         let (topic, partition) = self.position;
-        let entry = response.topics.get_mut(topic).and_then(|topic| topic.partitions.get_mut(partition));
-        let Some(entry) = entry else { return };
+        let entry = &mut response.topics[topic].partitions[partition];
         match result {
             Ok(Some(found)) if found.offset < self.upper => {
                 entry.offset = found.offset.get();

@@ -92,7 +92,7 @@ impl Queries {
         if advances.front().is_some_and(is_unrelated) {
             return;
         }
-        let Some(deletion) = advances.pop_front() else { return };
+        let deletion = advances.pop_front().expect("an empty queue is removed");
         if advances.is_empty() {
             self.pending_log_starts.remove(&log);
         }

@@ -41,7 +41,9 @@ impl Raft {
     }
 
     pub(super) fn tick_ballot(&mut self, now: Now, effects: &mut Effects) {
-        let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &self.role else { return };
+        let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &self.role else {
+            unreachable!("`tick` has matched the role")
+        };
         if ballot.deadline > now.mono {
             self.send_vote_requests(now);
         } else if matches!(self.role, Role::Candidate(_)) {
@@ -56,7 +58,9 @@ impl Raft {
     pub(super) fn send_vote_requests(&mut self, now: Now) {
         let (candidate, log_end, epoch) = (self.me(), self.claimed_log_end(), self.leader_and_epoch.epoch);
         let is_pre_vote = matches!(self.role, Role::Prospective(_));
-        let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else { return };
+        let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else {
+            unreachable!("the caller holds a ballot")
+        };
         for (key, request) in ballot.requests.iter_mut().filter(|(_, request)| request.is_due(now.mono)) {
             let Some(endpoint) = self.voters.endpoint_of(*key) else {
                 *request = RequestState::Done;

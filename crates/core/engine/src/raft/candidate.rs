@@ -25,7 +25,7 @@ impl Raft {
 
     /// Becomes the leader after a majority has granted its vote.
     pub(super) fn on_election_won(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Candidate(ballot) = &mut self.role else { return };
+        let Role::Candidate(ballot) = &mut self.role else { unreachable!("only a candidate wins an election") };
         let granting = core::mem::take(&mut ballot.granted);
         self.become_leader(now, granting.into_iter().map(|voter| voter.id), effects);
     }

@@ -90,7 +90,7 @@ impl Raft {
     /// Completes the parked fetches that have new records or a new high watermark to return.
     pub(super) fn complete_fetches(&mut self, effects: &mut Effects) {
         let (written, high_watermark) = (self.log.written_offset(), self.announced_high_watermark());
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let is_ready = |fetch: &mut ParkedFetch| {
             fetch.position.log_end.1 < written || high_watermark > fetch.position.high_watermark
         };
@@ -107,7 +107,7 @@ impl Raft {
 
     /// Completes the parked fetches whose wait time has expired.
     pub(super) fn expire_fetches(&mut self, now: Now) {
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let due: Vec<ParkedFetch> = leader.parked.extract_if(.., |fetch| fetch.deadline <= now.mono).collect();
         for fetch in due {
             self.send_fetch_response(fetch.request, FetchResult::Records(Records::EMPTY));

@@ -132,12 +132,12 @@ impl Raft {
     }
 
     pub(super) fn tick_follower(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Follower(it) = &self.role else { return };
+        let Role::Follower(it) = &self.role else { unreachable!("the caller is a follower") };
         if it.next_deadline().is_some() && it.deadline <= now.mono {
             return self.on_fetch_timeout(now, effects);
         }
         self.maybe_send_voter_request(now);
-        let Role::Follower(it) = &self.role else { return };
+        let Role::Follower(it) = &self.role else { unreachable!("a voter request keeps the role") };
         match &it.fetch_state {
             FetchState::Due(at) if *at <= now.mono => self.send_fetch(),
             FetchState::Snapshot(_) => self.send_fetch_snapshot(now),
@@ -188,7 +188,7 @@ impl Raft {
 
     fn send_fetch(&mut self) {
         let (position, end_offset, is_stable) = (self.fetch_position(), self.log.end_offset(), self.log.is_stable());
-        let Role::Follower(it) = &mut self.role else { return };
+        let Role::Follower(it) = &mut self.role else { unreachable!("the caller is a follower") };
         if !is_stable {
             it.fetch_state = FetchState::Writing(end_offset);
             return;

@@ -35,7 +35,7 @@ impl Raft {
     }
 
     pub(super) fn maybe_send_keep_alive(&mut self, now: Now) {
-        let Role::Follower(it) = &self.role else { return };
+        let Role::Follower(it) = &self.role else { unreachable!("the caller is a follower") };
         let Some(KeepAlive { log_end, .. }) = it.keep_alive.filter(|it| it.request.is_due(now.mono)) else { return };
         // Repeat the fetch only if the log is persisted up to the fetch offset. Observers do not flush, so the log may
         // be unflushed if the fetched records have just turned this member into a voter.
@@ -60,7 +60,7 @@ impl Raft {
     /// Handles the response to the repeated fetch, or its failure (`None`). Only a success extends the fetch timeout.
     pub(super) fn on_keep_alive_response(&mut self, now: Now, response: Option<FetchResponse>) {
         let request = RequestState::Due(self.next_keep_alive(now));
-        let Role::Follower(it) = &mut self.role else { return };
+        let Role::Follower(it) = &mut self.role else { unreachable!("`is_keep_alive` has matched the role") };
         it.keep_alive = it.keep_alive.map(|it| KeepAlive { request, ..it });
         if matches!(response.and_then(messages::parse_fetch_response), Some((FetchResult::Records(_), _))) {
             it.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);

@@ -136,7 +136,7 @@ impl Raft {
 
     pub(super) fn tick_leader(&mut self, now: Now, effects: &mut Effects) {
         let needed = self.other_voters_needed();
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let has_lost_quorum = leader.check_quorum_deadline(needed).is_some_and(|at| at <= now.mono);
         leader.replicas.retain(|_, replica| {
             replica.begin_epoch_request.is_some()
@@ -197,7 +197,7 @@ impl Raft {
     /// request.
     fn send_begin_quorum_epoch(&mut self, now: Now) {
         let (node, epoch) = (self.setup.node, self.leader_and_epoch.epoch);
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         for (key, replica) in &mut leader.replicas {
             if !replica.begin_epoch_request.is_some_and(|request| request.is_due(now.mono)) {
                 continue;
@@ -226,7 +226,7 @@ impl Raft {
     /// Records that a replica has sent a request in this epoch. The request counts as contact for check-quorum, even if
     /// the replica is far behind.
     pub(super) fn record_contact(&mut self, now: Now, replica: ReplicaKey) {
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the leader epoch was checked") };
         if let Some((_, progress)) = leader.replicas.iter_mut().find(|(known, _)| known.matches(replica)) {
             progress.last_contact = now.mono;
             progress.begin_epoch_request = progress.begin_epoch_request.map(|_| RequestState::Done);
@@ -236,7 +236,7 @@ impl Raft {
     /// Records a replica's fetch offset and advances the high watermark if possible.
     pub(super) fn record_progress(&mut self, now: Now, replica: ReplicaKey, end_offset: Offset, effects: &mut Effects) {
         let leader_end = self.log.end_offset();
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the leader epoch was checked") };
         // Look up the key with `matches`, because a static voter is tracked without its directory id.
         let known = leader.replicas.keys().copied().find(|known| known.matches(replica)).unwrap_or(replica);
         let progress = leader.replicas.entry(known).or_insert(Progress::new(now.mono, None));

@@ -78,7 +78,7 @@ impl Raft {
     }
 
     pub(super) fn tick_resigned(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Resigned(it) = &self.role else { return };
+        let Role::Resigned(it) = &self.role else { unreachable!("`tick` has matched the role") };
         if it.deadline <= now.mono {
             let election_at = self.random_election_deadline(now);
             // A member that cannot be a candidate must not bump the epoch.
@@ -90,7 +90,7 @@ impl Raft {
 
     fn send_end_quorum_epoch(&mut self, now: Now) {
         let (node, epoch) = (self.setup.node, self.leader_and_epoch.epoch);
-        let Role::Resigned(it) = &mut self.role else { return };
+        let Role::Resigned(it) = &mut self.role else { unreachable!("the caller has resigned") };
         for (key, request) in it.requests.iter_mut().filter(|(_, request)| request.is_due(now.mono)) {
             *request = match self.voters.endpoint_of(*key) {
                 Some(endpoint) => {

@@ -20,8 +20,8 @@ impl Raft {
     /// Requests the next chunk if the request is due.
     pub(super) fn send_fetch_snapshot(&mut self, now: Now) {
         let (me, epoch) = (self.me(), self.leader_and_epoch.epoch);
-        let Role::Follower(it) = &mut self.role else { return };
-        let FetchState::Snapshot(download) = &mut it.fetch_state else { return };
+        let Role::Follower(it) = &mut self.role else { unreachable!("the caller is a follower") };
+        let FetchState::Snapshot(download) = &mut it.fetch_state else { unreachable!("the caller is downloading") };
         if download.request.is_due(now.mono) {
             let position = i64::try_from(download.bytes.len()).unwrap_or(i64::MAX);
             let body = messages::build_fetch_snapshot_request(&self.setup.cluster_id, me, epoch, download.id, position);
@@ -82,7 +82,7 @@ impl Raft {
             return;
         }
         let previous_state = core::mem::replace(&mut it.fetch_state, FetchState::Due(now.mono));
-        let FetchState::PersistingSnapshot(id, entries) = previous_state else { return };
+        let FetchState::PersistingSnapshot(id, entries) = previous_state else { unreachable!("checked above") };
         it.deadline = now.mono.plus_ms(self.setup.timeouts.fetch_ms);
         self.log.reset_to_snapshot(id, effects);
         self.voters.reset_to_snapshot(end_offset, &entries);

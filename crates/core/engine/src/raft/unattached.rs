@@ -32,7 +32,7 @@ impl Unattached {
 
 impl Raft {
     pub(super) fn tick_unattached(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Unattached(it) = &self.role else { return };
+        let Role::Unattached(it) = &self.role else { unreachable!("`tick` has matched the role") };
         if it.election_at <= now.mono {
             if self.can_be_candidate() && self.no_election_before <= now.mono {
                 return self.become_prospective(now, effects);
@@ -45,7 +45,7 @@ impl Raft {
     /// Sends a Fetch to the next discovery endpoint. If the node at that endpoint is not the leader, its response names
     /// the leader that it follows.
     fn discover_leader(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Unattached(it) = &self.role else { return };
+        let Role::Unattached(it) = &self.role else { unreachable!("the caller is unattached") };
         if !it.request.is_due(now.mono) {
             return;
         }

@@ -174,7 +174,9 @@ impl Raft {
         if !matches!(pending, Some(Pending { state: State::Probing(sent, _), .. }) if *sent == id) {
             return;
         }
-        let Some(Pending { change_id, state: State::Probing(_, mut new_voter) }) = pending.take() else { return };
+        let Some(Pending { change_id, state: State::Probing(_, mut new_voter) }) = pending.take() else {
+            unreachable!("checked above")
+        };
         let checked = match response {
             None => {
                 let endpoint = new_voter.voter.endpoints.first();
@@ -203,14 +205,14 @@ impl Raft {
 
     /// Adds the pending voter once it has caught up. Adding it earlier could stall commits.
     pub(super) fn maybe_add_new_voter(&mut self, now: Now, effects: &mut Effects) {
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let Some(Pending { state: State::CatchingUp(new_voter), .. }) = &leader.voter_change else { return };
         let progress = leader.replicas.get(&key_of(&new_voter.voter));
         if progress.is_none_or(|progress| progress.caught_up_at.is_none()) || self.log.check_appends().is_err() {
             return;
         }
         let Some(Pending { change_id, state: State::CatchingUp(new_voter) }) = leader.voter_change.take() else {
-            return;
+            unreachable!("checked above")
         };
         let mut voters = self.voters.latest().record().map(|record| record.voters.clone()).unwrap_or_default();
         let acks_now = !new_voter.ack_when_committed;
@@ -245,7 +247,7 @@ impl Raft {
 
     /// Completes the pending change if its voter set is committed.
     pub(super) fn finish_change(&mut self) {
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let is_committed =
             |pending: &mut Pending| matches!(pending.state, State::Committing(end) if end <= self.high_watermark);
         if let Some(change_id) = leader.voter_change.take_if(is_committed).and_then(|pending| pending.change_id) {
@@ -255,7 +257,7 @@ impl Raft {
 
     /// Fails the pending change if the new voter has not caught up in time.
     pub(super) fn expire_change(&mut self, now: Now) {
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let is_expired = |pending: &mut Pending| pending.next_deadline().is_some_and(|deadline| deadline <= now.mono);
         if let Some(expired) = leader.voter_change.take_if(is_expired) {
             let message = "The new voter has not caught up with the metadata log: start it, wait until it has caught \
@@ -266,7 +268,7 @@ impl Raft {
 
     /// Fails the pending change if its record was rolled back after a disk-full error.
     pub(super) fn undo_change(&mut self, from: Offset) {
-        let Role::Leader(leader) = &mut self.role else { return };
+        let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let is_undone = |pending: &mut Pending| matches!(pending.state, State::Committing(end) if end > from);
         if let Some(undone) = leader.voter_change.take_if(is_undone) {
             let message = "The change was not written: the metadata log directory is full.";

@@ -25,7 +25,7 @@ impl Raft {
     /// Sends AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter if this member needs to. Waits until the request is due
     /// and the member has caught up and registered.
     pub(super) fn maybe_send_voter_request(&mut self, now: Now) {
-        let Role::Follower(it) = &self.role else { return };
+        let Role::Follower(it) = &self.role else { unreachable!("the caller is a follower") };
         if !it.voter_request.is_due(now.mono) {
             return;
         }

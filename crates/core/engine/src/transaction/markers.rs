@@ -86,11 +86,9 @@ impl CallItem for PendingMarker {
 impl Transactions<'_> {
     /// Queues the markers of an id's prepared transaction.
     pub(super) fn send_markers(&mut self, id: &Arc<str>, cx: &Context<'_>) {
-        let Some(entry) = self.state.entries.get_mut(id) else { return };
-        let Some((prepared, result)) = entry.committed.as_ref().and_then(|it| Some((it, it.state.prepared_result()?)))
-        else {
-            return;
-        };
+        let entry = self.state.entries.get_mut(id).expect("the caller has looked the id up");
+        let prepared = entry.committed.as_ref().and_then(|it| Some((it, it.state.prepared_result()?)));
+        let (prepared, result) = prepared.expect("the caller has checked that the transaction is prepared");
         entry.unwritten_markers = prepared.partitions.values().map(|ids| ids.len()).sum();
         for (topic, partition) in
             prepared.partitions.iter().flat_map(|(topic, ids)| ids.iter().map(move |id| (topic, id)))

@@ -102,7 +102,9 @@ impl Shard for TransactionShard {
         cause: Cause,
         cx: &mut Context<'_>,
     ) {
-        let LogEntry::Record { record, .. } = entry else { return };
+        let LogEntry::Record { record, .. } = entry else {
+            unreachable!("this coordinator writes no markers to its own log")
+        };
         let Some(entry) = shard.state.entries.get_mut(&record.id) else { return };
         entry.is_writing &= record.is_completion();
         let TransactionRecord { id, transaction, .. } = record;
@@ -184,7 +186,7 @@ impl Transactions<'_> {
 
     /// Starts the work that an id's newly committed or loaded state requires.
     fn enter_state(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
-        let Some(entry) = self.state.entries.get(id) else { return };
+        let entry = self.state.entries.get(id).expect("the caller has looked the id up");
         if entry.committed.as_ref().is_some_and(|it| is_open(it.state)) {
             self.state.open.insert(id.clone());
         } else {

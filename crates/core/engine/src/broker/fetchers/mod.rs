@@ -232,7 +232,7 @@ impl Broker {
     }
 
     fn send_next_request(&mut self, id: FetcherId, cx: &mut Context<'_>) {
-        let Some(epoch) = self.epoch else { return };
+        let epoch = self.epoch.expect("a broker follows leaders only once it is registered");
         let Fetchers { by_id, throttle, last_call, .. } = &mut self.fetchers;
         let Some(fetcher) = by_id.get_mut(&id).filter(|fetcher| fetcher.in_flight.is_none()) else { return };
         while fetcher.queries.pop_if(|query| self.replicas.get(query.log).is_none()).is_some() {}

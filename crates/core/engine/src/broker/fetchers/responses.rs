@@ -43,7 +43,7 @@ impl Broker {
     }
 
     fn on_fetch_response(&mut self, id: FetcherId, response: FetchResponse, cx: &mut Context<'_>) {
-        let Some(fetcher) = self.fetchers.by_id.get_mut(&id) else { return };
+        let fetcher = self.fetchers.by_id.get_mut(&id).expect("a response never removes its fetcher");
         if response.error_code != 0 {
             let is_session_error = matches!(
                 ErrorCode::from_code(response.error_code),
@@ -70,7 +70,7 @@ impl Broker {
     }
 
     fn on_partition_data(&mut self, id: FetcherId, log: LogId, data: PartitionData, cx: &mut Context<'_>) {
-        let Some(fetcher) = self.fetchers.by_id.get_mut(&id) else { return };
+        let fetcher = self.fetchers.by_id.get_mut(&id).expect("a response never removes its fetcher");
         let (sent, backoff) = (fetcher.session.sent_position(log), fetcher.partitions.get_mut(&log));
         let (Some(sent), Some(backoff)) = (sent, backoff) else { return };
         let Some(replica) = self.replicas.get_mut(log) else { return };
@@ -152,7 +152,7 @@ impl Broker {
         cx: &mut Context<'_>,
     ) {
         let BoundQuery { log, bound, position } = query;
-        let Some(fetcher) = self.fetchers.by_id.get_mut(&id) else { return };
+        let fetcher = self.fetchers.by_id.get_mut(&id).expect("a response never removes its fetcher");
         let Some(replica) = self.replicas.get_mut(log) else { return };
         // Ignore a stale response: a new leader may have records that the previous leader lacked.
         if !replica.fetch_position().is_some_and(|now| now.has_same_offset_and_epoch(&position)) {

@@ -171,9 +171,9 @@ impl Session {
     }
 }
 
-/// Adds the updates for one topic to a request.
+/// Adds the updates for one topic, of which there is at least one, to a request.
 fn add_topic(request: &mut FetchRequest, updates: &[Update], partition_max_bytes: i32) {
-    let Some(topic_id) = updates.first().map(|(log, _)| log.topic_id) else { return };
+    let topic_id = updates[0].0.topic_id;
     let (mut partitions, mut forgotten) = (Vec::new(), Vec::new());
     for (log, position) in updates {
         match position {

@@ -188,7 +188,7 @@ impl Broker {
     }
 
     fn start_round(&mut self, log: LogId) {
-        let Some(damaged) = self.repairs.logs.get_mut(&log) else { return };
+        let damaged = self.repairs.logs.get_mut(&log).expect("only a damaged log gets a round");
         damaged.round_at = Offset::ZERO;
         if !self.repairs.queue.contains(&log) {
             self.repairs.queue.push_back(log);

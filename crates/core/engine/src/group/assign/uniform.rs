@@ -92,49 +92,39 @@ impl Spread {
                 }
                 class
             });
-            if let Some(class_members) = spread.classes.get_mut(class) {
-                class_members.insert((0, at));
-            }
+            spread.classes[class].insert((0, at));
             spread.shares.push(Share { partitions: Partitions::new(), load: 0, class });
         }
         spread
     }
 
-    fn load(&self, at: usize) -> usize {
-        self.shares.get(at).map_or(0, |member| member.load)
-    }
-
     fn set_load(&mut self, at: usize, load: usize) {
-        let Some(member) = self.shares.get_mut(at) else { return };
-        let before = core::mem::replace(&mut member.load, load);
-        if let Some(class) = self.classes.get_mut(member.class) {
-            class.remove(&(before, at));
-            class.insert((load, at));
-        }
+        let member = &mut self.shares[at];
+        let class = &mut self.classes[member.class];
+        class.remove(&(core::mem::replace(&mut member.load, load), at));
+        class.insert((load, at));
     }
 
     fn add(&mut self, at: usize, (topic, partition): TopicIdPartition) {
-        if let Some(member) = self.shares.get_mut(at) {
-            member.partitions.entry(topic).or_default().insert(partition);
-            self.set_load(at, self.load(at) + 1);
-        }
+        self.shares[at].partitions.entry(topic).or_default().insert(partition);
+        self.set_load(at, self.shares[at].load + 1);
     }
 
     /// Removes and returns the member's highest-numbered partition of `topic`.
     fn take(&mut self, at: usize, topic: TopicId) -> Option<TopicIdPartition> {
-        let assigned = &mut self.shares.get_mut(at)?.partitions;
+        let assigned = &mut self.shares[at].partitions;
         let partitions = assigned.get_mut(&topic)?;
         let partition = partitions.pop_last()?;
         if partitions.is_empty() {
             assigned.remove(&topic);
         }
-        self.set_load(at, self.load(at) - 1);
+        self.set_load(at, self.shares[at].load - 1);
         Some((topic, partition))
     }
 
     /// Returns `(load, index)` of the least loaded subscriber of a topic.
     fn least_loaded(&self, topic: TopicId) -> Option<(usize, usize)> {
-        let classes = self.classes_by_topic.get(&topic)?.iter().filter_map(|class| self.classes.get(*class)?.first());
+        let classes = self.classes_by_topic.get(&topic)?.iter().filter_map(|class| self.classes[*class].first());
         classes.min().copied()
     }
 
@@ -147,10 +137,10 @@ impl Spread {
         fullest.sort_unstable_by_key(|(load, at)| (core::cmp::Reverse(*load), *at));
         let mut has_moved = false;
         for (_, from) in fullest {
-            let topics = self.shares.get(from).map(|member| member.partitions.keys()).into_iter().flatten();
+            let topics = self.shares[from].partitions.keys();
             let takers = topics.filter_map(|topic| Some((self.least_loaded(*topic)?, *topic)));
             let Some(((load, to), topic)) = takers.min_by_key(|((load, _), _)| *load) else { continue };
-            if load + 1 < self.load(from)
+            if load + 1 < self.shares[from].load
                 && let Some(tp) = self.take(from, topic)
             {
                 self.add(to, tp);

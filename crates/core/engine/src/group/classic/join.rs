@@ -193,7 +193,7 @@ impl ClassicGroup {
     }
 
     fn rejoin(&mut self, caller: &Caller<'_>, request: &JoinGroupRequest, key: MemberKey, now: Now, out: &mut Outcome) {
-        let Some(member) = self.members.get_mut(key) else { return };
+        let member = self.members.get_mut(key).expect("the caller has looked the key up");
         let is_changed = if member.has_same_protocols(request) {
             let before = member.protocol_bytes();
             let is_changed = member.update(caller.version, request);
@@ -201,7 +201,7 @@ impl ClassicGroup {
             is_changed
         } else {
             // Remove and reinsert the member, to keep the per-protocol member counts correct.
-            let Some(mut member) = self.extract_member(key) else { return };
+            let mut member = self.extract_member(key).expect("the caller has looked the key up");
             let is_changed = member.update(caller.version, request);
             self.insert_member(member);
             is_changed
@@ -220,7 +220,7 @@ impl ClassicGroup {
     }
 
     pub(super) fn park_join(&mut self, caller: &Caller<'_>, key: MemberKey, now: Now, out: &mut Outcome) {
-        let Some(member) = self.members.get_mut(key) else { return };
+        let member = self.members.get_mut(key).expect("the caller has looked the key up");
         let parked = Parked { request: caller.request, version: caller.version };
         if let Some(older) = member.join.replace(parked) {
             // Fail the older request, which the client has abandoned. Use REBALANCE_IN_PROGRESS, because that error

@@ -99,7 +99,7 @@ impl ClassicGroup {
 
     /// Removes a member and fails its parked requests with UNKNOWN_MEMBER_ID.
     pub(super) fn remove(&mut self, key: MemberKey, reason: LeaveReason, out: &mut Outcome) {
-        let Some(member) = self.detach(key, ErrorCode::UnknownMemberId, out) else { return };
+        let member = self.detach(key, ErrorCode::UnknownMemberId, out);
         if let Some(instance_id) = &member.instance_id {
             self.static_members.remove(instance_id);
         }
@@ -110,8 +110,8 @@ impl ClassicGroup {
     }
 
     /// Removes a member from the table, cancels its timer, and fails its parked requests with `code`.
-    pub(super) fn detach(&mut self, key: MemberKey, code: ErrorCode, out: &mut Outcome) -> Option<Member> {
-        let mut member = self.extract_member(key)?;
+    pub(super) fn detach(&mut self, key: MemberKey, code: ErrorCode, out: &mut Outcome) -> Member {
+        let mut member = self.extract_member(key).expect("the caller has looked the key up");
         self.timers.cancel(&Timer::Session(key));
         if let Some(parked) = member.join.take() {
             out.reply(parked.request, join_error_response(parked.version, "", code));
@@ -119,6 +119,6 @@ impl ClassicGroup {
         if let Some(parked) = member.sync.take() {
             out.reply(parked.request, sync_error_response(code));
         }
-        Some(member)
+        member
     }
 }

@@ -38,9 +38,9 @@ impl ClassicGroup {
         now: Now,
         out: &mut Outcome,
     ) {
-        let found = self.members.find(old_id).and_then(|key| self.detach(key, ErrorCode::FencedInstanceId, out));
-        let Some(old) = found else { return };
-        let Some(instance_id) = old.instance_id.clone() else { return };
+        let key = self.members.find(old_id).expect("`static_member` has found the member");
+        let old = self.detach(key, ErrorCode::FencedInstanceId, out);
+        let instance_id = old.instance_id.clone().expect("`static_member` has checked the instance id");
         let old_leader = self.leader.clone();
         let mut member = Member::new(member_id.clone(), old.key, caller, request);
         member.assignment = old.assignment.clone();

@@ -98,7 +98,7 @@ impl ClassicGroup {
     }
 
     fn park_sync(&mut self, caller: &Caller<'_>, key: MemberKey, now: Now, out: &mut Outcome) {
-        let Some(member) = self.members.get_mut(key) else { return };
+        let member = self.members.get_mut(key).expect("the caller has looked the key up");
         member.is_pending_sync = false;
         let parked = Parked { request: caller.request, version: caller.version };
         if let Some(older) = member.sync.replace(parked) {

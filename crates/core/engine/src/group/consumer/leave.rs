@@ -40,7 +40,7 @@ impl ConsumerGroup {
     /// Marks a static member as temporarily gone. Partitions that are pending revocation are released. The member keeps
     /// its other partitions until it is replaced or its session times out.
     fn leave_temporarily(&mut self, member_id: &Arc<str>, out: &mut Outcome) {
-        let Some(member) = self.durable.members.get(member_id) else { return };
+        let member = self.durable.members.get(member_id).expect("`leave` has validated the member");
         let mut current = CurrentAssignment {
             epoch: LEAVE_GROUP_STATIC_MEMBER_EPOCH,
             revoking: PartitionsWithEpochs::new(),

@@ -157,7 +157,7 @@ impl Groups<'_> {
     ) {
         let settings = settings(cx, id);
         let group_cx = group_context(cx, &settings);
-        let Some(group) = self.state.groups.get_mut(id) else { return };
+        let group = self.state.groups.get_mut(id).expect("the group has just produced the outcome");
         let downgraded = match &mut group.members {
             Members::Consumer(consumer) if !out.records.is_empty() => consumer.downgrade(&group_cx, &mut out),
             Members::Consumer(_) | Members::Classic(_) => None,
