@@ -160,7 +160,7 @@ impl<T: CallItem> LeaderCalls<T> {
 
 fn leader_of(item: &impl CallItem, cx: &Context<'_>) -> Option<NodeId> {
     let log = item.log(cx.image)?;
-    cx.image.topics.by_id(log.topic_id)?.partition(log.partition)?.leader
+    cx.image.partition(log)?.leader
 }
 
 fn endpoint(node: NodeId, cx: &Context<'_>) -> Option<Endpoint> {

@@ -12,11 +12,11 @@ use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableT
 use ottla_protocol::messages::create_topics_response::CreateTopicsResponse;
 use ottla_protocol::messages::{CreateTopicsRequest, MetadataRequest, RequestBody};
 
-use super::Broker;
-use super::channel::Purpose;
-use super::lifecycle::BrokerState;
-use super::requests::cause_of;
+use super::channel::{Purpose, cause_of};
+use super::shared::{BrokerState, Shared};
+use super::warning_limiter::WarningLimiter;
 use crate::api::is_invalid_metadata_request;
+use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::describe;
 use crate::input::{Request, RequestId};
@@ -43,88 +43,53 @@ impl AutoTopicCreation {
     pub(super) fn forget(&mut self, request: RequestId) {
         self.waiting.retain(|(waiting, _)| waiting.id != request);
     }
-}
 
-impl Broker {
     /// Starts creating the missing topics that a request needs, if auto-creation is allowed. Returns the topics that
     /// the request must wait for.
     #[expect(clippy::wildcard_enum_match_arm, reason = "only these requests create topics automatically")]
-    pub(super) fn create_needed_topics(&mut self, request: &Request, cx: &mut Context<'_>) -> Vec<String> {
-        if self.state != BrokerState::Serving {
+    pub(super) fn create_needed_topics(
+        &mut self,
+        request: &Request,
+        properties: &NodeConfig,
+        shared: &mut Shared,
+        cx: &Context<'_>,
+    ) -> Vec<String> {
+        if shared.state != BrokerState::Serving {
             return Vec::new();
         }
         let needed = match &request.body {
-            RequestBody::Metadata(body) => self.missing_topics(request, body, cx),
+            RequestBody::Metadata(body) => missing_topics(request, body, properties, cx),
             RequestBody::FindCoordinator(body) => {
                 let topic = CoordinatorTopic::by_key_type(body.key_type).map(CoordinatorTopic::name);
                 topic.filter(|name| cx.image.topics.by_name(name).is_none()).map(Into::into).into_iter().collect()
             }
             _ => return Vec::new(),
         };
-        let new = needed.iter().filter(|name| !self.auto_create.being_created.contains(*name));
-        let topics: Vec<CreatableTopic> = new.map(|name| self.to_create(name, cx)).collect();
+        let new = needed.iter().filter(|name| !self.being_created.contains(*name));
+        let topics: Vec<CreatableTopic> = new.map(|name| to_create(name, properties, cx)).collect();
         if !topics.is_empty() {
             let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
-            self.auto_create.being_created.extend(names.iter().cloned());
+            self.being_created.extend(names.iter().cloned());
             let body = CreateTopicsRequest { topics, ..Default::default() };
-            self.channel.send(Purpose::Topics(names), cause_of(request), body);
+            shared.channel.send(Purpose::Topics(names), cause_of(request), body);
         }
         needed
     }
 
-    /// Returns the topics of a Metadata request that do not exist and may be auto-created.
-    fn missing_topics(&self, request: &Request, body: &MetadataRequest, cx: &Context<'_>) -> Vec<String> {
-        let is_allowed = self.properties.auto_create_topics_enable
-            && (request.version < 4 || body.allow_auto_topic_creation)
-            && !is_invalid_metadata_request(body, request.version);
-        if !is_allowed {
-            return Vec::new();
-        }
-        let is_missing = |name: &&str| {
-            cx.image.topics.by_name(name).is_none() && names::check_new(name).is_ok() && !names::is_internal(name)
-        };
-        let requested = describe::topics_by_name(body, request.version).into_iter();
-        let mut missing: Vec<String> = requested.filter(is_missing).map(ToString::to_string).collect();
-        missing.sort_unstable();
-        missing.dedup();
-        missing
-    }
-
-    fn to_create(&self, name: &str, cx: &Context<'_>) -> CreatableTopic {
-        let name = name.to_string();
-        let Some(definition) = CoordinatorTopic::by_name(&name).map(|topic| topic.definition(&self.properties)) else {
-            return CreatableTopic { name, num_partitions: -1, replication_factor: -1, ..Default::default() };
-        };
-        let brokers = cx.image.brokers.values().filter(|broker| broker.is_active()).count();
-        let configs = definition.configs.into_iter().map(|(name, value)| CreatableTopicConfig {
-            name: name.to_string(),
-            value: Some(value),
-            ..Default::default()
-        });
-        CreatableTopic {
-            name,
-            num_partitions: definition.partitions,
-            // Cap the replication factor at the number of active brokers. The controller adds the missing replicas as
-            // brokers join.
-            replication_factor: definition.replication_factor.min(i16::try_from(brokers).unwrap_or(i16::MAX).max(1)),
-            configs: configs.collect(),
-            ..Default::default()
-        }
-    }
-
-    /// Handles the CreateTopics response and completes the parked requests using the metadata image. A failure is
-    /// logged with its reason, because the client only sees that the topic is missing.
-    pub(super) fn on_create_topics_response(
+    /// Handles the CreateTopics response and returns the requests whose wait is over, with their topics. A failure
+    /// is logged with its reason, because the client only sees that the topic is missing.
+    pub(super) fn on_response(
         &mut self,
         names: &[String],
         response: CreateTopicsResponse,
+        limiter: &mut WarningLimiter,
         cx: &mut Context<'_>,
-    ) {
+    ) -> Vec<(Box<Request>, Vec<String>)> {
         for topic in response.topics {
             let code = ErrorCode::from_code(topic.error_code).unwrap_or(ErrorCode::UnknownServerError);
             let is_failure = !matches!(code, ErrorCode::None | ErrorCode::TopicAlreadyExists);
-            if is_failure && self.warning_limiter.should_warn(format!("topic:{}", topic.name), cx.now.mono) {
-                let waiting = self.auto_create.waiting.iter().find(|(_, needed)| needed.contains(&topic.name));
+            if is_failure && limiter.should_warn(format!("topic:{}", topic.name), cx.now.mono) {
+                let waiting = self.waiting.iter().find(|(_, needed)| needed.contains(&topic.name));
                 let cause = waiting.map_or(metadata::Cause::Node, |(request, _)| cause_of(request));
                 let reason = topic.error_message.unwrap_or_default();
                 let kind = MetadataEventKind::TopicNotCreated { topic: topic.name.into(), code, reason };
@@ -132,15 +97,50 @@ impl Broker {
             }
         }
         for name in names {
-            self.auto_create.being_created.remove(name);
+            self.being_created.remove(name);
         }
-        let being_created = &self.auto_create.being_created;
+        let being_created = &self.being_created;
         let is_due = |(_, needed): &mut (Box<Request>, Vec<String>)| !needed.iter().any(|n| being_created.contains(n));
-        let due: Vec<_> = self.auto_create.waiting.extract_if(.., is_due).collect();
-        for (request, needed) in due {
-            let needed: Vec<&str> = needed.iter().map(String::as_str).collect();
-            let after_open = self.opening_logs_of(&needed, cx);
-            self.respond_from_image(&request, after_open, cx);
-        }
+        self.waiting.extract_if(.., is_due).collect()
+    }
+}
+
+/// Returns the topics of a Metadata request that do not exist and may be auto-created.
+fn missing_topics(request: &Request, body: &MetadataRequest, properties: &NodeConfig, cx: &Context<'_>) -> Vec<String> {
+    let is_allowed = properties.auto_create_topics_enable
+        && (request.version < 4 || body.allow_auto_topic_creation)
+        && !is_invalid_metadata_request(body, request.version);
+    if !is_allowed {
+        return Vec::new();
+    }
+    let is_missing = |name: &&str| {
+        cx.image.topics.by_name(name).is_none() && names::check_new(name).is_ok() && !names::is_internal(name)
+    };
+    let requested = describe::topics_by_name(body, request.version).into_iter();
+    let mut missing: Vec<String> = requested.filter(is_missing).map(ToString::to_string).collect();
+    missing.sort_unstable();
+    missing.dedup();
+    missing
+}
+
+fn to_create(name: &str, properties: &NodeConfig, cx: &Context<'_>) -> CreatableTopic {
+    let name = name.to_string();
+    let Some(definition) = CoordinatorTopic::by_name(&name).map(|topic| topic.definition(properties)) else {
+        return CreatableTopic { name, num_partitions: -1, replication_factor: -1, ..Default::default() };
+    };
+    let brokers = cx.image.brokers.values().filter(|broker| broker.is_active()).count();
+    let configs = definition.configs.into_iter().map(|(name, value)| CreatableTopicConfig {
+        name: name.to_string(),
+        value: Some(value),
+        ..Default::default()
+    });
+    CreatableTopic {
+        name,
+        num_partitions: definition.partitions,
+        // Cap the replication factor at the number of active brokers. The controller adds the missing replicas as
+        // brokers join.
+        replication_factor: definition.replication_factor.min(i16::try_from(brokers).unwrap_or(i16::MAX).max(1)),
+        configs: configs.collect(),
+        ..Default::default()
     }
 }

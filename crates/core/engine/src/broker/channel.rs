@@ -2,11 +2,14 @@
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::messages::RequestBody;
 
 use crate::controller::{ControllerRequest, Requester};
+use crate::event::Caller;
+use crate::input::Request;
 use crate::metadata::Cause;
 
 /// Identifies the handler for the response to one of the broker's own requests.
@@ -66,4 +69,9 @@ impl ControllerChannel {
     pub(super) fn take_outgoing(&mut self) -> Vec<ControllerRequest> {
         core::mem::take(&mut self.outgoing)
     }
+}
+
+/// Returns the cause to record for the changes that a request makes.
+pub(super) fn cause_of(request: &Request) -> Cause {
+    Cause::Request(Arc::new(Caller::from_request(request)))
 }

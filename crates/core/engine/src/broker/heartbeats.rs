@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 
-use super::Broker;
 use super::channel::Purpose;
-use super::lifecycle::BrokerState;
+use super::log_dirs::LogDirs;
+use super::shared::{BrokerState, Shared};
 use crate::context::{Context, Timer};
 use crate::metadata::Cause;
 use crate::time::Mono;
@@ -25,46 +25,49 @@ pub(super) struct Heartbeats {
     backoff_until: Option<Mono>,
     /// Whether the active controller is on this node.
     has_local_controller: bool,
-    /// When the controller last accepted a heartbeat, or when the controlled shutdown began, whichever is later.
-    pub(super) last_contact: Mono,
+    last_contact: Mono,
 }
 
-impl Broker {
+impl Heartbeats {
     /// Handles the active controller moving to or away from this node. A remote controller needs a heartbeat promptly.
-    pub(crate) fn on_controller_moved(&mut self, is_here: bool, cx: &mut Context<'_>) {
-        self.heartbeats.has_local_controller = is_here;
-        self.heartbeats.due = None;
-        self.maybe_send_heartbeat(cx);
+    pub(super) const fn on_controller_moved(&mut self, is_here: bool) {
+        (self.has_local_controller, self.due) = (is_here, None);
+    }
+
+    /// Returns when the controller last accepted a heartbeat.
+    pub(super) const fn last_contact(&self) -> Mono {
+        self.last_contact
     }
 
     /// Returns whether the active controller is on this node.
     pub(super) const fn has_local_controller(&self) -> bool {
-        self.heartbeats.has_local_controller
+        self.has_local_controller
     }
 
     /// Sends a heartbeat if it is due or if there is a change to report. Does nothing during a backoff or while another
     /// heartbeat is in flight.
-    pub(super) fn maybe_send_heartbeat(&mut self, cx: &mut Context<'_>) {
-        let Some(registered) = cx.image.brokers.get(&self.node).filter(|b| Some(b.epoch) == self.epoch) else { return };
+    pub(super) fn maybe_send(&self, log_dirs: &LogDirs, shared: &mut Shared, cx: &Context<'_>) {
+        let node = cx.config.node_id;
+        let Some(registered) = cx.image.brokers.get(&node).filter(|b| Some(b.epoch) == shared.epoch) else { return };
         let is_ready =
-            matches!(self.state, BrokerState::Unfencing | BrokerState::Serving | BrokerState::ControlledShutdown);
-        let want_shut_down = self.state == BrokerState::ControlledShutdown;
+            matches!(shared.state, BrokerState::Unfencing | BrokerState::Serving | BrokerState::ControlledShutdown);
+        let want_shut_down = shared.state == BrokerState::ControlledShutdown;
         let offline_log_dirs: Vec<Uuid> =
-            registered.log_dirs.iter().filter(|log_dir| !self.online_log_dirs.contains(log_dir)).copied().collect();
-        let is_due = !self.has_local_controller() && self.heartbeats.due.is_none_or(|due| due <= cx.now.mono);
+            registered.log_dirs.iter().filter(|log_dir| !log_dirs.online().contains(log_dir)).copied().collect();
+        let is_due = !self.has_local_controller && self.due.is_none_or(|due| due <= cx.now.mono);
         let has_update = (is_ready && registered.is_fenced) || !offline_log_dirs.is_empty() || want_shut_down;
-        let is_backing_off = self.heartbeats.backoff_until.is_some_and(|until| cx.now.mono < until);
+        let is_backing_off = self.backoff_until.is_some_and(|until| cx.now.mono < until);
         // A node without any online log directory sends no heartbeat, because it is about to exit.
         if !(has_update || is_due)
             || is_backing_off
-            || self.online_log_dirs.is_empty()
-            || self.state == BrokerState::Stopping
-            || self.channel.is_in_flight(&Purpose::Heartbeat)
+            || log_dirs.online().is_empty()
+            || shared.is_stopping()
+            || shared.channel.is_in_flight(&Purpose::Heartbeat)
         {
             return;
         }
         let request = BrokerHeartbeatRequest {
-            broker_id: self.node.get(),
+            broker_id: node.get(),
             broker_epoch: registered.epoch.get(),
             current_metadata_offset: cx.image.end_offset.get() - 1,
             want_fence: !is_ready && registered.is_fenced,
@@ -72,39 +75,44 @@ impl Broker {
             offline_log_dirs,
             // Like Apache Kafka's brokers, send the list of cordoned directories once the logs are open. Ottla's list
             // is always empty.
-            cordoned_log_dirs: (!self.has_local_controller() && is_ready).then(Vec::new),
+            cordoned_log_dirs: (!self.has_local_controller && is_ready).then(Vec::new),
             ..Default::default()
         };
-        self.channel.send(Purpose::Heartbeat, Cause::Node, request);
+        shared.channel.send(Purpose::Heartbeat, Cause::Node, request);
     }
 
-    pub(super) fn on_heartbeat_response(&mut self, response: &BrokerHeartbeatResponse, cx: &mut Context<'_>) {
+    /// Schedules the next heartbeat. Returns `true` instead if the controller allows a controlled shutdown to finish.
+    pub(super) fn on_response(
+        &mut self,
+        response: &BrokerHeartbeatResponse,
+        shared: &Shared,
+        cx: &mut Context<'_>,
+    ) -> bool {
         let interval_ms = cx.config.lifecycle.heartbeat_interval_ms.max(1);
         if response.error_code != 0 {
-            self.delay_heartbeat(interval_ms, cx);
-            return;
+            self.delay(interval_ms, cx);
+            return false;
         }
-        self.heartbeats.backoff_until = None;
-        self.heartbeats.last_contact = cx.now.mono;
-        if response.should_shut_down && self.state == BrokerState::ControlledShutdown {
-            return self.shut_down(cx);
+        self.backoff_until = None;
+        self.last_contact = cx.now.mono;
+        if response.should_shut_down && shared.state == BrokerState::ControlledShutdown {
+            return true;
         }
-        if !self.has_local_controller() {
+        if !self.has_local_controller {
             let due = cx.now.mono.plus_ms(interval_ms);
-            self.heartbeats.due = Some(due);
+            self.due = Some(due);
             cx.timers.set(due, Timer::Heartbeat);
         }
-        if !response.is_caught_up || self.state == BrokerState::ControlledShutdown {
-            self.delay_heartbeat(FAST_HEARTBEAT_INTERVAL_MS, cx);
-        } else {
-            self.maybe_send_heartbeat(cx);
+        if !response.is_caught_up || shared.state == BrokerState::ControlledShutdown {
+            self.delay(FAST_HEARTBEAT_INTERVAL_MS, cx);
         }
+        false
     }
 
-    fn delay_heartbeat(&mut self, ms: i64, cx: &mut Context<'_>) {
+    fn delay(&mut self, ms: i64, cx: &mut Context<'_>) {
         let again = cx.now.mono.plus_ms(ms);
-        self.heartbeats.backoff_until = Some(again);
-        self.heartbeats.due = Some(again);
+        self.backoff_until = Some(again);
+        self.due = Some(again);
         cx.timers.set(again, Timer::Heartbeat);
     }
 }

@@ -13,8 +13,8 @@ use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionDa
 use ottla_protocol::messages::alter_partition_response;
 use ottla_protocol::messages::{AlterPartitionRequest, AlterPartitionResponse};
 
-use super::Broker;
 use super::channel::Purpose;
+use super::shared::Shared;
 use crate::context::{Context, Timer};
 use crate::metadata::Cause;
 use crate::replica::{IsrOutcome, IsrProposal, Replica, Replicas};
@@ -46,59 +46,47 @@ impl IsrProposals {
         let skipped = replicas.iter().find(|it| it.needs_isr_check() && !self.unchecked.contains(&it.log))?;
         Some(format!("the ISR check would skip {}", skipped.name))
     }
-}
 
-impl Broker {
     /// Proposes shrinking or expanding a partition's ISR, if needed.
-    pub(super) fn maybe_propose_isr(&mut self, log: LogId, cx: &Context<'_>) {
-        let (Some(epoch), Some(replica)) = (self.epoch, self.replicas.get_mut(log)) else { return };
+    pub(super) fn maybe_propose(&mut self, log: LogId, shared: &mut Shared, cx: &Context<'_>) {
+        let (Some(epoch), Some(replica)) = (shared.epoch, shared.replicas.get_mut(log)) else { return };
         if let Some(proposal) = replica.propose_isr(epoch, cx.now) {
-            self.isr_proposals.waiting.insert(log, proposal);
-            self.send_isr_proposals();
+            self.waiting.insert(log, proposal);
+            self.send(shared, cx);
         }
     }
 
     /// Starts the ISR check timer once this broker leads a partition with followers. A stalled follower sends no
     /// requests, so ISR shrinking needs a timer.
-    pub(super) fn schedule_isr_check(&mut self, log: LogId, cx: &mut Context<'_>) {
-        if !self.isr_proposals.is_check_scheduled && self.replicas.get(log).is_some_and(Replica::has_followers) {
-            self.isr_proposals.is_check_scheduled = true;
+    pub(super) fn schedule_check(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        if !self.is_check_scheduled && replicas.get(log).is_some_and(Replica::has_followers) {
+            self.is_check_scheduled = true;
             set_check_timer(cx);
         }
     }
 
-    /// Runs the periodic ISR check. A follower that has all of the leader's records stays in the ISR even if it stops
-    /// fetching, until the controller fences its broker or the log grows. The check can therefore skip idle partitions.
-    pub(super) fn maybe_shrink_isr(&mut self, cx: &mut Context<'_>) {
+    /// Schedules the next ISR check, and returns the partitions for this one to visit. A follower that has all of the
+    /// leader's records stays in the ISR even if it stops fetching, until the controller fences its broker or the log
+    /// grows. The check can therefore skip idle partitions.
+    pub(super) fn begin_check(&mut self, cx: &mut Context<'_>) -> BTreeSet<LogId> {
         set_check_timer(cx);
-        self.propagate_replica_changes();
-        for log in core::mem::take(&mut self.isr_proposals.unchecked) {
-            if !self.replicas.get(log).is_some_and(Replica::needs_isr_check) {
-                continue;
-            }
-            // A follower that is about to rejoin the ISR holds back the high watermark. Stop waiting for it if it has
-            // stalled.
-            self.with_replica(log, cx, |replica, done, cx| {
-                (replica.maybe_advance_high_watermark(cx.now, done, cx.effects, &mut cx.events), None)
-            });
-            self.maybe_propose_isr(log, cx);
-        }
+        core::mem::take(&mut self.unchecked)
     }
 
     /// Resends the queued proposals when the backoff expires.
-    pub(super) fn retry_isr_proposals(&mut self) {
-        self.isr_proposals.is_backing_off = false;
-        self.send_isr_proposals();
+    pub(super) fn on_backoff_expired(&mut self, shared: &mut Shared, cx: &Context<'_>) {
+        self.is_backing_off = false;
+        self.send(shared, cx);
     }
 
-    fn send_isr_proposals(&mut self) {
-        let Some(epoch) = self.epoch.filter(|_| !self.isr_proposals.is_backing_off) else { return };
-        if self.isr_proposals.waiting.is_empty() || self.channel.is_in_flight(&Purpose::AlterPartition) {
+    fn send(&mut self, shared: &mut Shared, cx: &Context<'_>) {
+        let Some(epoch) = shared.epoch_for(&Purpose::AlterPartition) else { return };
+        if self.waiting.is_empty() || self.is_backing_off {
             return;
         }
-        self.isr_proposals.sent = core::mem::take(&mut self.isr_proposals.waiting);
+        self.sent = core::mem::take(&mut self.waiting);
         let mut topics: Vec<TopicData> = Vec::new();
-        for (log, proposal) in &self.isr_proposals.sent {
+        for (log, proposal) in &self.sent {
             let partition = partition_data(proposal);
             match topics.last_mut() {
                 Some(topic) if topic.topic_id == log.topic_id => topic.partitions.push(partition),
@@ -109,55 +97,43 @@ impl Broker {
                 }),
             }
         }
-        let (broker_id, broker_epoch) = (self.node.get(), epoch.get());
+        let (broker_id, broker_epoch) = (cx.config.node_id.get(), epoch.get());
         let body = AlterPartitionRequest { broker_id, broker_epoch, topics, ..Default::default() };
-        self.channel.send(Purpose::AlterPartition, Cause::Node, body);
+        shared.channel.send(Purpose::AlterPartition, Cause::Node, body);
     }
 
-    /// Handles the controller's response.
-    ///
-    /// A proposal whose outcome is unknown stays in effect and is sent again. The controller may have committed the
-    /// proposal, and may then elect any replica in the proposed ISR. If the leader dropped the proposal, the high
-    /// watermark could advance past such a replica.
-    pub(super) fn on_alter_partition_response(&mut self, response: &AlterPartitionResponse, cx: &mut Context<'_>) {
-        let mut unresolved = core::mem::take(&mut self.isr_proposals.sent);
+    /// Returns the outcomes in the controller's response, each with the partition epoch that its proposal was based on.
+    /// The caller must apply them and then call [`Self::retry_unresolved`].
+    pub(super) fn on_response(
+        &mut self,
+        response: &AlterPartitionResponse,
+    ) -> Vec<(LogId, PartitionEpoch, IsrOutcome)> {
+        let mut outcomes = Vec::new();
         for topic in response.topics.iter().filter(|_| response.error_code == ErrorCode::None.code()) {
             for data in &topic.partitions {
                 let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(data.partition_index) };
                 if let Some(outcome) = isr_outcome(data)
-                    && let Some(proposal) = unresolved.remove(&log)
+                    && let Some(proposal) = self.sent.remove(&log)
                 {
-                    self.apply_isr_outcome(log, proposal.partition_epoch, &outcome, cx);
+                    outcomes.push((log, proposal.partition_epoch, outcome));
                 }
             }
         }
-        unresolved.retain(|log, proposal| self.replicas.get(*log).is_some_and(|it| it.awaits_outcome_of(proposal)));
+        outcomes
+    }
+
+    /// Queues the proposals whose outcome is unknown again. They stay in effect, because the controller may have
+    /// committed a proposal, and may then elect any replica in the proposed ISR. If the leader dropped the proposal,
+    /// the high watermark could advance past such a replica.
+    pub(super) fn retry_unresolved(&mut self, shared: &mut Shared, cx: &mut Context<'_>) {
+        let mut unresolved = core::mem::take(&mut self.sent);
+        unresolved.retain(|log, proposal| shared.replicas.get(*log).is_some_and(|it| it.awaits_outcome_of(proposal)));
         if !unresolved.is_empty() {
-            self.isr_proposals.waiting.extend(unresolved);
-            self.isr_proposals.is_backing_off = true;
+            self.waiting.extend(unresolved);
+            self.is_backing_off = true;
             cx.timers.set(cx.now.mono.plus_ms(RETRY_BACKOFF_MS), Timer::IsrRetry);
         }
-        self.send_isr_proposals();
-    }
-
-    fn apply_isr_outcome(&mut self, log: LogId, based_on: PartitionEpoch, outcome: &IsrOutcome, cx: &mut Context<'_>) {
-        self.with_replica_metadata(log, cx, |replica, done, cx| {
-            replica.on_isr_outcome(based_on, outcome, cx.now, done, cx.effects, &mut cx.events)
-        });
-    }
-
-    /// Updates a follower's ISR eligibility after its broker was registered, fenced or unfenced, began a controlled
-    /// shutdown, or reported a failed log directory.
-    pub(super) fn on_broker_changed(&mut self, node: NodeId, cx: &mut Context<'_>) {
-        let led: Vec<LogId> = self.replicas.iter().filter(|it| it.has_follower(node)).map(|it| it.log).collect();
-        for log in led {
-            self.with_replica_metadata(log, cx, |replica, done, cx| {
-                let image = cx.image;
-                let is_eligible = |epoch| image.may_join_isr(log, node, epoch);
-                replica.on_broker_changed(node, is_eligible, cx.now, done, cx.effects, &mut cx.events)
-            });
-            self.maybe_complete_delete_records(log, cx);
-        }
+        self.send(shared, cx);
     }
 }
 

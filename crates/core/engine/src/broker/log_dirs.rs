@@ -1,60 +1,124 @@
-//! Handles storage errors and log directory failures.
+//! Tracks which log directories have failed or are full. Emits one event when a directory fills up and one when it
+//! becomes writable again, however many appends fail in between.
 
-use alloc::string::ToString as _;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use ottla_protocol::log::{StorageError, StorageErrorKind};
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 
-use super::Broker;
 use crate::context::Context;
-use crate::effect::Effect;
-use crate::event::Cause;
-use crate::replica::{Advance, DiskFull};
+use crate::event::{Cause, EventKind};
+use crate::replica::{DiskFull, Replicas};
 
 /// The space that a failed write of unknown size is assumed to need: one file system block. A smaller append may fit
 /// into a partly used block, so it does not prove that space was freed.
 const BLOCK_BYTES: u64 = 4096;
 
-impl Broker {
-    /// Updates the state of the log directory in which a storage error occurred.
-    pub(super) fn on_storage_error(&mut self, error: &StorageError, cx: &mut Context<'_>) {
-        match error.kind {
-            StorageErrorKind::Full => {
-                self.on_disk_full(error, DiskFull { size_bytes: BLOCK_BYTES, cause: Cause::Storage }, cx)
-            }
-            StorageErrorKind::Io | StorageErrorKind::Offline => self.on_log_dir_failed(error, cx),
-            StorageErrorKind::Corrupt => self.examine_suspects(cx),
-            StorageErrorKind::Missing => {}
+#[derive(Debug, Default)]
+pub(super) struct LogDirs {
+    /// The directories that have not failed.
+    online: BTreeSet<Uuid>,
+    /// The directories that have failed since the last call to `take_failed`.
+    failed: Vec<Uuid>,
+    /// The full directories, each with the size in bytes of its largest failed write since the last retention check.
+    /// Only a successful append of at least that size marks the directory as writable again. A smaller append can fit
+    /// even if no space was freed.
+    full: BTreeMap<Uuid, u64>,
+}
+
+impl LogDirs {
+    /// Records the directories found at startup, each with whether it is online.
+    pub(super) fn start(&mut self, found: &[(Uuid, bool)]) {
+        self.online = found.iter().filter(|(_, is_online)| *is_online).map(|(id, _)| *id).collect();
+    }
+
+    pub(super) const fn online(&self) -> &BTreeSet<Uuid> {
+        &self.online
+    }
+
+    pub(super) fn full(&self) -> impl Iterator<Item = Uuid> {
+        self.full.keys().copied()
+    }
+
+    /// Takes a directory offline until the node restarts. Returns whether it was online.
+    pub(super) fn fail(&mut self, log_dir: Uuid) -> bool {
+        let was_online = self.online.remove(&log_dir);
+        self.failed.extend(was_online.then_some(log_dir));
+        was_online
+    }
+
+    pub(super) const fn has_failed(&self) -> bool {
+        !self.failed.is_empty()
+    }
+
+    pub(super) fn take_failed(&mut self) -> Vec<Uuid> {
+        core::mem::take(&mut self.failed)
+    }
+
+    /// Makes the next successful append, of any size, mark its directory as writable again. Otherwise, a directory
+    /// could stay marked as full after retention has freed space, because the large append that failed may never be
+    /// retried.
+    pub(super) fn reset_needed_bytes(&mut self) {
+        self.full.values_mut().for_each(|needed_bytes| *needed_bytes = 0);
+    }
+
+    /// Handles a write that failed because the disk is full.
+    pub(super) fn on_disk_full(&mut self, error: &StorageError, failed: DiskFull, cx: &mut Context<'_>) {
+        let Some(log_dir) = error.log_dir else { return };
+        if let Some(needed_bytes) = self.full.get_mut(&log_dir) {
+            *needed_bytes = failed.size_bytes.max(*needed_bytes);
+            return;
+        }
+        self.full.insert(log_dir, failed.size_bytes);
+        let node = cx.config.node_id;
+        cx.events.report(failed.cause, || EventKind::LogDirFull {
+            node,
+            directory_id: log_dir,
+            reason: error.detail.clone(),
+        });
+    }
+
+    /// Handles a write of unknown size that failed because the disk is full.
+    pub(super) fn on_unsized_write_failed(&mut self, error: &StorageError, cx: &mut Context<'_>) {
+        self.on_disk_full(error, DiskFull { size_bytes: BLOCK_BYTES, cause: Cause::Storage }, cx);
+    }
+
+    /// Handles a successful append of `size_bytes` to a replica's log.
+    pub(super) fn on_log_written(&mut self, log: LogId, size_bytes: u64, replicas: &Replicas, cx: &mut Context<'_>) {
+        if self.full.is_empty() {
+            return;
+        }
+        if let Some(replica) = replicas.get(log) {
+            let cause = Cause::Event(replica.last_append_event());
+            self.on_log_dir_written(replica.log_dir(), size_bytes, cause, cx);
         }
     }
 
-    /// Takes every log in the failed directory offline until the node restarts, and notifies the controller. The node
-    /// exits when its last log directory fails.
-    fn on_log_dir_failed(&mut self, error: &StorageError, cx: &mut Context<'_>) {
-        let Some(log_dir) = error.log_dir else { return };
-        if !self.online_log_dirs.remove(&log_dir) {
+    fn on_log_dir_written(&mut self, log_dir: Option<Uuid>, size_bytes: u64, cause: Cause, cx: &mut Context<'_>) {
+        let Some(log_dir) = log_dir else { return };
+        if self.full.get(&log_dir).is_none_or(|needed_bytes| size_bytes < *needed_bytes) {
             return;
         }
-        self.failed_log_dirs.push(log_dir);
-        let logs: Vec<_> = self
-            .replicas
-            .iter()
-            .filter(|replica| replica.log_dir() == Some(log_dir))
-            .map(|replica| replica.log)
-            .collect();
-        for log in logs {
-            self.with_replica(log, cx, |replica, done, cx| {
-                if !replica.is_opening() {
-                    replica.on_storage_error(error, done, &mut cx.events);
-                }
-                (Advance::default(), None)
-            });
+        self.full.remove(&log_dir);
+        let node = cx.config.node_id;
+        cx.events.report(cause, || EventKind::LogDirWritable { node, directory_id: log_dir });
+    }
+
+    /// Marks the metadata log's directory as full or as writable again, based on a disk report for that log.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "only writes affect the disk-full state")]
+    pub(super) fn on_metadata_log_report(&mut self, report: &DiskReport, log_dir: Option<Uuid>, cx: &mut Context<'_>) {
+        match report {
+            DiskReport::Appended(_, Ok(report)) if !self.full.is_empty() => {
+                self.on_log_dir_written(log_dir, report.size_bytes, Cause::Node, cx);
+            }
+            DiskReport::Appended(_, Err(error)) if error.kind == StorageErrorKind::Full => {
+                self.on_disk_full(error, DiskFull { size_bytes: 0, cause: Cause::Storage }, cx);
+            }
+            DiskReport::SnapshotWritten(_, Err(error)) if error.kind == StorageErrorKind::Full => {
+                self.on_unsized_write_failed(error, cx)
+            }
+            _ => {}
         }
-        if self.online_log_dirs.is_empty() {
-            cx.effects.push(Effect::Fatal(
-                "all log directories have failed; fix the storage errors logged above and restart the node".to_string(),
-            ));
-        }
-        self.maybe_send_heartbeat(cx);
     }
 }

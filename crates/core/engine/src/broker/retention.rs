@@ -8,9 +8,9 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogId};
 
-use super::Broker;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
+use crate::replica::Replicas;
 use crate::time::Mono;
 
 /// The number of replicas that one step visits.
@@ -20,47 +20,54 @@ const SLICE_INTERVAL_MS: i64 = 50;
 
 /// A round that has not visited every replica yet.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct RetentionRound {
+struct Round {
     started_at: Mono,
     last_visited: LogId,
 }
 
-impl Broker {
+#[derive(Debug, Default)]
+pub(super) struct Retention {
+    round: Option<Round>,
+}
+
+impl Retention {
+    /// Returns whether the next slice is the first of a round.
+    pub(super) const fn is_between_rounds(&self) -> bool {
+        self.round.is_none()
+    }
+
     /// Applies retention to the next slice of replicas, and schedules the next slice or round.
-    pub(super) fn apply_retention(&mut self, cx: &mut Context<'_>) {
-        let round = self.retention_round.take();
-        if round.is_none() {
-            self.full_log_dirs.reset_needed_bytes();
-            self.fetches.expire_sessions(cx.now.mono);
-        }
-        let remaining = self.replicas.iter_after(round.map(|round| round.last_visited));
+    pub(super) fn on_timer(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        let round = self.round.take();
+        let remaining = replicas.iter_after(round.map(|round| round.last_visited));
         let slice: Vec<LogId> = remaining.take(SLICE_REPLICAS).map(|replica| replica.log).collect();
         for log in &slice {
-            self.apply_retention_to(*log, cx);
+            apply_to(*log, replicas, cx);
         }
         let started_at = round.map_or(cx.now.mono, |round| round.started_at);
         let due = match slice.get(SLICE_REPLICAS - 1) {
             Some(&last_visited) => {
-                self.retention_round = Some(RetentionRound { started_at, last_visited });
+                self.round = Some(Round { started_at, last_visited });
                 cx.now.mono.plus_ms(SLICE_INTERVAL_MS)
             }
             None => started_at.plus_ms(cx.config.log_retention_check_interval_ms).max(cx.now.mono.plus_ms(1)),
         };
         cx.timers.set(due, Timer::Retention);
     }
+}
 
-    pub(super) fn apply_retention_to(&mut self, log: LogId, cx: &mut Context<'_>) {
-        let Some(replica) = self.replicas.get(log).filter(|replica| replica.is_online()) else { return };
-        // A log that has never had a record has neither segments to delete nor producers to expire.
-        if replica.next_offset() > Offset::ZERO {
-            let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
-            cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now: cx.now.wall, producer_id_expiration_ms }));
-        }
-        // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.
-        if replica.has_verifications()
-            && let Some(replica) = self.replicas.get_mut(log)
-        {
-            replica.expire_verifications(cx.now.mono);
-        }
+/// Applies retention to one log.
+pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) {
+    let Some(replica) = replicas.get(log).filter(|replica| replica.is_online()) else { return };
+    // A log that has never had a record has neither segments to delete nor producers to expire.
+    if replica.next_offset() > Offset::ZERO {
+        let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
+        cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now: cx.now.wall, producer_id_expiration_ms }));
+    }
+    // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.
+    if replica.has_verifications()
+        && let Some(replica) = replicas.get_mut(log)
+    {
+        replica.expire_verifications(cx.now.mono);
     }
 }

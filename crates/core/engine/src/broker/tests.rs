@@ -6,7 +6,6 @@ mod early_followers;
 mod full_followers;
 mod health;
 mod idle_followers;
-mod isr_proposals;
 mod list_offsets;
 mod log_start;
 mod stalled_partitions;

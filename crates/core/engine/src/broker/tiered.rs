@@ -6,36 +6,26 @@
 
 use alloc::format;
 
-use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
+use ottla_protocol::log::{StorageError, StorageErrorKind};
 
-use super::Broker;
 use crate::context::Context;
-use crate::replica::Advance;
+use crate::replica::Replica;
 
-impl Broker {
-    /// Takes a replica offline until the node restarts, if its topic is tiered. Must be called when the replica is
-    /// created, and when its config or its partition changes.
-    pub(super) fn reject_if_tiered(&mut self, log: LogId, cx: &mut Context<'_>) {
-        let Some(replica) = self.replicas.get(log).filter(|replica| replica.config.is_tiered) else { return };
+/// Returns the error that takes a replica offline until the node restarts, if its topic is tiered.
+pub(super) fn error(replica: &Replica) -> Option<StorageError> {
+    replica.config.is_tiered.then(|| {
         let detail = format!(
             "topic {} uses tiered storage (remote.storage.enable=true), which Ottla does not support. Reassign this \
              replica to an Apache Kafka broker",
             replica.name.topic
         );
-        let error = StorageError { kind: StorageErrorKind::Offline, log_dir: None, detail };
-        self.with_replica(log, cx, |replica, done, cx| {
-            replica.on_storage_error(&error, done, &mut cx.events);
-            (Advance::default(), Some(error))
-        });
-        self.unreported_dirs.insert(log);
-        self.send_dir_assignments(cx);
-    }
+        StorageError { kind: StorageErrorKind::Offline, log_dir: None, detail }
+    })
+}
 
-    /// Returns whether a replica must still be assigned to the `LOST` directory because its topic is tiered. That also
-    /// removes the replica from the ISR and the ELR, so it waits until another replica is known to have all records.
-    pub(super) fn must_withdraw_tiered(&self, log: LogId, cx: &Context<'_>) -> bool {
-        let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
-        self.replicas.get(log).is_some_and(|replica| replica.config.is_tiered)
-            && partition.is_some_and(|it| !it.is_lost(self.node) && it.leader.is_some() && it.isr != [self.node])
-    }
+/// Returns whether a replica must still be assigned to the `LOST` directory because its topic is tiered. That also
+/// removes the replica from the ISR and the ELR, so it waits until another replica is known to have all records.
+pub(super) fn must_withdraw(replica: &Replica, cx: &Context<'_>) -> bool {
+    let (node, partition) = (cx.config.node_id, cx.image.partition(replica.log));
+    replica.config.is_tiered && partition.is_some_and(|it| !it.is_lost(node) && it.leader.is_some() && it.isr != [node])
 }

@@ -48,8 +48,8 @@ impl<S: Shard> Runtime<S> {
         }
     }
 
-    /// Handles the result of a batch. The broker passes each result to both the group and the transaction coordinator,
-    /// and a coordinator ignores the result if it did not append the batch.
+    /// Handles the result of a batch. The broker passes each result to every coordinator, and a coordinator ignores the
+    /// result if it did not append the batch.
     pub(crate) fn on_append_complete(
         &mut self,
         log: LogId,

@@ -78,8 +78,8 @@ impl<S: Shard> Runtime<S> {
         }
     }
 
-    /// Handles a completed read. The broker passes each result to both the group and the transaction coordinator, and a
-    /// coordinator ignores the result if it did not issue the read.
+    /// Handles a completed read. The broker passes each result to every coordinator, and a coordinator ignores the
+    /// result if it did not issue the read.
     pub(crate) fn on_records_loaded(
         &mut self,
         log: LogId,

@@ -44,7 +44,7 @@ fn find(view: View<'_>, key_type: i8, key: &str) -> Coordinator {
         return error(ErrorCode::InvalidRequest, "Unsupported coordinator key type.");
     };
     let leader = coordinator_log(view.image, topic.name(), key).and_then(|log| {
-        let leader = view.image.topics.by_id(log.topic_id)?.partition(log.partition)?.leader?;
+        let leader = view.image.partition(log)?.leader?;
         let broker = view.image.brokers.get(&leader).filter(|broker| broker.is_active())?;
         Some((leader, view.address(leader, broker)?))
     });

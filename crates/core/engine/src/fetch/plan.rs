@@ -123,7 +123,7 @@ impl Requester {
         // DeleteRecords does not wait for such a follower, so until it is in sync again, it could return deleted
         // records. Apache Kafka does not serve an offline replica either. A repair may need such a follower, and drops
         // deleted records itself.
-        let partition = || view.image.topics.by_id(log.topic_id)?.partition(log.partition);
+        let partition = || view.image.partition(log);
         let is_withdrawn = || partition().is_some_and(|partition| partition.is_lost(view.config.node_id));
         let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&view.config.node_id));
         if !replica.is_leader() && !self.is_repair && (is_withdrawn() || (replica.was_withdrawn && is_out_of_sync())) {
@@ -187,7 +187,7 @@ impl Requester {
 
 /// Checks that the follower is a replica of the partition and that its broker epoch is not stale.
 fn check_follower(follower: Follower, request: &PartitionRequest, log: LogId, image: &Image) -> Result<(), ErrorCode> {
-    let partition = image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
+    let partition = image.partition(log);
     if !partition.is_some_and(|partition| partition.replicas.contains(&follower.node)) {
         // The follower may have learned that it is a replica before this node has. `UNKNOWN_LEADER_EPOCH` signals that
         // this node's metadata may be behind, so the fetch waits or is retried.

@@ -17,7 +17,7 @@ pub(crate) struct LeaderHint {
 
 impl LeaderHint {
     pub(crate) fn of(image: &Image, log: LogId, listener: &str) -> Option<Self> {
-        let partition = image.topics.by_id(log.topic_id)?.partition(log.partition)?;
+        let partition = image.partition(log)?;
         let endpoint = partition.leader.and_then(|leader| {
             let broker = image.brokers.get(&leader)?;
             let endpoint = broker.endpoints.get(listener)?;

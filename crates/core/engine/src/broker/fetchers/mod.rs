@@ -26,18 +26,20 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::{NodeId, Offset, Timestamp};
+use ottla_protocol::ids::{NodeId, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{ListOffsetsRequest, RequestBody};
 
-use super::Broker;
-use super::lifecycle::BrokerState;
+use super::shared::Shared;
+use crate::config::ReplicationConfig;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::peer::{Call, CallId, FetcherId, Link};
 use crate::replica::{FetchPosition, Replicas, Throttle};
 use crate::time::Mono;
+
+pub(super) use responses::LeaderProgress;
 
 use session::Session;
 use stalls::Stalls;
@@ -122,16 +124,17 @@ pub(super) struct Fetchers {
     /// `num.replica.fetchers`.
     per_leader: u32,
     /// Limits the bytes that throttled replicas fetch: `follower.replication.throttled.rate`.
-    pub(super) throttle: Throttle,
+    throttle: Throttle,
     last_call: u64,
     /// The fetchers that may be able to send a request.
     due: BTreeSet<FetcherId>,
 }
 
 impl Fetchers {
-    /// Sets the number of fetchers per leader, and divides the partitions among them.
-    pub(super) fn resize(&mut self, per_leader: u32) {
-        if core::mem::replace(&mut self.per_leader, per_leader) != per_leader {
+    /// Sets the throttle and the number of fetchers per leader, and divides the partitions among the fetchers.
+    pub(super) fn configure(&mut self, config: &ReplicationConfig) {
+        self.throttle.set_rate(config.follower_throttled_rate as f64);
+        if core::mem::replace(&mut self.per_leader, config.fetchers_per_leader) != config.fetchers_per_leader {
             for (log, id) in self.followed.clone() {
                 self.follow(log, Some(id.leader));
             }
@@ -187,55 +190,40 @@ impl Fetchers {
     pub(super) fn find_lost_wakeup(&self, replicas: &Replicas, may_correct_epochs: bool) -> Option<String> {
         self.by_id.values().find_map(|fetcher| fetcher.find_lost_wakeup(replicas, may_correct_epochs))
     }
-}
 
-/// Hashes a partition to one of `count` fetchers. A broker often leads every nth partition of a topic, so `partition %
-/// count` could assign all of them to the same fetcher.
-fn fetcher_index(log: LogId, count: u32) -> u32 {
-    /// 2^64 divided by the golden ratio, for Fibonacci hashing.
-    const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
-    let hash = |hash: u64, part: u64| hash.wrapping_add(part).wrapping_mul(MULTIPLIER);
-    let topic = log.topic_id.to_bytes().into_iter().map(u64::from).fold(0, hash);
-    let fraction = hash(topic, log.partition.get().unsigned_abs().into()) >> 32;
-    u32::try_from((fraction * u64::from(count)) >> 32).expect("the result is below `count`")
-}
-
-impl Broker {
-    /// Starts or stops fetching a partition. The broker fetches it while the local replica is an online follower.
-    /// Fetching stops while the replica waits for disk space, and when the broker is stopping.
-    pub(super) fn follow_leader(&mut self, log: LogId) {
-        let replica = self.replicas.get(log).filter(|replica| replica.is_online() && !replica.is_leader());
-        let leader = replica.and_then(|replica| replica.leader()).filter(|_| self.state != BrokerState::Stopping);
-        self.fetchers.follow(log, leader.filter(|_| !self.withdrawals.is_awaiting_space(log)));
+    /// Starts or stops fetching a partition. The broker fetches it while the local replica is an online follower,
+    /// unless the broker is stopping.
+    pub(super) fn follow_leader(&mut self, log: LogId, shared: &Shared) {
+        let replica = shared.replicas.get(log).filter(|replica| replica.is_online() && !replica.is_leader());
+        self.follow(log, replica.and_then(|replica| replica.leader()).filter(|_| !shared.is_stopping()));
     }
 
     /// Requests the leader's log start offset for a replica that does not fetch because its disk is full. Otherwise
     /// DeleteRecords would free no space on that disk. Must be called in ascending order of `log` within one step.
-    pub(super) fn query_leader_log_start(&mut self, log: LogId) {
-        let Some(replica) = self.replicas.get(log) else { return };
+    pub(super) fn query_leader_log_start(&mut self, log: LogId, replicas: &Replicas) {
+        let Some(replica) = replicas.get(log) else { return };
         let (Some(leader), Some(position)) = (replica.leader(), replica.fetch_position()) else { return };
         let id = FetcherId { leader, index: LOG_START_FETCHER };
-        let queries = &mut self.fetchers.by_id.entry(id).or_default().queries;
+        let queries = &mut self.by_id.entry(id).or_default().queries;
         // Keep the queue sorted, so that it has no duplicates while the leader is unreachable.
         if queries.last().is_none_or(|last| last.log < log) {
             queries.push(BoundQuery { log, bound: LogBound::Earliest, position });
         }
-        self.fetchers.due.insert(id);
+        self.due.insert(id);
     }
 
     /// Sends the next request of every fetcher that is ready. Called at the end of a step.
-    pub(crate) fn fetch_from_leaders(&mut self, cx: &mut Context<'_>) {
-        self.propagate_replica_changes();
-        while let Some(id) = self.fetchers.due.pop_first() {
-            self.send_next_request(id, cx);
+    pub(super) fn send_requests(&mut self, shared: &mut Shared, cx: &mut Context<'_>) {
+        while let Some(id) = self.due.pop_first() {
+            self.send_next_request(id, shared, cx);
         }
     }
 
-    fn send_next_request(&mut self, id: FetcherId, cx: &mut Context<'_>) {
-        let epoch = self.epoch.expect("a broker follows leaders only once it is registered");
-        let Fetchers { by_id, throttle, last_call, .. } = &mut self.fetchers;
+    fn send_next_request(&mut self, id: FetcherId, shared: &mut Shared, cx: &mut Context<'_>) {
+        let epoch = shared.epoch.expect("a broker follows leaders only once it is registered");
+        let Self { by_id, throttle, last_call, .. } = self;
         let Some(fetcher) = by_id.get_mut(&id).filter(|fetcher| fetcher.in_flight.is_none()) else { return };
-        while fetcher.queries.pop_if(|query| self.replicas.get(query.log).is_none()).is_some() {}
+        while fetcher.queries.pop_if(|query| shared.replicas.get(query.log).is_none()).is_some() {}
         if fetcher.partitions.is_empty() && fetcher.queries.is_empty() {
             by_id.remove(&id);
             return;
@@ -253,8 +241,8 @@ impl Broker {
             return;
         };
         let body = match fetcher.queries.last() {
-            Some(query) => query.to_request(self.node, &self.replicas),
-            None => fetcher.next_fetch(id, (self.node, epoch), &mut self.replicas, throttle, cx),
+            Some(query) => query.to_request(cx.config.node_id, &shared.replicas),
+            None => fetcher.next_fetch(id, (cx.config.node_id, epoch), &mut shared.replicas, throttle, cx),
         };
         let Some(body) = body else { return };
         *last_call += 1;
@@ -287,7 +275,13 @@ impl BoundQuery {
     }
 }
 
-/// Decodes an optional offset; negative values mean none.
-fn offset(wire: i64) -> Option<Offset> {
-    Offset::from_wire(wire)
+/// Hashes a partition to one of `count` fetchers. A broker often leads every nth partition of a topic, so `partition %
+/// count` could assign all of them to the same fetcher.
+fn fetcher_index(log: LogId, count: u32) -> u32 {
+    /// 2^64 divided by the golden ratio, for Fibonacci hashing.
+    const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
+    let hash = |hash: u64, part: u64| hash.wrapping_add(part).wrapping_mul(MULTIPLIER);
+    let topic = log.topic_id.to_bytes().into_iter().map(u64::from).fold(0, hash);
+    let fraction = hash(topic, log.partition.get().unsigned_abs().into()) >> 32;
+    u32::try_from((fraction * u64::from(count)) >> 32).expect("the result is below `count`")
 }

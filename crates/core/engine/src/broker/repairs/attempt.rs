@@ -14,7 +14,8 @@ use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, Replic
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
 use ottla_protocol::records::{BatchHeader, batches};
 
-use crate::broker::Broker;
+use super::{Repairs, report_damage};
+use crate::broker::shared::Shared;
 use crate::context::Context;
 use crate::effect::Effect;
 use crate::event::DamageChange;
@@ -45,10 +46,9 @@ pub(super) struct Attempt {
     given_up: Option<(NodeId, Bytes)>,
 }
 
-impl Broker {
-    pub(super) fn start_attempt(&mut self, log: LogId, range: DamagedRange, cx: &mut Context<'_>) {
-        let partition = cx.image.topics.by_id(log.topic_id).and_then(|topic| topic.partition(log.partition));
-        let Some((partition, replica)) = partition.zip(self.replicas.get(log)) else { return };
+impl Repairs {
+    pub(super) fn start_attempt(&mut self, log: LogId, range: DamagedRange, shared: &mut Shared, cx: &mut Context<'_>) {
+        let Some((partition, replica)) = cx.image.partition(log).zip(shared.replicas.get(log)) else { return };
         let mut attempt =
             Attempt { log, range, sources: Vec::new(), source: None, call: None, is_lacking: true, given_up: None };
         let offsets = &attempt.range.offsets;
@@ -59,67 +59,75 @@ impl Broker {
         }
         // A follower's uncommitted records may have diverged, and must not be mixed with committed ones.
         if replica.is_leader() || offsets.end <= replica.high_watermark() {
-            attempt.sources.extend(partition.replicas.iter().filter(|node| **node != self.node));
+            attempt.sources.extend(partition.replicas.iter().filter(|node| **node != cx.config.node_id));
             attempt.sources.sort_by_key(|node| partition.isr.contains(node));
-            self.ask_next_source(attempt, cx);
+            self.ask_next_source(attempt, shared, cx);
         }
     }
 
-    fn ask_next_source(&mut self, mut attempt: Attempt, cx: &mut Context<'_>) {
-        while let Some((source, replica)) = attempt.sources.pop().zip(self.replicas.get(attempt.log)) {
+    fn ask_next_source(&mut self, mut attempt: Attempt, shared: &mut Shared, cx: &mut Context<'_>) {
+        while let Some((source, replica)) = attempt.sources.pop().zip(shared.replicas.get(attempt.log)) {
             let broker = cx.image.brokers.get(&source).filter(|broker| !broker.is_fenced);
             let Some(listener) = broker.and_then(|it| it.listener_for_brokers(&cx.config.replication.listener)) else {
                 attempt.is_lacking = false;
                 continue;
             };
-            self.repairs.last_call += 1;
-            let id = CallId { link: Link::Repair, number: self.repairs.last_call };
-            let body = fetch_request(replica, &attempt.range, self.epoch.map_or(0, BrokerEpoch::get)).into();
+            self.last_call += 1;
+            let id = CallId { link: Link::Repair, number: self.last_call };
+            let body = fetch_request(replica, &attempt.range, shared.epoch.map_or(0, BrokerEpoch::get)).into();
             cx.effects.push(Effect::Call(Call { id, to: listener.to_peer(), timeout_ms: TIMEOUT_MS, body }.into()));
-            self.repairs.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
+            self.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
             return;
         }
         match attempt.given_up.take().filter(|_| attempt.is_lacking) {
             Some((source, batch)) => self.write_repair(Attempt { source: Some(source), ..attempt }, batch, cx),
-            None => self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, cx),
+            None => {
+                self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, &mut shared.replicas, cx)
+            }
         }
     }
 
     /// Handles a replica's response, or the request's failure (`None`).
-    pub(crate) fn on_repair_response(&mut self, call: CallId, body: Option<ResponseBody>, cx: &mut Context<'_>) {
-        let Some(mut attempt) = self.repairs.attempt.take_if(|attempt| attempt.call == Some(call)) else { return };
+    pub(in crate::broker) fn on_response(
+        &mut self,
+        call: CallId,
+        body: Option<ResponseBody>,
+        shared: &mut Shared,
+        cx: &mut Context<'_>,
+    ) {
+        let Some(mut attempt) = self.attempt.take_if(|attempt| attempt.call == Some(call)) else { return };
         let data = match &body {
             Some(ResponseBody::Fetch(response)) => response.responses.first().and_then(|it| it.partitions.first()),
             _ => None,
         };
         let records = data.and_then(|data| data.records.as_ref()?.in_memory()).filter(|records| !records.is_empty());
         // The replica may have become a follower during the fetch, and a replacement log has other damage.
-        let is_current = self.repairs.is_damaged(attempt.log)
-            && self
+        let is_current = self.is_damaged(attempt.log)
+            && shared
                 .replicas
                 .get(attempt.log)
                 .is_some_and(|replica| replica.is_leader() || attempt.range.offsets.end <= replica.high_watermark());
         match records {
             _ if !is_current => {}
-            Some(records) => self.on_batches_fetched(attempt, records, cx),
+            Some(records) => self.on_batches_fetched(attempt, records, shared, cx),
             None => {
                 let code = data.and_then(|data| ErrorCode::from_code(data.error_code));
                 attempt.is_lacking &= matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::OffsetOutOfRange));
-                self.ask_next_source(attempt, cx);
+                self.ask_next_source(attempt, shared, cx);
             }
         }
-        self.continue_repairs(cx);
+        self.resume(shared, cx);
     }
 
     /// Writes the batches before the first empty one. Unless the topic is compacted, that one stands for records that
     /// were given up, and is used only if no other replica has them.
-    fn on_batches_fetched(&mut self, mut attempt: Attempt, records: &Bytes, cx: &mut Context<'_>) {
-        let is_compacted = self.replicas.get(attempt.log).is_some_and(|it| it.config.log.cleanup_policy.compact);
+    fn on_batches_fetched(&mut self, mut attempt: Attempt, records: &Bytes, shared: &mut Shared, cx: &mut Context<'_>) {
+        let is_compacted = shared.replicas.get(attempt.log).is_some_and(|it| it.config.log.cleanup_policy.compact);
         let is_empty = |header: &BatchHeader| !is_compacted && header.record_count == 0 && header.producer_id.is_none();
         let mut headers = batches(records).map_while(Result::ok).map(|batch| *batch.header()).peekable();
         if let Some(empty) = headers.next_if(is_empty) {
             attempt.given_up = attempt.source.map(|source| (source, records.slice(..empty.size_bytes as usize)));
-            return self.ask_next_source(attempt, cx);
+            return self.ask_next_source(attempt, shared, cx);
         }
         let len: usize = headers.take_while(|header| !is_empty(header)).map(|it| it.size_bytes as usize).sum();
         self.write_repair(attempt, records.slice(..len), cx);
@@ -128,27 +136,31 @@ impl Broker {
     fn write_repair(&mut self, attempt: Attempt, records: Bytes, cx: &mut Context<'_>) {
         let job = LogRepair { log: attempt.log, from: attempt.range.offsets.start, records };
         cx.effects.push(Effect::Disk(DiskJob::Repair(job)));
-        self.repairs.attempt = Some(Attempt { call: None, ..attempt });
+        self.attempt = Some(Attempt { call: None, ..attempt });
     }
 
-    /// Handles the result of writing a replica's batches.
-    pub(in crate::broker) fn on_repaired(&mut self, result: Result<u64, StorageError>, cx: &mut Context<'_>) {
-        let Some(attempt) = self.repairs.attempt.take_if(|attempt| attempt.call.is_none()) else { return };
+    /// Handles the result of writing a replica's batches. Returns the log, whose damage may have changed.
+    pub(in crate::broker) fn on_written(
+        &mut self,
+        result: &Result<u64, StorageError>,
+        shared: &mut Shared,
+        cx: &mut Context<'_>,
+    ) -> Option<LogId> {
+        let attempt = self.attempt.take_if(|attempt| attempt.call.is_none())?;
         let (log, offsets) = (attempt.log, attempt.range.offsets.clone());
-        let ranges = self.replicas.get(log).map(|replica| replica.derived().damage().ranges).unwrap_or_default();
+        let ranges = shared.replicas.get(log).map(|replica| replica.derived().damage().ranges).unwrap_or_default();
         let rest = ranges.iter().map(|range| range.offsets.start).find(|start| *start >= offsets.start);
         let repaired_to: Offset = rest.map_or(offsets.end, |rest| rest.min(offsets.end));
-        match result {
+        match *result {
             Ok(bytes) if bytes > 0 || (repaired_to > offsets.start && attempt.source.is_some()) => {
                 let change =
                     DamageChange::Repaired { offsets: offsets.start..repaired_to, source: attempt.source, bytes };
-                self.report_damage(log, change, cx);
+                report_damage(log, change, &shared.replicas, cx);
             }
-            Ok(_) => self.ask_next_source(attempt, cx),
-            Err(error) => self.on_storage_error(&error, cx),
+            Ok(_) => self.ask_next_source(attempt, shared, cx),
+            Err(_) => {}
         }
-        self.update_damage(log, cx);
-        self.continue_repairs(cx);
+        Some(log)
     }
 }
 

@@ -17,12 +17,11 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogDamage, LogId};
 
 use self::attempt::Attempt;
-use super::Broker;
-use super::lifecycle::BrokerState;
+use super::shared::Shared;
 use crate::context::{Context, Timer};
 use crate::event::{Cause, DamageChange, EventKind};
 use crate::problem::{DamageProblem, Outlook};
-use crate::replica::Replica;
+use crate::replica::Replicas;
 use crate::time::Mono;
 
 /// How long a leader tries to repair its log before it hands the partition over.
@@ -58,6 +57,18 @@ struct DamagedLog {
     unrepairable: BTreeSet<Offset>,
 }
 
+/// The state of a log's damage after [`Repairs::update`].
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Finding {
+    Intact,
+    /// The log had damage until this update.
+    Repaired,
+    /// If `is_rebuild_due`, all records are intact, but the scrubber has yet to rebuild the transaction indexes.
+    Damaged {
+        is_rebuild_due: bool,
+    },
+}
+
 impl Repairs {
     pub(super) fn is_damaged(&self, log: LogId) -> bool {
         self.logs.contains_key(&log)
@@ -86,21 +97,19 @@ impl Repairs {
             None => {}
         }
     }
-}
 
-impl Broker {
     /// Lists the records that this broker's replicas cannot serve. While the transaction indexes are being rebuilt,
     /// that applies only to `read_committed` consumers.
-    pub(super) fn damage_problems(&self) -> Vec<DamageProblem> {
+    pub(super) fn problems(&self, replicas: &Replicas) -> Vec<DamageProblem> {
         let mut problems = Vec::new();
         let mut report = |log: &LogId, offsets: &Range<Offset>, outlook| {
-            let Some(replica) = self.replicas.get(*log).filter(|replica| replica.is_online()) else { return };
+            let Some(replica) = replicas.get(*log).filter(|replica| replica.is_online()) else { return };
             let end = if outlook == Outlook::Lost { offsets.end } else { offsets.end.min(replica.log_end_offset()) };
             let offsets = offsets.start.max(replica.log_start_offset())..end;
             let (name, is_leader) = (replica.name.clone(), replica.is_leader());
             problems.extend((!offsets.is_empty()).then_some(DamageProblem { name, is_leader, offsets, outlook }));
         };
-        for (log, DamagedLog { damage, unrepairable, .. }) in &self.repairs.logs {
+        for (log, DamagedLog { damage, unrepairable, .. }) in &self.logs {
             for range in &damage.ranges {
                 let is_unrepairable = unrepairable.contains(&range.offsets.start);
                 report(log, &range.offsets, if is_unrepairable { Outlook::Unrepairable } else { Outlook::Repairing });
@@ -109,26 +118,22 @@ impl Broker {
                 report(log, &(from..Offset::new(i64::MAX)), Outlook::Repairing);
             }
         }
-        for (log, (offsets, _)) in self.repairs.missing_ends.iter().filter(|(_, (_, is_lost))| *is_lost) {
+        for (log, (offsets, _)) in self.missing_ends.iter().filter(|(_, (_, is_lost))| *is_lost) {
             report(log, offsets, Outlook::Lost);
         }
         problems
     }
 
-    /// Reads a log's damage from the storage. Reports new ranges and starts to repair them.
-    pub(super) fn update_damage(&mut self, log: LogId, cx: &mut Context<'_>) {
+    /// Reads a log's damage from the storage. Reports new ranges and queues them for [`Self::resume`].
+    pub(super) fn update(&mut self, log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) -> Finding {
         // `get_mut` wakes the fetcher, whose position changes if the storage has corrected the last leader epoch.
-        let replica = self.replicas.get_mut(log).filter(|replica| replica.is_online());
+        let replica = replicas.get_mut(log).filter(|replica| replica.is_online());
         let damage = replica.map(|replica| replica.derived().damage()).unwrap_or_default();
         if damage.is_empty() {
-            if self.repairs.logs.remove(&log).is_some() {
-                self.cleaner.clear_uncleanable(log);
-                self.resume_after_damage(log, cx);
-            }
-            return;
+            return if self.logs.remove(&log).is_some() { Finding::Repaired } else { Finding::Intact };
         }
         let now = cx.now.mono;
-        let damaged = self.repairs.logs.entry(log).or_insert_with(|| {
+        let damaged = self.logs.entry(log).or_insert_with(|| {
             cx.timers.set(now.plus_ms(HANDOVER_MS), Timer::Repair(log));
             let (lacking, unrepairable) = Default::default();
             let damage = LogDamage::default();
@@ -144,43 +149,26 @@ impl Broker {
         for range in
             damage.ranges.into_iter().filter(|it| !known.iter().any(|old| is_within(&old.offsets, &it.offsets)))
         {
-            self.report_damage(log, DamageChange::Found { offsets: range.offsets, reason: range.detail }, cx);
+            report_damage(log, DamageChange::Found { offsets: range.offsets, reason: range.detail }, replicas, cx);
             self.start_round(log);
         }
-        self.update_unrepairable_flag(log);
-        if is_rebuild_due {
-            self.examine_suspects(cx);
-        }
-        self.continue_repairs(cx);
+        self.update_unrepairable_flag(log, replicas);
+        Finding::Damaged { is_rebuild_due }
     }
 
-    /// Like [`Self::update_damage`], for all logs. Visits every replica, so it is reserved for rare errors.
-    pub(super) fn update_all_damage(&mut self, cx: &mut Context<'_>) {
-        let damaged = self.replicas.iter().filter(|replica| replica.derived().has_damage());
-        for log in damaged.map(|replica| replica.log).collect::<Vec<_>>() {
-            self.update_damage(log, cx);
-        }
-    }
-
-    /// Starts the next round if it is due, and checks whether the replica should hand its partition over.
-    pub(super) fn on_repair_timer(&mut self, log: LogId, cx: &mut Context<'_>) {
-        self.update_damage(log, cx);
-        let Some(damaged) = self.repairs.logs.get(&log) else { return };
-        let is_overdue = damaged.found_at.plus_ms(HANDOVER_MS) <= cx.now.mono;
-        if damaged.next_round_at <= cx.now.mono && !self.repairs.queue.contains(&log) {
+    /// Starts a damaged log's next round if it is due. Returns whether the replica should hand its partition over.
+    pub(super) fn on_timer(&mut self, log: LogId, replicas: &Replicas, now: Mono) -> bool {
+        let DamagedLog { found_at, next_round_at, .. } = self.logs[&log];
+        if next_round_at <= now && !self.queue.contains(&log) {
             self.start_round(log);
         }
-        if is_overdue && self.is_repair_pending(log) {
-            self.hand_over_damaged_replica(log, cx);
-        }
-        self.advance_withdrawal(log, cx);
-        self.continue_repairs(cx);
+        found_at.plus_ms(HANDOVER_MS) <= now && self.is_pending(log, replicas)
     }
 
     /// Returns whether another replica may be able to serve records that this one cannot. That includes damage above
     /// the high watermark, which ends if another leader makes this replica truncate it.
-    pub(super) fn is_repair_pending(&self, log: LogId) -> bool {
-        let Some((damaged, replica)) = self.repairs.logs.get(&log).zip(self.replicas.get(log)) else { return false };
+    pub(super) fn is_pending(&self, log: LogId, replicas: &Replicas) -> bool {
+        let Some((damaged, replica)) = self.logs.get(&log).zip(replicas.get(log)) else { return false };
         let is_pending = |offsets: &Range<Offset>| {
             !damaged.lacking.contains(&offsets.start) || offsets.start >= replica.high_watermark()
         };
@@ -188,25 +176,25 @@ impl Broker {
     }
 
     fn start_round(&mut self, log: LogId) {
-        let damaged = self.repairs.logs.get_mut(&log).expect("only a damaged log gets a round");
+        let damaged = self.logs.get_mut(&log).expect("only a damaged log gets a round");
         damaged.round_at = Offset::ZERO;
-        if !self.repairs.queue.contains(&log) {
-            self.repairs.queue.push_back(log);
+        if !self.queue.contains(&log) {
+            self.queue.push_back(log);
         }
     }
 
     /// Starts the next attempt, unless one is in flight.
-    fn continue_repairs(&mut self, cx: &mut Context<'_>) {
-        while self.repairs.attempt.is_none()
-            && self.state != BrokerState::Stopping
-            && let Some(log) = self.repairs.queue.pop_front()
+    pub(super) fn resume(&mut self, shared: &mut Shared, cx: &mut Context<'_>) {
+        while self.attempt.is_none()
+            && !shared.is_stopping()
+            && let Some(log) = self.queue.pop_front()
         {
-            let Some(damaged) = self.repairs.logs.get_mut(&log) else { continue };
+            let Some(damaged) = self.logs.get_mut(&log) else { continue };
             if let Some(range) = damaged.damage.ranges.iter().find(|range| range.offsets.start >= damaged.round_at) {
                 let range = range.clone();
                 damaged.round_at = range.offsets.start.next();
-                self.repairs.queue.push_back(log);
-                self.start_attempt(log, range, cx);
+                self.queue.push_back(log);
+                self.start_attempt(log, range, shared, cx);
                 continue;
             }
             let is_hopeless = !damaged.lacking.is_empty() && damaged.unrepairable.len() == damaged.damage.ranges.len();
@@ -216,46 +204,40 @@ impl Broker {
     }
 
     /// Records whether every other replica has just reported that it lacks the range.
-    fn on_attempt_failed(&mut self, log: LogId, offsets: Range<Offset>, is_lacking: bool, cx: &mut Context<'_>) {
-        let is_only_replica = self.replicas.get(log).is_some_and(|replica| replica.replica_count() == 1);
-        let Some(damaged) = self.repairs.logs.get_mut(&log) else { return };
+    fn on_attempt_failed(
+        &mut self,
+        log: LogId,
+        offsets: Range<Offset>,
+        is_lacking: bool,
+        replicas: &mut Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        let is_only_replica = replicas.get(log).is_some_and(|replica| replica.replica_count() == 1);
+        let Some(damaged) = self.logs.get_mut(&log) else { return };
         if !is_lacking {
             damaged.lacking.remove(&offsets.start);
             damaged.unrepairable.remove(&offsets.start);
         } else if (!damaged.lacking.insert(offsets.start) || is_only_replica)
             && damaged.unrepairable.insert(offsets.start)
         {
-            self.report_damage(log, DamageChange::Unrepairable { offsets }, cx);
+            report_damage(log, DamageChange::Unrepairable { offsets }, replicas, cx);
         }
-        self.update_unrepairable_flag(log);
+        self.update_unrepairable_flag(log, replicas);
     }
 
-    fn update_unrepairable_flag(&mut self, log: LogId) {
-        let is_unrepairable = self.repairs.logs.get(&log).is_some_and(|damaged| !damaged.unrepairable.is_empty());
-        if self.replicas.get(log).is_some_and(|replica| replica.has_unrepairable_damage != is_unrepairable)
-            && let Some(replica) = self.replicas.get_mut(log)
+    pub(super) fn update_unrepairable_flag(&self, log: LogId, replicas: &mut Replicas) {
+        let is_unrepairable = self.logs.get(&log).is_some_and(|damaged| !damaged.unrepairable.is_empty());
+        if replicas.get(log).is_some_and(|replica| replica.has_unrepairable_damage != is_unrepairable)
+            && let Some(replica) = replicas.get_mut(log)
         {
             replica.has_unrepairable_damage = is_unrepairable;
         }
     }
+}
 
-    /// Resumes the work that damage may have stopped: compaction, the loading of a coordinator, and leadership.
-    pub(super) fn resume_after_damage(&mut self, log: LogId, cx: &mut Context<'_>) {
-        if !self.replicas.get(log).is_some_and(Replica::is_online) {
-            return;
-        }
-        self.update_unrepairable_flag(log);
-        self.with_replica(log, cx, |replica, _, cx| (replica.on_producers_rebuilt(&mut cx.events), None));
-        self.schedule_cleaning(log, cx);
-        self.groups.retry_loading(log, &self.replicas, cx);
-        self.transactions.retry_loading(log, &self.replicas, cx);
-        self.advance_withdrawal(log, cx);
-    }
-
-    pub(super) fn report_damage(&self, log: LogId, change: DamageChange, cx: &mut Context<'_>) {
-        if let Some(replica) = self.replicas.get(log) {
-            let (part, node) = (replica.name.clone(), self.node);
-            cx.events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
-        }
+pub(super) fn report_damage(log: LogId, change: DamageChange, replicas: &Replicas, cx: &mut Context<'_>) {
+    if let Some(replica) = replicas.get(log) {
+        let (part, node) = (replica.name.clone(), cx.config.node_id);
+        cx.events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
     }
 }

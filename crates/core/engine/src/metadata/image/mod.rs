@@ -71,6 +71,11 @@ pub struct ProducerIds {
 }
 
 impl Image {
+    /// Returns the partition that a log belongs to.
+    pub(crate) fn partition(&self, log: LogId) -> Option<&Partition> {
+        self.topics.by_id(log.topic_id)?.partition(log.partition)
+    }
+
     /// Returns the level of a finalized feature, or 0 if it is not finalized.
     #[must_use]
     pub fn feature_level(&self, name: &str) -> i16 {

@@ -18,6 +18,8 @@
 //! starts while the limit is exceeded. A *round* is one compaction of one log, and may take several jobs. A paused log
 //! counts against `log.cleaner.threads`, because its round keeps its share of the dedupe buffer.
 
+mod jobs;
+
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ottla_protocol::log::LogId;
@@ -28,7 +30,7 @@ use crate::time::Mono;
 
 /// Decides the order in which logs are compacted.
 #[derive(Debug, Default)]
-pub(crate) struct Cleaner {
+pub(super) struct Cleaner {
     /// The deadline of each scheduled log.
     scheduled: BTreeMap<LogId, Mono>,
     /// Logs whose timer has fired, oldest first. An entry that is not in `queued` is skipped.
@@ -40,13 +42,13 @@ pub(crate) struct Cleaner {
     paused: VecDeque<LogId>,
     uncleanable: BTreeSet<LogId>,
     /// Limits the bytes that all jobs read and write.
-    pub(crate) throttle: Throttle,
+    throttle: Throttle,
     is_throttle_timer_set: bool,
 }
 
 impl Cleaner {
     /// Schedules a log for cleaning at `at`. Does nothing if the log is uncleanable or already has an earlier deadline.
-    pub(crate) fn schedule(&mut self, log: LogId, at: Mono, timers: &mut Timers) {
+    fn schedule_at(&mut self, log: LogId, at: Mono, timers: &mut Timers) {
         if self.uncleanable.contains(&log) || self.scheduled.get(&log).is_some_and(|earlier| *earlier <= at) {
             return;
         }
@@ -57,14 +59,14 @@ impl Cleaner {
     }
 
     /// Moves a log from the schedule to the queue.
-    pub(crate) fn on_timer(&mut self, log: LogId) {
+    pub(super) fn on_timer(&mut self, log: LogId) {
         if self.scheduled.remove(&log).is_some() && self.queued.insert(log) {
             self.queue.push_back(log);
         }
     }
 
     /// Returns whether jobs must wait for the throttle. If any job is waiting, sets a timer to check again.
-    pub(crate) fn wait_for_throttle(&mut self, now: Mono, timers: &mut Timers) -> bool {
+    fn wait_for_throttle(&mut self, now: Mono, timers: &mut Timers) -> bool {
         let is_exceeded = self.throttle.is_exceeded(now);
         let has_work = !self.paused.is_empty() || !self.queued.is_empty();
         if is_exceeded && has_work && !self.is_throttle_timer_set {
@@ -74,13 +76,13 @@ impl Cleaner {
         is_exceeded
     }
 
-    pub(crate) const fn on_throttle_timer(&mut self) {
+    pub(super) const fn on_throttle_timer(&mut self) {
         self.is_throttle_timer_set = false;
     }
 
     /// Returns the next paused log. If there is none, marks the next queued log as running and returns it, unless
     /// `max_running` logs are running already.
-    pub(crate) fn begin(&mut self, max_running: usize) -> Option<LogId> {
+    fn begin(&mut self, max_running: usize) -> Option<LogId> {
         if let Some(log) = self.paused.pop_front() {
             return Some(log);
         }
@@ -97,29 +99,24 @@ impl Cleaner {
         }
     }
 
-    /// Marks a log's round as waiting for another job.
-    pub(crate) fn pause(&mut self, log: LogId) {
-        self.paused.push_back(log);
-    }
-
     /// Marks a log's round as finished.
-    pub(crate) fn end(&mut self, log: LogId) {
+    fn end(&mut self, log: LogId) {
         self.running.remove(&log);
     }
 
     /// Stops cleaning a log after a permanent error.
-    pub(crate) fn mark_uncleanable(&mut self, log: LogId, timers: &mut Timers) {
+    fn mark_uncleanable(&mut self, log: LogId, timers: &mut Timers) {
         self.forget(log, timers);
         self.uncleanable.insert(log);
     }
 
     /// Allows cleaning a log again after a repair.
-    pub(crate) fn clear_uncleanable(&mut self, log: LogId) {
+    pub(super) fn clear_uncleanable(&mut self, log: LogId) {
         self.uncleanable.remove(&log);
     }
 
     /// Removes a deleted log. A running or paused round stays registered until [`Self::end`].
-    pub(crate) fn forget(&mut self, log: LogId, timers: &mut Timers) {
+    pub(super) fn forget(&mut self, log: LogId, timers: &mut Timers) {
         if let Some(at) = self.scheduled.remove(&log) {
             timers.cancel(at, Timer::Clean(log));
         }
@@ -149,7 +146,7 @@ mod tests {
     fn logs_are_cleaned_in_deadline_order() {
         let (mut cleaner, mut timers) = (Cleaner::default(), Timers::default());
         for (partition, micros) in [(0, 30), (1, 20), (2, 10), (0, 5), (2, 40)] {
-            cleaner.schedule(log(partition), Mono::from_micros(micros), &mut timers);
+            cleaner.schedule_at(log(partition), Mono::from_micros(micros), &mut timers);
         }
         assert_eq!(cleaner.begin(2), None);
         advance_time(&mut cleaner, &mut timers, 10);
@@ -164,10 +161,10 @@ mod tests {
     #[test]
     fn log_is_never_cleaned_concurrently() {
         let (mut cleaner, mut timers) = (Cleaner::default(), Timers::default());
-        cleaner.schedule(log(0), Mono::from_micros(1), &mut timers);
+        cleaner.schedule_at(log(0), Mono::from_micros(1), &mut timers);
         advance_time(&mut cleaner, &mut timers, 1);
         assert_eq!(cleaner.begin(9), Some(log(0)));
-        cleaner.schedule(log(0), Mono::from_micros(2), &mut timers);
+        cleaner.schedule_at(log(0), Mono::from_micros(2), &mut timers);
         advance_time(&mut cleaner, &mut timers, 2);
         assert_eq!(cleaner.begin(9), None);
         cleaner.end(log(0));
@@ -178,12 +175,12 @@ mod tests {
     fn deleted_and_uncleanable_logs_are_skipped() {
         let (mut cleaner, mut timers) = (Cleaner::default(), Timers::default());
         for partition in 0..3 {
-            cleaner.schedule(log(partition), Mono::from_micros(1), &mut timers);
+            cleaner.schedule_at(log(partition), Mono::from_micros(1), &mut timers);
         }
         cleaner.forget(log(0), &mut timers);
         advance_time(&mut cleaner, &mut timers, 1);
         cleaner.mark_uncleanable(log(1), &mut timers);
-        cleaner.schedule(log(1), Mono::from_micros(2), &mut timers);
+        cleaner.schedule_at(log(1), Mono::from_micros(2), &mut timers);
         assert_eq!(timers.next(), None);
         assert_eq!([cleaner.begin(9), cleaner.begin(9)], [Some(log(2)), None]);
     }

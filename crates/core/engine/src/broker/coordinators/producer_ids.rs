@@ -8,15 +8,22 @@ use ottla_protocol::messages::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, InitProducerIdRequest, ResponseBody,
 };
 
-use super::Broker;
-use super::channel::Purpose;
+use super::Coordinators;
 use crate::api::init_producer_id_response;
+use crate::broker::channel::Purpose;
+use crate::broker::shared::Shared;
 use crate::context::Context;
-use crate::input::Request;
+use crate::input::{Request, RequestId};
 use crate::metadata::Cause;
 
-impl Broker {
-    pub(super) fn init_producer_id(&mut self, request: &Request, body: &InitProducerIdRequest, cx: &mut Context<'_>) {
+impl Coordinators {
+    pub(super) fn init_producer_id(
+        &mut self,
+        request: &Request,
+        body: &InitProducerIdRequest,
+        shared: &Shared,
+        cx: &mut Context<'_>,
+    ) {
         if (body.producer_id == -1) != (body.producer_epoch == -1) {
             return cx.respond(request.id, response(Err(ErrorCode::InvalidRequest)));
         }
@@ -26,20 +33,23 @@ impl Broker {
         match self.transactions.shared.producer_ids.take() {
             Some(id) => cx.respond(request.id, response(Ok(id))),
             // The broker is not registered yet. Every client retries this error.
-            None if self.epoch.is_none() => cx.respond(request.id, response(Err(ErrorCode::CoordinatorLoadInProgress))),
+            None if shared.epoch.is_none() => {
+                cx.respond(request.id, response(Err(ErrorCode::CoordinatorLoadInProgress)))
+            }
             None => self.awaiting_producer_id.push_back(request.id),
         }
     }
 
-    /// Requests a block of ids, unless a request is already in flight.
-    pub(super) fn request_producer_ids(&mut self) {
-        let Some(epoch) = self.epoch.filter(|_| !self.channel.is_in_flight(&Purpose::ProducerIds)) else { return };
-        let (broker_id, broker_epoch) = (self.node.get(), epoch.get());
-        let body = AllocateProducerIdsRequest { broker_id, broker_epoch, ..Default::default() };
-        self.channel.send(Purpose::ProducerIds, Cause::Node, body);
+    /// Removes and returns the requests that wait for a block of ids.
+    pub(in crate::broker) fn take_awaiting_producer_id(&mut self) -> impl Iterator<Item = RequestId> {
+        self.awaiting_producer_id.drain(..)
     }
 
-    pub(super) fn on_producer_ids_response(&mut self, allocation: &AllocateProducerIdsResponse, cx: &mut Context<'_>) {
+    pub(in crate::broker) fn on_producer_ids_response(
+        &mut self,
+        allocation: &AllocateProducerIdsResponse,
+        cx: &mut Context<'_>,
+    ) {
         match ErrorCode::from_code(allocation.error_code) {
             Some(ErrorCode::None) => {
                 let first = allocation.producer_id_start;
@@ -62,6 +72,14 @@ impl Broker {
             }
         }
     }
+}
+
+/// Requests a block of ids, unless a request is already in flight.
+pub(in crate::broker) fn request_producer_ids(shared: &mut Shared, cx: &Context<'_>) {
+    let Some(epoch) = shared.epoch_for(&Purpose::ProducerIds) else { return };
+    let (broker_id, broker_epoch) = (cx.config.node_id.get(), epoch.get());
+    let body = AllocateProducerIdsRequest { broker_id, broker_epoch, ..Default::default() };
+    shared.channel.send(Purpose::ProducerIds, Cause::Node, body);
 }
 
 /// Builds the response for a producer without a transactional id. Such a producer always starts at epoch 0.

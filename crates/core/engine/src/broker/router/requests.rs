@@ -1,23 +1,24 @@
 //! Routes client requests to their handlers.
 
 use alloc::boxed::Box;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_protocol::ErrorCode;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, RequestBody};
 
 use super::Broker;
 use crate::api::{GroupBody, ReplicaBody, Route, TransactionBody};
+use crate::broker::channel::cause_of;
 use crate::context::Context;
 use crate::controller::{ControllerRequest, Requester};
 use crate::describe;
 use crate::describe::View;
-use crate::event::{self, Caller};
+use crate::event::Cause;
 use crate::input::{Request, RequestId};
-use crate::metadata::{Cause, Image};
+use crate::metadata::{Image, OFFSETS_TOPIC};
 use crate::query::{self, LogDirsRequest};
-use crate::replica::Replica;
+use crate::replica::{Acks, Marker, MarkerSlot, Replica, Waiter};
 
 const SAME_ROUTE: &str = "the API table routes a request only to a handler that accepts it";
 
@@ -33,17 +34,17 @@ impl Broker {
             }
             Route::Groups => {
                 let body = GroupBody::of(take_body()).expect(SAME_ROUTE);
-                self.groups.handle(&request, body, &mut self.replicas, &mut self.verifier, cx);
+                self.coordinators.groups.handle(&request, body, &mut self.shared.replicas, &mut self.verifier, cx);
             }
             Route::Transactions => {
                 let body = TransactionBody::of(take_body()).expect(SAME_ROUTE);
-                self.serve_transaction(&request, body, cx);
+                self.coordinators.serve_transaction(&request, body, &self.shared, cx);
             }
             Route::Metadata => self.look_up(request, cx),
             Route::Controller => {
                 let (from, cause) = (Requester::Client(request.id), cause_of(&request));
                 let Request { version, body, .. } = *request;
-                self.channel.forward(ControllerRequest { from, cause, version, body });
+                self.shared.channel.forward(ControllerRequest { from, cause, version, body });
             }
             Route::Quorum | Route::Authentication | Route::Envelope => {
                 unreachable!("the node serves the {route:?} route")
@@ -51,23 +52,59 @@ impl Broker {
         }
     }
 
+    /// Drops a parked request whose client has disconnected. Produce requests are not cancelled.
+    pub(crate) fn forget(&mut self, id: RequestId, cx: &mut Context<'_>) {
+        self.coordinators.forget_request(id, cx);
+        self.fetches.forget(id, cx);
+        self.queries.forget(id, cx);
+        self.auto_create.forget(id);
+        self.logs.forget_request(id);
+    }
+
     fn serve_from_replicas(&mut self, request: &Request, body: ReplicaBody, cx: &mut Context<'_>) {
         let id = request.id;
         match body {
-            ReplicaBody::Produce(body) => self.produces.begin(request, body, &self.replicas, cx),
+            ReplicaBody::Produce(body) => self.produces.begin(request, body, &self.shared.replicas, cx),
             ReplicaBody::Fetch(body) => self.fetch(request, body, cx),
-            ReplicaBody::ListOffsets(body) => self.queries.list_offsets(id, request.version, body, &self.replicas, cx),
-            ReplicaBody::DeleteRecords(body) => self.queries.delete_records(id, body, &self.replicas, cx),
+            ReplicaBody::ListOffsets(body) => {
+                self.queries.list_offsets(id, request.version, body, &self.shared.replicas, cx)
+            }
+            ReplicaBody::DeleteRecords(body) => self.queries.delete_records(id, body, &self.shared.replicas, cx),
             ReplicaBody::DescribeLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Describe(body), cx),
             ReplicaBody::AlterReplicaLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Alter(body), cx),
             ReplicaBody::OffsetForLeaderEpoch(body) => {
                 cx.respond(id, self.offset_for_leader_epoch(body, cx.image).into());
             }
             ReplicaBody::DescribeProducers(body) => {
-                cx.respond(id, query::describe_producers(body, &self.replicas, cx.image).into());
+                cx.respond(id, query::describe_producers(body, &self.shared.replicas, cx.image).into());
             }
-            ReplicaBody::WriteTxnMarkers(body) => self.write_markers(request, &body, cx),
+            ReplicaBody::WriteTxnMarkers(body) => {
+                for (slot, target) in self.markers.begin(request, &body, cx) {
+                    if let Err(code) = target.and_then(|(log, marker)| self.append_marker(log, marker, slot, cx)) {
+                        self.markers.on_written(slot, Err(code), cx);
+                    }
+                }
+            }
         }
+    }
+
+    fn append_marker(
+        &mut self,
+        log: LogId,
+        marker: Marker,
+        slot: MarkerSlot,
+        cx: &mut Context<'_>,
+    ) -> Result<(), ErrorCode> {
+        let replica = self.shared.replicas.get_mut(log).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+        if &*replica.name.topic == OFFSETS_TOPIC {
+            // Write through the group coordinator, which must apply the marker and its own writes in log order.
+            self.coordinators.groups.write_marker(log, marker, slot, cx);
+        } else {
+            let mut done = Vec::new();
+            replica.append(marker, Acks::All, Waiter::Marker(slot), cx.now, &mut done, cx.effects);
+            self.complete(done, cx);
+        }
+        Ok(())
     }
 
     /// Serves OffsetForLeaderEpoch for a client or for the local controller.
@@ -76,7 +113,7 @@ impl Broker {
         request: OffsetForLeaderEpochRequest,
         image: &Image,
     ) -> OffsetForLeaderEpochResponse {
-        query::offset_for_leader_epoch(request, &self.replicas, |log| self.missing_log_dir.contains(&log), image)
+        query::offset_for_leader_epoch(request, &self.shared.replicas, |log| self.logs.is_log_dir_missing(log), image)
     }
 
     /// Serves a Fetch from a consumer or follower. A follower's fetch also updates its replication progress.
@@ -89,38 +126,39 @@ impl Broker {
 
     /// Resumes parked fetches from followers that learned of a partition or leader epoch before this broker did.
     pub(super) fn serve_early_followers(&mut self, log: LogId, cx: &mut Context<'_>) {
-        for id in self.fetches.take_awaiting(log, &self.replicas, cx) {
+        for id in self.fetches.take_awaiting(log, &self.shared.replicas, cx) {
             self.serve_fetch(id, cx);
         }
     }
 
     fn serve_fetch(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        for (log, position) in self.fetches.positions(id, &self.replicas, cx) {
-            let is_in_sync = self.replicas.get(log).is_some_and(|replica| replica.isr().contains(&position.node));
+        for (log, position) in self.fetches.positions(id, &self.shared.replicas, cx) {
+            let is_in_sync =
+                self.shared.replicas.get(log).is_some_and(|replica| replica.isr().contains(&position.node));
             self.with_replica(log, cx, |replica, done, cx| {
-                let cause = event::Cause::Follower(position.node);
+                let cause = Cause::Follower(position.node);
                 (replica.on_follower_fetch(position, cause, cx.now, done, cx.effects, &mut cx.events), None)
             });
             self.maybe_complete_delete_records(log, cx);
             if !is_in_sync {
-                self.maybe_propose_isr(log, cx);
+                self.isr.maybe_propose(log, &mut self.shared, cx);
             }
         }
-        self.fetches.serve(id, &self.replicas, cx);
+        self.fetches.serve(id, &self.shared.replicas, cx);
     }
 
     /// Completes each DeleteRecords request once all live followers have advanced their log start offset to the
     /// requested offset.
     pub(super) fn maybe_complete_delete_records(&mut self, log: LogId, cx: &mut Context<'_>) {
         if self.queries.awaits_followers(log) {
-            let lowest = self.replicas.get(log).map(Replica::lowest_log_start).unwrap_or_default();
+            let lowest = self.shared.replicas.get(log).map(Replica::lowest_log_start).unwrap_or_default();
             self.queries.on_low_watermark_changed(log, lowest, cx);
         }
     }
 
     /// Serves a request from the metadata image, after auto-creating the topics that it needs.
     fn look_up(&mut self, request: Box<Request>, cx: &mut Context<'_>) {
-        let missing = self.create_needed_topics(&request, cx);
+        let missing = self.auto_create.create_needed_topics(&request, &self.properties, &mut self.shared, cx);
         if missing.is_empty() {
             self.respond_from_image(&request, Vec::new(), cx);
         } else {
@@ -134,11 +172,6 @@ impl Broker {
         }
         let view = View { image: cx.image, config: &self.properties, request };
         let body = describe::handle_read_request(view).expect(SAME_ROUTE);
-        self.respond_after_open(request.id, body, after_open, cx);
+        self.logs.respond_after_open(request.id, body, after_open, cx);
     }
-}
-
-/// Returns the cause to record for the changes that a request makes.
-pub(super) fn cause_of(request: &Request) -> Cause {
-    Cause::Request(Arc::new(Caller::from_request(request)))
 }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::log::{
     AppendReport, DiskJob, DiskReport, FlushReport, LogId, LogState, RemovedSegments, StorageError, StorageErrorKind,
     Ticket,
@@ -14,6 +14,7 @@ use super::Broker;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::event::{Cause, ExpiryReason};
+use crate::metadata::{HostedPartition, topic_config};
 use crate::replica::{Advance, Replica};
 
 /// The backoff before retrying to open a log on a full disk.
@@ -27,14 +28,19 @@ impl Broker {
         results: Vec<Result<CheckedBatch, ValidationError>>,
         cx: &mut Context<'_>,
     ) {
-        self.produces.on_records_checked(ticket, results, &mut self.replicas, &mut self.verifier, cx);
+        self.produces.on_records_checked(ticket, results, &mut self.shared.replicas, &mut self.verifier, cx);
+    }
+
+    /// Notes whether a disk report for the metadata log shows that its directory is full, or writable again.
+    pub(crate) fn on_metadata_log_report(&mut self, report: &DiskReport, log_dir: Option<Uuid>, cx: &mut Context<'_>) {
+        self.log_dirs.on_metadata_log_report(report, log_dir, cx);
     }
 
     /// Handles the result of a disk job for a replica's log or a log directory.
     pub(crate) fn on_disk_report(&mut self, report: DiskReport, cx: &mut Context<'_>) {
         let mut errors = Vec::new();
         match report {
-            DiskReport::Flushed(log, result) if self.deletions.end_flush(log) => {
+            DiskReport::Flushed(log, result) if self.logs.end_abandoned_flush(log) => {
                 self.with_replica(log, cx, |replica, _, cx| {
                     replica.unblock_flush(cx.now, cx.effects);
                     (Advance::default(), None)
@@ -47,13 +53,13 @@ impl Broker {
             | DiskReport::Appended(log, _)
             | DiskReport::LogStartAdvanced(log, _)
             | DiskReport::RetentionApplied(log, _)
-                if self.deletions.is_pending(log) && self.replicas.get(log).is_some() => {}
+                if self.logs.is_deleting(log) && self.shared.replicas.get(log).is_some() => {}
             DiskReport::Opened(log, result) => self.on_log_opened(log, result, cx),
             DiskReport::Appended(log, result) => self.on_appended(log, result, cx),
             DiskReport::Flushed(log, result) => self.on_flushed(log, result, cx),
             DiskReport::Read(ticket, results) => {
                 errors = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
-                self.fetches.on_read_done(ticket, results, &self.replicas, cx);
+                self.fetches.on_read_done(ticket, results, &self.shared.replicas, cx);
             }
             DiskReport::OffsetFound(ticket, result) => {
                 errors.extend(result.as_ref().err().cloned());
@@ -61,24 +67,31 @@ impl Broker {
             }
             DiskReport::LogStartAdvanced(log, result) => self.on_log_start_advanced(log, result, cx),
             DiskReport::RetentionApplied(log, result) => self.on_retention_applied(log, result, cx),
-            DiskReport::Cleaned(log, result) => self.on_log_cleaned(log, result, cx),
+            DiskReport::Cleaned(log, result) => {
+                self.cleaner.on_cleaned(log, &result, &mut self.shared.replicas, cx);
+                if let Err(error) = &result {
+                    self.on_storage_error(error, cx);
+                }
+                self.cleaner.start_jobs(&self.shared, cx);
+            }
             DiskReport::Scrubbed(result) => self.on_scrubbed(result, cx),
             DiskReport::Repaired(_, result) => self.on_repaired(result, cx),
             DiskReport::Deleted(log, result) => {
-                self.on_log_deleted(log, cx);
+                if let Some(abandoned) = self.logs.on_deleted(log, &self.shared.replicas, cx) {
+                    self.finish_opening(abandoned, cx);
+                }
                 errors.extend(result.err());
             }
             DiskReport::LogDirFailed(error) => errors.push(error),
             DiskReport::LogDirsDescribed(ticket, dirs) if self.withdrawals.requested(ticket) => {
-                self.on_free_space_measured(&dirs, cx);
+                self.withdrawals().on_free_space_measured(&dirs, cx);
             }
             DiskReport::LogDirsDescribed(ticket, dirs) => {
-                self.queries.on_log_dirs_described(ticket, dirs, &self.replicas, cx)
+                self.queries.on_log_dirs_described(ticket, dirs, &self.shared.replicas, cx)
             }
             DiskReport::RecordsLoaded(log, result) => {
                 errors.extend(result.as_ref().err().cloned());
-                self.groups.on_records_loaded(log, &result, &self.replicas, cx);
-                self.transactions.on_records_loaded(log, &result, &self.replicas, cx);
+                self.coordinators.on_records_loaded(log, &result, &self.shared.replicas, cx);
             }
             DiskReport::QuorumStateWritten(_)
             | DiskReport::SnapshotWritten(..)
@@ -94,11 +107,13 @@ impl Broker {
     }
 
     fn on_log_opened(&mut self, log: LogId, result: Result<LogState, StorageError>, cx: &mut Context<'_>) {
-        self.adopt_replacement(log, &result, cx);
-        if self.replicas.get(log).is_some_and(Replica::is_reopening) {
+        if self.withdrawals.is_replacing(log) {
+            self.adopt_replacement(log, &result, cx);
+        }
+        if self.shared.replicas.get(log).is_some_and(Replica::is_reopening) {
             return self.on_log_reopened(log, result, cx);
         }
-        let Some(replica) = self.replicas.get_mut(log).filter(|replica| replica.is_opening()) else {
+        let Some(replica) = self.shared.replicas.get_mut(log).filter(|replica| replica.is_opening()) else {
             // The replica has failed or was deleted in the meantime. It must not block startup or the response to
             // CreateTopics.
             return self.finish_opening(log, cx);
@@ -108,7 +123,7 @@ impl Broker {
                 replica.on_open_disk_full();
                 cx.timers.set(cx.now.mono.plus_ms(OPEN_RETRY_MS), Timer::Open(log));
                 self.on_storage_error(&error, cx);
-                self.hand_over_full_replica(log, 0, cx);
+                self.withdrawals().hand_over_full_replica(log, 0, cx);
             }
             Ok(state) => {
                 let may_lack_records = state.created || state.lost_below.is_some();
@@ -118,35 +133,53 @@ impl Broker {
                 let needs_examination = state.needs_examination;
                 replica.on_opened(state, &mut cx.events);
                 cx.effects.push(Effect::Disk(DiskJob::UpdateHighWatermark(log, replica.high_watermark())));
-                self.update_shard(log, cx);
-                self.schedule_cleaning(log, cx);
+                self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
+                self.cleaner.schedule(log, &self.shared.replicas, cx);
                 self.follow_leader(log);
-                self.schedule_isr_check(log, cx);
+                self.isr.schedule_check(log, &self.shared.replicas, cx);
                 if may_lack_records {
-                    self.retract_clean_shutdown(log, cx);
+                    self.lifecycle.retract_clean_shutdown(log, &self.log_dirs, &mut self.shared, cx);
                 }
                 self.on_state_reported(log, needs_examination, cx);
-                self.unreported_dirs.insert(log);
-                self.advance_withdrawal(log, cx);
-                self.send_dir_assignments(cx);
+                self.dir_assignments.queue(log);
+                self.withdrawals().advance(log, cx);
+                self.withdrawals().send_assignments(cx);
             }
             Err(error) => {
                 if error.kind == StorageErrorKind::Offline && error.log_dir.is_none() {
                     replica.on_log_dir_missing(&error, &mut cx.events);
-                    self.missing_log_dir.insert(log);
+                    self.logs.mark_log_dir_missing(log);
                 } else {
                     replica.on_storage_error(&error, &mut Vec::new(), &mut cx.events);
                 }
                 if error.kind == StorageErrorKind::Corrupt {
                     // As the only ISR member, this replica would keep the intact ones from rejoining.
-                    self.retract_clean_shutdown(log, cx);
+                    self.lifecycle.retract_clean_shutdown(log, &self.log_dirs, &mut self.shared, cx);
                 }
-                self.on_replica_failed(log, cx);
+                self.withdrawals().on_replica_failed(log, cx);
                 self.on_storage_error(&error, cx);
             }
         }
         self.serve_early_followers(log, cx);
         self.finish_opening(log, cx);
+    }
+
+    /// If `result` is the empty log that replaces a corrupt log, creates a new replica in the `Opening` state.
+    fn adopt_replacement(&mut self, log: LogId, result: &Result<LogState, StorageError>, cx: &mut Context<'_>) {
+        let topic = cx.image.topics.by_id(log.topic_id).filter(|_| result.as_ref().is_ok_and(|state| state.created));
+        let replica = topic.and_then(|topic| {
+            let hosted = HostedPartition::of(topic, log.partition, cx.config.node_id)?;
+            Some(self.logs.new_replica(&hosted, topic_config(cx.image, &self.properties, topic), cx))
+        });
+        self.withdrawals().on_replacement_opened(log, replica.is_some(), cx);
+        if let Some(replica) = replica {
+            cx.effects.push(Effect::Disk(DiskJob::Configure(log, replica.config.log.clone())));
+            self.cleaner.forget(log, cx.timers);
+            self.repairs.forget(log);
+            self.shared.replicas.insert(replica);
+        } else if let Err(error) = result {
+            self.on_storage_error(error, cx);
+        }
     }
 
     fn on_appended(&mut self, log: LogId, result: Result<AppendReport, StorageError>, cx: &mut Context<'_>) {
@@ -167,13 +200,13 @@ impl Broker {
         });
         if let Some((append, error)) = failed {
             self.fetchers.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
-            self.on_disk_full(&error, append, cx);
-            self.hand_over_full_replica(log, append.size_bytes, cx);
+            self.log_dirs.on_disk_full(&error, append, cx);
+            self.withdrawals().hand_over_full_replica(log, append.size_bytes, cx);
         } else if let Some(size_bytes) = size_bytes {
-            self.on_log_written(log, size_bytes, cx);
+            self.log_dirs.on_log_written(log, size_bytes, &self.shared.replicas, cx);
         }
         if has_rolled {
-            self.schedule_cleaning(log, cx);
+            self.cleaner.schedule(log, &self.shared.replicas, cx);
         }
     }
 
@@ -195,7 +228,7 @@ impl Broker {
         self.serve_early_followers(log, cx);
         // A coordinator that is loading this partition may be waiting for records that the truncation removed, so let
         // it check again.
-        self.continue_loading_shard(log, cx);
+        self.coordinators.continue_loading(log, &self.shared.replicas, cx);
         self.on_state_reported(log, needs_examination, cx);
     }
 
@@ -203,9 +236,9 @@ impl Broker {
     fn on_state_reported(&mut self, log: LogId, needs_examination: bool, cx: &mut Context<'_>) {
         self.update_damage(log, cx);
         if needs_examination {
-            self.examine_suspects(cx);
+            self.scrubber.examine_suspects(&self.shared, cx);
         }
-        if self.replicas.get(log).is_some_and(Replica::is_leader) {
+        if self.shared.replicas.get(log).is_some_and(Replica::is_leader) {
             self.repairs.on_end_decided(log, true);
         }
     }
@@ -238,10 +271,10 @@ impl Broker {
         });
         // Record the failure only after `with_replica`. Otherwise `with_replica` would immediately try to save the log
         // start offset again, which would cause a busy loop on a full disk.
-        if let Some(replica) = self.replicas.get_mut(log).filter(|_| outcome.is_err()) {
+        if let Some(replica) = self.shared.replicas.get_mut(log).filter(|_| outcome.is_err()) {
             replica.on_log_start_save_failed();
         }
-        let lowest = self.replicas.get(log).map_or(Offset::ZERO, Replica::lowest_log_start);
+        let lowest = self.shared.replicas.get(log).map_or(Offset::ZERO, Replica::lowest_log_start);
         self.queries.on_log_start_advanced(log, outcome, lowest, cx);
     }
 

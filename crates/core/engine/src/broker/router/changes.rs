@@ -4,18 +4,18 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::slice;
 
-use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::TopicId;
+use ottla_protocol::ids::{NodeId, TopicId};
 use ottla_protocol::log::{DiskJob, LogId};
 
 use super::Broker;
-use super::lifecycle::BrokerState;
+use crate::broker::shared::BrokerState;
+use crate::broker::tiered;
 use crate::config::TopicConfig;
 use crate::context::Context;
 use crate::effect::{Effect, SecurityChange};
 use crate::event::{Cause, EventKind};
 use crate::metadata::{Change, HostedPartition, TopicConfigs};
-use crate::replica::Replica;
+use crate::replica::Advance;
 
 impl Broker {
     /// Applies one metadata change. Changes to replicas are ignored until the broker is registered. Nothing is missed,
@@ -27,16 +27,17 @@ impl Broker {
                 cx.effects.push(Effect::SecurityChanged(SecurityChange::Quotas(cx.image.security.quotas().clone())));
             }
             Change::UserDeleted(user) => cx.effects.push(Effect::SecurityChanged(SecurityChange::UserDeleted(user))),
-            _ if matches!(self.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering) => {}
+            _ if matches!(self.shared.state, BrokerState::New | BrokerState::Starting | BrokerState::Registering) => {}
             Change::PartitionsAdded(partitions) => self.open(&partitions, cx),
             Change::PartitionChanged(hosted) => {
                 self.on_partition_changed(&hosted, cx);
                 self.exclude_withdrawn_followers(hosted.log, cx);
-                self.advance_withdrawal(hosted.log, cx);
+                self.withdrawals().advance(hosted.log, cx);
                 self.reject_if_tiered(hosted.log, cx);
                 // A broker in controlled shutdown cannot rejoin an ISR, so fetching would only add load (KIP-841).
-                let is_shutting_down = self.state == BrokerState::ControlledShutdown && !cx.image.is_active(self.node);
-                if is_shutting_down && !hosted.isr.contains(&self.node) {
+                let is_shutting_down =
+                    self.shared.state == BrokerState::ControlledShutdown && !cx.image.is_active(cx.config.node_id);
+                if is_shutting_down && !hosted.isr.contains(&cx.config.node_id) {
                     self.fetchers.follow(hosted.log, None);
                 }
             }
@@ -45,12 +46,12 @@ impl Broker {
                 for log in logs {
                     self.delete(log, cx);
                 }
-                self.groups.on_topic_deleted(&name, topic_id, cx);
+                self.coordinators.groups.on_topic_deleted(&name, topic_id, cx);
             }
             Change::BrokerChanged(node) => self.on_broker_changed(node, cx),
             Change::TopicConfigChanged(topic_id) => self.configure(&[topic_id], cx),
             Change::BrokerConfigChanged => {
-                let mut topics: Vec<_> = self.replicas.iter().map(|replica| replica.log.topic_id).collect();
+                let mut topics: Vec<_> = self.shared.replicas.iter().map(|replica| replica.log.topic_id).collect();
                 topics.dedup();
                 self.configure(&topics, cx);
             }
@@ -64,47 +65,32 @@ impl Broker {
             // Skip a topic that is no longer in the image. Its `TopicDeleted` change will be applied later.
             let Some(config) = configs.get(of_topic[0].log.topic_id, &self.properties) else { continue };
             for hosted in of_topic {
-                self.open_replica(hosted, config, cx);
+                if self.shared.replicas.get(hosted.log).is_none() {
+                    let replica = self.logs.new_replica(hosted, config.clone(), cx);
+                    if !config.is_tiered {
+                        self.logs.open(&replica, cx);
+                    }
+                    self.shared.replicas.insert(replica);
+                    self.reject_if_tiered(hosted.log, cx);
+                }
             }
         }
     }
 
-    fn open_replica(&mut self, hosted: &HostedPartition, config: &TopicConfig, cx: &mut Context<'_>) {
-        if self.replicas.get(hosted.log).is_some() {
-            return;
-        }
-        let replica = self.new_replica(hosted, config.clone(), cx);
-        if config.is_tiered {
-            self.replicas.insert(replica);
-            return self.reject_if_tiered(hosted.log, cx);
-        }
-        if !self.deletions.must_wait(&replica.name, hosted.log) {
-            cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
-        }
-        self.opening.insert(hosted.log);
-        self.replicas.insert(replica);
-    }
-
-    pub(super) fn new_replica(&self, hosted: &HostedPartition, config: TopicConfig, cx: &Context<'_>) -> Replica {
-        let mut replica = Replica::new(self.node, hosted, config, cx.config.replication.lag_time_max_ms, cx.now);
-        replica.is_flush_blocked = self.deletions.is_flushing(hosted.log);
-        replica
-    }
-
     fn on_partition_changed(&mut self, hosted: &HostedPartition, cx: &mut Context<'_>) {
         let log = hosted.log;
-        let Some(replica) = self.replicas.get(log) else { return self.open(slice::from_ref(hosted), cx) };
+        let Some(replica) = self.shared.replicas.get(log) else { return self.open(slice::from_ref(hosted), cx) };
         let previous = (replica.leader(), replica.leader_epoch());
-        if hosted.leader.is_some_and(|leader| leader != self.node) && self.missing_log_dir.remove(&log) {
-            self.replicas.remove(log);
+        if hosted.leader.is_some_and(|leader| leader != cx.config.node_id) && self.logs.clear_log_dir_missing(log) {
+            self.shared.replicas.remove(log);
             return self.open(slice::from_ref(hosted), cx);
         }
         self.with_replica_metadata(log, cx, |replica, done, cx| {
             replica.on_state_changed(hosted, cx.now, done, cx.effects, &mut cx.events)
         });
         // A reassignment may have added the partition's first follower.
-        self.schedule_isr_check(log, cx);
-        let replica = self.replicas.get(log).expect("only metadata changes remove a replica");
+        self.isr.schedule_check(log, &self.shared.replicas, cx);
+        let replica = self.shared.replicas.get(log).expect("only metadata changes remove a replica");
         if replica.is_leader()
             && !replica.has_min_isr()
             && self.warning_limiter.should_warn(format!("isr:{}", replica.name.topic), cx.now.mono)
@@ -119,50 +105,59 @@ impl Broker {
         self.on_leader_changed(log, cx);
     }
 
-    /// Updates everything that depends on a partition's leader or leader epoch.
-    pub(super) fn on_leader_changed(&mut self, log: LogId, cx: &mut Context<'_>) {
-        if self.replicas.get(log).is_some_and(Replica::is_leader) {
-            self.repairs.on_end_decided(log, true);
-        } else {
-            self.queries.fail_deletions(log, ErrorCode::NotLeaderOrFollower, cx);
-        }
-        self.update_shard(log, cx);
-        self.fetches.on_partition_changed(log, &self.replicas, cx);
-        self.serve_early_followers(log, cx);
-        self.follow_leader(log);
-    }
-
     fn delete(&mut self, log: LogId, cx: &mut Context<'_>) {
         self.cleaner.forget(log, cx.timers);
-        self.missing_log_dir.remove(&log);
         self.withdrawals.forget(log);
         self.repairs.forget(log);
-        let replica = self.replicas.get(log);
-        if replica.is_some_and(Replica::is_flushing) {
-            self.deletions.abandon_flush(log);
-        }
-        if replica.is_none_or(|replica| self.deletions.begin(&replica.name, log)) {
-            cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
-        }
-        if let Some(mut replica) = self.replicas.remove(log) {
+        self.logs.delete(log, self.shared.replicas.get(log), cx);
+        if let Some(mut replica) = self.shared.replicas.remove(log) {
             let mut done = Vec::new();
             replica.fail_waiting(cx.image.deleted_replica_error(log), &mut done);
             self.complete(done, cx);
         }
-        self.update_shard(log, cx);
+        self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
         self.fetches.on_log_deleted(log);
-        self.fetches.on_partition_changed(log, &self.replicas, cx);
+        self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
         self.queries.fail_deletions(log, cx.image.deleted_replica_error(log), cx);
         self.follow_leader(log);
         self.finish_opening(log, cx);
     }
 
-    /// Handles a completed deletion. If a re-created topic was waiting for the same directory name, opens its log.
-    pub(super) fn on_log_deleted(&mut self, log: LogId, cx: &mut Context<'_>) {
-        let Some(next) = self.deletions.end(log) else { return };
-        match self.replicas.get(next).filter(|replica| replica.is_opening()) {
-            Some(replica) => cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open()))),
-            None => self.finish_opening(next, cx),
+    /// Updates a follower's ISR eligibility after its broker was registered, fenced or unfenced, began a controlled
+    /// shutdown, or reported a failed log directory.
+    fn on_broker_changed(&mut self, node: NodeId, cx: &mut Context<'_>) {
+        let led: Vec<LogId> = self.shared.replicas.iter().filter(|it| it.has_follower(node)).map(|it| it.log).collect();
+        for log in led {
+            self.with_replica_metadata(log, cx, |replica, done, cx| {
+                let image = cx.image;
+                let is_eligible = |epoch| image.may_join_isr(log, node, epoch);
+                replica.on_broker_changed(node, is_eligible, cx.now, done, cx.effects, &mut cx.events)
+            });
+            self.maybe_complete_delete_records(log, cx);
+        }
+    }
+
+    /// Marks withdrawn and offline followers as ineligible, so that the leader neither waits for them nor proposes them
+    /// for the ISR.
+    fn exclude_withdrawn_followers(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let image = cx.image;
+        let Some(partition) = image.partition(log) else { return };
+        for node in partition.replicas.iter().filter(|node| !image.is_log_dir_online(**node, partition)) {
+            self.with_replica(log, cx, |replica, done, cx| {
+                (replica.on_broker_changed(*node, |_| false, cx.now, done, cx.effects, &mut cx.events), None)
+            });
+        }
+    }
+
+    /// Takes a replica offline if its topic is tiered. Must be called when the replica is created, and when its config
+    /// or its partition changes.
+    fn reject_if_tiered(&mut self, log: LogId, cx: &mut Context<'_>) {
+        if let Some(error) = self.shared.replicas.get(log).and_then(tiered::error) {
+            self.with_replica(log, cx, |replica, done, cx| {
+                replica.on_storage_error(&error, done, &mut cx.events);
+                (Advance::default(), Some(error))
+            });
+            self.withdrawals().report_directory(log, cx);
         }
     }
 
@@ -176,19 +171,19 @@ impl Broker {
     }
 
     fn configure_topic(&mut self, topic_id: TopicId, config: &TopicConfig, cx: &mut Context<'_>) {
-        for log in self.replicas.logs_for_topic(topic_id) {
+        for log in self.shared.replicas.logs_for_topic(topic_id) {
             // Skip an unchanged config, because borrowing the replica mutably would make the fetch sessions revisit it.
-            if self.replicas.get(log).is_some_and(|replica| replica.config == *config) {
+            if self.shared.replicas.get(log).is_some_and(|replica| replica.config == *config) {
                 continue;
             }
-            if let Some(settings) = self.replicas.get_mut(log).and_then(|replica| replica.configure(config.clone())) {
+            if let Some(settings) =
+                self.shared.replicas.get_mut(log).and_then(|replica| replica.configure(config.clone()))
+            {
                 cx.effects.push(Effect::Disk(DiskJob::Configure(log, settings)));
                 self.reject_if_tiered(log, cx);
-                self.schedule_cleaning(log, cx);
+                self.cleaner.schedule(log, &self.shared.replicas, cx);
                 // A lower `min.insync.replicas` may let the high watermark advance.
-                self.with_replica(log, cx, |replica, done, cx| {
-                    (replica.maybe_advance_high_watermark(cx.now, done, cx.effects, &mut cx.events), None)
-                });
+                self.maybe_advance_high_watermark(log, cx);
             }
         }
     }

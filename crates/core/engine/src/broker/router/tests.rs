@@ -10,7 +10,7 @@ use ottla_protocol::log::{DiskReport, LogId, LogState};
 use ottla_protocol::messages::alter_partition_response::{AlterPartitionResponse, PartitionData, TopicData};
 use ottla_protocol::messages::{AssignReplicasToDirsResponse, RequestBody};
 
-use crate::broker::Broker;
+use super::Broker;
 use crate::config::{NodeConfig, Properties};
 use crate::context::{Context, Requests, Tickets, Timers};
 use crate::controller::tests::cluster::Cluster;
@@ -39,7 +39,7 @@ impl Leader {
         let image = Arc::new(cluster.node.image().clone());
         let config = Arc::new(NodeConfig::from_properties(Properties::from([("node.id".into(), "1".into())])).unwrap());
         let mut broker = Broker::new(config.clone(), Uuid::from_u128(1), 1);
-        broker.epoch = Some(BrokerEpoch::new(1));
+        broker.shared.epoch = Some(BrokerEpoch::new(1));
         let log = LogId { topic_id, partition: PartitionId::new(0) };
         let mut leader = Self { broker, config, image, timers: Timers::default(), log };
         leader.at(0, |broker, cx| {
@@ -56,7 +56,7 @@ impl Leader {
             broker.with_replica(log, cx, |replica, done, cx| {
                 (replica.on_follower_fetch(position, Cause::Node, cx.now, done, cx.effects, &mut cx.events), None)
             });
-            broker.maybe_propose_isr(log, cx);
+            broker.isr.maybe_propose(log, &mut broker.shared, cx);
         });
         leader
     }
@@ -93,7 +93,7 @@ impl Leader {
         assert!(self.take_proposal().is_none(), "a retry waits for the backoff");
         self.at(1000, Broker::tick);
         let retry = self.take_proposal();
-        let replica = self.broker.replicas.get_mut(self.log).unwrap();
+        let replica = self.broker.shared.replicas.get_mut(self.log).unwrap();
         let now = Now { mono: Mono::from_micros(1_000_000), wall: Timestamp::new(0) };
         let is_in_force = replica.propose_isr(BrokerEpoch::new(1), now).is_none();
         is_in_force && retry.is_some_and(|retry| retry.body == proposal.body)

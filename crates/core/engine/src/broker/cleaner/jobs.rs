@@ -1,0 +1,110 @@
+//! Starts compaction jobs and handles their results.
+
+use core::ops::RangeInclusive;
+
+use ottla_protocol::log::{CleanReport, DiskJob, LogClean, LogId, StorageError, StorageErrorKind};
+
+use super::Cleaner;
+use crate::broker::retention;
+use crate::broker::shared::Shared;
+use crate::context::Context;
+use crate::effect::Effect;
+use crate::event::{Cause, EventKind};
+use crate::replica::Replicas;
+
+/// The lower bound for `log.cleaner.backoff.ms`. Prevents a busy loop while cleaning waits for a flush.
+const MIN_BACKOFF_MS: i64 = 100;
+
+/// The bounds of a job's I/O budget. The lower bound limits the number of jobs. The upper bound splits a long round
+/// into several jobs even without throttling, so that a new I/O limit can take effect between jobs.
+const JOB_BYTES: RangeInclusive<f64> = 65_536.0..=67_108_864.0;
+
+/// A job's I/O budget, in seconds of `log.cleaner.io.max.bytes.per.second`.
+const JOB_SECONDS: f64 = 0.1;
+
+impl Cleaner {
+    /// Schedules a log that may have become cleanable.
+    pub(in crate::broker) fn schedule(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        self.schedule_in(log, 0, replicas, cx);
+    }
+
+    /// Schedules a compacted log for cleaning after `ms` or the cleaner backoff, whichever is longer.
+    fn schedule_in(&mut self, log: LogId, ms: i64, replicas: &Replicas, cx: &mut Context<'_>) {
+        let is_compacted = |log| replicas.get(log).is_some_and(|r| r.config.log.cleanup_policy.compact);
+        if cx.config.log_cleaner_enable && is_compacted(log) {
+            let backoff_ms = ms.max(cx.config.log_cleaner_backoff_ms).max(MIN_BACKOFF_MS);
+            self.schedule_at(log, cx.now.mono.plus_ms(backoff_ms), cx.timers);
+        }
+    }
+
+    /// Starts jobs for paused and queued logs, up to `log.cleaner.threads` at a time, if the I/O limit allows it.
+    pub(in crate::broker) fn start_jobs(&mut self, shared: &Shared, cx: &mut Context<'_>) {
+        let rate = cx.config.log_cleaner_io_max_bytes_per_second;
+        self.throttle.set_rate(rate);
+        if shared.is_stopping() || self.wait_for_throttle(cx.now.mono, cx.timers) {
+            return;
+        }
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "the value is clamped")]
+        let max_io_bytes = (rate * JOB_SECONDS).clamp(*JOB_BYTES.start(), *JOB_BYTES.end()) as u64;
+        let threads = cx.config.log_cleaner_threads;
+        while let Some(log) = self.begin(threads as usize) {
+            let replica = shared.replicas.get(log);
+            if replica.is_some_and(|replica| replica.is_online() && replica.config.log.cleanup_policy.compact) {
+                let dedupe_buffer_bytes = cx.config.log_cleaner_dedupe_buffer_size / u64::from(threads.max(1));
+                let job = LogClean { log, now: cx.now.wall, dedupe_buffer_bytes, max_io_bytes };
+                cx.effects.push(Effect::Disk(DiskJob::Clean(job)));
+            } else {
+                self.end(log);
+            }
+        }
+    }
+
+    /// Handles the result of a job.
+    pub(in crate::broker) fn on_cleaned(
+        &mut self,
+        log: LogId,
+        result: &Result<CleanReport, StorageError>,
+        replicas: &mut Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        let report = match result {
+            Ok(report) => report,
+            Err(error) => return self.on_job_failed(log, error, replicas, cx),
+        };
+        self.throttle.record(cx.now.mono, report.io_bytes);
+        if report.is_paused {
+            self.paused.push_back(log);
+        } else {
+            self.end(log);
+        }
+        if let Some((cleaned, replica)) = report.cleaned.as_ref().zip(replicas.get(log)) {
+            cx.events.report(Cause::Timer, || EventKind::LogCompacted {
+                part: replica.name.clone(),
+                node: cx.config.node_id,
+                new_start: replica.log_start_offset(),
+                removed: cleaned.segments_before.saturating_sub(cleaned.segments_after),
+                clean_to: cleaned.first_dirty_offset,
+                bytes_before: cleaned.size_bytes_before,
+                bytes_after: cleaned.size_bytes_after,
+            });
+            // Apply retention now, because the periodic retention check skips a log that is being cleaned, and
+            // throttled cleaning rounds can run back to back for hours.
+            retention::apply_to(log, replicas, cx);
+        }
+        if let Some(at) = report.next_check_at {
+            self.schedule_in(log, at.get().saturating_sub(cx.now.wall.get()), replicas, cx);
+        }
+    }
+
+    fn on_job_failed(&mut self, log: LogId, error: &StorageError, replicas: &Replicas, cx: &mut Context<'_>) {
+        self.end(log);
+        if error.kind == StorageErrorKind::Full {
+            // Retry after the next retention check, which may free space.
+            self.schedule_in(log, cx.config.log_retention_check_interval_ms, replicas, cx);
+        } else if let Some(replica) = replicas.get(log).filter(|_| error.kind == StorageErrorKind::Corrupt) {
+            self.mark_uncleanable(log, cx.timers);
+            let (part, node, reason) = (replica.name.clone(), cx.config.node_id, error.detail.clone());
+            cx.events.report(Cause::Storage, || EventKind::LogUncleanable { part, node, reason });
+        }
+    }
+}

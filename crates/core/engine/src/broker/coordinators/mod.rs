@@ -1,0 +1,138 @@
+//! The broker's coordinators, and the events of replicas that all of them receive.
+//!
+//! To add a coordinator, give it a field in [`Coordinators`] and list that field in `each!`.
+
+mod producer_ids;
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::log::{LogId, StorageError};
+
+use super::shared::Shared;
+use crate::api::{Api as _, TransactionBody};
+use crate::context::Context;
+use crate::group::coordinator::GroupCoordinator;
+use crate::input::{Request, RequestId};
+use crate::replica::{Acked, AppendError, Replicas};
+use crate::time::Mono;
+use crate::transaction::TransactionCoordinator;
+
+pub(super) use producer_ids::request_producer_ids;
+
+/// Evaluates `$body` for every coordinator, and returns the results as an array. The coordinators have different types,
+/// and a trait object would add dynamic dispatch to every step.
+macro_rules! each {
+    ($coordinators:expr, |$it:ident| $body:expr) => {
+        each!([groups, transactions], $coordinators, $it, $body)
+    };
+    ([$($field:ident),+], $coordinators:expr, $it:ident, $body:expr) => {
+        [$({
+            let Coordinators { $field: $it, .. } = $coordinators;
+            $body
+        }),+]
+    };
+}
+
+#[derive(Debug)]
+pub(super) struct Coordinators {
+    pub(super) groups: GroupCoordinator,
+    pub(super) transactions: TransactionCoordinator,
+    /// The InitProducerId requests without a transactional id that wait for a block of ids.
+    awaiting_producer_id: VecDeque<RequestId>,
+}
+
+impl Coordinators {
+    pub(super) fn new(seed: u128) -> Self {
+        let (groups, transactions) = (GroupCoordinator::new(seed), TransactionCoordinator::new());
+        Self { groups, transactions, awaiting_producer_id: VecDeque::new() }
+    }
+
+    pub(super) fn serve_transaction(
+        &mut self,
+        request: &Request,
+        body: TransactionBody,
+        shared: &Shared,
+        cx: &mut Context<'_>,
+    ) {
+        match body {
+            TransactionBody::InitProducerId(body) => self.init_producer_id(request, &body, shared, cx),
+            TransactionBody::AddPartitionsToTxn(body) => self.transactions.add_partitions(request, body, cx),
+            TransactionBody::AddOffsetsToTxn(body) => self.transactions.add_offsets(request, &body, cx),
+            TransactionBody::EndTxn(body) => self.transactions.end_transaction(request, &body, cx),
+            TransactionBody::DescribeTransactions(body) => {
+                cx.respond(request.id, self.transactions.describe(body, cx.image).into());
+            }
+            TransactionBody::ListTransactions(body) => {
+                let result = self.transactions.list(&body, cx.now.wall);
+                let response = result.unwrap_or_else(|code| body.error_response(request.version, &code.into()));
+                cx.respond(request.id, response.into());
+            }
+        }
+    }
+
+    /// Drops a request whose client has disconnected.
+    pub(super) fn forget_request(&mut self, request: RequestId, cx: &mut Context<'_>) {
+        self.groups.cancel_request(request, cx);
+        self.awaiting_producer_id.retain(|waiting| *waiting != request);
+    }
+
+    /// Sends the queued markers and appends the queued records, starting with the transaction coordinator's.
+    pub(super) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        self.transactions.send_queued_markers(cx);
+        self.transactions.flush(replicas, cx);
+        each!(self, |it| it.flush(replicas, cx));
+    }
+
+    pub(super) fn on_append_complete(
+        &mut self,
+        log: LogId,
+        batch: u64,
+        result: &Result<Acked, AppendError>,
+        cx: &mut Context<'_>,
+    ) {
+        each!(self, |it| it.on_append_complete(log, batch, result, cx));
+    }
+
+    /// Must be called when a partition comes online, goes offline, changes leader or is deleted.
+    pub(super) fn on_partition_changed(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        each!(self, |it| it.on_partition_changed(log, replicas, cx));
+    }
+
+    /// Must be called when a partition's high watermark advances or its log is truncated.
+    pub(super) fn continue_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        each!(self, |it| it.continue_loading(log, replicas, cx));
+    }
+
+    pub(super) fn on_records_loaded(
+        &mut self,
+        log: LogId,
+        result: &Result<Bytes, StorageError>,
+        replicas: &Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        each!(self, |it| it.on_records_loaded(log, result, replicas, cx));
+    }
+
+    /// Must be called when a log no longer has known damage.
+    pub(super) fn retry_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        each!(self, |it| it.retry_loading(log, replicas, cx));
+    }
+
+    pub(super) fn failed_shards(&self) -> impl Iterator<Item = (LogId, &str)> {
+        each!(self, |it| it.failed_shards().collect::<Vec<_>>()).into_iter().flatten()
+    }
+
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        each!(self, |it| it.next_deadline()).into_iter().flatten().min()
+    }
+
+    pub(super) fn tick(&mut self, cx: &mut Context<'_>) {
+        each!(self, |it| it.tick(cx));
+    }
+
+    pub(super) fn stop(&mut self, cx: &mut Context<'_>) {
+        each!(self, |it| it.stop(cx));
+    }
+}

@@ -1,0 +1,190 @@
+//! Opens and deletes the logs of this broker's replicas.
+//!
+//! The response to a request that creates logs is delayed until they are open, so that a client can use a topic on this
+//! broker as soon as its creation is acknowledged.
+
+mod deletions;
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use ottla_protocol::log::{DiskJob, LogId, ScannedLog};
+use ottla_protocol::messages::ResponseBody;
+
+use crate::config::TopicConfig;
+use crate::context::Context;
+use crate::effect::Effect;
+use crate::input::RequestId;
+use crate::metadata::HostedPartition;
+use crate::replica::{Replica, Replicas};
+
+use deletions::Deletions;
+
+#[derive(Debug, Default)]
+pub(super) struct Logs {
+    /// The logs found on disk at startup. Recovery opens them or marks them as stray.
+    found: Vec<ScannedLog>,
+    opening: BTreeSet<LogId>,
+    /// The replicas that are offline, so that listing them needs no scan.
+    offline: BTreeSet<LogId>,
+    /// Logs whose log directory is no longer configured. Each log is re-created as an empty log once another broker
+    /// leads its partition.
+    missing_log_dir: BTreeSet<LogId>,
+    deletions: Deletions,
+    delayed_responses: Vec<DelayedResponse>,
+}
+
+#[derive(Debug)]
+struct DelayedResponse {
+    request: RequestId,
+    body: ResponseBody,
+    /// The logs that must be open first.
+    after_open: Vec<LogId>,
+}
+
+impl Logs {
+    pub(super) fn start(&mut self, found: Vec<ScannedLog>) {
+        self.found = found;
+    }
+
+    /// Marks the logs that were found at startup as stray, unless they are `hosted`.
+    pub(super) fn mark_strays(&mut self, hosted: &[HostedPartition], cx: &mut Context<'_>) {
+        let hosted_logs: BTreeSet<LogId> = hosted.iter().map(|hosted| hosted.log).collect();
+        // The storage decides about a directory that a hosted log needs, because its topic id may just be damaged.
+        let needed: BTreeSet<_> = hosted.iter().map(|it| (it.log_dir, &*it.topic, it.log.partition)).collect();
+        for found in core::mem::take(&mut self.found) {
+            let is_needed = needed.contains(&(Some(found.log_dir), &*found.topic, found.log.partition));
+            if found.log != LogId::METADATA && !hosted_logs.contains(&found.log) && !is_needed {
+                cx.effects.push(Effect::Disk(DiskJob::MarkStray(found.log)));
+            }
+        }
+    }
+
+    pub(super) fn new_replica(&self, hosted: &HostedPartition, config: TopicConfig, cx: &Context<'_>) -> Replica {
+        let lag_time_max_ms = cx.config.replication.lag_time_max_ms;
+        let mut replica = Replica::new(cx.config.node_id, hosted, config, lag_time_max_ms, cx.now);
+        replica.is_flush_blocked = self.deletions.is_flushing(hosted.log);
+        replica
+    }
+
+    /// Opens a new replica's log, as soon as no other log with its name is being deleted.
+    pub(super) fn open(&mut self, replica: &Replica, cx: &mut Context<'_>) {
+        if !self.deletions.must_wait(&replica.name, replica.log) {
+            cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
+        }
+        self.opening.insert(replica.log);
+    }
+
+    /// Keeps a replica's log as a stray, and opens an empty log in its place.
+    pub(super) fn replace(&mut self, replica: &Replica, cx: &mut Context<'_>) {
+        cx.effects.push(Effect::Disk(DiskJob::MarkStray(replica.log)));
+        cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
+        self.opening.insert(replica.log);
+    }
+
+    /// Sends the responses that waited only for `log`. Returns whether it was the last log being opened.
+    pub(super) fn finish_opening(&mut self, log: LogId, cx: &mut Context<'_>) -> bool {
+        if !self.opening.remove(&log) {
+            return false;
+        }
+        let is_due = |reply: &mut DelayedResponse| {
+            // Pop logs that are open, so that later calls do not check them again. This keeps the total work linear in
+            // the number of logs.
+            while reply.after_open.pop_if(|log| !self.opening.contains(log)).is_some() {}
+            reply.after_open.is_empty()
+        };
+        for reply in self.delayed_responses.extract_if(.., is_due) {
+            cx.respond(reply.request, reply.body);
+        }
+        self.opening.is_empty()
+    }
+
+    pub(super) fn is_opening_any(&self) -> bool {
+        !self.opening.is_empty()
+    }
+
+    /// Returns the local logs of these topics that are still being opened.
+    pub(super) fn opening_logs_of(&self, names: &[&str], cx: &Context<'_>) -> Vec<LogId> {
+        if self.opening.is_empty() {
+            return Vec::new();
+        }
+        let topics = names.iter().filter_map(|name| cx.image.topics.by_name(name));
+        let hosted = topics
+            .flat_map(|topic| topic.iter().filter_map(|(id, _)| HostedPartition::of(topic, id, cx.config.node_id)));
+        hosted.map(|hosted| hosted.log).filter(|log| self.opening.contains(log)).collect()
+    }
+
+    pub(super) fn respond_after_open(
+        &mut self,
+        request: RequestId,
+        body: ResponseBody,
+        after_open: Vec<LogId>,
+        cx: &mut Context<'_>,
+    ) {
+        if after_open.is_empty() {
+            cx.respond(request, body);
+        } else {
+            self.delayed_responses.push(DelayedResponse { request, body, after_open });
+        }
+    }
+
+    /// Drops the response for a client that has disconnected.
+    pub(super) fn forget_request(&mut self, request: RequestId) {
+        self.delayed_responses.retain(|reply| reply.request != request);
+    }
+
+    pub(super) fn delete(&mut self, log: LogId, replica: Option<&Replica>, cx: &mut Context<'_>) {
+        self.missing_log_dir.remove(&log);
+        if replica.is_some_and(Replica::is_flushing) {
+            self.deletions.abandon_flush(log);
+        }
+        if replica.is_none_or(|replica| self.deletions.begin(&replica.name, log)) {
+            cx.effects.push(Effect::Disk(DiskJob::Delete(log)));
+        }
+    }
+
+    /// Returns whether the deletion of `log` has been requested and has not completed.
+    pub(super) fn is_deleting(&self, log: LogId) -> bool {
+        self.deletions.is_pending(log)
+    }
+
+    /// Returns whether the flush that has just been reported belongs to a deleted log.
+    pub(super) fn end_abandoned_flush(&mut self, log: LogId) -> bool {
+        self.deletions.end_flush(log)
+    }
+
+    /// Handles a completed deletion. If a re-created topic was waiting for the same directory name, opens its log.
+    /// Returns that log instead if its replica no longer needs it.
+    pub(super) fn on_deleted(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) -> Option<LogId> {
+        let next = self.deletions.end(log)?;
+        let Some(replica) = replicas.get(next).filter(|replica| replica.is_opening()) else { return Some(next) };
+        cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
+        None
+    }
+
+    pub(super) fn mark_log_dir_missing(&mut self, log: LogId) {
+        self.missing_log_dir.insert(log);
+    }
+
+    pub(super) fn is_log_dir_missing(&self, log: LogId) -> bool {
+        self.missing_log_dir.contains(&log)
+    }
+
+    /// Returns whether the log's directory was missing.
+    pub(super) fn clear_log_dir_missing(&mut self, log: LogId) -> bool {
+        self.missing_log_dir.remove(&log)
+    }
+
+    pub(super) fn offline(&self) -> impl Iterator<Item = LogId> {
+        self.offline.iter().copied()
+    }
+
+    /// Keeps the set of offline replicas current. Must be called when a replica may have changed.
+    pub(super) fn on_replica_changed(&mut self, log: LogId, replicas: &Replicas) {
+        if replicas.get(log).is_some_and(|replica| replica.offline_reason().is_some()) {
+            self.offline.insert(log);
+        } else {
+            self.offline.remove(&log);
+        }
+    }
+}

@@ -1,0 +1,234 @@
+//! Routes the broker's inputs to its components, with one file per kind of input. The order of the calls here decides
+//! the order of effects and events.
+
+mod changes;
+mod damage;
+mod reports;
+mod requests;
+mod responses;
+mod status;
+#[cfg(test)]
+mod tests;
+mod transitions;
+mod updates;
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{BrokerEpoch, Uuid};
+use ottla_protocol::log::DiskJob;
+
+use super::auto_create::AutoTopicCreation;
+use super::cleaner::Cleaner;
+use super::coordinators::{Coordinators, request_producer_ids};
+use super::dir_assignments::DirAssignments;
+use super::fetchers::Fetchers;
+use super::heartbeats::Heartbeats;
+use super::isr::IsrProposals;
+use super::lifecycle::Lifecycle;
+use super::log_dirs::LogDirs;
+use super::logs::Logs;
+use super::markers::MarkerRequests;
+use super::repairs::Repairs;
+use super::retention::Retention;
+use super::scrubber::Scrubber;
+use super::shared::Shared;
+use super::warning_limiter::WarningLimiter;
+use super::withdrawals::{WithdrawalHandle, Withdrawals};
+use crate::config::{NodeConfig, ReplicationConfig};
+use crate::context::{Context, Timer};
+use crate::effect::Effect;
+use crate::fetch::Fetches;
+use crate::produce::Produces;
+use crate::query::Queries;
+use crate::replica::Replica;
+use crate::time::Mono;
+use crate::verifier::{Requester, Verifier};
+
+/// The broker of one node.
+#[derive(Debug)]
+pub(crate) struct Broker {
+    /// The static configuration, without dynamic overrides.
+    properties: Arc<NodeConfig>,
+    shared: Shared,
+    lifecycle: Lifecycle,
+    heartbeats: Heartbeats,
+    warning_limiter: WarningLimiter,
+    // Requests.
+    produces: Produces,
+    fetches: Fetches,
+    queries: Queries,
+    markers: MarkerRequests,
+    auto_create: AutoTopicCreation,
+    coordinators: Coordinators,
+    verifier: Verifier,
+    // Replication.
+    fetchers: Fetchers,
+    isr: IsrProposals,
+    withdrawals: Withdrawals,
+    dir_assignments: DirAssignments,
+    // Storage.
+    logs: Logs,
+    log_dirs: LogDirs,
+    retention: Retention,
+    cleaner: Cleaner,
+    scrubber: Scrubber,
+    repairs: Repairs,
+}
+
+impl Broker {
+    /// Creates a broker that has not started yet. `seed` must differ for each incarnation.
+    pub(crate) fn new(properties: Arc<NodeConfig>, incarnation_id: Uuid, seed: u128) -> Self {
+        let mut broker = Self {
+            properties: properties.clone(),
+            shared: Shared::default(),
+            lifecycle: Lifecycle::new(properties.clone(), incarnation_id),
+            heartbeats: Heartbeats::default(),
+            warning_limiter: WarningLimiter::default(),
+            produces: Produces::default(),
+            fetches: Fetches::new(properties.max_incremental_fetch_session_cache_slots, seed),
+            queries: Queries::default(),
+            markers: MarkerRequests::default(),
+            auto_create: AutoTopicCreation::default(),
+            coordinators: Coordinators::new(seed),
+            verifier: Verifier::default(),
+            fetchers: Fetchers::default(),
+            isr: IsrProposals::default(),
+            withdrawals: Withdrawals::default(),
+            dir_assignments: DirAssignments::default(),
+            logs: Logs::default(),
+            log_dirs: LogDirs::default(),
+            retention: Retention::default(),
+            cleaner: Cleaner::default(),
+            scrubber: Scrubber::default(),
+            repairs: Repairs::default(),
+        };
+        broker.configure_replication(&properties.replication);
+        broker
+    }
+
+    /// Applies the replication settings that can change at runtime.
+    pub(crate) fn configure_replication(&mut self, config: &ReplicationConfig) {
+        self.fetches.throttle.set_rate(config.leader_throttled_rate as f64);
+        self.fetchers.configure(config);
+    }
+
+    /// Returns the broker epoch, or `None` until the controller accepts the registration.
+    pub(crate) const fn epoch(&self) -> Option<BrokerEpoch> {
+        self.shared.epoch
+    }
+
+    /// Returns when a coordinator next needs [`Self::tick`]. All other broker deadlines are in the node's
+    /// timers.
+    pub(crate) fn next_deadline(&self) -> Option<Mono> {
+        self.coordinators.next_deadline()
+    }
+
+    /// Returns the log directories that have failed since the last call.
+    pub(crate) fn take_failed_log_dirs(&mut self) -> Vec<Uuid> {
+        self.log_dirs.take_failed()
+    }
+
+    /// Returns whether the rest of the node must act, because the broker has queued controller requests, has a newly
+    /// failed log directory, or is stopping.
+    pub(crate) fn affects_other_roles(&self) -> bool {
+        self.has_controller_requests() || self.log_dirs.has_failed() || self.is_stopping()
+    }
+
+    /// Runs all expired timers.
+    pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
+        self.coordinators.tick(cx);
+        while let Some(timer) = cx.timers.take_due(cx.now.mono) {
+            match timer {
+                Timer::Retention => {
+                    if self.retention.is_between_rounds() {
+                        self.log_dirs.reset_needed_bytes();
+                        self.fetches.expire_sessions(cx.now.mono);
+                    }
+                    self.retention.on_timer(&mut self.shared.replicas, cx);
+                }
+                Timer::Clean(log) => {
+                    self.cleaner.on_timer(log);
+                    self.cleaner.start_jobs(&self.shared, cx);
+                }
+                Timer::CleanerThrottle => {
+                    self.cleaner.on_throttle_timer();
+                    self.cleaner.start_jobs(&self.shared, cx);
+                }
+                Timer::Scrub => self.scrubber.resume(&self.shared, cx),
+                Timer::Repair(log) => self.on_repair_timer(log, cx),
+                Timer::Flush(log) => {
+                    if let Some(replica) = self.shared.replicas.get_mut(log) {
+                        replica.on_flush_timer(cx.now, cx.effects);
+                    }
+                }
+                Timer::Open(log) => {
+                    let is_waiting = |replica: &&Replica| replica.is_opening() || replica.is_reopening();
+                    if let Some(replica) = self.shared.replicas.get(log).filter(is_waiting) {
+                        cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
+                    }
+                }
+                Timer::Produce(id) => self.produces.expire(id, cx),
+                Timer::Fetch(id) => self.fetches.wake(id, &self.shared.replicas, cx),
+                Timer::DeleteRecords(id) => self.queries.on_delete_records_timeout(id, cx),
+                Timer::WriteTxnMarkers(id) => self.markers.expire(id, cx),
+                Timer::Markers => self.coordinators.transactions.on_markers_timer(cx),
+                Timer::Verifications => self.verifier.on_timer(cx),
+                Timer::Register => self.lifecycle.register(&self.log_dirs, &mut self.shared),
+                Timer::Heartbeat => self.maybe_send_heartbeat(cx),
+                Timer::ControlledShutdown => self.check_controlled_shutdown_timeout(cx),
+                Timer::IsrCheck => self.maybe_shrink_isr(cx),
+                Timer::Withdrawals => self.withdrawals().check(cx),
+                Timer::DirAssignmentRetry => {
+                    self.dir_assignments.queue_unaccepted();
+                    self.withdrawals().send_assignments(cx);
+                }
+                Timer::IsrRetry => self.isr.on_backoff_expired(&mut self.shared, cx),
+                Timer::Fetcher(id) => self.fetchers.on_timer(id),
+            }
+        }
+    }
+
+    /// Does the work that was queued during this step: sends verifications and markers, and appends the coordinators'
+    /// records. Requests that this node sends to itself can queue more work, so the caller repeats this call until no
+    /// work is left.
+    pub(crate) fn flush_coordinators(&mut self, cx: &mut Context<'_>) {
+        let (replicas, coordinators) = (&mut self.shared.replicas, &mut self.coordinators);
+        while let Some((requester, verdicts)) = self.verifier.poll(cx) {
+            match requester {
+                Requester::Produce(id) => self.produces.on_verified(id, verdicts, replicas, &mut self.verifier, cx),
+                Requester::TxnOffsetCommit(id) => coordinators.groups.on_verified(id, verdicts, replicas, cx),
+            }
+        }
+        coordinators.flush(replicas, cx);
+        for (slot, result) in coordinators.groups.take_marker_results() {
+            self.markers.on_written(slot, result, cx);
+        }
+        if coordinators.transactions.shared.producer_ids.take_need() {
+            request_producer_ids(&mut self.shared, cx);
+        }
+    }
+
+    /// Sends the next request of every fetcher that is ready. Called at the end of a step.
+    pub(crate) fn fetch_from_leaders(&mut self, cx: &mut Context<'_>) {
+        self.propagate_replica_changes();
+        self.fetchers.send_requests(&mut self.shared, cx);
+    }
+
+    fn maybe_shrink_isr(&mut self, cx: &mut Context<'_>) {
+        self.propagate_replica_changes();
+        for log in self.isr.begin_check(cx) {
+            if self.shared.replicas.get(log).is_some_and(Replica::needs_isr_check) {
+                // A follower that is about to rejoin the ISR holds back the high watermark. Stop waiting for it if it
+                // has stalled.
+                self.maybe_advance_high_watermark(log, cx);
+                self.isr.maybe_propose(log, &mut self.shared, cx);
+            }
+        }
+    }
+
+    const fn withdrawals(&mut self) -> WithdrawalHandle<'_> {
+        let Self { withdrawals, shared, dir_assignments: assignments, fetchers, logs, repairs, .. } = self;
+        WithdrawalHandle { withdrawals, shared, assignments, fetchers, logs, repairs }
+    }
+}

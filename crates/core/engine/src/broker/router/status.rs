@@ -1,0 +1,106 @@
+//! Describes the broker's state for health checks, metrics and the simulator.
+
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::iter;
+
+use ottla_protocol::log::LogId;
+
+use super::Broker;
+use crate::config::NodeConfig;
+use crate::fetch::View;
+use crate::group::GroupReport;
+use crate::group::lag::{Fetching, Member, STALL_THRESHOLD_MS};
+use crate::metadata::Image;
+use crate::problem::{Outlook, Problem, ReplicaProblem};
+use crate::replica::{LeaderReport, Replica, ReplicaReport};
+use crate::time::Mono;
+use crate::transaction::TransactionReport;
+
+/// The maximum number of replicas that are listed per kind of problem. This bounds how long the core lock is held.
+const MAX_PER_KIND: usize = 1000;
+
+impl Broker {
+    /// Describes the replicas whose log id follows `after`, in order.
+    pub(crate) fn replica_reports(&self, after: Option<LogId>, image: &Image) -> impl Iterator<Item = ReplicaReport> {
+        self.shared.replicas.iter_after(after).map(move |it| it.report(image, self.withdrawals.is_withdrawn(it.log)))
+    }
+
+    /// Returns this broker's transaction metrics.
+    pub(crate) fn transactions(&self) -> TransactionReport {
+        self.coordinators.transactions.report()
+    }
+
+    /// Returns the leader's view of a partition, or `None` unless this broker leads it.
+    pub(crate) fn leader_report(&self, log: LogId) -> Option<LeaderReport> {
+        let mut report = self.shared.replicas.get(log)?.leader_report()?;
+        for fetch in self.fetches.idle_fetches(log) {
+            let times = report.caught_up.iter_mut().filter(|(node, _)| *node == fetch.node);
+            times.for_each(|(_, at)| *at = fetch.at.max(*at));
+        }
+        Some(report)
+    }
+
+    /// Describes all groups that this broker coordinates.
+    pub(crate) fn groups(&self) -> Vec<GroupReport> {
+        self.coordinators.groups.reports()
+    }
+
+    /// Describes one group, or returns `None` unless this broker coordinates it.
+    pub(crate) fn group(&self, id: &str, image: &Image) -> Option<GroupReport> {
+        self.coordinators.groups.report(id, image)
+    }
+
+    /// Returns whether a member's client has recently received records from a partition.
+    pub(crate) fn fetch_activity(&self, log: LogId, member: &Member, now: Mono) -> Fetching {
+        let last = self.fetches.last_delivery(log, &member.client_id, &member.client_host);
+        // With follower fetching (KIP-392) even the leader does not see every consumer.
+        let sees_all = !self.properties.replication.has_rack_aware_selector
+            && self.shared.replicas.get(log).is_some_and(Replica::is_leader);
+        match last {
+            Some(at) if now < at.plus_ms(STALL_THRESHOLD_MS) => Fetching::Yes,
+            Some(_) | None if sees_all => Fetching::No,
+            Some(_) | None => Fetching::Unknown,
+        }
+    }
+
+    /// Scans all replicas for a missed change notification, and describes the first one found.
+    pub(crate) fn find_lost_wakeup(&self, image: &Image, config: &NodeConfig) -> Option<String> {
+        let in_session = self.fetches.find_lost_wakeup(View { replicas: &self.shared.replicas, image, config });
+        let may_correct_epochs = self.scrubber.is_running() || self.repairs.is_running();
+        in_session
+            .or_else(|| self.fetchers.find_lost_wakeup(&self.shared.replicas, may_correct_epochs))
+            .or_else(|| self.isr.find_lost_wakeup(&self.shared.replicas))
+    }
+
+    /// Lists the broker's problems without visiting its healthy replicas.
+    pub(crate) fn problems(&self) -> impl Iterator<Item = Problem> {
+        let offline =
+            self.logs.offline().filter_map(|log| Some((log, self.shared.replicas.get(log)?.offline_reason()?)));
+        self.log_dirs
+            .full()
+            .map(Problem::LogDirFull)
+            .chain(self.describe(self.coordinators.failed_shards()).map(Problem::CoordinatorFailed))
+            .chain(self.describe(offline).map(Problem::ReplicaOffline))
+            .chain(self.describe(self.withdrawals.reasons()).map(Problem::ReplicaWithdrawn))
+            .chain(iter::once_with(|| self.worst_damage()).flatten())
+    }
+
+    fn worst_damage(&self) -> impl Iterator<Item = Problem> {
+        let (repairing, others): (Vec<_>, Vec<_>) =
+            self.repairs.problems(&self.shared.replicas).into_iter().partition(|it| it.outlook == Outlook::Repairing);
+        [others, repairing].into_iter().flat_map(|found| found.into_iter().take(MAX_PER_KIND)).map(Problem::Damage)
+    }
+
+    fn describe<'a>(&self, logs: impl Iterator<Item = (LogId, &'a str)>) -> impl Iterator<Item = ReplicaProblem> {
+        logs.take(MAX_PER_KIND).filter_map(|(log, reason)| {
+            let replica = self.shared.replicas.get(log)?;
+            Some(ReplicaProblem {
+                name: replica.name.clone(),
+                is_leader: replica.is_leader(),
+                reason: Arc::from(reason),
+            })
+        })
+    }
+}

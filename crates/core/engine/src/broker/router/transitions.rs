@@ -1,0 +1,148 @@
+//! Starts and stops the components as the broker moves through its [`lifecycle`].
+
+use ottla_protocol::log::{LogId, StartupScan};
+
+use super::Broker;
+use crate::broker::coordinators::request_producer_ids;
+use crate::broker::lifecycle;
+use crate::broker::shared::BrokerState;
+use crate::context::{Context, Timer};
+use crate::effect::{Effect, Response};
+use crate::event::{Cause, EventKind};
+use crate::metadata::HostedPartition;
+use crate::replica::Replica;
+
+/// The delay between startup and the first retention check or scrubber step (Kafka's `log.initial.task.delay.ms`).
+const INITIAL_TASK_DELAY_MS: i64 = 30_000;
+
+impl Broker {
+    pub(crate) fn start(&mut self, found: StartupScan) {
+        self.lifecycle.start(found.clean_broker_epoch, &mut self.shared);
+        self.log_dirs.start(&found.log_dirs);
+        self.logs.start(found.logs);
+    }
+
+    /// Starts registration once the metadata image has caught up with the quorum.
+    pub(crate) fn on_caught_up(&mut self) {
+        if self.shared.state == BrokerState::Starting {
+            self.shared.state = BrokerState::Registering;
+            self.lifecycle.register(&self.log_dirs, &mut self.shared);
+        }
+    }
+
+    /// Advances the lifecycle based on this broker's registration in the committed metadata.
+    pub(crate) fn check_registration(&mut self, cx: &mut Context<'_>) {
+        if let Some(state) = lifecycle::check_registration(&self.shared, &self.heartbeats, cx) {
+            self.enter(state, cx);
+        }
+        self.maybe_send_heartbeat(cx);
+    }
+
+    /// Handles the active controller moving to or away from this node.
+    pub(crate) fn on_controller_moved(&mut self, is_here: bool, cx: &mut Context<'_>) {
+        self.heartbeats.on_controller_moved(is_here);
+        self.maybe_send_heartbeat(cx);
+    }
+
+    /// Begins a graceful shutdown.
+    pub(crate) fn stop(&mut self, cx: &mut Context<'_>) {
+        if !matches!(self.shared.state, BrokerState::ControlledShutdown | BrokerState::Stopping) {
+            cx.events.report(Cause::Node, || EventKind::BrokerStopping { node: cx.config.node_id });
+            let state = self.lifecycle.stop(self.shared.state, &self.heartbeats, cx);
+            self.enter(state, cx);
+        }
+    }
+
+    /// Shuts down without moving leadership, because the whole cluster is stopping.
+    pub(crate) fn stop_with_cluster(&mut self, cx: &mut Context<'_>) {
+        cx.events.report(Cause::Node, || EventKind::BrokerStopping { node: cx.config.node_id });
+        if !self.is_stopping() {
+            self.enter(BrokerState::Stopping, cx);
+        }
+    }
+
+    /// Returns whether startup is complete and no shutdown has begun.
+    pub(crate) fn is_serving(&self) -> bool {
+        self.shared.state == BrokerState::Serving
+    }
+
+    /// Returns whether the broker has stopped accepting requests.
+    pub(crate) fn is_stopping(&self) -> bool {
+        self.shared.is_stopping()
+    }
+
+    /// Returns whether no log is being opened, and no produce request or replica disk job is in flight.
+    pub(crate) fn is_idle(&self) -> bool {
+        !self.logs.is_opening_any() && self.produces.is_idle() && self.shared.replicas.iter().all(Replica::is_idle)
+    }
+
+    pub(super) fn enter(&mut self, state: BrokerState, cx: &mut Context<'_>) {
+        self.shared.state = state;
+        match state {
+            BrokerState::New | BrokerState::Starting | BrokerState::Registering => {}
+            BrokerState::Recovering => {
+                let hosted = HostedPartition::all(cx.image, cx.config.node_id);
+                self.logs.mark_strays(&hosted, cx);
+                self.open(&hosted, cx);
+                self.unfence_if_recovered(cx);
+            }
+            BrokerState::Unfencing => {
+                self.maybe_send_heartbeat(cx);
+                // Request a block of producer ids now, so that the first idempotent producer does not have to wait for
+                // one. The allocation can then share a metadata log flush with the unfencing.
+                request_producer_ids(&mut self.shared, cx);
+            }
+            BrokerState::Serving => {
+                let now = cx.now.mono;
+                let first_at = |interval_ms: i64| now.plus_ms(interval_ms.min(INITIAL_TASK_DELAY_MS));
+                cx.timers.set(first_at(cx.config.log_retention_check_interval_ms), Timer::Retention);
+                self.scrubber.start(first_at(cx.config.log_scrub_interval_ms), &self.shared, cx);
+                cx.effects.push(Effect::Ready);
+            }
+            BrokerState::ControlledShutdown => {
+                self.check_controlled_shutdown_timeout(cx);
+                self.maybe_send_heartbeat(cx);
+            }
+            // Complete the parked requests. Produce requests that are in flight continue.
+            BrokerState::Stopping => {
+                self.fetchers.stop();
+                self.verifier.stop();
+                self.coordinators.stop(cx);
+                self.fetches.wake_all(&self.shared.replicas, cx);
+                // Close the connections instead of waiting: these requests need a controller, which may be unavailable.
+                for waiting in self.auto_create.take_waiting().chain(self.coordinators.take_awaiting_producer_id()) {
+                    cx.complete(waiting, Response::Close("the node is stopping".into()));
+                }
+            }
+        }
+    }
+
+    pub(super) fn maybe_send_heartbeat(&mut self, cx: &Context<'_>) {
+        self.heartbeats.maybe_send(&self.log_dirs, &mut self.shared, cx);
+    }
+
+    /// Unblocks whatever was waiting for `log`, which has opened, has failed to open, or was deleted.
+    pub(super) fn finish_opening(&mut self, log: LogId, cx: &mut Context<'_>) {
+        if self.logs.finish_opening(log, cx) {
+            self.unfence_if_recovered(cx);
+        }
+    }
+
+    pub(super) fn unfence_if_recovered(&mut self, cx: &mut Context<'_>) {
+        if self.lifecycle.may_unfence(&self.shared) && !self.logs.is_opening_any() {
+            self.enter(BrokerState::Unfencing, cx);
+        }
+    }
+
+    pub(super) fn check_controlled_shutdown_timeout(&mut self, cx: &mut Context<'_>) {
+        if self.shared.state != BrokerState::ControlledShutdown {
+            return;
+        }
+        let deadline = self.lifecycle.controlled_shutdown_deadline(&self.heartbeats, cx);
+        if cx.now.mono < deadline {
+            return cx.timers.set(deadline, Timer::ControlledShutdown);
+        }
+        cx.events.report(Cause::Timer, || EventKind::ControlledShutdownFailed { node: cx.config.node_id });
+        self.enter(BrokerState::Stopping, cx);
+    }
+}

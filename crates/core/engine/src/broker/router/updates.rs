@@ -1,0 +1,190 @@
+//! Updates a replica, and propagates the result to the components that depend on it.
+
+use alloc::string::ToString as _;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
+
+use super::Broker;
+use crate::context::{Context, Timer};
+use crate::effect::Effect;
+use crate::fetch::{Fetches, View};
+use crate::replica::{Advance, Completion, Replica, Replicas, Waiter};
+
+/// The result of an action on a replica.
+struct Update {
+    done: Vec<Completion>,
+    advance: Advance,
+    error: Option<StorageError>,
+    went_offline: bool,
+}
+
+impl Update {
+    /// Runs `action`. Returns `None` if the log has been deleted, in which case its waiters have already been failed.
+    fn apply(
+        replicas: &mut Replicas,
+        log: LogId,
+        cx: &mut Context<'_>,
+        action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> (Advance, Option<StorageError>),
+    ) -> Option<Self> {
+        let replica = replicas.get_mut(log)?;
+        let (was_online, mut done) = (replica.is_online(), Vec::new());
+        let (advance, error) = action(replica, &mut done, cx);
+        replica.follow_log_start(cx.effects);
+        if let Some(due) = replica.flush_due() {
+            cx.timers.set(due, Timer::Flush(log));
+        }
+        Some(Self { done, advance, error, went_offline: was_online && !replica.is_online() })
+    }
+}
+
+impl Broker {
+    /// Runs `action` on a replica, and propagates the result.
+    pub(super) fn with_replica(
+        &mut self,
+        log: LogId,
+        cx: &mut Context<'_>,
+        action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> (Advance, Option<StorageError>),
+    ) {
+        if let Some(update) = Update::apply(&mut self.shared.replicas, log, cx, action) {
+            self.propagate_update(log, update, cx);
+        }
+    }
+
+    /// Like [`Self::with_replica`], for an action that applies new metadata.
+    pub(super) fn with_replica_metadata(
+        &mut self,
+        log: LogId,
+        cx: &mut Context<'_>,
+        action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> Advance,
+    ) {
+        if let Some(update) =
+            Update::apply(&mut self.shared.replicas, log, cx, |it, done, cx| (action(it, done, cx), None))
+        {
+            self.propagate_metadata_changes(cx);
+            self.propagate_update(log, update, cx);
+        }
+    }
+
+    pub(super) fn maybe_advance_high_watermark(&mut self, log: LogId, cx: &mut Context<'_>) {
+        self.with_replica(log, cx, |replica, done, cx| {
+            (replica.maybe_advance_high_watermark(cx.now, done, cx.effects, &mut cx.events), None)
+        });
+    }
+
+    fn propagate_update(&mut self, log: LogId, update: Update, cx: &mut Context<'_>) {
+        let Update { done, advance, error, went_offline } = update;
+        self.complete(done, cx);
+        self.propagate_replica_changes();
+        self.fetches.on_log_advanced(log, advance, &self.shared.replicas, cx);
+        if advance.visible_bytes > 0 {
+            self.coordinators.continue_loading(log, &self.shared.replicas, cx);
+        }
+        if went_offline {
+            self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
+            self.follow_leader(log);
+            self.queries.fail_deletions(log, ErrorCode::KafkaStorageError, cx);
+            self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
+            self.withdrawals().on_replica_failed(log, cx);
+        }
+        if let Some(error) = error {
+            self.on_storage_error(&error, cx);
+        }
+    }
+
+    /// Dispatches append completions to their requests or coordinators.
+    pub(super) fn complete(&mut self, done: Vec<Completion>, cx: &mut Context<'_>) {
+        for completion in done {
+            match completion.waiter {
+                Waiter::Produce(_) => self.produces.complete([completion], &self.shared.replicas, cx),
+                Waiter::Marker(slot) => {
+                    self.markers.on_written(slot, completion.outcome.map(|_| ()).map_err(|error| error.code), cx);
+                }
+                Waiter::Coordinator { log, batch } => {
+                    self.coordinators.on_append_complete(log, batch, &completion.outcome, cx)
+                }
+            }
+        }
+    }
+
+    /// Notifies fetch sessions, fetchers and the ISR check of the replicas that have changed since the last call. Must
+    /// be called before a request joins its fetch session, before the ISR is evaluated, and at the end of each step.
+    pub(super) fn propagate_replica_changes(&mut self) {
+        self.propagate_with(|fetches, log, _| fetches.on_replica_changed(log));
+    }
+
+    /// Like [`Self::propagate_replica_changes`], but does not wake an idle partition in a fetch session unless the
+    /// change affects that session. This saves work when a broker fails: the ISRs of all its partitions change, but
+    /// most sessions are unaffected.
+    fn propagate_metadata_changes(&mut self, cx: &Context<'_>) {
+        self.propagate_with(|fetches, log, replicas| fetches.recheck_idle(log, View::of(replicas, cx)));
+    }
+
+    fn propagate_with(&mut self, notify_sessions: impl Fn(&mut Fetches, LogId, &Replicas)) {
+        while let Some(log) = self.shared.replicas.pop_changed() {
+            notify_sessions(&mut self.fetches, log, &self.shared.replicas);
+            self.fetchers.on_replica_changed(log);
+            self.isr.on_replica_changed(log, &self.shared.replicas);
+            self.logs.on_replica_changed(log, &self.shared.replicas);
+        }
+        while let Some(fetch) = self.fetches.pop_idle_fetch() {
+            self.shared.replicas.record_idle_fetch(fetch);
+        }
+    }
+
+    /// Updates everything that depends on a partition's leader or leader epoch.
+    pub(super) fn on_leader_changed(&mut self, log: LogId, cx: &mut Context<'_>) {
+        if self.shared.replicas.get(log).is_some_and(Replica::is_leader) {
+            self.repairs.on_end_decided(log, true);
+        } else {
+            self.queries.fail_deletions(log, ErrorCode::NotLeaderOrFollower, cx);
+        }
+        self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
+        self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
+        self.serve_early_followers(log, cx);
+        self.follow_leader(log);
+    }
+
+    /// Starts or stops fetching a partition. A replica that waits for disk space does not fetch.
+    pub(super) fn follow_leader(&mut self, log: LogId) {
+        if self.withdrawals.is_awaiting_space(log) {
+            self.fetchers.follow(log, None);
+        } else {
+            self.fetchers.follow_leader(log, &self.shared);
+        }
+    }
+
+    /// Updates the state of the log directory in which a storage error occurred.
+    pub(super) fn on_storage_error(&mut self, error: &StorageError, cx: &mut Context<'_>) {
+        match error.kind {
+            StorageErrorKind::Full => self.log_dirs.on_unsized_write_failed(error, cx),
+            StorageErrorKind::Io | StorageErrorKind::Offline => self.on_log_dir_failed(error, cx),
+            StorageErrorKind::Corrupt => self.scrubber.examine_suspects(&self.shared, cx),
+            StorageErrorKind::Missing => {}
+        }
+    }
+
+    /// Takes every log in the failed directory offline until the node restarts, and notifies the controller. The node
+    /// exits when its last log directory fails.
+    fn on_log_dir_failed(&mut self, error: &StorageError, cx: &mut Context<'_>) {
+        if !error.log_dir.is_some_and(|log_dir| self.log_dirs.fail(log_dir)) {
+            return;
+        }
+        let affected = self.shared.replicas.iter().filter(|replica| replica.log_dir() == error.log_dir);
+        for log in affected.map(|replica| replica.log).collect::<Vec<_>>() {
+            self.with_replica(log, cx, |replica, done, cx| {
+                if !replica.is_opening() {
+                    replica.on_storage_error(error, done, &mut cx.events);
+                }
+                (Advance::default(), None)
+            });
+        }
+        if self.log_dirs.online().is_empty() {
+            cx.effects.push(Effect::Fatal(
+                "all log directories have failed; fix the storage errors logged above and restart the node".to_string(),
+            ));
+        }
+        self.maybe_send_heartbeat(cx);
+    }
+}

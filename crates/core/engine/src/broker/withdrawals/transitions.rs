@@ -1,0 +1,248 @@
+//! Moves withdrawals through the states that the parent module lists.
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::log::{DiskJob, LogDirUsage, LogId};
+
+use super::{Reason, State, Withdrawals};
+use crate::broker::channel::Purpose;
+use crate::broker::dir_assignments::DirAssignments;
+use crate::broker::fetchers::Fetchers;
+use crate::broker::logs::Logs;
+use crate::broker::repairs::Repairs;
+use crate::broker::shared::Shared;
+use crate::context::{Context, Timer};
+use crate::effect::Effect;
+use crate::event::{Cause, EventKind};
+use crate::metadata::LOST_DIRECTORY;
+use crate::replica::Replica;
+
+/// The interval for measuring free space and for retrying rejected requests and failed disk jobs.
+const CHECK_INTERVAL_MS: i64 = 5_000;
+/// A replica is restored once the disk has space for the failed write plus some headroom. The headroom is 1% of the
+/// volume's size, but at most this many bytes. Without headroom, the replica would soon have to withdraw again.
+const MAX_HEADROOM_BYTES: u64 = 64 << 20;
+
+/// The withdrawals, together with the components that a transition uses.
+pub(in crate::broker) struct WithdrawalHandle<'a> {
+    pub(in crate::broker) withdrawals: &'a mut Withdrawals,
+    pub(in crate::broker) shared: &'a mut Shared,
+    pub(in crate::broker) assignments: &'a mut DirAssignments,
+    pub(in crate::broker) fetchers: &'a mut Fetchers,
+    pub(in crate::broker) logs: &'a mut Logs,
+    pub(in crate::broker) repairs: &'a Repairs,
+}
+
+impl WithdrawalHandle<'_> {
+    /// Handles a write of `needed_bytes` that failed on a full disk. The replica leaves the ISR if the other
+    /// replicas can accept `acks=all` writes without it.
+    pub(in crate::broker) fn hand_over_full_replica(&mut self, log: LogId, needed_bytes: u64, cx: &mut Context<'_>) {
+        let isr = cx.image.partition(log).map_or(&[][..], |partition| &partition.isr);
+        let is_dispensable = |replica: &Replica| replica.is_dispensable() || replica.is_dispensable_follower(isr);
+        if !self.withdrawals.states.contains_key(&log) && self.shared.replicas.get(log).is_some_and(is_dispensable) {
+            self.enter(log, State::HandingOver { needed_bytes }, cx);
+            self.report_directory(log, cx);
+        }
+    }
+
+    /// Makes a leader with a damaged log give up its leadership, if the other replicas can accept `acks=all` writes
+    /// without it.
+    pub(in crate::broker) fn hand_over_damaged_replica(&mut self, log: LogId, cx: &mut Context<'_>) {
+        if !self.withdrawals.states.contains_key(&log)
+            && self.shared.replicas.get(log).is_some_and(Replica::is_dispensable)
+        {
+            self.enter(log, State::Repairing { is_accepted: false }, cx);
+            self.report_directory(log, cx);
+        }
+    }
+
+    /// Handles a replica that has gone offline.
+    pub(in crate::broker) fn on_replica_failed(&mut self, log: LogId, cx: &mut Context<'_>) {
+        // Replace a corrupt log only once. If the replacement is corrupt too, further attempts would only fill the disk
+        // with stray logs.
+        let is_replacement = self.withdrawals.states.remove(&log) == Some(State::Refetching);
+        if self.shared.replicas.get(log).is_some_and(Replica::is_corrupt) && !is_replacement {
+            self.enter(log, State::Corrupt { is_accepted: false }, cx);
+            self.advance(log, cx);
+        }
+    }
+
+    /// Moves a withdrawal to its next state, if the partition's current metadata allows it.
+    pub(in crate::broker) fn advance(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let Some(partition) = cx.image.partition(log) else { return };
+        let node = cx.config.node_id;
+        match self.withdrawals.states.get(&log).copied() {
+            // Restore a healthy replica that is still assigned to `LOST`. The assignment is left over from before a
+            // restart, or from a request whose response was lost.
+            None if partition.is_lost(node) && self.shared.replicas.get(log).is_some_and(Replica::is_online) => {
+                self.restore(log, cx);
+            }
+            Some(State::AwaitingSpace { .. } | State::Refetching) if partition.leader.is_none() => {
+                self.restore(log, cx);
+            }
+            Some(State::Repairing { .. })
+                if partition.leader.is_none() || !self.repairs.is_pending(log, &self.shared.replicas) =>
+            {
+                self.restore(log, cx);
+            }
+            Some(State::Corrupt { is_accepted }) => {
+                // Do not replace the corrupt log without a live in-sync replica elsewhere: it may hold the only copy of
+                // committed records.
+                if partition.leader.is_none() || partition.isr == [node] {
+                    return;
+                }
+                let is_electable = partition.isr.contains(&node) || partition.eligible_leader_replicas.contains(&node);
+                if !is_accepted || is_electable {
+                    self.report_directory(log, cx);
+                } else if partition.is_lost(node) {
+                    self.replace_log(log, cx);
+                }
+            }
+            None | Some(_) => {}
+        }
+    }
+
+    /// Called when the controller has accepted `directory` for a replica. Returns a reason if the replica must resign.
+    pub(in crate::broker) fn on_directory_accepted(
+        &mut self,
+        log: LogId,
+        directory: Uuid,
+        cx: &mut Context<'_>,
+    ) -> Option<Reason> {
+        let (next, reason) = match (*self.withdrawals.states.get(&log)?, directory == LOST_DIRECTORY) {
+            (State::HandingOver { needed_bytes }, true) => (State::AwaitingSpace { needed_bytes }, Reason::DiskFull),
+            (State::Repairing { is_accepted: false }, true) => {
+                (State::Repairing { is_accepted: true }, Reason::Damaged)
+            }
+            (State::Corrupt { is_accepted: false }, true) => (State::Corrupt { is_accepted: true }, Reason::Corrupt),
+            (State::Restoring, false) => {
+                self.withdrawals.forget(log);
+                return None;
+            }
+            _ => return None,
+        };
+        self.enter(log, next, cx);
+        Some(reason)
+    }
+
+    /// Measures free space and retries failed steps. Runs periodically while any replica is withdrawn or being
+    /// restored.
+    pub(in crate::broker) fn check(&mut self, cx: &mut Context<'_>) {
+        self.withdrawals.is_check_scheduled = false;
+        if self.shared.is_stopping() {
+            return;
+        }
+        let is_request_pending = self.shared.channel.is_in_flight(&Purpose::Directories);
+        let states: Vec<_> = self.withdrawals.states.iter().map(|(log, state)| (*log, *state)).collect();
+        for (log, state) in states {
+            self.schedule_check(cx);
+            if self.withdrawals.is_awaiting_space(log) {
+                self.fetchers.query_leader_log_start(log, &self.shared.replicas);
+            }
+            match state {
+                State::HandingOver { .. } | State::Repairing { is_accepted: false } | State::Restoring
+                    if !is_request_pending =>
+                {
+                    self.restore(log, cx)
+                }
+                State::AwaitingSpace { .. } if self.withdrawals.measurement.is_none() => {
+                    let ticket = cx.tickets.next();
+                    self.withdrawals.measurement = Some(ticket);
+                    cx.effects.push(Effect::Disk(DiskJob::DescribeLogDirs(ticket)));
+                }
+                State::Repairing { .. } | State::Corrupt { .. } => self.advance(log, cx),
+                State::HandingOver { .. }
+                | State::AwaitingSpace { .. }
+                | State::Replacing
+                | State::Refetching
+                | State::Restoring => {}
+            }
+        }
+    }
+
+    /// Restores the replicas whose log directory has free space again.
+    pub(in crate::broker) fn on_free_space_measured(&mut self, directories: &[LogDirUsage], cx: &mut Context<'_>) {
+        self.withdrawals.measurement = None;
+        let has_space = |(log, state): (&LogId, &State)| {
+            let State::AwaitingSpace { needed_bytes } = *state else { return None };
+            let id = self.shared.replicas.get(*log)?.log_dir();
+            let usage = directories.iter().find(|directory| Some(directory.id) == id);
+            // If free space cannot be measured, restore the replica and let the next write test it.
+            let space = usage.and_then(|usage| usage.total_bytes.zip(usage.usable_bytes));
+            let is_enough = |(total, usable): (u64, u64)| usable >= needed_bytes + MAX_HEADROOM_BYTES.min(total / 100);
+            space.is_none_or(is_enough).then_some(*log)
+        };
+        let logs: Vec<LogId> = self.withdrawals.states.iter().filter_map(has_space).collect();
+        for log in logs {
+            self.restore(log, cx);
+        }
+    }
+
+    /// Continues after the log that should replace a corrupt one has opened as an empty log, or has failed to.
+    pub(in crate::broker) fn on_replacement_opened(&mut self, log: LogId, is_empty: bool, cx: &mut Context<'_>) {
+        self.enter(log, if is_empty { State::Refetching } else { State::Corrupt { is_accepted: true } }, cx);
+    }
+
+    /// Restores a replacement replica once it has reached the leader's high watermark.
+    ///
+    /// The replica stays withdrawn until then, because the leader may still be tracking the corrupt log's end offset.
+    /// Based on that stale offset, the leader could add the replica to the ISR before it has caught up.
+    pub(in crate::broker) fn restore_if_caught_up(&mut self, log: LogId, high_watermark: Offset, cx: &mut Context<'_>) {
+        if self.withdrawals.states.get(&log) == Some(&State::Refetching)
+            && self.shared.replicas.get(log).is_some_and(|replica| replica.next_offset() >= high_watermark)
+        {
+            self.restore(log, cx);
+        }
+    }
+
+    /// Reports a replica's directory to the controller, if it differs from the metadata.
+    pub(in crate::broker) fn report_directory(&mut self, log: LogId, cx: &Context<'_>) {
+        self.assignments.queue(log);
+        self.send_assignments(cx);
+    }
+
+    /// Sends the queued directory assignments.
+    pub(in crate::broker) fn send_assignments(&mut self, cx: &Context<'_>) {
+        self.assignments.send(|log, replicas| self.withdrawals.assignment(log, replicas, cx), self.shared, cx);
+    }
+
+    fn replace_log(&mut self, log: LogId, cx: &mut Context<'_>) {
+        // Wait for the old log's flush, because its report is not ordered with the jobs below.
+        let replica = self.shared.replicas.get(log).filter(|replica| !replica.is_flushing());
+        let Some(replica) = replica.filter(|_| !self.shared.is_stopping()) else { return };
+        // The offline replica stays until the new log is open, so that the results of the old log's pending disk jobs
+        // do not reach the new replica.
+        self.logs.replace(replica, cx);
+        self.enter(log, State::Replacing, cx);
+    }
+
+    fn restore(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let previous = self.withdrawals.states.get(&log).copied();
+        self.enter(log, State::Restoring, cx);
+        if let Some(replica) = self.shared.replicas.get_mut(log) {
+            replica.was_withdrawn = true;
+        }
+        if let (
+            Some(State::AwaitingSpace { .. } | State::Repairing { is_accepted: true } | State::Refetching),
+            Some(replica),
+        ) = (previous, self.shared.replicas.get(log))
+        {
+            let part = replica.name.clone();
+            cx.events.report(Cause::Node, || EventKind::ReplicaRestored { part });
+            self.fetchers.follow_leader(log, self.shared);
+        }
+        self.report_directory(log, cx);
+    }
+
+    fn enter(&mut self, log: LogId, state: State, cx: &mut Context<'_>) {
+        self.withdrawals.states.insert(log, state);
+        self.schedule_check(cx);
+    }
+
+    fn schedule_check(&mut self, cx: &mut Context<'_>) {
+        if !core::mem::replace(&mut self.withdrawals.is_check_scheduled, true) {
+            cx.timers.set(cx.now.mono.plus_ms(CHECK_INTERVAL_MS), Timer::Withdrawals);
+        }
+    }
+}
