@@ -15,10 +15,10 @@ use alloc::vec::Vec;
 
 use ottla_protocol::log::LogId;
 
+use super::Fetches;
 use super::plan::View;
 use super::requester::Requester;
 use super::session::CachedPartition;
-use super::{Fetches, Stage};
 use crate::context::Context;
 use crate::replica::IdleFetch;
 
@@ -49,10 +49,7 @@ impl Fetches {
 
     fn activate_where(&mut self, log: LogId, needs_visit: impl Fn(&Requester, &CachedPartition) -> bool) {
         for (id, max_bytes) in self.sessions.activate_where(log, needs_visit) {
-            if let Some(Stage::Parked { logs, .. }) = self.pending.get_mut(&id).map(|fetch| &mut fetch.stage) {
-                logs.push(log);
-                self.waiting.entry(log).or_default().insert(id, max_bytes.into());
-            }
+            self.parked.watch(id, log, max_bytes.into());
         }
     }
 

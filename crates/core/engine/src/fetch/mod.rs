@@ -1,16 +1,15 @@
 //! Serves Fetch requests from consumers and followers (API key 1; KIP-74, KIP-98, KIP-227, KIP-320, KIP-392, KIP-595).
 //!
-//! - A new request enters `Reading` or `Parked`, or completes immediately.
-//! - A `Reading` request completes if the read returns `min_bytes` or an error, if `max_wait_ms` has elapsed, or if the
+//! - A new request starts a read, is parked, or completes immediately.
+//! - A reading request completes if the read returns `min_bytes` or an error, if `max_wait_ms` has elapsed, or if the
 //!   read was marked as final when it started.
-//! - If the read returns too little, the request becomes `Parked`, or reads again if the log has grown.
-//! - A `Parked` request wakes when enough bytes are available, `max_wait_ms` elapses, or a partition changes. It then
+//! - If the read returns too little, the request is parked, or reads again if the log has grown.
+//! - A parked request wakes when enough bytes are available, `max_wait_ms` elapses, or a partition changes. It then
 //!   does a final read, or completes immediately if there is nothing to read.
-//! - A `Parked` request is handled as a new request when this node's metadata catches up with the follower's, or the
+//! - A parked request is handled as a new request when this node's metadata catches up with the follower's, or the
 //!   log that the follower waits for has opened ([`early_followers`]).
 //!
-//! A parked request does not poll. It counts down its missing bytes as its partitions advance. A request in a session
-//! does not visit the session's [`idle`] partitions.
+//! A parked request does not poll. A request in a session does not visit the session's [`idle`] partitions.
 
 mod early_followers;
 mod followers;
@@ -37,14 +36,14 @@ use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::id_map::IdMap;
 use crate::input::{Request, RequestId};
-use crate::replica::{Advance, Replicas, Throttle};
+use crate::replica::{Advance, ParkedReads, Replicas, Throttle};
 use crate::time::Mono;
 
 pub(crate) use plan::View;
 
 use partition::{PartitionKey, PartitionRequest, Slot, TopicKey};
 use readers::{Reader, Readers};
-use request::{Fetch, Stage};
+use request::{Fetch, Read};
 use requester::Requester;
 use session_cache::{SessionCache, SessionUse};
 
@@ -58,9 +57,7 @@ pub(crate) struct Fetches {
     /// Each `Fetch` is boxed, because it is large and a `BTreeMap` moves its values on insertion and removal.
     pending: BTreeMap<RequestId, Box<Fetch>>,
     by_ticket: IdMap<Ticket, RequestId>,
-    /// The requests parked on each log, each with the unused part of its `max_bytes` for that partition. New bytes
-    /// beyond that amount do not count towards the request's `min_bytes`.
-    waiting: BTreeMap<LogId, BTreeMap<RequestId, u64>>,
+    parked: ParkedReads,
     /// The follower requests that wait for this node's metadata to catch up, or for the log to open.
     awaiting: BTreeMap<LogId, BTreeSet<RequestId>>,
     sessions: SessionCache,
@@ -74,7 +71,7 @@ impl Fetches {
         Self {
             pending: BTreeMap::new(),
             by_ticket: IdMap::default(),
-            waiting: BTreeMap::new(),
+            parked: ParkedReads::default(),
             awaiting: BTreeMap::new(),
             sessions: SessionCache::new(session_slots, seed),
             readers: Readers::default(),
@@ -112,7 +109,7 @@ impl Fetches {
             deadline: (max_wait_ms > 0).then(|| cx.now.mono.plus_ms(max_wait_ms)),
             session,
             slots: Vec::new(),
-            stage: Stage::Ready,
+            read: None,
         };
         fetch.add_partitions(partitions, cx);
         self.pending.insert(request.id, Box::new(fetch));
@@ -144,7 +141,7 @@ impl Fetches {
         let is_final = is_final || is_empty || fetch.slots.iter().any(Slot::is_urgent);
         if !reads.jobs.is_empty() {
             let ticket = cx.tickets.next();
-            fetch.stage = Stage::Reading { slots: reads.slots, is_final };
+            fetch.read = Some(Read { slots: reads.slots, is_final });
             self.by_ticket.insert(ticket, id);
             cx.effects.push(Effect::Disk(DiskJob::Read(ticket, reads.jobs, fetch.max_bytes)));
         } else if is_final || fetch.min_bytes == 0 {
@@ -164,10 +161,7 @@ impl Fetches {
     ) {
         let Some(id) = self.by_ticket.remove(&ticket) else { return };
         let Some(fetch) = self.pending.get_mut(&id) else { return };
-        let Stage::Reading { slots, is_final } = &mut fetch.stage else {
-            unreachable!("only its read ends the Reading stage")
-        };
-        let (slots, is_final) = (core::mem::take(slots), *is_final);
+        let Read { slots, is_final } = fetch.read.take().expect("a request has one read in flight per ticket");
         let mut failed = false;
         for (index, result) in slots.into_iter().zip(results) {
             let slot = &mut fetch.slots[index];
@@ -199,19 +193,17 @@ impl Fetches {
             self.try_complete(id, false, replicas, cx);
             return;
         }
-        let mut logs = Vec::with_capacity(fetch.slots.len());
+        let missing_bytes = fetch.min_bytes.saturating_sub(size_bytes);
+        self.parked.park(id, fetch.requester.fetch_isolation(), missing_bytes, fetch.slots.len());
         for slot in &mut fetch.slots {
             if let Ok(found) = &slot.lookup {
-                let credit = u64::from(slot.request.max_bytes).saturating_sub(slot.read_bytes());
-                self.waiting.entry(found.log).or_default().insert(id, credit);
-                logs.push(found.log);
+                self.parked.watch(id, found.log, u64::from(slot.request.max_bytes).saturating_sub(slot.read_bytes()));
             }
             if let Some(log) = slot.awaits {
                 self.awaiting.entry(log).or_default().insert(id);
             }
             slot.read = None;
         }
-        fetch.stage = Stage::Parked { missing_bytes: fetch.min_bytes.saturating_sub(size_bytes), logs };
         if let Some(deadline) = fetch.deadline {
             cx.timers.set(deadline, Timer::Fetch(id));
         }
@@ -219,42 +211,24 @@ impl Fetches {
 
     /// Credits newly readable bytes to the requests parked on a log, and wakes those that reach `min_bytes`.
     pub(crate) fn on_log_advanced(&mut self, log: LogId, advance: Advance, replicas: &Replicas, cx: &mut Context<'_>) {
-        if advance == Advance::default() {
-            return;
-        }
-        let Some(waiting) = self.waiting.get_mut(&log) else { return };
-        let mut ready = Vec::new();
-        for (id, credit) in waiting {
-            let fetch = self.pending.get_mut(id).expect("`unpark` removes a request from `waiting`");
-            let fetch_isolation = fetch.requester.fetch_isolation();
-            let Stage::Parked { missing_bytes, .. } = &mut fetch.stage else {
-                unreachable!("only parked requests wait")
-            };
-            let gain = advance.of(fetch_isolation).min(*credit);
-            *credit -= gain;
-            *missing_bytes = missing_bytes.saturating_sub(gain);
-            if *missing_bytes == 0 {
-                ready.push(*id);
+        if advance != Advance::default() {
+            for id in self.parked.on_log_advanced(log, advance) {
+                self.wake(id, replicas, cx);
             }
-        }
-        for id in ready {
-            self.wake(id, replicas, cx);
         }
     }
 
     /// Wakes all requests parked on a partition that changed leader, was deleted or went offline.
     pub(crate) fn on_partition_changed(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
         self.on_replica_changed(log);
-        let ids: Vec<_> = self.waiting.get(&log).into_iter().flat_map(|waiting| waiting.keys().copied()).collect();
-        for id in ids {
+        for id in self.parked.parked_on(log) {
             self.wake(id, replicas, cx);
         }
     }
 
     /// Completes a parked request with the records that are available.
     pub(crate) fn wake(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
-        if self.pending.get(&id).is_some_and(|fetch| matches!(fetch.stage, Stage::Parked { .. })) {
-            self.unpark(id, cx);
+        if self.unpark(id, cx) {
             self.try_complete(id, true, replicas, cx);
         }
     }
@@ -288,17 +262,12 @@ impl Fetches {
         }
     }
 
-    fn unpark(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        let Some(fetch) = self.pending.get_mut(&id) else { return };
-        let Stage::Parked { logs, .. } = core::mem::replace(&mut fetch.stage, Stage::Ready) else { return };
-        for log in logs {
-            if let Some(waiting) = self.waiting.get_mut(&log) {
-                waiting.remove(&id);
-                if waiting.is_empty() {
-                    self.waiting.remove(&log);
-                }
-            }
+    /// Returns whether the request was parked.
+    fn unpark(&mut self, id: RequestId, cx: &mut Context<'_>) -> bool {
+        if !self.parked.unpark(id) {
+            return false;
         }
+        let fetch = &self.pending[&id];
         for log in fetch.slots.iter().filter_map(|slot| slot.awaits) {
             if let Some(awaiting) = self.awaiting.get_mut(&log) {
                 awaiting.remove(&id);
@@ -310,6 +279,7 @@ impl Fetches {
         if let Some(deadline) = fetch.deadline {
             cx.timers.cancel(deadline, Timer::Fetch(id));
         }
+        true
     }
 
     fn finish(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {

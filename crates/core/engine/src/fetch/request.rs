@@ -3,7 +3,6 @@
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::LogId;
 
 use super::partition::{PartitionRequest, Slot};
 use super::readers::Reader;
@@ -13,22 +12,13 @@ use crate::context::Context;
 use crate::replica::Replicas;
 use crate::time::Mono;
 
+/// A read job in flight.
 #[derive(Debug)]
-pub(super) enum Stage {
-    /// The request is about to be planned.
-    Ready,
-    Reading {
-        /// The index of the slot for each read.
-        slots: Vec<usize>,
-        /// Whether to respond after this read even if it returns less than `min_bytes`.
-        is_final: bool,
-    },
-    Parked {
-        /// The bytes still needed to reach `min_bytes`.
-        missing_bytes: u64,
-        /// The logs whose growth counts towards `min_bytes`.
-        logs: Vec<LogId>,
-    },
+pub(super) struct Read {
+    /// The index of the slot for each partition of the job.
+    pub(super) slots: Vec<usize>,
+    /// Whether to respond after this read even if it returns less than `min_bytes`.
+    pub(super) is_final: bool,
 }
 
 /// A Fetch request in flight.
@@ -44,7 +34,7 @@ pub(super) struct Fetch {
     pub(super) deadline: Option<Mono>,
     pub(super) session: SessionUse,
     pub(super) slots: Vec<Slot>,
-    pub(super) stage: Stage,
+    pub(super) read: Option<Read>,
 }
 
 impl Fetch {

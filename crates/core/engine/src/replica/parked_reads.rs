@@ -1,0 +1,72 @@
+//! Requests that wait for new records. A parked request counts down its missing bytes as its logs advance.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use ottla_protocol::log::LogId;
+
+use super::{Advance, FetchIsolation};
+use crate::id_map::IdMap;
+use crate::input::RequestId;
+
+#[derive(Debug, Default)]
+pub(crate) struct ParkedReads {
+    reads: IdMap<RequestId, ParkedRead>,
+    /// The requests parked on each log, each with how many more of the log's bytes count towards its missing bytes.
+    by_log: BTreeMap<LogId, BTreeMap<RequestId, u64>>,
+}
+
+#[derive(Debug)]
+struct ParkedRead {
+    isolation: FetchIsolation,
+    missing_bytes: u64,
+    logs: Vec<LogId>,
+}
+
+impl ParkedReads {
+    /// Parks a request until `missing_bytes` have become readable in the logs that it [watches](Self::watch).
+    pub(crate) fn park(&mut self, id: RequestId, isolation: FetchIsolation, missing_bytes: u64, log_count: usize) {
+        self.reads.insert(id, ParkedRead { isolation, missing_bytes, logs: Vec::with_capacity(log_count) });
+    }
+
+    /// Counts up to `max_bytes` new bytes of `log` for a request. Does nothing unless the request is parked.
+    pub(crate) fn watch(&mut self, id: RequestId, log: LogId, max_bytes: u64) {
+        if let Some(read) = self.reads.get_mut(&id) {
+            read.logs.push(log);
+            self.by_log.entry(log).or_default().insert(id, max_bytes);
+        }
+    }
+
+    /// Credits newly readable bytes to the requests parked on a log. Returns those that miss no more bytes.
+    pub(crate) fn on_log_advanced(&mut self, log: LogId, advance: Advance) -> Vec<RequestId> {
+        let mut ready = Vec::new();
+        for (id, credit) in self.by_log.get_mut(&log).into_iter().flatten() {
+            let read = self.reads.get_mut(id).expect("`unpark` removes a request from all its logs");
+            let gain = advance.of(read.isolation).min(*credit);
+            *credit -= gain;
+            read.missing_bytes = read.missing_bytes.saturating_sub(gain);
+            if read.missing_bytes == 0 {
+                ready.push(*id);
+            }
+        }
+        ready
+    }
+
+    pub(crate) fn parked_on(&self, log: LogId) -> Vec<RequestId> {
+        self.by_log.get(&log).into_iter().flat_map(|parked| parked.keys().copied()).collect()
+    }
+
+    /// Returns whether the request was parked.
+    pub(crate) fn unpark(&mut self, id: RequestId) -> bool {
+        let Some(read) = self.reads.remove(&id) else { return false };
+        for log in read.logs {
+            if let Some(parked) = self.by_log.get_mut(&log) {
+                parked.remove(&id);
+                if parked.is_empty() {
+                    self.by_log.remove(&log);
+                }
+            }
+        }
+        true
+    }
+}
