@@ -5,6 +5,7 @@ pub mod classic;
 pub mod consumer;
 pub(crate) mod coordinator;
 pub mod embedded;
+mod epochs;
 mod history;
 pub mod offsets;
 

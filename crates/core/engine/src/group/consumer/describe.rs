@@ -43,8 +43,8 @@ impl ConsumerGroup {
         DescribedGroup {
             group_id: self.id.clone(),
             group_state: self.state().name().to_string(),
-            group_epoch: self.durable.epoch,
-            assignment_epoch: self.durable.assignment_epoch,
+            group_epoch: self.durable.epochs.group,
+            assignment_epoch: self.durable.epochs.assignment,
             assignor_name: self.assignor(cx.settings).name().to_string(),
             members: self.durable.members.iter().map(member).collect(),
             ..Default::default()

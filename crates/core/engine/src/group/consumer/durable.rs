@@ -15,16 +15,12 @@ use super::State;
 use super::member::{CurrentAssignment, Member, MemberState};
 use crate::group::STRING_OVERHEAD_BYTES;
 use crate::group::assign::Partitions;
+use crate::group::epochs::Epochs;
 
 /// The durable state. Replaying the same records always produces equal values.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct DurableState {
-    /// Whether the group has a `ConsumerGroupMetadata` record.
-    pub(super) exists: bool,
-    pub(super) epoch: i32,
-    /// The hash of the subscribed topics' metadata at this epoch.
-    pub(super) metadata_hash: i64,
-    pub(super) assignment_epoch: i32,
+    pub(super) epochs: Epochs,
     pub(super) members: BTreeMap<Arc<str>, Member>,
     /// The target assignment of each member. A member without an entry has an empty target assignment.
     pub(super) targets: BTreeMap<Arc<str>, Partitions>,
@@ -55,17 +51,8 @@ pub(super) struct DurableState {
 
 impl DurableState {
     pub(super) fn state(&self) -> State {
-        if !self.exists {
-            State::Dead
-        } else if self.members.is_empty() {
-            State::Empty
-        } else if self.epoch > self.assignment_epoch {
-            State::Assigning
-        } else if self.stable_members.get(&self.assignment_epoch) == Some(&self.members.len()) {
-            State::Stable
-        } else {
-            State::Reconciling
-        }
+        let reconciled = self.stable_members.get(&self.epochs.assignment).copied().unwrap_or(0);
+        self.epochs.state(self.members.len(), reconciled)
     }
 
     pub(super) fn is_subscribed(&self, topic: &str) -> bool {
@@ -76,16 +63,16 @@ impl DurableState {
     pub(super) fn replay(&mut self, group_id: &str, record: &GroupRecord) {
         match record {
             GroupRecord::ConsumerGroupMetadata(key, value) if key.group_id == group_id => {
-                self.exists = value.is_some();
-                self.epoch = value.as_ref().map_or(0, |value| value.epoch);
-                self.metadata_hash = value.as_ref().map_or(0, |value| value.metadata_hash);
+                self.epochs.exists = value.is_some();
+                self.epochs.group = value.as_ref().map_or(0, |value| value.epoch);
+                self.epochs.metadata_hash = value.as_ref().map_or(0, |value| value.metadata_hash);
             }
             GroupRecord::ConsumerGroupMember(key, value) if key.group_id == group_id => match value {
                 Some(value) => self.change(&key.member_id, |member| member.metadata = value.clone()),
                 None => self.remove(&key.member_id),
             },
             GroupRecord::TargetAssignment(key, value) if key.group_id == group_id => {
-                self.assignment_epoch = value.as_ref().map_or(0, |value| value.assignment_epoch);
+                self.epochs.assignment = value.as_ref().map_or(0, |value| value.assignment_epoch);
             }
             GroupRecord::TargetAssignmentMember(key, value) if key.group_id == group_id => {
                 let target = value.as_ref().map(target_from_record).filter(|target| !target.is_empty());

@@ -19,10 +19,6 @@ use super::{Caller, Change, ConsumerGroup, Context, LeaveReason, Outcome, Settin
 use crate::api::ApiError;
 use crate::group::assign::Partitions;
 
-/// After an epoch bump, members keep the shorter heartbeat interval for this long. Members often join or leave in
-/// bursts, so another bump is likely during this time.
-const REBALANCE_WINDOW_MS: i64 = 3_000;
-
 impl ConsumerGroup {
     /// Handles ConsumerGroupHeartbeat. `new_uuid` generates unique ids.
     pub fn heartbeat(
@@ -147,7 +143,7 @@ impl ConsumerGroup {
         out: &mut Outcome,
     ) {
         let Some(member) = self.durable.members.get(member_id) else { return };
-        let epoch = self.durable.assignment_epoch;
+        let epoch = self.durable.epochs.assignment;
         if member.current.is_reconciled_to(epoch) && !has_resubscribed {
             return;
         }
@@ -172,8 +168,8 @@ impl ConsumerGroup {
     /// Returns the interval until the member's next heartbeat. It is shorter during a rebalance, because each heartbeat
     /// advances reconciliation by one step.
     fn heartbeat_interval_ms(&self, current: &CurrentAssignment, cx: &Context<'_>) -> i32 {
-        let is_stable = current.is_reconciled_to(self.durable.epoch)
-            && self.epoch_at.is_none_or(|at| cx.now.mono >= at.plus_ms(REBALANCE_WINDOW_MS));
+        let is_stable =
+            current.is_reconciled_to(self.durable.epochs.group) && !self.schedule.was_bumped_recently(cx.now.mono);
         let Settings { heartbeat_interval_ms, rebalance_heartbeat_interval_ms, .. } = *cx.settings;
         if is_stable { heartbeat_interval_ms } else { heartbeat_interval_ms.min(rebalance_heartbeat_interval_ms) }
     }

@@ -78,12 +78,10 @@ impl ConsumerGroup {
         self.update_patterns(cx, out);
         self.bump_epoch(trigger, cx, out);
         if self.is_empty() {
-            // There is nothing to assign, so the assignment epoch catches up with the group epoch. Clearing
-            // `assigned_at` lets the next member get its assignment without waiting for the assignment interval.
-            self.write_assignment_epoch(self.durable.epoch, Timestamp::new(0), out);
-            self.assigned_at = None;
-            self.trigger = None;
-            out.changes.push(Change::Emptied { epoch: self.durable.epoch });
+            // There is nothing to assign, so the assignment epoch catches up with the group epoch.
+            self.write_assignment_epoch(self.durable.epochs.group, Timestamp::new(0), out);
+            self.schedule.on_emptied();
+            out.changes.push(Change::Emptied { epoch: self.durable.epochs.group });
         }
     }
 }

@@ -1,16 +1,9 @@
 //! The consumer group protocol, in which the coordinator assigns the partitions and each member reconciles
 //! independently (KIP-848).
 //!
-//! Any change that can affect the assignment bumps the group epoch, and the coordinator computes a target assignment
-//! for the new epoch. Each member then reconciles over its next heartbeats: it revokes partitions, advances its epoch,
-//! and receives new partitions as other members release them.
-//!
-//! | group state | condition |
-//! |---|---|
-//! | `Empty` | the group has no members |
-//! | `Assigning` | the group epoch is ahead of the assignment epoch |
-//! | `Reconciling` | at least one member is not `Stable` at the assignment epoch |
-//! | `Stable` | all members are `Stable` at the assignment epoch |
+//! The group's [epochs](super::epochs) determine when a target assignment is computed. Each member then reconciles over
+//! its next heartbeats: it revokes partitions, advances its epoch, and receives new partitions as other members release
+//! them.
 //!
 //! A member moves between states as follows:
 //!
@@ -58,42 +51,16 @@ use crate::deadlines::Deadlines;
 pub use crate::event::consumer_group::{Change, LeaveReason, Trigger};
 use crate::input::RequestId;
 use crate::metadata::image::{Broker, Topics};
-use crate::time::{Mono, Now};
+use crate::time::Now;
 
 pub use super::classic::Caller;
+use super::epochs::AssignmentSchedule;
+pub use super::epochs::State;
 use durable::DurableState;
 use member::Member;
 use patterns::Resolution;
+pub(crate) use records::is_consumer_record;
 use timers::Timer;
-
-/// The state of a group.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum State {
-    /// The group has no members, but may still have committed offsets.
-    Empty,
-    /// A new target assignment has to be computed.
-    Assigning,
-    /// At least one member has not reached its target assignment.
-    Reconciling,
-    /// Every member has its target assignment.
-    Stable,
-    /// The group has no records: it was deleted or never created.
-    Dead,
-}
-
-impl State {
-    /// Returns the state's name in ConsumerGroupDescribe and ListGroups.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Empty => "Empty",
-            Self::Assigning => "Assigning",
-            Self::Reconciling => "Reconciling",
-            Self::Stable => "Stable",
-            Self::Dead => "Dead",
-        }
-    }
-}
 
 /// The topics that a regular expression subscription may match.
 #[derive(Debug, Clone, Copy)]
@@ -155,12 +122,7 @@ pub struct ConsumerGroup {
     /// The [`Context::version`] at which the subscribed topics were last checked for changes.
     seen_version: Option<u64>,
     patterns: Resolution,
-    /// When this coordinator last computed an assignment.
-    assigned_at: Option<Mono>,
-    /// When this coordinator last bumped the epoch.
-    epoch_at: Option<Mono>,
-    /// The cause of the first epoch bump since the last assignment.
-    trigger: Option<Trigger>,
+    schedule: AssignmentSchedule,
 }
 
 impl ConsumerGroup {
@@ -173,9 +135,7 @@ impl ConsumerGroup {
             timers: Deadlines::default(),
             seen_version: None,
             patterns: Resolution::default(),
-            assigned_at: None,
-            epoch_at: None,
-            trigger: None,
+            schedule: AssignmentSchedule::default(),
         }
     }
 
@@ -203,7 +163,7 @@ impl ConsumerGroup {
     /// Returns the group epoch, which is 0 before the group is created.
     #[must_use]
     pub const fn epoch(&self) -> i32 {
-        self.durable.epoch
+        self.durable.epochs.group
     }
 
     /// Returns the number of members.
@@ -246,7 +206,7 @@ impl ConsumerGroup {
     /// Returns whether the group has no records, because it was deleted or no member has joined yet.
     #[must_use]
     pub const fn is_dead(&self) -> bool {
-        !self.durable.exists
+        !self.durable.epochs.exists
     }
 
     /// Returns whether any replayed record is still in effect. During replay this can be true for a dead group, because
@@ -270,7 +230,7 @@ impl ConsumerGroup {
 
     /// Returns the epoch of the assignment if the group is stable.
     fn stable_epoch(&self) -> Option<i32> {
-        (self.state() == State::Stable).then_some(self.durable.assignment_epoch)
+        (self.state() == State::Stable).then_some(self.durable.epochs.assignment)
     }
 
     /// Reports `Change::Stable` if this step completed a rebalance, even if the rebalance began in the same step.

@@ -15,7 +15,7 @@ impl ConsumerGroup {
     /// now, or if they affected it before the change. The second case shows up as a changed metadata hash, because the
     /// hash includes racks only while they affect the assignment.
     pub(super) fn is_rack_aware(&self, cx: &Context<'_>) -> bool {
-        !self.racks(&self.subscribed(cx), cx).is_empty() || self.metadata_hash(cx) != self.durable.metadata_hash
+        !self.racks(&self.subscribed(cx), cx).is_empty() || self.metadata_hash(cx) != self.durable.epochs.metadata_hash
     }
 
     /// For each partition of `topics`, returns the relevant racks that host one of its replicas. A rack is relevant if

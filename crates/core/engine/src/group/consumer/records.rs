@@ -18,6 +18,19 @@ use super::member::CurrentAssignment;
 use super::{ConsumerGroup, Outcome};
 use crate::group::assign::Partitions;
 
+/// Returns whether a record is part of a consumer group's state.
+pub(crate) const fn is_consumer_record(record: &GroupRecord) -> bool {
+    matches!(
+        record,
+        GroupRecord::ConsumerGroupMetadata(..)
+            | GroupRecord::ConsumerGroupMember(..)
+            | GroupRecord::TargetAssignment(..)
+            | GroupRecord::TargetAssignmentMember(..)
+            | GroupRecord::CurrentAssignment(..)
+            | GroupRecord::RegularExpression(..)
+    )
+}
+
 impl ConsumerGroup {
     pub(super) fn write_epoch(&mut self, epoch: i32, metadata_hash: i64, out: &mut Outcome) {
         let key = ConsumerGroupMetadataKey { group_id: self.id.clone(), ..Default::default() };

@@ -9,6 +9,7 @@ use ottla_protocol::ids::TopicId;
 use super::member::Member;
 use super::{Assignor, Change, ConsumerGroup, Context, Outcome, Settings, Trigger};
 use crate::group::assign::{self, Partitions, Subscriber};
+use crate::group::epochs;
 use crate::metadata::image::Topic;
 
 impl ConsumerGroup {
@@ -28,19 +29,18 @@ impl ConsumerGroup {
         }
         let metadata_hash = self.metadata_hash(cx);
         self.seen_version = Some(cx.version);
-        let has_changed = metadata_hash != self.durable.metadata_hash;
+        let has_changed = metadata_hash != self.durable.epochs.metadata_hash;
         if let Some(trigger) = trigger.or(has_changed.then_some(Trigger::TopicsChanged)) {
-            let epoch = self.durable.epoch.saturating_add(1);
+            let epoch = self.durable.epochs.group.saturating_add(1);
             self.write_epoch(epoch, metadata_hash, out);
-            self.epoch_at = Some(cx.now.mono);
-            self.trigger.get_or_insert(trigger);
+            self.schedule.on_epoch_bumped(trigger, cx.now.mono);
             out.changes.push(Change::EpochBumped { epoch, trigger });
         }
     }
 
     /// Creates the group by writing its `ConsumerGroupMetadata` record, with epoch 1 as in Kafka.
     pub(super) fn create(&mut self, out: &mut Outcome) {
-        self.trigger = Some(Trigger::MemberJoined);
+        self.schedule.on_created();
         self.write_epoch(1, 0, out);
     }
 
@@ -48,20 +48,11 @@ impl ConsumerGroup {
         self.maybe_bump_epoch(Some(trigger), cx, out);
     }
 
-    /// Returns the default minimum interval between assignments. Computing an assignment takes a few microseconds per
-    /// member, so the interval grows with the group size. A small group gets its assignment almost immediately. In a
-    /// large group, one assignment covers many joins.
-    fn default_assignment_interval_ms(&self) -> i64 {
-        i64::try_from(self.len()).unwrap_or(i64::MAX).saturating_add(10) / 10
-    }
-
     /// Computes the target assignment for the group epoch, unless that assignment already exists or the assignment
     /// interval has not elapsed.
     pub(super) fn maybe_update_target_assignment(&mut self, cx: &Context<'_>, out: &mut Outcome) {
-        let interval_ms =
-            cx.settings.assignment_interval_ms.map_or_else(|| self.default_assignment_interval_ms(), i64::from);
-        let is_too_soon = self.assigned_at.is_some_and(|at| cx.now.mono < at.plus_ms(interval_ms));
-        if self.durable.epoch <= self.durable.assignment_epoch || is_too_soon {
+        let is_due = self.schedule.is_due(cx.settings.assignment_interval_ms, self.len(), cx.now.mono);
+        if !self.durable.epochs.is_assigning() || !is_due {
             return;
         }
         let subscribers = self.subscribers(cx);
@@ -81,11 +72,10 @@ impl ConsumerGroup {
                 self.write_target(&member.member_id, Some(target), out);
             }
         }
-        self.write_assignment_epoch(self.durable.epoch, cx.now.wall, out);
-        self.assigned_at = Some(cx.now.mono);
+        self.write_assignment_epoch(self.durable.epochs.group, cx.now.wall, out);
         out.changes.push(Change::Assigned {
-            epoch: self.durable.epoch,
-            trigger: self.trigger.take().unwrap_or(Trigger::Loaded),
+            epoch: self.durable.epochs.group,
+            trigger: self.schedule.on_assigned(cx.now.mono),
             moved,
             members: subscribers.len(),
         });
@@ -130,33 +120,9 @@ impl ConsumerGroup {
         names.into_iter().filter_map(|name| cx.topics.by_name(name)).collect()
     }
 
-    /// Hashes the metadata that the assignment depends on: the subscribed topics, their partition counts, and any
-    /// relevant racks.
-    ///
-    /// Kafka uses a different hash, so a group loaded from a log written by Kafka is reassigned once.
     pub(super) fn metadata_hash(&self, cx: &Context<'_>) -> i64 {
         let topics = self.subscribed(cx);
-        if topics.is_empty() {
-            return 0;
-        }
-        let racks = self.racks(&topics, cx);
-        // The bytes 0 and 255 serve as separators, since they do not occur in rack names.
-        let racks = racks
-            .values()
-            .flatten()
-            .flat_map(|racks| racks.iter().flat_map(|rack| rack.bytes().chain([0])).chain([u8::MAX]));
-        let bytes = topics.iter().flat_map(|topic| {
-            topic
-                .id
-                .to_bytes()
-                .into_iter()
-                .chain(u64::try_from(topic.partitions.len()).unwrap_or(u64::MAX).to_le_bytes())
-        });
-        // FNV-1a.
-        let hash = bytes.chain(racks).fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
-            (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
-        });
-        hash.cast_signed()
+        epochs::metadata_hash(&topics, &self.racks(&topics, cx))
     }
 }
 

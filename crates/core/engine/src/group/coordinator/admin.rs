@@ -2,15 +2,13 @@
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
-use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::describe_groups_response::DescribedGroup;
 use ottla_protocol::messages::list_groups_response::ListedGroup;
 use ottla_protocol::messages::{
-    DeleteGroupsRequest, DescribeGroupsRequest, DescribeGroupsResponse, GroupMetadataKey, ListGroupsRequest,
-    ListGroupsResponse,
+    DeleteGroupsRequest, DescribeGroupsRequest, DescribeGroupsResponse, ListGroupsRequest, ListGroupsResponse,
 };
 
 use super::completion::Completion;
@@ -21,7 +19,6 @@ use crate::api::{Api as _, truncate_message};
 use crate::context::Context;
 use crate::event::Cause;
 use crate::group::classic::State;
-use crate::group::consumer;
 use crate::input::{Request, RequestId};
 
 /// The value of `authorized_operations` when the client did not request it.
@@ -30,24 +27,6 @@ pub(super) const AUTHORIZED_OPERATIONS_OMITTED: i32 = i32::MIN;
 pub(super) const ALL_OPERATIONS: i32 = 0b1101_0100_1000;
 /// The first DescribeGroups version that returns an error for an unknown group (KIP-1043).
 const FIRST_VERSION_WITH_NOT_FOUND: i16 = 6;
-
-impl Group {
-    /// Returns the tombstones that delete an empty group. Tombstones for its offsets are not included. A consumer group
-    /// applies its tombstones immediately, but a classic group is unchanged until its tombstone is committed.
-    pub(super) fn delete(&mut self, id: &str) -> Vec<GroupRecord> {
-        match &mut self.members {
-            Members::Classic(_) => {
-                let key = GroupMetadataKey { group: id.to_string(), ..Default::default() };
-                [GroupRecord::GroupMetadata(key, None)].into()
-            }
-            Members::Consumer(group) => {
-                let mut out = consumer::Outcome::default();
-                group.delete(&mut out);
-                out.records
-            }
-        }
-    }
-}
 
 impl GroupCoordinator {
     pub(super) fn describe_groups(&mut self, request: &Request, body: &DescribeGroupsRequest, cx: &mut Context<'_>) {
@@ -102,9 +81,9 @@ impl GroupCoordinator {
 }
 
 fn describe(id: &str, group: Option<&Group>, version: i16) -> DescribedGroup {
-    let message = match group.and_then(Group::existing_members) {
-        Some(Members::Classic(group)) => return group.describe(),
-        Some(Members::Consumer(_)) => format!("Group {id} is not a classic group."),
+    let message = match group.and_then(Group::existing_members).map(Members::classic) {
+        Some(Some(group)) => return group.describe(),
+        Some(None) => format!("Group {id} is not a classic group."),
         None => format!("Group {id} not found."),
     };
     let has_error = version >= FIRST_VERSION_WITH_NOT_FOUND;
@@ -141,7 +120,7 @@ impl Groups<'_> {
                 }
             }
         }
-        records.extend(group.delete(id));
+        records.extend(group.members.delete(id));
         let completion = Completion::DeleteGroup(request, index, ErrorCode::None);
         self.write(id, records, Some(completion), Cause::Request(request), cx);
         Ok(())

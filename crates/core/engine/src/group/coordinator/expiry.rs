@@ -6,13 +6,10 @@ use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Timestamp, TopicId};
 
 use super::group::Group;
-use super::members::Members;
 use super::shard::Timer;
 use super::{GroupCoordinator, Groups};
 use crate::context::Context;
 use crate::event::Cause;
-use crate::group::classic::State;
-use crate::group::offsets::Retention;
 
 impl GroupCoordinator {
     /// Removes the committed offsets of a deleted topic.
@@ -79,19 +76,11 @@ fn expired(id: &str, group: &mut Group, retention_ms: i64, now: Timestamp) -> Ve
     if group.pending_commits > 0 || group.offsets.has_open_transaction() {
         return Vec::new();
     }
-    let retention = match &group.members {
-        Members::Classic(classic) => match classic.state() {
-            State::Empty if classic.protocol_type().is_some() => Retention::SinceEmpty(classic.state_since()),
-            State::Empty => Retention::SinceCommit,
-            State::Stable if classic.subscribed_topics().is_some() => Retention::SinceCommit,
-            State::Stable | State::PreparingRebalance | State::CompletingRebalance | State::Dead => Retention::Forever,
-        },
-        Members::Consumer(_) => Retention::SinceCommit,
-    };
+    let retention = group.members.retention();
     let mut records = group.offsets.expired(id, retention, retention_ms, now, group.members.subscription_filter());
     let committed = group.offsets.iter().map(|(_, partitions)| partitions.len()).sum::<usize>();
     if group.members.is_empty() && records.len() == committed && group.members.generation() > 0 {
-        records.extend(group.delete(id));
+        records.extend(group.members.delete(id));
     }
     records
 }

@@ -41,7 +41,7 @@ impl Group {
 
     /// Returns the members, or `None` for a deleted group that is kept only until its tombstones are committed.
     pub(super) fn existing_members(&self) -> Option<&Members> {
-        Some(&self.members).filter(|members| !matches!(members, Members::Consumer(group) if group.is_dead()))
+        Some(&self.members).filter(|members| !members.is_dead())
     }
 
     /// Returns how ListGroups shows the group, or `None` if its creation is not committed yet.

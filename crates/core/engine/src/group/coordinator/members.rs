@@ -1,18 +1,24 @@
-//! A common interface to the members of classic and consumer groups.
+//! A common interface to the members of classic and consumer groups. Only the handlers of one group protocol need to
+//! distinguish the types.
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
-use ottla_protocol::ids::PartitionId;
-use ottla_protocol::messages::GroupMetadataValue;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::messages::{GroupMetadataKey, GroupMetadataValue, OffsetCommitRequest};
 
 use crate::context::Context;
 use crate::group::classic::{self, ClassicGroup};
 use crate::group::consumer::{self, ConsumerGroup, Settings};
 use crate::group::history::Owners;
+use crate::group::offsets::Retention;
+use crate::metadata::Image;
 use crate::metadata::image::{ConfigResource, ResourceType};
 use crate::time::{Mono, Now};
 
@@ -37,6 +43,19 @@ impl Members {
     /// Creates an empty classic group, which is how every group starts.
     pub(super) fn empty(id: &str, now: Now) -> Self {
         Self::Classic(Box::new(ClassicGroup::new(id.to_string(), now)))
+    }
+
+    pub(super) fn classic(&self) -> Option<&ClassicGroup> {
+        if let Self::Classic(group) = self { Some(group) } else { None }
+    }
+
+    pub(super) fn classic_mut(&mut self) -> Option<&mut ClassicGroup> {
+        if let Self::Classic(group) = self { Some(group) } else { None }
+    }
+
+    /// Returns whether the group is deleted, and is kept only until its tombstones are committed.
+    pub(super) fn is_dead(&self) -> bool {
+        matches!(self, Self::Consumer(group) if group.is_dead())
     }
 
     pub(super) fn listing(&self) -> Listing {
@@ -109,6 +128,74 @@ impl Members {
         }
     }
 
+    /// Returns when the group's offsets expire.
+    pub(super) fn retention(&self) -> Retention {
+        match self {
+            Self::Classic(group) => match group.state() {
+                classic::State::Empty if group.protocol_type().is_some() => Retention::SinceEmpty(group.state_since()),
+                classic::State::Empty => Retention::SinceCommit,
+                classic::State::Stable if group.subscribed_topics().is_some() => Retention::SinceCommit,
+                classic::State::Stable
+                | classic::State::PreparingRebalance
+                | classic::State::CompletingRebalance
+                | classic::State::Dead => Retention::Forever,
+            },
+            Self::Consumer(_) => Retention::SinceCommit,
+        }
+    }
+
+    /// Checks that the sender of an OffsetCommit may commit.
+    pub(super) fn check_commit(
+        &mut self,
+        version: i16,
+        body: &OffsetCommitRequest,
+        cx: &Context<'_>,
+    ) -> Result<(), ErrorCode> {
+        let (member_id, epoch) = (&body.member_id, body.generation_id_or_member_epoch);
+        match self {
+            Self::Classic(group) => group.check_commit(member_id, body.group_instance_id.as_deref(), epoch, cx.now),
+            Self::Consumer(group) => group.check_commit(version, member_id, epoch, partitions_of(body, cx.image)),
+        }
+    }
+
+    /// Like [`Self::check_commit`], for a TxnOffsetCommit that was converted to `body`.
+    pub(super) fn check_transactional_commit(
+        &self,
+        version: i16,
+        body: &OffsetCommitRequest,
+        cx: &Context<'_>,
+    ) -> Result<(), ErrorCode> {
+        let (member_id, epoch) = (&body.member_id, body.generation_id_or_member_epoch);
+        match self {
+            Self::Classic(it) => it.check_transactional_commit(member_id, body.group_instance_id.as_deref(), epoch),
+            Self::Consumer(it) => it.check_commit(version, member_id, epoch, partitions_of(body, cx.image)),
+        }
+    }
+
+    /// Checks that the sender of an OffsetFetch may read the offsets.
+    pub(super) fn check_fetch(&self, member_id: Option<&str>, member_epoch: i32) -> Result<(), ErrorCode> {
+        match self {
+            Self::Classic(_) => Ok(()),
+            Self::Consumer(group) => group.check_fetch(member_id, member_epoch),
+        }
+    }
+
+    /// Returns the tombstones that delete an empty group. Tombstones for its offsets are not included. A consumer group
+    /// applies its tombstones immediately, but a classic group is unchanged until its tombstone is committed.
+    pub(super) fn delete(&mut self, id: &str) -> Vec<GroupRecord> {
+        match self {
+            Self::Classic(_) => {
+                let key = GroupMetadataKey { group: id.to_string(), ..Default::default() };
+                [GroupRecord::GroupMetadata(key, None)].into()
+            }
+            Self::Consumer(group) => {
+                let mut out = consumer::Outcome::default();
+                group.delete(&mut out);
+                out.records
+            }
+        }
+    }
+
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         match self {
             Self::Classic(group) => group.next_deadline(),
@@ -133,6 +220,17 @@ impl Members {
         }
         owners
     }
+}
+
+/// Returns the partitions of a commit, by topic id.
+fn partitions_of<'a>(
+    body: &'a OffsetCommitRequest,
+    image: &'a Image,
+) -> impl Iterator<Item = (TopicId, PartitionId)> + 'a {
+    body.topics.iter().flat_map(|topic| {
+        let known = image.topics.by_name(&topic.name).map_or(topic.topic_id, |known| known.id);
+        topic.partitions.iter().map(move |it| (known, PartitionId::new(it.partition_index)))
+    })
 }
 
 /// Returns a consumer group's effective settings. Group overrides are clamped to the broker's current bounds.

@@ -38,7 +38,6 @@ use crate::random::Random;
 use crate::replica::{MarkerSlot, Replicas};
 use crate::verifier::Verifier;
 
-use members::Members;
 use memory::MemoryBudget;
 use reads::DeferredRead;
 use shard::GroupShard;
@@ -137,7 +136,7 @@ impl GroupCoordinator {
         let Some(id) = self.shared.parked.remove(&request) else { return };
         // Ignore the error: a shard that is no longer active has no parked requests.
         let _ = self.execute(&id, cx, |groups, cx| {
-            if let Some(Members::Classic(group)) = groups.state.groups.get_mut(&id).map(|group| &mut group.members) {
+            if let Some(group) = groups.state.classic_mut(&id) {
                 group.cancel_request(request, cx.now);
             }
             groups.reschedule(&id);

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::{
@@ -13,8 +13,6 @@ use ottla_protocol::messages::{
 };
 
 use super::completion::Completion;
-use super::group::Group;
-use super::members::Members;
 use super::reads::Visibility;
 use super::{GroupCoordinator, Groups};
 use crate::context::Context;
@@ -53,9 +51,7 @@ impl GroupCoordinator {
         image: &Image,
     ) -> Result<Option<&Offsets>, ErrorCode> {
         let Some(group) = self.group(&requested.group_id, visibility, image)? else { return Ok(None) };
-        if let Members::Consumer(consumer) = &group.members {
-            consumer.check_fetch(requested.member_id.as_deref(), requested.member_epoch)?;
-        }
+        group.members.check_fetch(requested.member_id.as_deref(), requested.member_epoch)?;
         Ok(Some(&group.offsets))
     }
 }
@@ -81,30 +77,13 @@ impl Groups<'_> {
     }
 
     fn check_commit(&mut self, version: i16, body: &OffsetCommitRequest, cx: &Context<'_>) -> Result<(), ErrorCode> {
-        let generation = body.generation_id_or_member_epoch;
         match self.state.groups.get_mut(body.group_id.as_str()) {
-            Some(Group { members: Members::Classic(group), .. }) => {
-                group.check_commit(&body.member_id, body.group_instance_id.as_deref(), generation, cx.now)
-            }
-            Some(Group { members: Members::Consumer(group), .. }) => {
-                group.check_commit(version, &body.member_id, generation, partitions_of(body, cx.image))
-            }
-            None if generation < 0 => Ok(()),
+            Some(group) => group.members.check_commit(version, body, cx),
+            None if body.generation_id_or_member_epoch < 0 => Ok(()),
             None if version >= FIRST_VERSION_WITH_EPOCHS => Err(ErrorCode::GroupIdNotFound),
             None => Err(ErrorCode::IllegalGeneration),
         }
     }
-}
-
-/// Returns the partitions of a commit, by topic id.
-pub(super) fn partitions_of<'a>(
-    body: &'a OffsetCommitRequest,
-    image: &'a Image,
-) -> impl Iterator<Item = (TopicId, PartitionId)> + 'a {
-    body.topics.iter().flat_map(|topic| {
-        let known = image.topics.by_name(&topic.name).map_or(topic.topic_id, |known| known.id);
-        topic.partitions.iter().map(move |it| (known, PartitionId::new(it.partition_index)))
-    })
 }
 
 /// Handles OffsetDelete.

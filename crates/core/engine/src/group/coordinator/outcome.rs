@@ -12,6 +12,7 @@ use ottla_protocol::messages::GroupMetadataKey;
 use super::Groups;
 use super::completion::Completion;
 use super::group::Group;
+use super::members::{Members, group_context, settings};
 use super::shard::Timer;
 use crate::context::Context;
 use crate::event::{Cause, EventKind, GroupChange, epoch_trigger, trigger_name};
@@ -21,6 +22,23 @@ use crate::group::history::Owners;
 use crate::time::Now;
 
 impl Groups<'_> {
+    /// Runs a group's expired timers.
+    pub(super) fn tick_group(&mut self, id: &Arc<str>, cx: &mut Context<'_>) {
+        match self.state.groups.get_mut(id).map(|group| &mut group.members) {
+            Some(Members::Classic(group)) => {
+                let mut out = Outcome::default();
+                group.tick(cx.now, &mut out);
+                self.apply_outcome(id, out, Cause::Timer, cx);
+            }
+            Some(Members::Consumer(group)) => {
+                let mut out = consumer::Outcome::default();
+                group.tick(&group_context(cx, &settings(cx, id)), &mut out);
+                self.apply_consumer_outcome(id, out, Cause::Timer, cx);
+            }
+            None => {}
+        }
+    }
+
     /// Sends the responses, queues the records and reports the events in a classic group's `Outcome`.
     pub(super) fn apply_outcome(&mut self, id: &Arc<str>, out: Outcome, cause: Cause, cx: &mut Context<'_>) {
         for (request, body) in out.replies {

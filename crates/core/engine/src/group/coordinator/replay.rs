@@ -12,13 +12,13 @@ use ottla_protocol::records::TransactionResult;
 
 use super::Groups;
 use super::group::Group;
-use super::members::Members;
+use super::members::ReplayedMembers;
 use super::shard::GroupShard;
 use crate::context::Context;
 use crate::coordinator::LogEntry;
 use crate::event::{Cause, EventKind, PartitionName};
 use crate::group::classic::Outcome;
-use crate::group::consumer::ConsumerGroup;
+use crate::group::consumer::{ConsumerGroup, is_consumer_record};
 use crate::time::Now;
 
 impl GroupShard {
@@ -44,7 +44,17 @@ impl GroupShard {
             LogEntry::Record { record: GroupRecord::StreamsGroupMetadata(key, value), .. } => {
                 self.replay_unsupported(key.group_id, value);
             }
-            LogEntry::Record { record, .. } => self.replay_members(record),
+            LogEntry::Record { record: GroupRecord::GroupMetadata(key, value), .. } => {
+                self.replay_members(key.group, |members| members.classic = value);
+            }
+            LogEntry::Record { record, .. } if is_consumer_record(&record) => {
+                let new = || Box::new(ConsumerGroup::new(record.group().to_string()));
+                self.replay_members(record.group().to_string(), |it| {
+                    it.consumer.get_or_insert_with(new).replay(&record)
+                });
+            }
+            // The remaining record types are obsolete.
+            LogEntry::Record { .. } => {}
         }
     }
 
@@ -55,14 +65,9 @@ impl GroupShard {
         };
     }
 
-    fn replay_members(&mut self, record: GroupRecord) {
-        let id = record.group().to_string();
+    fn replay_members(&mut self, id: String, apply: impl FnOnce(&mut ReplayedMembers)) {
         let mut members = self.replayed.remove(&id).unwrap_or_default();
-        if let GroupRecord::GroupMetadata(_, value) = record {
-            members.classic = value;
-        } else {
-            members.consumer.get_or_insert_with(|| Box::new(ConsumerGroup::new(id.clone()))).replay(&record);
-        }
+        apply(&mut members);
         if !members.is_empty() {
             self.replayed.insert(id, members);
         }
@@ -127,7 +132,7 @@ impl Groups<'_> {
         }
         for id in self.state.groups.keys().cloned().collect::<Vec<_>>() {
             let mut out = Outcome::default();
-            if let Some(Members::Classic(group)) = self.state.groups.get_mut(&id).map(|group| &mut group.members) {
+            if let Some(group) = self.state.classic_mut(&id) {
                 group.on_loaded(&cx.config.groups.classic, cx.now, &mut out);
             }
             self.apply_outcome(&id, out, Cause::Node, cx);

@@ -12,13 +12,13 @@ use ottla_protocol::wire::EncodeError;
 
 use super::completion::Completion;
 use super::group::Group;
-use super::members::{Members, ReplayedMembers, group_context, settings};
+use super::members::ReplayedMembers;
 use super::{GroupCoordinator, Groups, Shared};
 use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::coordinator::{LogEntry, Record, Shard, WriteOptions};
 use crate::event::Cause;
-use crate::group::{classic, consumer};
+use crate::group::classic::{self, ClassicGroup};
 use crate::metadata::OFFSETS_TOPIC;
 use crate::time::Now;
 
@@ -49,6 +49,11 @@ impl GroupShard {
         let id = self.groups.get_key_value(id).map_or_else(|| id.into(), |(id, _)| id.clone());
         let group = self.groups.entry(id.clone()).or_insert_with(|| Group::new(&id, now));
         (id, group)
+    }
+
+    /// Returns a group's members if it is a classic group.
+    pub(super) fn classic_mut(&mut self, id: &str) -> Option<&mut ClassicGroup> {
+        self.groups.get_mut(id)?.members.classic_mut()
     }
 }
 
@@ -91,19 +96,9 @@ impl Shard for GroupShard {
     }
 
     fn on_timer(groups: &mut Groups<'_>, timer: Timer, cx: &mut Context<'_>) {
-        let Timer::Group(id) = timer else { return groups.expire_offsets(cx) };
-        match groups.state.groups.get_mut(&id).map(|group| &mut group.members) {
-            Some(Members::Classic(group)) => {
-                let mut out = classic::Outcome::default();
-                group.tick(cx.now, &mut out);
-                groups.apply_outcome(&id, out, Cause::Timer, cx);
-            }
-            Some(Members::Consumer(group)) => {
-                let mut out = consumer::Outcome::default();
-                group.tick(&group_context(cx, &settings(cx, &id)), &mut out);
-                groups.apply_consumer_outcome(&id, out, Cause::Timer, cx);
-            }
-            None => {}
+        match timer {
+            Timer::Group(id) => groups.tick_group(&id, cx),
+            Timer::ExpireOffsets => groups.expire_offsets(cx),
         }
     }
 
@@ -111,7 +106,7 @@ impl Shard for GroupShard {
         let mut out = classic::Outcome::default();
         for mut group in core::mem::take(groups.state).groups.into_values() {
             groups.shared.memory.update(&mut group.held_bytes, 0);
-            if let Members::Classic(group) = &mut group.members {
+            if let Some(group) = group.members.classic_mut() {
                 group.unload(ErrorCode::NotCoordinator, &mut out);
             }
         }

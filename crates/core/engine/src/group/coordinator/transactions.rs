@@ -15,8 +15,6 @@ use ottla_protocol::messages::{
 };
 
 use super::completion::Completion;
-use super::members::Members;
-use super::offsets::partitions_of;
 use super::{GroupCoordinator, Groups, check_group_id};
 use crate::api::{Api as _, txn_offset_commit_error};
 use crate::context::Context;
@@ -167,14 +165,10 @@ impl Groups<'_> {
         commit_version: i16,
         cx: &Context<'_>,
     ) -> Result<(), ErrorCode> {
-        let (member_id, instance_id) = (&commit.member_id, commit.group_instance_id.as_deref());
         let generation = commit.generation_id_or_member_epoch;
-        match self.state.groups.get(commit.group_id.as_str()).map(|group| &group.members) {
-            _ if generation < 0 && member_id.is_empty() && instance_id.is_none() => Ok(()),
-            Some(Members::Classic(group)) => group.check_transactional_commit(member_id, instance_id, generation),
-            Some(Members::Consumer(group)) => {
-                group.check_commit(commit_version, member_id, generation, partitions_of(commit, cx.image))
-            }
+        match self.state.groups.get(commit.group_id.as_str()) {
+            _ if generation < 0 && commit.member_id.is_empty() && commit.group_instance_id.is_none() => Ok(()),
+            Some(group) => group.members.check_transactional_commit(commit_version, commit, cx),
             None if generation < 0 => Ok(()),
             None => Err(ErrorCode::GroupIdNotFound),
         }

@@ -18,17 +18,17 @@ use crate::context::Context;
 use crate::coordinator::{LogEntry, Write};
 use crate::event::{Cause, EventKind, PartitionName};
 use crate::group::classic::Outcome;
+use crate::group::consumer::is_consumer_record;
 use crate::group::offsets;
 
 impl Group {
     /// Returns the group's counter of pending records of the same kind as `record`. Returns `None` for a classic
     /// group's metadata record, because a classic group tracks its own writes.
-    #[expect(clippy::wildcard_enum_match_arm, reason = "all other records belong to consumer groups")]
-    const fn pending_records(&mut self, record: &GroupRecord) -> Option<&mut u32> {
-        match record {
-            GroupRecord::OffsetCommit(..) => Some(&mut self.pending_commits),
-            GroupRecord::GroupMetadata(..) => None,
-            _ => Some(&mut self.uncommitted_changes),
+    fn pending_records(&mut self, record: &GroupRecord) -> Option<&mut u32> {
+        if matches!(record, GroupRecord::OffsetCommit(..)) {
+            Some(&mut self.pending_commits)
+        } else {
+            is_consumer_record(record).then_some(&mut self.uncommitted_changes)
         }
     }
 }
@@ -80,7 +80,7 @@ impl Groups<'_> {
                     self.state.apply_offset(&key, value, offset, transaction, now);
                 } else if let Some(group) = self.state.groups.get_mut(&id).filter(|_| is_last) {
                     // A committed tombstone resets a classic group, unless a member has joined during the write.
-                    if let (GroupRecord::GroupMetadata(_, None), Members::Classic(it)) = (record, &mut group.members) {
+                    if let (GroupRecord::GroupMetadata(_, None), Some(it)) = (record, group.members.classic_mut()) {
                         it.record_deleted();
                     }
                     // Replace a deleted consumer group with an empty classic group. If an offset commit is queued
@@ -99,7 +99,7 @@ impl Groups<'_> {
 
     pub(super) fn discard(&mut self, record: &GroupRecord) {
         let Some((id, _)) = self.count_finished(record) else { return };
-        if !matches!(record, GroupRecord::OffsetCommit(..) | GroupRecord::GroupMetadata(..)) {
+        if is_consumer_record(record) {
             // Reload to roll back: the consumer group has already applied this record, so its state is ahead of the
             // log.
             self.writes.request_reload();
@@ -147,7 +147,7 @@ impl Groups<'_> {
                 }
             }
             Completion::Classic(id, token) => {
-                if let Some(Members::Classic(group)) = self.state.groups.get_mut(&id).map(|it| &mut it.members) {
+                if let Some(group) = self.state.classic_mut(&id) {
                     let mut out = Outcome::default();
                     group.on_write_complete(token, result, cx.now, &mut out);
                     self.apply_outcome(&id, out, if result.is_ok() { Cause::Node } else { Cause::Storage }, cx);

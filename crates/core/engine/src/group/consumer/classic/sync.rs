@@ -62,7 +62,7 @@ impl ConsumerGroup {
         }
         // A member that is behind the assignment epoch must rejoin. The exception is a member that must revoke
         // partitions first: it learns of the revocation from the reduced assignment in this response.
-        if member.current.epoch < self.durable.assignment_epoch
+        if member.current.epoch < self.durable.epochs.assignment
             && member.current.state != MemberState::UnrevokedPartitions
         {
             self.start_classic_timer(Timer::Join(member_id.clone()), &member_id, cx);
@@ -95,7 +95,7 @@ impl ConsumerGroup {
         self.maybe_bump_epoch(None, cx, out);
         self.maybe_update_target_assignment(cx, out);
         let has_to_rejoin = self.durable.members.get(&member_id).is_some_and(|member| match member.current.state {
-            _ if member.current.epoch < self.durable.assignment_epoch => true,
+            _ if member.current.epoch < self.durable.epochs.assignment => true,
             MemberState::UnrevokedPartitions => true,
             MemberState::UnreleasedPartitions => self.is_target_released(&member_id),
             MemberState::Stable | MemberState::Unknown => false,

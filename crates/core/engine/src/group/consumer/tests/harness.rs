@@ -14,6 +14,7 @@ use ottla_protocol::messages::{
 
 use super::super::*;
 use crate::metadata::image::Image;
+use crate::time::Mono;
 
 /// Partitions by topic name.
 pub(in super::super) type Owned = BTreeMap<String, BTreeSet<i32>>;
