@@ -30,7 +30,7 @@ pub use inter_node::{is_inter_broker_request, is_inter_node_denial, is_node_requ
 pub(crate) use lists::push_unique;
 pub(crate) use permissions::{Amendment, Check};
 pub use split::{ENTRIES_PER_STEP, RequestParts, Split, exceeds_step, split_request};
-pub use table::ListenerType;
+pub use table::{ListenerType, byte_quota, consumed_bytes};
 
 pub(crate) use crate::api_error::{ApiError, truncate_message};
 pub(crate) use table::{ControllerBody, GroupBody, MetadataBody, QuorumBody, ReplicaBody, Route, TransactionBody};
@@ -65,6 +65,28 @@ pub(crate) trait Api: Authorize {
 
     /// Removes repeated or excess entries that would make a request needlessly expensive or its response huge.
     fn normalize(&mut self) {}
+
+    /// Returns the byte rate quota that applies to the request, if any.
+    fn byte_quota(&mut self) -> Option<ByteQuota<'_>> {
+        None
+    }
+
+    /// Returns the bytes to charge for a response. An API with [`ByteQuota::Consumer`] must implement this.
+    fn consumed_bytes(_response: &Self::Response) -> Option<usize> {
+        None
+    }
+}
+
+/// The byte rate quota that applies to a request (KIP-13).
+#[derive(Debug)]
+pub enum ByteQuota<'a> {
+    /// The size of the request counts against `producer_byte_rate`.
+    Producer,
+    /// The [records in the response](consumed_bytes) count against `consumer_byte_rate`.
+    Consumer {
+        /// The request's limit on the size of its response, which the quota may lower.
+        max_bytes: &'a mut i32,
+    },
 }
 
 /// How the work for a request is bounded.

@@ -4,7 +4,7 @@ use core::ops::RangeInclusive;
 
 use ottla_protocol::messages::{self, ApiKey, RequestBody, ResponseBody};
 
-use super::{Descriptor, Request};
+use super::{Api, ByteQuota, Descriptor, Request};
 
 /// The role of a listener, which determines the APIs it supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -128,6 +128,23 @@ macro_rules! apis {
         pub(super) const fn descriptor_mut(body: &mut RequestBody) -> Option<&mut dyn Descriptor> {
             match body {
                 $($(RequestBody::$api(request) => Some(request),)*)*
+                _ => None,
+            }
+        }
+
+        /// Returns the byte rate quota that applies to a request, if any.
+        pub fn byte_quota(body: &mut RequestBody) -> Option<ByteQuota<'_>> {
+            match body {
+                $($(RequestBody::$api(request) => request.byte_quota(),)*)*
+                _ => None,
+            }
+        }
+
+        /// Returns the bytes of a response that count against `consumer_byte_rate`, if that quota applies.
+        #[must_use]
+        pub fn consumed_bytes(body: &ResponseBody) -> Option<usize> {
+            match body {
+                $($(ResponseBody::$api(response) => messages::$request::consumed_bytes(response),)*)*
                 _ => None,
             }
         }

@@ -10,10 +10,12 @@ use std::time::Duration;
 
 use ottla_access::quota::{Limit, QuotaKey, Quotas, Throttler, TokenBucket};
 use ottla_engine::Mono;
-use ottla_engine::api::{ListenerType, is_inter_broker_request, is_inter_node_denial};
+use ottla_engine::api::{
+    ByteQuota, ListenerType, byte_quota, consumed_bytes, is_inter_broker_request, is_inter_node_denial,
+};
 use ottla_engine::effect::Response;
 use ottla_engine::input::Request;
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::RequestBody;
 use parking_lot::Mutex;
 
 /// As in Kafka, the request and connection rate quotas delay a client by at most this long at a time.
@@ -101,8 +103,7 @@ impl QuotaManager {
         }
     }
 
-    /// Charges the bytes of a Produce request, or limits the size of a Fetch response. Returns `None` if no quota can
-    /// apply.
+    /// Charges a producer's request, or limits the size of a consumer's response. Returns `None` if no quota can apply.
     pub(super) fn begin(
         self: &Arc<Self>,
         listener_type: ListenerType,
@@ -122,15 +123,18 @@ impl QuotaManager {
         }
         let (is_inter_broker, now) = (is_inter_broker_request(request), clock());
         let limits = self.limits(throttle, request, generation);
-        if let (RequestBody::Produce(_), Some(limit)) = (&request.body, &limits.produce) {
-            throttle.mute(now, self.charge(limit, size_bytes as f64, now));
-        }
-        if let (RequestBody::Fetch(fetch), Some(limit), false) = (&mut request.body, &limits.fetch, is_inter_broker) {
-            // Cap the response size so that the resulting throttle time is about a second at most. The consumer still
-            // makes progress, because a Fetch returns its first batch even if it exceeds the limit.
-            #[expect(clippy::cast_possible_truncation, reason = "the cast saturates, as intended")]
-            let affordable_bytes = (self.record(limit, 0.0, now) + limit.rate) as i32;
-            fetch.max_bytes = fetch.max_bytes.min(affordable_bytes.max(1));
+        match (byte_quota(&mut request.body), &limits.produce, &limits.fetch) {
+            (Some(ByteQuota::Producer), Some(limit), _) => {
+                throttle.mute(now, self.charge(limit, size_bytes as f64, now))
+            }
+            (Some(ByteQuota::Consumer { max_bytes }), _, Some(limit)) if !is_inter_broker => {
+                // Cap the response size so that the resulting throttle time is about a second at most. The consumer
+                // still makes progress, because a fetch returns its first batch even if it exceeds the limit.
+                #[expect(clippy::cast_possible_truncation, reason = "the cast saturates, as intended")]
+                let affordable_bytes = (self.record(limit, 0.0, now) + limit.rate) as i32;
+                *max_bytes = affordable_bytes.max(1).min(*max_bytes);
+            }
+            _ => {}
         }
         Some(Meter { manager: Arc::clone(self), limits, is_inter_broker })
     }
@@ -178,9 +182,10 @@ impl Meter {
         if let Response::Body(body) = response {
             // Keep any throttle time that the controller has already set for the controller mutation quota.
             delay_ms = delay_ms.max(body.throttle_time_ms());
-            if let (ResponseBody::Fetch(fetch), Some(limit)) = (&**body, &limits.fetch) {
-                let records = fetch.responses.iter().flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref());
-                delay_ms = delay_ms.max(manager.charge(limit, records.map(|it| it.size_bytes() as f64).sum(), now));
+            if let Some(limit) = &limits.fetch
+                && let Some(size_bytes) = consumed_bytes(body)
+            {
+                delay_ms = delay_ms.max(manager.charge(limit, size_bytes as f64, now));
             }
         }
         throttle.mute(now, delay_ms);

@@ -9,7 +9,7 @@ use ottla_protocol::records::Records;
 
 use crate::api::lists::{append_topics, by_partition, nested, push_unique};
 use crate::api::parts::{Budget, Plan, SplitOptions};
-use crate::api::{Api, ApiError, Size};
+use crate::api::{Api, ApiError, ByteQuota, Size};
 
 /// The maximum number of partitions that one step serves. A larger request is split. A follower's session may hold more
 /// partitions, added over several requests, but each request still visits at most this many.
@@ -35,6 +35,15 @@ impl Api for FetchRequest {
 
     /// Higher than the default limit, because a request that is split cannot create a fetch session.
     const STEP_LIMIT: usize = MAX_PARTITIONS_PER_FETCH;
+
+    fn byte_quota(&mut self) -> Option<ByteQuota<'_>> {
+        Some(ByteQuota::Consumer { max_bytes: &mut self.max_bytes })
+    }
+
+    fn consumed_bytes(response: &FetchResponse) -> Option<usize> {
+        let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+        Some(partitions.filter_map(|data| data.records.as_ref()).map(Records::size_bytes).sum())
+    }
 
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
         let error_code = error.code.code();

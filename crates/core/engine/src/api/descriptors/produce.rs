@@ -6,7 +6,7 @@ use ottla_protocol::messages::{ProduceRequest, ProduceResponse};
 
 use crate::api::lists::{append_topics, by_partition, nested, push_unique};
 use crate::api::parts::{Budget, Plan};
-use crate::api::{Api, ApiError, Size};
+use crate::api::{Api, ApiError, ByteQuota, Size};
 
 impl Api for ProduceRequest {
     const SIZE: Size<Self> = Size::Splittable {
@@ -19,6 +19,10 @@ impl Api for ProduceRequest {
             })
         },
     };
+
+    fn byte_quota(&mut self) -> Option<ByteQuota<'_>> {
+        Some(ByteQuota::Producer)
+    }
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
         let failed = |index| PartitionProduceResponse {
