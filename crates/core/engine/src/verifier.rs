@@ -55,7 +55,7 @@ impl ClientProtocol {
 
 /// The request that waits for a verification.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Requester {
+pub(crate) enum WriteRequest {
     Produce(RequestId),
     TxnOffsetCommit(RequestId),
 }
@@ -63,7 +63,7 @@ pub(crate) enum Requester {
 /// The partitions of one request that need verification.
 #[derive(Debug)]
 pub(crate) struct Verification {
-    pub(crate) requester: Requester,
+    pub(crate) requester: WriteRequest,
     pub(crate) transactional_id: String,
     pub(crate) producer: ProducerIdAndEpoch,
     pub(crate) protocol: ClientProtocol,
@@ -87,7 +87,7 @@ pub(crate) type Verdicts = Vec<Result<(), VerificationError>>;
 #[derive(Debug, Default)]
 pub(crate) struct Verifier {
     calls: LeaderCalls<Verification>,
-    finished: VecDeque<(Requester, Verdicts)>,
+    finished: VecDeque<(WriteRequest, Verdicts)>,
     is_stopping: bool,
 }
 
@@ -101,7 +101,7 @@ impl Verifier {
     }
 
     /// Returns the next finished verification, if any. If none has finished, sends the queued verifications first.
-    pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Option<(Requester, Verdicts)> {
+    pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Option<(WriteRequest, Verdicts)> {
         if self.finished.is_empty() && self.calls.has_unsent() {
             for verification in self.calls.send(cx) {
                 self.fail(&verification, ErrorCode::CoordinatorNotAvailable);

@@ -20,7 +20,7 @@ use crate::config::NodeConfig;
 use crate::context::Context;
 use crate::describe;
 use crate::input::{Request, RequestId};
-use crate::metadata::{self, CoordinatorTopic, MetadataEvent, MetadataEventKind, names};
+use crate::metadata::{CoordinatorTopic, MetadataCause, MetadataEvent, MetadataEventKind, names};
 
 /// The topics being created, and the requests waiting for them.
 #[derive(Debug, Default)]
@@ -90,7 +90,7 @@ impl AutoTopicCreation {
             let is_failure = !matches!(code, ErrorCode::None | ErrorCode::TopicAlreadyExists);
             if is_failure && limiter.should_warn(format!("topic:{}", topic.name), cx.now.mono) {
                 let waiting = self.waiting.iter().find(|(_, needed)| needed.contains(&topic.name));
-                let cause = waiting.map_or(metadata::Cause::Node, |(request, _)| cause_of(request));
+                let cause = waiting.map_or(MetadataCause::Node, |(request, _)| cause_of(request));
                 let reason = topic.error_message.unwrap_or_default();
                 let kind = MetadataEventKind::TopicNotCreated { topic: topic.name.into(), code, reason };
                 cx.events.report_metadata(MetadataEvent { cause, kind });

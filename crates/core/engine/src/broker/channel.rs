@@ -10,7 +10,7 @@ use ottla_protocol::messages::RequestBody;
 use crate::controller::{ControllerRequest, Requester};
 use crate::event::Caller;
 use crate::input::Request;
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 
 /// Identifies the handler for the response to one of the broker's own requests.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub(super) struct ControllerChannel {
 
 impl ControllerChannel {
     /// Queues a request issued by the broker itself, at the highest supported version.
-    pub(super) fn send(&mut self, purpose: Purpose, cause: Cause, body: impl Into<RequestBody>) {
+    pub(super) fn send(&mut self, purpose: Purpose, cause: MetadataCause, body: impl Into<RequestBody>) {
         self.last_id += 1;
         self.in_flight.insert(self.last_id, purpose);
         let body = body.into();
@@ -72,6 +72,6 @@ impl ControllerChannel {
 }
 
 /// Returns the cause to record for the changes that a request makes.
-pub(super) fn cause_of(request: &Request) -> Cause {
-    Cause::Request(Arc::new(Caller::from_request(request)))
+pub(super) fn cause_of(request: &Request) -> MetadataCause {
+    MetadataCause::Request(Arc::new(Caller::from_request(request)))
 }

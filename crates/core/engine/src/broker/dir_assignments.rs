@@ -12,7 +12,7 @@ use ottla_protocol::messages::{AssignReplicasToDirsRequest, AssignReplicasToDirs
 use super::channel::Purpose;
 use super::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 use crate::replica::Replicas;
 
 /// Limits the controller's work per request. Apache Kafka's brokers use the same limit.
@@ -80,7 +80,7 @@ impl DirAssignments {
             directories: directories.into_iter().map(directory).collect(),
             ..Default::default()
         };
-        shared.channel.send(Purpose::Directories, Cause::Node, body);
+        shared.channel.send(Purpose::Directories, MetadataCause::Node, body);
     }
 
     pub(super) fn on_accepted(&mut self, log: LogId) {

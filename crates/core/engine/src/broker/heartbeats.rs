@@ -12,7 +12,7 @@ use super::channel::Purpose;
 use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
 use crate::context::{Context, Timer};
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 use crate::time::Mono;
 
 /// The delay before the next heartbeat while the broker is not caught up, or waits for permission to shut down.
@@ -78,7 +78,7 @@ impl Heartbeats {
             cordoned_log_dirs: (!self.has_local_controller && is_ready).then(Vec::new),
             ..Default::default()
         };
-        shared.channel.send(Purpose::Heartbeat, Cause::Node, request);
+        shared.channel.send(Purpose::Heartbeat, MetadataCause::Node, request);
     }
 
     /// Schedules the next heartbeat. Returns `true` instead if the controller allows a controlled shutdown to finish.

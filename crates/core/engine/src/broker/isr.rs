@@ -16,7 +16,7 @@ use ottla_protocol::messages::{AlterPartitionRequest, AlterPartitionResponse};
 use super::channel::Purpose;
 use super::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 use crate::replica::{IsrOutcome, IsrProposal, Replica, Replicas};
 
 /// The backoff before a proposal with an unknown outcome is sent again, in ms.
@@ -99,7 +99,7 @@ impl IsrProposals {
         }
         let (broker_id, broker_epoch) = (cx.config.node_id.get(), epoch.get());
         let body = AlterPartitionRequest { broker_id, broker_epoch, topics, ..Default::default() };
-        shared.channel.send(Purpose::AlterPartition, Cause::Node, body);
+        shared.channel.send(Purpose::AlterPartition, MetadataCause::Node, body);
     }
 
     /// Returns the outcomes in the controller's response, each with the partition epoch that its proposal was based on.

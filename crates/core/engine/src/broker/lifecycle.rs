@@ -32,7 +32,7 @@ use crate::config::{Listener, NodeConfig};
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::event::{Cause, EventKind};
-use crate::metadata::{self, FEATURES, Feature};
+use crate::metadata::{FEATURES, Feature, MetadataCause};
 use crate::time::Mono;
 
 /// The backoff between registration attempts.
@@ -102,7 +102,7 @@ impl Lifecycle {
             previous_broker_epoch: self.previous_broker_epoch.unwrap_or(-1),
             ..Default::default()
         };
-        shared.channel.send(Purpose::Registration, metadata::Cause::Node, request);
+        shared.channel.send(Purpose::Registration, MetadataCause::Node, request);
     }
 
     pub(super) fn on_registration_response(

@@ -8,7 +8,7 @@ use ottla_protocol::messages::AbortTransactionRecord;
 use super::Controller;
 use super::requests::{Batches, to_api_error};
 use crate::effect::Effects;
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 use crate::publisher::Publisher;
 use crate::raft::Raft;
 use crate::time::{Mono, Now};
@@ -54,7 +54,7 @@ impl Controller {
         self.has_imbalance = self.image.topics.partition_counts().leader_not_preferred > 0;
         self.find_recoveries();
         append(self, raft)?;
-        self.wait_for_commit(base_offset, Err(Cause::Node), raft);
+        self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
         Ok(())
     }
 

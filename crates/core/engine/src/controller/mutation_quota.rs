@@ -6,7 +6,7 @@ use ottla_protocol::messages::RequestBody;
 
 use super::{Controller, ControllerRequest};
 use crate::api::ApiError;
-use crate::metadata::{Cause, CoordinatorTopic};
+use crate::metadata::{CoordinatorTopic, MetadataCause};
 use crate::time::Mono;
 
 /// The mutation quota as it applies to one request.
@@ -35,7 +35,7 @@ impl Controller {
             RequestBody::DeleteTopics(_) => 5,
             _ => return None,
         };
-        let Cause::Request(caller) = &request.cause else { return None };
+        let MetadataCause::Request(caller) = &request.cause else { return None };
         let (user, client_id) = (caller.principal.name(), caller.client_id.as_deref().unwrap_or_default());
         let limit = self.image.security.quotas().for_client(QuotaKey::ControllerMutationRate, user, client_id)?;
         Some(MutationQuota { limit, is_strict: request.version >= first_strict_version, now, throttle_time_ms: 0 })

@@ -11,7 +11,7 @@ use super::{Controller, Operation};
 use crate::api::{self, ApiError, ControllerBody, MAX_RECORDS_PER_OPERATION};
 use crate::effect::Effects;
 use crate::input::RequestId;
-use crate::metadata::{Cause, Image};
+use crate::metadata::{Image, MetadataCause};
 use crate::raft::VoterChange;
 use crate::raft::{AppendError, Raft};
 use crate::time::{Mono, Now};
@@ -47,7 +47,7 @@ pub(crate) struct Forwarded {
 pub(crate) struct ControllerRequest {
     pub(crate) from: Requester,
     /// The cause to report in the resulting metadata events.
-    pub(crate) cause: Cause,
+    pub(crate) cause: MetadataCause,
     /// The API version of the request and its response.
     pub(crate) version: i16,
     pub(crate) body: RequestBody,
@@ -97,7 +97,7 @@ pub(super) struct Pending {
     /// The offset after the last record that the response depends on.
     end_offset: Offset,
     /// The request and its response, or the cause of an operation that had no request.
-    reply: Result<(ControllerRequest, ResponseBody), Cause>,
+    reply: Result<(ControllerRequest, ResponseBody), MetadataCause>,
 }
 
 impl Pending {
@@ -184,7 +184,7 @@ impl Controller {
                 self.reset(committed, raft);
                 if raft.log_end_offset() > base_offset {
                     // Track the batches that were appended before the failure, because they may still commit.
-                    self.wait_for_commit(base_offset, Err(Cause::Node), raft);
+                    self.wait_for_commit(base_offset, Err(MetadataCause::Node), raft);
                 }
                 return Err(error);
             }
@@ -196,7 +196,7 @@ impl Controller {
     pub(super) fn wait_for_commit(
         &mut self,
         base_offset: Offset,
-        reply: Result<(ControllerRequest, ResponseBody), Cause>,
+        reply: Result<(ControllerRequest, ResponseBody), MetadataCause>,
         raft: &Raft,
     ) {
         self.pending.push_back(Pending { base_offset, end_offset: raft.log_end_offset(), reply });
@@ -220,12 +220,12 @@ impl Controller {
             return;
         }
         let base_offset = raft.log_end_offset();
-        let mut cause = Cause::Node;
+        let mut cause = MetadataCause::Node;
         if let Some(expired) = expired {
             cause = if self.sessions.is_dead(expired) {
-                Cause::ProcessDied(expired)
+                MetadataCause::ProcessDied(expired)
             } else {
-                Cause::SessionExpired(expired)
+                MetadataCause::SessionExpired(expired)
             };
             // A session normally expires after a full session timeout. By then, any other broker that has never sent
             // this controller a heartbeat is presumably down too. Do not presume this if the session ended early
@@ -283,12 +283,12 @@ impl Controller {
     }
 
     /// Returns the cause of the operation that appended the record at `offset`.
-    pub(crate) fn cause_of(&self, offset: Offset) -> Cause {
+    pub(crate) fn cause_of(&self, offset: Offset) -> MetadataCause {
         let contains_offset = |pending: &&Pending| (pending.base_offset..pending.end_offset).contains(&offset);
         match self.pending.iter().find(contains_offset).map(|pending| &pending.reply) {
             Some(Ok((request, _))) => request.cause.clone(),
             Some(Err(cause)) => cause.clone(),
-            None => Cause::Node,
+            None => MetadataCause::Node,
         }
     }
 

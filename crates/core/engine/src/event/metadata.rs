@@ -12,7 +12,7 @@ use super::Caller;
 
 /// The cause of a metadata event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Cause {
+pub enum MetadataCause {
     /// A client request.
     Request(Arc<Caller>),
     /// The record at this offset, written by a controller on another node.
@@ -29,7 +29,7 @@ pub enum Cause {
 #[derive(Debug, Clone, PartialEq)]
 pub struct MetadataEvent {
     /// The cause of the event.
-    pub cause: Cause,
+    pub cause: MetadataCause,
     /// The type and details of the event.
     pub kind: MetadataEventKind,
 }

@@ -26,7 +26,7 @@ use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use crate::input::{Request, RequestId};
 use crate::time::{Mono, Now};
 
-use metadata::MetadataEvent;
+use metadata::{MetadataCause, MetadataEvent};
 
 pub use damage::DamageChange;
 pub use field::FieldValue;
@@ -206,11 +206,11 @@ impl<'a> Events<'a> {
     /// Reports a cluster metadata event.
     pub(crate) fn report_metadata(&mut self, event: MetadataEvent) {
         let (cause, caller) = match event.cause {
-            metadata::Cause::Request(caller) => (Cause::Request(caller.request), Some(caller)),
-            metadata::Cause::Record(offset) => (Cause::Record(offset), None),
-            metadata::Cause::SessionExpired(node) => (Cause::SessionExpired(node), None),
-            metadata::Cause::ProcessDied(node) => (Cause::ProcessDied(node), None),
-            metadata::Cause::Node => (Cause::Node, None),
+            MetadataCause::Request(caller) => (Cause::Request(caller.request), Some(caller)),
+            MetadataCause::Record(offset) => (Cause::Record(offset), None),
+            MetadataCause::SessionExpired(node) => (Cause::SessionExpired(node), None),
+            MetadataCause::ProcessDied(node) => (Cause::ProcessDied(node), None),
+            MetadataCause::Node => (Cause::Node, None),
         };
         self.report_with(cause, caller, || EventKind::Metadata(event.kind));
     }
@@ -274,7 +274,7 @@ mod tests {
             principal: Principal::anonymous(),
         };
         let kind = metadata::MetadataEventKind::SnapshotWritten { end_offset: Offset::ZERO };
-        let event = MetadataEvent { cause: metadata::Cause::Request(Arc::new(caller)), kind };
+        let event = MetadataEvent { cause: MetadataCause::Request(Arc::new(caller)), kind };
         let now = Now { mono: Mono::from_micros(5), wall: Timestamp::new(1) };
         let mut observed: Vec<Event> = Vec::new();
         Events::new(now, &mut 0, &mut observed).report_metadata(event);

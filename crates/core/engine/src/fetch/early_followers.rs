@@ -18,7 +18,7 @@ use ottla_protocol::ids::PartitionId;
 use ottla_protocol::log::LogId;
 
 use super::plan::View;
-use super::requester::Requester;
+use super::requester::FetchRequester;
 use super::{Fetches, PartitionRequest, SHORT_WAIT_MS, Slot, TopicKey};
 use crate::context::{Context, Timer};
 use crate::input::RequestId;
@@ -29,7 +29,7 @@ use crate::replica::Replicas;
 /// quadratic time.
 const MAX_RETRIED_SLOTS: usize = 100;
 
-impl Requester {
+impl FetchRequester {
     /// Returns the log to wait for after a lookup failed with `code`, or `None` if waiting would not help.
     ///
     /// Only requests with topic ids (version 13 and later) wait. Brokers use topic ids at every supported

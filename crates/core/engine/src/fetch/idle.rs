@@ -17,13 +17,13 @@ use ottla_protocol::log::LogId;
 
 use super::Fetches;
 use super::plan::View;
-use super::requester::Requester;
+use super::requester::FetchRequester;
 use super::session::CachedPartition;
 use crate::context::Context;
 use crate::replica::IdleFetch;
 
 /// Returns the partition's log if the partition is idle.
-pub(super) fn idle_log(requester: &Requester, partition: &CachedPartition, view: View<'_>) -> Option<LogId> {
+pub(super) fn idle_log(requester: &FetchRequester, partition: &CachedPartition, view: View<'_>) -> Option<LogId> {
     let found = requester.look_up(&partition.request, view).ok()?;
     let is_reported = partition.reported == Some((found.high_watermark.get(), found.log_start_offset.get()));
     let is_recorded = || {
@@ -47,7 +47,7 @@ impl Fetches {
         self.activate_where(log, |requester, partition| idle_log(requester, partition, view) != Some(log));
     }
 
-    fn activate_where(&mut self, log: LogId, needs_visit: impl Fn(&Requester, &CachedPartition) -> bool) {
+    fn activate_where(&mut self, log: LogId, needs_visit: impl Fn(&FetchRequester, &CachedPartition) -> bool) {
         for (id, max_bytes) in self.sessions.activate_where(log, needs_visit) {
             self.parked.watch(id, log, max_bytes.into());
         }

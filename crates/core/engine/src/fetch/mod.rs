@@ -44,7 +44,7 @@ pub(crate) use plan::View;
 use partition::{PartitionKey, PartitionRequest, Slot, TopicKey};
 use readers::{Reader, Readers};
 use request::{Fetch, Read};
-use requester::Requester;
+use requester::FetchRequester;
 use session_cache::{SessionCache, SessionUse};
 
 /// How long to park a request that should complete soon. An immediate response could make the client repeat a costly
@@ -87,7 +87,7 @@ impl Fetches {
         mut body: FetchRequest,
         cx: &mut Context<'_>,
     ) -> Option<RequestId> {
-        let requester = Requester::of(request, &mut body, cx);
+        let requester = FetchRequester::of(request, &mut body, cx);
         let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(u64::from(cx.config.fetch_max_bytes));
         let min_bytes = u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes);
         let max_wait_ms = i64::from(body.max_wait_ms).max(0);

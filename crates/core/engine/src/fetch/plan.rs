@@ -9,7 +9,7 @@ use ottla_protocol::records::{Compression, TargetCompression};
 
 use super::followers::Follower;
 use super::partition::{PartitionLookup, Redirect};
-use super::requester::Requester;
+use super::requester::FetchRequester;
 use super::{Fetch, Fetches, PartitionRequest, Slot};
 use crate::config::NodeConfig;
 use crate::context::Context;
@@ -110,7 +110,7 @@ impl Fetch {
     }
 }
 
-impl Requester {
+impl FetchRequester {
     /// Validates the request for one partition and returns the partition's current offsets.
     pub(super) fn look_up(&self, request: &PartitionRequest, view: View<'_>) -> Result<PartitionLookup, ErrorCode> {
         let log = locate(view.image, request.topic.to_ref(), request.partition)?;
@@ -206,7 +206,7 @@ fn check_follower(follower: Follower, request: &PartitionRequest, log: LogId, im
 pub(super) fn read_error_code(
     error: &StorageError,
     found: Option<&PartitionLookup>,
-    requester: &Requester,
+    requester: &FetchRequester,
     replicas: &Replicas,
 ) -> ErrorCode {
     let replica = found.and_then(|found| replicas.get(found.log)).filter(|replica| replica.is_online());

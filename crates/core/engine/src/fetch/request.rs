@@ -6,7 +6,7 @@ use ottla_protocol::ErrorCode;
 
 use super::partition::{PartitionRequest, Slot};
 use super::readers::Reader;
-use super::requester::Requester;
+use super::requester::FetchRequester;
 use super::session_cache::SessionUse;
 use crate::context::Context;
 use crate::replica::Replicas;
@@ -24,7 +24,7 @@ pub(super) struct Read {
 /// A Fetch request in flight.
 #[derive(Debug)]
 pub(super) struct Fetch {
-    pub(super) requester: Requester,
+    pub(super) requester: FetchRequester,
     pub(super) reader: Reader,
     pub(super) min_bytes: u64,
     pub(super) max_bytes: u64,

@@ -23,7 +23,7 @@ const FIRST_VERSION_WITH_RACK: i16 = 11;
 
 /// The parameters of a request that affect the result for each of its partitions.
 #[derive(Debug, Clone)]
-pub(super) struct Requester {
+pub(super) struct FetchRequester {
     pub(super) origin: Arc<Origin>,
     pub(super) version: i16,
     pub(super) isolation: Isolation,
@@ -38,7 +38,7 @@ pub(super) struct Requester {
     pub(super) rack: String,
 }
 
-impl PartialEq for Requester {
+impl PartialEq for FetchRequester {
     /// Compares two requesters without regard to their connections, because a session can continue on a new connection.
     fn eq(&self, other: &Self) -> bool {
         let Self { origin, version, isolation, follower, is_impostor, is_repair, rack } = self;
@@ -48,7 +48,7 @@ impl PartialEq for Requester {
     }
 }
 
-impl Requester {
+impl FetchRequester {
     /// Identifies the sender of a request, and authorizes it if it claims to be a broker.
     pub(super) fn of(request: &Request, body: &mut FetchRequest, cx: &mut Context<'_>) -> Self {
         let follower = Follower::of(request.version, body);

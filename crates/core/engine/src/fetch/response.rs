@@ -13,7 +13,7 @@ use ottla_protocol::records::Records;
 use super::idle::idle_log;
 use super::partition::Redirect;
 use super::plan::View;
-use super::requester::Requester;
+use super::requester::FetchRequester;
 use super::session::Visit;
 use super::session_cache::SessionCache;
 use super::{Fetch, PartitionRequest, Slot, TopicKey};
@@ -139,7 +139,7 @@ fn with_leader(
     mut data: PartitionData,
     code: ErrorCode,
     request: &PartitionRequest,
-    requester: &Requester,
+    requester: &FetchRequester,
     response: &mut FetchResponse,
     image: &Image,
 ) -> PartitionData {

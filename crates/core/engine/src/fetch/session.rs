@@ -9,7 +9,7 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::fetch_response::PartitionData;
 
-use super::requester::Requester;
+use super::requester::FetchRequester;
 use super::{PartitionKey, PartitionRequest, Slot};
 use crate::api::MAX_PARTITIONS_PER_FETCH;
 use crate::input::RequestId;
@@ -63,7 +63,7 @@ pub(super) struct Session {
     id: i32,
     pub(super) next_epoch: i32,
     /// The sender, the arrival time and the id of the latest request.
-    pub(super) requester: Requester,
+    pub(super) requester: FetchRequester,
     pub(super) last_used: Mono,
     pub(super) request: RequestId,
     pub(super) partitions: BTreeMap<PartitionKey, CachedPartition>,
@@ -77,7 +77,7 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) const fn new(id: i32, requester: Requester, request: RequestId, now: Mono) -> Self {
+    pub(super) const fn new(id: i32, requester: FetchRequester, request: RequestId, now: Mono) -> Self {
         Self {
             id,
             next_epoch: 1,
@@ -175,7 +175,7 @@ impl Session {
     pub(super) fn finish(
         &mut self,
         mut visited: Vec<(PartitionKey, Visit)>,
-        idle_log: impl Fn(&Requester, &CachedPartition) -> Option<LogId>,
+        idle_log: impl Fn(&FetchRequester, &CachedPartition) -> Option<LogId>,
         index: &mut IdleIndex,
     ) {
         visited.sort_by_key(|(_, visit)| *visit == Visit::Served);

@@ -19,7 +19,7 @@ use ottla_protocol::messages::FetchRequest;
 use ottla_protocol::messages::fetch_request::FetchTopic;
 
 use super::followers::Follower;
-use super::requester::Requester;
+use super::requester::FetchRequester;
 use super::session::{CachedPartition, IdleIndex, Session, Visit};
 use super::{PartitionKey, PartitionRequest, TopicKey};
 use crate::api::MAX_PARTITIONS_PER_FETCH;
@@ -90,7 +90,7 @@ impl SessionCache {
         &mut self,
         request: RequestId,
         mut body: FetchRequest,
-        requester: &Requester,
+        requester: &FetchRequester,
         now: Mono,
     ) -> Result<(SessionUse, Vec<PartitionRequest>), ErrorCode> {
         let partitions = flatten_partitions(core::mem::take(&mut body.topics), requester);
@@ -126,7 +126,7 @@ impl SessionCache {
         request: RequestId,
         body: &FetchRequest,
         partitions: Vec<PartitionRequest>,
-        requester: &Requester,
+        requester: &FetchRequester,
         now: Mono,
     ) -> Result<(SessionUse, Vec<PartitionRequest>), ErrorCode> {
         let id = body.session_id;
@@ -177,7 +177,7 @@ impl SessionCache {
     ///
     /// As in Kafka, a follower's session may evict any consumer's session. Otherwise the follower would have to list
     /// all of its partitions in every request.
-    fn evict_for(&mut self, existing: Option<i32>, partitions: usize, requester: &Requester, now: Mono) -> bool {
+    fn evict_for(&mut self, existing: Option<i32>, partitions: usize, requester: &FetchRequester, now: Mono) -> bool {
         let is_evictable = |(id, session): &(&i32, &Session)| {
             let is_outranked = requester.follower.is_some() && session.requester.follower.is_none();
             Some(**id) != existing && (is_outranked || session.last_used.plus_ms(EVICTION_MS) < now)
@@ -227,7 +227,7 @@ impl SessionCache {
         &mut self,
         used: SessionUse,
         visited: Vec<(PartitionKey, Visit)>,
-        idle_log: impl Fn(&Requester, &CachedPartition) -> Option<LogId>,
+        idle_log: impl Fn(&FetchRequester, &CachedPartition) -> Option<LogId>,
     ) {
         if let Some(session) = current(&mut self.sessions, used) {
             session.finish(visited, idle_log, &mut self.idle);
@@ -239,7 +239,7 @@ impl SessionCache {
     pub(super) fn activate_where(
         &mut self,
         log: LogId,
-        needs_visit: impl Fn(&Requester, &CachedPartition) -> bool,
+        needs_visit: impl Fn(&FetchRequester, &CachedPartition) -> bool,
     ) -> Vec<(RequestId, u32)> {
         let idle: Vec<_> = self.idle_in(log).map(|(id, key)| (id, key.clone())).collect();
         let mut activated = Vec::new();
@@ -268,7 +268,7 @@ impl SessionCache {
         self.idle.partitions.keys().filter(|(_, id)| is_consumer(id)).map(|(log, _)| *log).collect()
     }
 
-    pub(super) fn idle_partitions(&self) -> impl Iterator<Item = (LogId, &Requester, &CachedPartition)> {
+    pub(super) fn idle_partitions(&self) -> impl Iterator<Item = (LogId, &FetchRequester, &CachedPartition)> {
         self.idle.partitions.iter().filter_map(|((log, id), key)| {
             let session = self.sessions.get(id)?;
             Some((*log, &session.requester, session.partitions.get(key)?))
@@ -292,15 +292,15 @@ fn has_overlong_name(requests: &[PartitionRequest]) -> bool {
     requests.iter().any(|request| matches!(&request.topic, TopicKey::Name(name) if name.len() > MAX_NAME_BYTES))
 }
 
-const fn uses_ids(requester: &Requester) -> bool {
+const fn uses_ids(requester: &FetchRequester) -> bool {
     requester.version >= FIRST_VERSION_WITH_IDS
 }
 
-fn topic_key(name: &str, id: TopicId, requester: &Requester) -> TopicKey {
+fn topic_key(name: &str, id: TopicId, requester: &FetchRequester) -> TopicKey {
     if uses_ids(requester) { TopicKey::Id(id) } else { TopicKey::Name(Arc::from(name)) }
 }
 
-fn flatten_partitions(topics: Vec<FetchTopic>, requester: &Requester) -> Vec<PartitionRequest> {
+fn flatten_partitions(topics: Vec<FetchTopic>, requester: &FetchRequester) -> Vec<PartitionRequest> {
     let mut requests = Vec::with_capacity(topics.iter().map(|topic| topic.partitions.len()).sum());
     for topic in topics {
         let key = topic_key(&topic.topic, topic.topic_id, requester);

@@ -15,7 +15,7 @@ use proptest::prelude::*;
 
 use super::followers::Follower;
 use super::session::{CachedPartition, Visit};
-use super::{PartitionRequest, Requester, SessionCache, SessionUse};
+use super::{FetchRequester, PartitionRequest, SessionCache, SessionUse};
 use crate::api::MAX_PARTITIONS_PER_FETCH;
 use crate::event::Isolation;
 use crate::input::{ConnectionId, Origin, RequestId};
@@ -24,7 +24,7 @@ use crate::time::Mono;
 const NOW: Mono = Mono::from_micros(0);
 const REQUEST: RequestId = RequestId(1);
 
-fn consumer() -> Requester {
+fn consumer() -> FetchRequester {
     let origin = Origin {
         connection: ConnectionId(1),
         listener: "PLAINTEXT".into(),
@@ -34,11 +34,19 @@ fn consumer() -> Requester {
         principal: Principal::anonymous(),
     };
     let (origin, isolation) = (Arc::new(origin), Isolation::ReadUncommitted);
-    Requester { origin, version: 12, isolation, follower: None, is_impostor: false, is_repair: false, rack: "".into() }
+    FetchRequester {
+        origin,
+        version: 12,
+        isolation,
+        follower: None,
+        is_impostor: false,
+        is_repair: false,
+        rack: "".into(),
+    }
 }
 
-fn follower() -> Requester {
-    Requester { follower: Some(Follower { node: NodeId::new(2), broker_epoch: None }), ..consumer() }
+fn follower() -> FetchRequester {
+    FetchRequester { follower: Some(Follower { node: NodeId::new(2), broker_epoch: None }), ..consumer() }
 }
 
 fn log(partition: i32) -> LogId {
@@ -90,7 +98,7 @@ fn restarted_follower_closes_only_its_own_earlier_sessions() {
     let mut cache = SessionCache::new(10, 1);
     let sessions = [(2, 5), (3, 5), (2, 6), (2, 6)].map(|(node, epoch)| {
         let follower = Some(Follower { node: NodeId::new(node), broker_epoch: Some(BrokerEpoch::new(epoch)) });
-        cache.resolve(REQUEST, request(0, 0, &[0]), &Requester { follower, ..consumer() }, NOW).unwrap().0
+        cache.resolve(REQUEST, request(0, 0, &[0]), &FetchRequester { follower, ..consumer() }, NOW).unwrap().0
     });
     assert_eq!(sessions.map(|it| cache.session_of(it).is_some()), [false, true, true, true]);
 }
@@ -110,7 +118,7 @@ fn request_visits_only_changed_and_listed_partitions() {
 fn request_with_other_parameters_visits_all_partitions() {
     let mut cache = SessionCache::new(10, 1);
     let (id, _) = idle_round(&mut cache, request(0, 0, &[0, 1]));
-    let other = Requester { isolation: Isolation::ReadCommitted, ..consumer() };
+    let other = FetchRequester { isolation: Isolation::ReadCommitted, ..consumer() };
     assert_eq!(cache.resolve(REQUEST, request(id, 1, &[]), &other, NOW).unwrap().1.len(), 2);
 }
 
@@ -148,7 +156,8 @@ fn session_of_a_consumer_cannot_outgrow_one_request() {
 #[test]
 fn follower_evicts_a_consumer_from_a_full_cache() {
     let mut cache = SessionCache::new(1, 1);
-    let mut gets_session = |it: &Requester| cache.resolve(REQUEST, request(0, 0, &[0]), it, NOW).unwrap().0.id() != 0;
+    let mut gets_session =
+        |it: &FetchRequester| cache.resolve(REQUEST, request(0, 0, &[0]), it, NOW).unwrap().0.id() != 0;
     let results = [&consumer(), &consumer(), &follower(), &follower(), &consumer()].map(&mut gets_session);
     assert_eq!(results, [true, false, true, false, false]);
 }

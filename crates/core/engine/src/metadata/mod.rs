@@ -28,4 +28,4 @@ pub use names::{METADATA_TOPIC, OFFSETS_TOPIC, TRANSACTION_TOPIC};
 pub(crate) use ottla_protocol::log::LOST_DIRECTORY;
 pub use partition_changes::PartitionChanges;
 
-pub use crate::event::metadata::{Cause, MetadataEvent, MetadataEventKind};
+pub use crate::event::metadata::{MetadataCause, MetadataEvent, MetadataEventKind};

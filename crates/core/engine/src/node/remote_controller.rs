@@ -22,7 +22,7 @@ use crate::api::ApiError;
 use crate::controller::{ControllerRequest, ControllerResponse, Requester};
 use crate::effect::{Effect, Effects};
 use crate::input::RequestId;
-use crate::metadata::{Cause, is_internal};
+use crate::metadata::{MetadataCause, is_internal};
 use crate::peer::{Call, CallId, Endpoint, Link};
 use crate::time::{Mono, Now};
 
@@ -170,7 +170,7 @@ impl RemoteController {
 /// includes auto-creating topics, except for the internal ones.
 fn is_for_client(request: &ControllerRequest) -> bool {
     match (request.from, &request.body, &request.cause) {
-        (Requester::Broker(_), RequestBody::CreateTopics(body), Cause::Request(_)) => {
+        (Requester::Broker(_), RequestBody::CreateTopics(body), MetadataCause::Request(_)) => {
             !body.topics.iter().any(|topic| is_internal(&topic.name))
         }
         (from, ..) => matches!(from, Requester::Client(_)),
@@ -207,8 +207,11 @@ fn is_not_controller(body: &ResponseBody) -> bool {
 /// Wraps a client's request in an Envelope request.
 fn envelope(request: &ControllerRequest) -> RequestBody {
     let caller = match &request.cause {
-        Cause::Request(caller) => Some(caller),
-        Cause::Node | Cause::Record(_) | Cause::SessionExpired(_) | Cause::ProcessDied(_) => None,
+        MetadataCause::Request(caller) => Some(caller),
+        MetadataCause::Node
+        | MetadataCause::Record(_)
+        | MetadataCause::SessionExpired(_)
+        | MetadataCause::ProcessDied(_) => None,
     };
     let header = RequestHeader {
         api_key: request.body.api_key(),
@@ -266,7 +269,10 @@ mod tests {
         let now = Now { mono: Mono::from_micros(0), wall: Timestamp::new(0) };
         let mut remote = RemoteController::default();
         for body in [BrokerHeartbeatRequest::default().into(), AlterPartitionRequest::default().into()] {
-            remote.enqueue(ControllerRequest { from: Requester::Broker(1), cause: Cause::Node, version: 0, body }, now);
+            remote.enqueue(
+                ControllerRequest { from: Requester::Broker(1), cause: MetadataCause::Node, version: 0, body },
+                now,
+            );
         }
         let mut effects = Effects::new();
         let endpoint = Endpoint { host: "controller".into(), port: 9093 };

@@ -17,7 +17,7 @@ use crate::describe::View;
 use crate::effect::Response;
 use crate::event::Caller;
 use crate::input::Request;
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 use crate::raft::{Fatal, Raft};
 
 impl Node {
@@ -86,7 +86,7 @@ impl Node {
             }
             (Requester::Peer(_) | Requester::Forwarded(_), Some(Route::Controller)) => {
                 self.record_heartbeat(&request);
-                let cause = Cause::Request(Arc::new(Caller::from_request(&request)));
+                let cause = MetadataCause::Request(Arc::new(Caller::from_request(&request)));
                 let Request { version, body, .. } = *request;
                 self.send_to_controller(ControllerRequest { from, cause, version, body }, io);
             }

@@ -13,7 +13,7 @@ use crate::controller::{Controller, ControllerRequest, ControllerResponse, Reque
 use crate::effect::{Deferred, Effect, Response};
 use crate::event::{self, Events};
 use crate::input::Input;
-use crate::metadata::{self, Cause, Change, Image, MetadataEvent, MetadataEventKind};
+use crate::metadata::{self, Change, Image, MetadataCause, MetadataEvent, MetadataEventKind};
 use crate::peer::{CallId, Link};
 use crate::raft::batches::{Batch, VersionedRecord};
 use crate::raft::{Fatal, Raft, RaftEvent, snapshot_file};
@@ -255,7 +255,7 @@ impl Node {
         let record = batch.base_offset;
         let cause = match &self.controller {
             Some(controller) => controller.cause_of(record),
-            None => Cause::Record(record),
+            None => MetadataCause::Record(record),
         };
         let end_offset = batch.end_offset;
         self.metadata.apply(batch, &cause)?;
@@ -290,7 +290,7 @@ impl Node {
 
     /// Activates the controller after this node was elected quorum leader.
     fn become_controller(&mut self, epoch: i32, io: &mut Io<'_>) -> Result<(), Fatal> {
-        let cause = self.raft.dead_leader().map_or(Cause::Node, Cause::ProcessDied);
+        let cause = self.raft.dead_leader().map_or(MetadataCause::Node, MetadataCause::ProcessDied);
         self.report_with(cause, MetadataEventKind::ControllerElected { node: self.config.node_id, epoch }, io);
         let image = Image::clone(self.metadata.image());
         let mut controller = Controller::new(image, self.properties.clone(), self.seed, epoch);
@@ -364,10 +364,10 @@ impl Node {
     }
 
     pub(super) fn report(&mut self, kind: MetadataEventKind, io: &mut Io<'_>) {
-        self.report_with(Cause::Node, kind, io);
+        self.report_with(MetadataCause::Node, kind, io);
     }
 
-    fn report_with(&mut self, cause: Cause, kind: MetadataEventKind, io: &mut Io<'_>) {
+    fn report_with(&mut self, cause: MetadataCause, kind: MetadataEventKind, io: &mut Io<'_>) {
         let event = MetadataEvent { cause, kind };
         Events::new(io.now, &mut self.last_event, io.observer)
             .for_step(self.config.node_id, io.cause)

@@ -3,7 +3,7 @@
 
 use super::{Io, Node};
 use crate::controller::{Controller, ControllerRequest, Requester};
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 
 impl Node {
     /// Registers this incarnation with the quorum leader, unless it is already registered. At most one attempt is made
@@ -21,7 +21,7 @@ impl Node {
         let known = self.metadata.image().controllers.get(&self.config.node_id);
         if known.is_none_or(|known| known.incarnation_id != self.incarnation_id) {
             let body = Controller::registration_request(&self.properties, self.incarnation_id).into();
-            let request = ControllerRequest { from: Requester::Node, cause: Cause::Node, version: 0, body };
+            let request = ControllerRequest { from: Requester::Node, cause: MetadataCause::Node, version: 0, body };
             self.remote_controller.enqueue(request, io.now);
         }
     }

@@ -11,7 +11,7 @@ use ottla_protocol::records::ProducerBatch;
 use super::{Checked, PendingProduce};
 use crate::context::Context;
 use crate::replica::{Replicas, TransactionCheck};
-use crate::verifier::{ClientProtocol, Requester, Verdicts, Verification, VerificationError};
+use crate::verifier::{ClientProtocol, Verdicts, Verification, VerificationError, WriteRequest};
 
 /// The first Produce version in which the partition leader, instead of the producer, adds partitions to the
 /// transaction.
@@ -48,7 +48,7 @@ impl PendingProduce {
             partitions.extend(guard.map(|_| replica.name.clone()));
         }
         self.producer = Some(producer);
-        let (requester, started_at) = (Requester::Produce(self.id), cx.now.mono);
+        let (requester, started_at) = (WriteRequest::Produce(self.id), cx.now.mono);
         (!partitions.is_empty()).then_some(Verification {
             requester,
             transactional_id,

@@ -23,7 +23,7 @@ use self::snapshot_changes::changes_between;
 pub use self::takeover::check_takeover;
 use crate::config::{NodeConfig, broker};
 use crate::metadata::image::{ConfigResource, Image, METADATA_VERSION, ResourceType, Topic, type_name};
-use crate::metadata::{Cause, Change, HostedPartition, MetadataEvent, MetadataEventKind, PartitionChanges};
+use crate::metadata::{Change, HostedPartition, MetadataCause, MetadataEvent, MetadataEventKind, PartitionChanges};
 use crate::raft::Fatal;
 use crate::raft::batches::{Batch, Content, Control, Entry};
 use crate::snapshot_id::SnapshotId;
@@ -144,7 +144,7 @@ impl Publisher {
         self.transaction = None;
         for entry in entries {
             self.last_timestamp = entry.timestamp;
-            self.apply_entry(entry, &Cause::Node, &mut BatchDelta::default())?;
+            self.apply_entry(entry, &MetadataCause::Node, &mut BatchDelta::default())?;
         }
         self.image_mut().end_offset = id.end_offset;
         self.image_mut().epoch = id.epoch;
@@ -159,7 +159,10 @@ impl Publisher {
             for change in changes_between(&before, &self.image, self.node) {
                 // Observers release their state for a topic on this event.
                 if let Change::TopicDeleted { topic_id, ref name, .. } = change {
-                    self.report(&Cause::Node, MetadataEventKind::TopicDeleted { topic: name.clone(), topic_id });
+                    self.report(
+                        &MetadataCause::Node,
+                        MetadataEventKind::TopicDeleted { topic: name.clone(), topic_id },
+                    );
                 }
                 self.changes.push(change);
             }
@@ -201,7 +204,7 @@ impl Publisher {
         // Unenforced ACLs only cause a warning, because they are normal while a rolling restart enables the authorizer.
         if self.must_warn_of_acls && !self.image.security.acls().is_empty() {
             self.must_warn_of_acls = false;
-            self.report(&Cause::Node, MetadataEventKind::AclsNotEnforced { node: self.node });
+            self.report(&MetadataCause::Node, MetadataEventKind::AclsNotEnforced { node: self.node });
         }
         Ok(())
     }
@@ -212,7 +215,7 @@ impl Publisher {
     ///
     /// Fails if a record is inconsistent with the image, which means that the log is corrupt. Once the node has caught
     /// up, also fails if Ottla does not support the resulting metadata.
-    pub(crate) fn apply(&mut self, batch: Batch, cause: &Cause) -> Result<(), Fatal> {
+    pub(crate) fn apply(&mut self, batch: Batch, cause: &MetadataCause) -> Result<(), Fatal> {
         let mut delta = BatchDelta::default();
         for entry in batch.entries {
             self.last_timestamp = entry.timestamp;
@@ -225,7 +228,7 @@ impl Publisher {
         if self.has_caught_up { self.check() } else { Ok(()) }
     }
 
-    fn apply_entry(&mut self, entry: Entry, cause: &Cause, delta: &mut BatchDelta) -> Result<(), Fatal> {
+    fn apply_entry(&mut self, entry: Entry, cause: &MetadataCause, delta: &mut BatchDelta) -> Result<(), Fatal> {
         let offset = entry.offset;
         let record = match entry.content {
             Content::Control(Control::KRaftVersion(record)) => {
@@ -253,7 +256,7 @@ impl Publisher {
         &mut self,
         offset: Offset,
         record: &MetadataRecord,
-        cause: &Cause,
+        cause: &MetadataCause,
         delta: &mut BatchDelta,
     ) -> Result<(), Fatal> {
         self.is_new_cluster = false;
@@ -297,7 +300,13 @@ impl Publisher {
     }
 
     #[expect(clippy::wildcard_enum_match_arm, reason = "other record types emit no changes or events")]
-    fn accumulate(&mut self, record: &MetadataRecord, before: PriorState, cause: &Cause, delta: &mut BatchDelta) {
+    fn accumulate(
+        &mut self,
+        record: &MetadataRecord,
+        before: PriorState,
+        cause: &MetadataCause,
+        delta: &mut BatchDelta,
+    ) {
         if let Some(kind) = before.event.clone() {
             self.report(cause, kind);
         }
@@ -345,7 +354,7 @@ impl Publisher {
         }
     }
 
-    fn on_registration_changed(&mut self, r: &BrokerRegistrationChangeRecord, cause: &Cause) {
+    fn on_registration_changed(&mut self, r: &BrokerRegistrationChangeRecord, cause: &MetadataCause) {
         let node = NodeId::new(r.broker_id);
         match r.fenced {
             -1 => self.report(cause, MetadataEventKind::BrokerUnfenced { node }),
@@ -358,7 +367,7 @@ impl Publisher {
         &mut self,
         r: &PartitionChangeRecord,
         before: &PriorState,
-        cause: &Cause,
+        cause: &MetadataCause,
         delta: &mut BatchDelta,
     ) {
         let (from, was_hosted) = (before.leader, before.is_hosted);
@@ -377,14 +386,20 @@ impl Publisher {
         });
     }
 
-    fn on_topic_removed(&mut self, topic: &Arc<Topic>, cause: &Cause, delta: &mut BatchDelta) {
+    fn on_topic_removed(&mut self, topic: &Arc<Topic>, cause: &MetadataCause, delta: &mut BatchDelta) {
         let hosted = topic.iter().filter_map(|(id, _)| HostedPartition::of(topic, id, self.node));
         let logs: Vec<LogId> = hosted.map(|hosted| hosted.log).collect();
         delta.changed.push(Change::TopicDeleted { topic_id: topic.id, name: topic.name.clone(), logs });
         self.report(cause, MetadataEventKind::TopicDeleted { topic: topic.name.clone(), topic_id: topic.id });
     }
 
-    fn on_config_changed(&mut self, r: &ConfigRecord, old: Option<String>, cause: &Cause, delta: &mut BatchDelta) {
+    fn on_config_changed(
+        &mut self,
+        r: &ConfigRecord,
+        old: Option<String>,
+        cause: &MetadataCause,
+        delta: &mut BatchDelta,
+    ) {
         let resource = resource_of(r).expect("the image has accepted the record");
         let is_sensitive =
             resource.kind == ResourceType::Broker && broker::find(&r.name).is_none_or(|key| key.is_sensitive());
@@ -408,7 +423,7 @@ impl Publisher {
         }
     }
 
-    fn publish(&mut self, delta: BatchDelta, cause: &Cause) {
+    fn publish(&mut self, delta: BatchDelta, cause: &MetadataCause) {
         self.changes.extend(delta.changed);
         if !delta.added.is_empty() {
             self.changes.push(Change::PartitionsAdded(delta.added));
@@ -431,7 +446,7 @@ impl Publisher {
         }
     }
 
-    fn report_growth(&mut self, id: TopicId, before: usize, is_new: bool, cause: &Cause) {
+    fn report_growth(&mut self, id: TopicId, before: usize, is_new: bool, cause: &MetadataCause) {
         let Some(topic) = self.image.topics.by_id(id).cloned() else { return };
         let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
         let (name, partitions) = (topic.name.clone(), count(topic.partitions.len()));
@@ -444,7 +459,7 @@ impl Publisher {
         self.report(cause, kind);
     }
 
-    fn report(&mut self, cause: &Cause, kind: MetadataEventKind) {
+    fn report(&mut self, cause: &MetadataCause, kind: MetadataEventKind) {
         self.events.push(MetadataEvent { cause: cause.clone(), kind });
     }
 }

@@ -9,7 +9,7 @@ use ottla_protocol::log::StoredMetadata;
 use super::{Publisher, releases};
 use crate::config::NodeConfig;
 use crate::metadata::image::METADATA_VERSION;
-use crate::metadata::{Cause, topic_config};
+use crate::metadata::{MetadataCause, topic_config};
 use crate::raft::batches::decode;
 use crate::raft::snapshot_file;
 use crate::snapshot_id::SnapshotId;
@@ -53,7 +53,7 @@ fn replay(publisher: &mut Publisher, stored: &StoredMetadata) -> Option<()> {
     for bytes in &stored.batches {
         for mut batch in decode(bytes).ok()? {
             batch.entries.retain(|entry| entry.offset >= publisher.image().end_offset);
-            publisher.apply(batch, &Cause::Node).ok()?;
+            publisher.apply(batch, &MetadataCause::Node).ok()?;
         }
     }
     Some(())

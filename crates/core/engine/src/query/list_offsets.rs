@@ -33,6 +33,14 @@ use crate::replica::{FetchIsolation, Replica, Replicas};
 /// The replica id of ordinary consumers, which see only records below the high watermark.
 const CONSUMER_REPLICA_ID: i32 = -1;
 
+// The special timestamps in the table above.
+pub(crate) const LATEST_TIMESTAMP: i64 = -1;
+pub(crate) const EARLIEST_TIMESTAMP: i64 = -2;
+const MAX_TIMESTAMP: i64 = -3;
+const EARLIEST_LOCAL_TIMESTAMP: i64 = -4;
+const LATEST_TIERED_TIMESTAMP: i64 = -5;
+const EARLIEST_PENDING_UPLOAD_TIMESTAMP: i64 = -6;
+
 /// A timestamp lookup in flight on the disk.
 #[derive(Debug)]
 pub(super) struct Search {
@@ -64,7 +72,7 @@ impl Queries {
         cx: &mut Context<'_>,
     ) {
         let isolation = if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
-        let requester = Requester {
+        let options = LookupOptions {
             version,
             isolation,
             reads_uncommitted: body.replica_id != CONSUMER_REPLICA_ID,
@@ -81,7 +89,7 @@ impl Queries {
             for partition in topic.partitions {
                 let index = topic_response.partitions.len();
                 let found = match occurrences.remove(&partition.partition_index) {
-                    Some(1) => requester.find(&topic_response.name, &partition, replicas, cx),
+                    Some(1) => options.find(&topic_response.name, &partition, replicas, cx),
                     Some(_) => Err(ErrorCode::InvalidRequest),
                     None => continue,
                 };
@@ -93,22 +101,13 @@ impl Queries {
                     Ok(Lookup::Offset { offset, epoch }) => {
                         entry.offset = offset.get();
                         entry.leader_epoch =
-                            epoch.filter(|_| requester.supports_leader_epoch()).map_or(-1, LeaderEpoch::get);
+                            epoch.filter(|_| options.supports_leader_epoch()).map_or(-1, LeaderEpoch::get);
                     }
                     Ok(Lookup::Search { log, query, upper, error_if_not_found }) => {
                         let ticket = cx.tickets.next();
-                        self.searches.insert(
-                            ticket,
-                            (
-                                id,
-                                Search {
-                                    position: (topic_index, index),
-                                    upper,
-                                    error_if_not_found,
-                                    include_epoch: requester.supports_leader_epoch(),
-                                },
-                            ),
-                        );
+                        let (position, include_epoch) = ((topic_index, index), options.supports_leader_epoch());
+                        self.searches
+                            .insert(ticket, (id, Search { position, upper, error_if_not_found, include_epoch }));
                         remaining += 1;
                         cx.effects.push(Effect::Disk(DiskJob::FindOffset { ticket, log, query, upper }));
                     }
@@ -121,7 +120,7 @@ impl Queries {
     }
 }
 
-struct Requester {
+struct LookupOptions {
     version: i16,
     isolation: Isolation,
     /// Whether the client may see offsets above the high watermark. True for followers and debugging tools.
@@ -129,7 +128,7 @@ struct Requester {
     is_debugging: bool,
 }
 
-impl Requester {
+impl LookupOptions {
     /// Responses include the leader epoch in version 4 and later.
     const fn supports_leader_epoch(&self) -> bool {
         self.version >= 4
@@ -158,13 +157,13 @@ impl Requester {
         let error_if_not_found = if is_behind { not_available } else { ErrorCode::None };
         let search = |query| Lookup::Search { log, query, upper, error_if_not_found };
         match partition.timestamp {
-            -1 | -3 if is_behind => Err(not_available),
-            -1 => Ok(Lookup::Offset { offset: upper, epoch: Some(replica.leader_epoch()) }),
-            -2 => Ok(earliest(replica)),
-            -3 => since(7, search(OffsetQuery::MaxTimestamp)),
-            -4 => since(8, earliest(replica)),
-            -5 => since(9, Lookup::None),
-            -6 => since(11, Lookup::None),
+            LATEST_TIMESTAMP | MAX_TIMESTAMP if is_behind => Err(not_available),
+            LATEST_TIMESTAMP => Ok(Lookup::Offset { offset: upper, epoch: Some(replica.leader_epoch()) }),
+            EARLIEST_TIMESTAMP => Ok(earliest(replica)),
+            MAX_TIMESTAMP => since(7, search(OffsetQuery::MaxTimestamp)),
+            EARLIEST_LOCAL_TIMESTAMP => since(8, earliest(replica)),
+            LATEST_TIERED_TIMESTAMP => since(9, Lookup::None),
+            EARLIEST_PENDING_UPLOAD_TIMESTAMP => since(11, Lookup::None),
             time if time >= 0 => Ok(search(OffsetQuery::AtOrAfter(Timestamp::new(time)))),
             _ => Err(ErrorCode::UnsupportedVersion),
         }

@@ -18,12 +18,13 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogDirUsage, LogId, StorageError, Ticket, TimestampAndOffset};
 use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, ResponseBody};
 
-use crate::context::{Context, Timer};
+use crate::context::{Context, PartialResponses, Timer};
 use crate::input::RequestId;
 use crate::replica::Replicas;
 use crate::time::Mono;
 
 pub(crate) use leader_epoch::offset_for_leader_epoch;
+pub(crate) use list_offsets::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 pub(crate) use producers::describe_producers;
 
 use delete_records::Deletion;
@@ -33,8 +34,6 @@ use list_offsets::Search;
 #[derive(Debug)]
 struct PendingQuery {
     body: ResponseBody,
-    /// The number of partitions that have no result yet.
-    remaining: usize,
     /// When the timer of a DeleteRecords request fires.
     deadline: Option<Mono>,
 }
@@ -52,7 +51,7 @@ type ResponseIndex = (usize, usize);
 /// All parked queries.
 #[derive(Debug, Default)]
 pub(crate) struct Queries {
-    waiting: BTreeMap<RequestId, PendingQuery>,
+    waiting: PartialResponses<RequestId, PendingQuery>,
     searches: BTreeMap<Ticket, (RequestId, Search)>,
     /// For each log, the in-flight jobs that advance its log start offset, oldest first.
     pending_log_starts: BTreeMap<LogId, VecDeque<Deletion>>,
@@ -70,10 +69,10 @@ impl Queries {
         cx: &mut Context<'_>,
     ) {
         let Some((id, search)) = self.searches.remove(&ticket) else { return };
-        if let Some(PendingQuery { body: ResponseBody::ListOffsets(response), .. }) = self.waiting.get_mut(&id) {
+        self.complete_partition(id, cx, |body| {
+            let ResponseBody::ListOffsets(response) = body else { unreachable!("only ListOffsets searches") };
             search.set_result(result, response);
-        }
-        self.complete_partition(id, cx);
+        });
     }
 
     /// Handles the result of advancing a log start offset. `lowest` is the partition's low watermark.
@@ -114,11 +113,10 @@ impl Queries {
     }
 
     fn complete_deletion(&mut self, deletion: Deletion, result: Result<Offset, ErrorCode>, cx: &mut Context<'_>) {
-        let Deletion { request: id, position, .. } = deletion;
-        if let Some(PendingQuery { body: ResponseBody::DeleteRecords(response), .. }) = self.waiting.get_mut(&id) {
-            delete_records::set_result(response, position, result);
-        }
-        self.complete_partition(id, cx);
+        self.complete_partition(deletion.request, cx, |body| {
+            let ResponseBody::DeleteRecords(response) = body else { unreachable!("only DeleteRecords deletes") };
+            delete_records::set_result(response, deletion.position, result);
+        });
     }
 
     /// Completes a DescribeLogDirs or AlterReplicaLogDirs request with the state of the log directories.
@@ -146,7 +144,9 @@ impl Queries {
 
     /// Drops the request of a disconnected client.
     pub(crate) fn forget(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        self.take(id, cx);
+        if let Some(query) = self.waiting.remove(&id) {
+            query.cancel_timer(id, cx);
+        }
     }
 
     /// Parks a response until `remaining` partitions have a result. Responds immediately if `remaining` is zero.
@@ -158,32 +158,26 @@ impl Queries {
         deadline: Option<Mono>,
         cx: &mut Context<'_>,
     ) {
-        if remaining == 0 {
-            cx.respond(id, body);
-        } else {
-            self.waiting.insert(id, PendingQuery { body, remaining, deadline });
-            if let Some(deadline) = deadline {
-                cx.timers.set(deadline, Timer::DeleteRecords(id));
-            }
+        if let Some(query) = self.waiting.insert(id, PendingQuery { body, deadline }, remaining) {
+            cx.respond(id, query.body);
+        } else if let Some(deadline) = deadline {
+            cx.timers.set(deadline, Timer::DeleteRecords(id));
         }
     }
 
-    /// Removes a parked response and cancels its timer.
-    fn take(&mut self, id: RequestId, cx: &mut Context<'_>) -> Option<ResponseBody> {
-        let query = self.waiting.remove(&id)?;
-        if let Some(deadline) = query.deadline {
+    /// Records the result of one partition, and responds after the last one.
+    fn complete_partition(&mut self, id: RequestId, cx: &mut Context<'_>, record: impl FnOnce(&mut ResponseBody)) {
+        if let Some(query) = self.waiting.add_result(&id, |query| record(&mut query.body)) {
+            query.cancel_timer(id, cx);
+            cx.respond(id, query.body);
+        }
+    }
+}
+
+impl PendingQuery {
+    fn cancel_timer(&self, id: RequestId, cx: &mut Context<'_>) {
+        if let Some(deadline) = self.deadline {
             cx.timers.cancel(deadline, Timer::DeleteRecords(id));
-        }
-        Some(query.body)
-    }
-
-    fn complete_partition(&mut self, id: RequestId, cx: &mut Context<'_>) {
-        let Some(waiting) = self.waiting.get_mut(&id) else { return };
-        waiting.remaining -= 1;
-        if waiting.remaining == 0
-            && let Some(body) = self.take(id, cx)
-        {
-            cx.respond(id, body);
         }
     }
 }

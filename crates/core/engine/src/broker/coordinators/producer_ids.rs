@@ -14,7 +14,7 @@ use crate::broker::channel::Purpose;
 use crate::broker::shared::Shared;
 use crate::context::Context;
 use crate::input::{Request, RequestId};
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 
 impl Coordinators {
     pub(super) fn init_producer_id(
@@ -79,7 +79,7 @@ pub(in crate::broker) fn request_producer_ids(shared: &mut Shared, cx: &Context<
     let Some(epoch) = shared.epoch_for(&Purpose::ProducerIds) else { return };
     let (broker_id, broker_epoch) = (cx.config.node_id.get(), epoch.get());
     let body = AllocateProducerIdsRequest { broker_id, broker_epoch, ..Default::default() };
-    shared.channel.send(Purpose::ProducerIds, Cause::Node, body);
+    shared.channel.send(Purpose::ProducerIds, MetadataCause::Node, body);
 }
 
 /// Builds the response for a producer without a transactional id. Such a producer always starts at epoch 0.

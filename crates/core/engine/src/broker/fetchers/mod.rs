@@ -26,7 +26,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::{NodeId, Timestamp};
+use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{ListOffsetsRequest, RequestBody};
@@ -36,6 +36,7 @@ use crate::config::ReplicationConfig;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::peer::{Call, CallId, FetcherId, Link};
+use crate::query::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 use crate::replica::{FetchPosition, Replicas, Throttle};
 use crate::time::Mono;
 
@@ -71,15 +72,6 @@ impl Backoff {
 enum LogBound {
     Latest,
     Earliest,
-}
-
-impl LogBound {
-    const fn timestamp(self) -> Timestamp {
-        match self {
-            Self::Latest => Timestamp::new(-1),
-            Self::Earliest => Timestamp::new(-2),
-        }
-    }
 }
 
 /// A ListOffsets query for a partition whose fetch failed with `OFFSET_OUT_OF_RANGE`, or that waits for disk space.
@@ -263,7 +255,7 @@ impl BoundQuery {
         let partition = ListOffsetsPartition {
             partition_index: self.log.partition.get(),
             current_leader_epoch: self.position.leader_epoch.get(),
-            timestamp: self.bound.timestamp().get(),
+            timestamp: if self.bound == LogBound::Latest { LATEST_TIMESTAMP } else { EARLIEST_TIMESTAMP },
             ..Default::default()
         };
         let topic = ListOffsetsTopic {

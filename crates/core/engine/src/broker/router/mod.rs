@@ -43,7 +43,7 @@ use crate::produce::Produces;
 use crate::query::Queries;
 use crate::replica::Replica;
 use crate::time::Mono;
-use crate::verifier::{Requester, Verifier};
+use crate::verifier::{Verifier, WriteRequest};
 
 /// The broker of one node.
 #[derive(Debug)]
@@ -196,8 +196,8 @@ impl Broker {
         let (replicas, coordinators) = (&mut self.shared.replicas, &mut self.coordinators);
         while let Some((requester, verdicts)) = self.verifier.poll(cx) {
             match requester {
-                Requester::Produce(id) => self.produces.on_verified(id, verdicts, replicas, &mut self.verifier, cx),
-                Requester::TxnOffsetCommit(id) => coordinators.groups.on_verified(id, verdicts, replicas, cx),
+                WriteRequest::Produce(id) => self.produces.on_verified(id, verdicts, replicas, &mut self.verifier, cx),
+                WriteRequest::TxnOffsetCommit(id) => coordinators.groups.on_verified(id, verdicts, replicas, cx),
             }
         }
         coordinators.flush(replicas, cx);

@@ -21,7 +21,7 @@ use crate::api::ListenerType;
 use crate::effect::Response;
 use crate::input::Input;
 use crate::metadata::tests::driver::{Disk, Node};
-use crate::metadata::{Cause, MetadataEventKind};
+use crate::metadata::{MetadataCause, MetadataEventKind};
 
 fn api_versions() -> ApiVersionsRequest {
     let name = || "apache-kafka-java".into();
@@ -161,7 +161,7 @@ fn forwarded_request_gets_its_response_inside_the_envelope() {
     let created =
         |event: &&crate::metadata::MetadataEvent| matches!(event.kind, MetadataEventKind::TopicCreated { .. });
     let event = cluster.node.events.iter().find(created).unwrap();
-    let Cause::Request(caller) = &event.cause else { panic!("{event:?}") };
+    let MetadataCause::Request(caller) = &event.cause else { panic!("{event:?}") };
     assert_eq!((caller.client_id.as_deref(), &*caller.peer), (Some("admin-client"), "10.0.0.7"));
     let quorum = envelope(ApiKey::DescribeQuorum, 2, describe_quorum("__cluster_metadata"));
     assert!(send_envelope(&mut cluster, quorum).response_data.is_some());

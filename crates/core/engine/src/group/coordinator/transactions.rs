@@ -24,7 +24,7 @@ use crate::group::offsets::{self, Admission};
 use crate::input::{Request, RequestId};
 use crate::metadata::{Image, TopicIds, locate};
 use crate::replica::{Guard, Marker, MarkerSlot, Replicas, TransactionCheck};
-use crate::verifier::{ClientProtocol, Requester, Verdicts, Verification, VerificationError, Verifier};
+use crate::verifier::{ClientProtocol, Verdicts, Verification, VerificationError, Verifier, WriteRequest};
 
 /// From this TxnOffsetCommit version on, the group coordinator adds the group's `__consumer_offsets` partition to the
 /// transaction (KIP-890). With earlier versions, the producer adds the partition.
@@ -66,7 +66,7 @@ impl GroupCoordinator {
             return self.write_transactional_offsets(request, &body, verified(None), cx);
         };
         verifier.submit(Verification {
-            requester: Requester::TxnOffsetCommit(request.id),
+            requester: WriteRequest::TxnOffsetCommit(request.id),
             transactional_id: body.transactional_id.clone(),
             producer,
             protocol,

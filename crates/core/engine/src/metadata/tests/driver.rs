@@ -23,7 +23,7 @@ use crate::config::{NodeConfig, Properties, TopicConfig};
 use crate::effect::{Effect, Effects, Response, SecurityChange};
 use crate::event::{Event, EventKind};
 use crate::input::{ConnectionId, Input, Origin, Request, RequestId};
-use crate::metadata::{self, HostedPartition, Image, MetadataEvent, MetadataEventKind, layers, topic_config};
+use crate::metadata::{HostedPartition, Image, MetadataCause, MetadataEvent, MetadataEventKind, layers, topic_config};
 use crate::node::NodeSetup;
 use crate::peer::Call;
 pub(crate) use crate::raft::tests::disk::{Disk, LOG_DIR};
@@ -394,7 +394,7 @@ fn appended(write: &LogWrite) -> AppendReport {
 
 fn metadata_event(event: Event) -> Option<MetadataEvent> {
     let EventKind::Metadata(kind) = event.kind else { return None };
-    let cause = event.caller.map_or(metadata::Cause::Node, metadata::Cause::Request);
+    let cause = event.caller.map_or(MetadataCause::Node, MetadataCause::Request);
     Some(MetadataEvent { cause, kind })
 }
 

@@ -17,7 +17,7 @@ use ottla_protocol::messages::{
 use super::driver::{Disk, LOG_DIR, Node, batch_count};
 use crate::effect::Response;
 use crate::input::Input;
-use crate::metadata::{Cause, MetadataEventKind};
+use crate::metadata::{MetadataCause, MetadataEventKind};
 use crate::publisher::Publisher;
 use crate::raft::batches::{Batch, Content, Control, Entry, decode};
 use crate::raft::snapshot_file;
@@ -377,7 +377,7 @@ fn metadata_transaction_is_applied_only_when_it_ends() {
     };
     let mut metadata = Publisher::new(NodeId::new(1));
     for batch in (0..).zip(records).map(batch) {
-        metadata.apply(batch, &Cause::Node).unwrap();
+        metadata.apply(batch, &MetadataCause::Node).unwrap();
     }
     assert_eq!((metadata.catch_up(), metadata.has_open_transaction()), (Ok(()), true));
     let names: Vec<_> = metadata.image().topics.iter().map(|topic| &*topic.name).collect();

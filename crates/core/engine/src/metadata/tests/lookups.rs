@@ -22,7 +22,7 @@ use ottla_protocol::messages::{FindCoordinatorRequest, ResponseBody};
 use super::driver::{Node, encodes};
 use super::lifecycle::{create, init};
 use crate::input::RequestId;
-use crate::metadata::{Cause, MetadataEventKind};
+use crate::metadata::{MetadataCause, MetadataEventKind};
 
 fn api_versions(node: &mut Node, version: i16, edit: impl FnOnce(&mut ApiVersionsRequest)) -> ApiVersionsResponse {
     let mut request = ApiVersionsRequest {
@@ -236,7 +236,7 @@ fn failed_auto_creation_responds_immediately() {
 /// Drains the events and returns the details of each `TopicNotCreated`.
 fn creation_failures(node: &mut Node) -> Vec<(String, ErrorCode, RequestId)> {
     let reported = core::mem::take(&mut node.events).into_iter().filter_map(|event| match (event.cause, event.kind) {
-        (Cause::Request(caller), MetadataEventKind::TopicNotCreated { topic, code, reason }) => {
+        (MetadataCause::Request(caller), MetadataEventKind::TopicNotCreated { topic, code, reason }) => {
             assert!(!reason.is_empty());
             Some((String::from(&*topic), code, caller.request))
         }

@@ -23,7 +23,7 @@ use proptest::prelude::*;
 use super::driver::Node;
 use super::lifecycle::{create, init};
 use crate::input::RequestId;
-use crate::metadata::{Cause, Image};
+use crate::metadata::{Image, MetadataCause};
 use crate::publisher::Publisher;
 use crate::raft::batches;
 use crate::raft::snapshot_file;
@@ -221,7 +221,7 @@ fn assert_replay_matches(node: &Node) {
     let all = node.disk.log.iter().flat_map(|bytes| batches::decode(bytes).unwrap());
     let behind = replayed.image().end_offset..node.image().end_offset;
     for batch in all.filter(|batch| behind.contains(&batch.base_offset)) {
-        replayed.apply(batch, &Cause::Node).unwrap();
+        replayed.apply(batch, &MetadataCause::Node).unwrap();
     }
     assert_eq!(&**replayed.image(), node.image());
 }

@@ -26,7 +26,7 @@ use super::driver::Node;
 use crate::api::MAX_RECORDS_PER_OPERATION;
 use crate::config::STANDARD_AUTHORIZER;
 use crate::effect::SecurityChange;
-use crate::metadata::{Cause, Change, Image, MetadataEventKind};
+use crate::metadata::{Change, Image, MetadataCause, MetadataEventKind};
 use crate::publisher::snapshot_changes::changes_between;
 
 const OK: i16 = 0;
@@ -141,7 +141,7 @@ fn acls_are_validated_described_deleted_and_audited() {
     assert_eq!(node.image().security.acls().len(), 1);
     let event = node.events.last().unwrap();
     assert!(matches!(&event.kind, MetadataEventKind::AclDeleted(acl) if acl.resource_name == "a"), "{event:?}");
-    assert!(matches!(event.cause, Cause::Request(_)));
+    assert!(matches!(event.cause, MetadataCause::Request(_)));
 }
 
 #[test]

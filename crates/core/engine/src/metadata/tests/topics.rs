@@ -18,7 +18,7 @@ use ottla_protocol::messages::delete_topics_request::{DeleteTopicState, DeleteTo
 
 use super::driver::{Node, encodes};
 use super::lifecycle::create;
-use crate::metadata::{Cause, MetadataEventKind};
+use crate::metadata::{MetadataCause, MetadataEventKind};
 
 fn topic(name: &str) -> CreatableTopic {
     CreatableTopic { name: name.into(), num_partitions: -1, replication_factor: -1, ..Default::default() }
@@ -150,7 +150,7 @@ fn create_topics_responds_with_configs_and_emits_an_event_once_the_logs_are_open
     let retention = configs.iter().find(|config| config.name == "retention.ms").unwrap();
     assert_eq!((retention.value.as_deref(), retention.config_source), (Some("5"), 1));
     let event = node.events.last().unwrap();
-    assert!(matches!(&event.cause, Cause::Request(caller) if caller.request == id));
+    assert!(matches!(&event.cause, MetadataCause::Request(caller) if caller.request == id));
     assert!(matches!(&event.kind, MetadataEventKind::TopicCreated { partitions: 3, .. }));
     let config = node.topic_config(result.topic_id);
     assert_eq!(config.log.retention_ms, Some(5));

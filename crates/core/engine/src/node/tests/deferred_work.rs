@@ -14,7 +14,7 @@ use ottla_protocol::messages::{
 use super::driver::TestNode;
 use crate::api::ENTRIES_PER_STEP;
 use crate::config::STANDARD_AUTHORIZER;
-use crate::metadata::Cause;
+use crate::metadata::MetadataCause;
 use crate::raft::batches::{Batch, Content, Entry};
 
 const WIDE: usize = ENTRIES_PER_STEP + 1;
@@ -52,7 +52,7 @@ fn snapshot_waits_for_the_end_of_a_metadata_transaction() {
         let offset = Offset::new(end_offset.get() - 1);
         let entries = vec![Entry { offset, timestamp: m.now().wall, content: Content::Record(record) }];
         let batch = Batch { base_offset: offset, end_offset, epoch, size_bytes: 1, entries };
-        m.node.metadata.apply(batch, &Cause::Node).unwrap();
+        m.node.metadata.apply(batch, &MetadataCause::Node).unwrap();
         m.snapshots = 0;
         m.advance(120_000);
         m.snapshots > 0

@@ -13,7 +13,7 @@ use super::consumer_groups::join_heartbeat_request;
 use super::driver::{TestNode, batch};
 use super::groups::{code, code_of, commit_of, committed, delete, deleted, join_of, joined};
 use super::{produce, produced};
-use crate::metadata::{Cause, OFFSETS_TOPIC};
+use crate::metadata::{MetadataCause, OFFSETS_TOPIC};
 use crate::raft::batches::{Batch, Content, Entry};
 
 const DAY_MS: u64 = 86_400_000;
@@ -27,7 +27,7 @@ fn replica_goes_offline_when_its_topic_becomes_tiered() {
     let entry = Entry { offset: Offset::ZERO, timestamp: Timestamp::new(0), content: Content::Record(record.into()) };
     let (end_offset, epoch) = (m.node.image().end_offset, m.node.image().epoch);
     let from_kafka = Batch { base_offset: Offset::ZERO, end_offset, epoch, size_bytes: 1, entries: vec![entry] };
-    m.node.metadata.apply(from_kafka, &Cause::Node).unwrap();
+    m.node.metadata.apply(from_kafka, &MetadataCause::Node).unwrap();
     // The next commit passes the change on to the broker.
     m.create_topic("other", 1, &[]);
     assert!(m.take_events().contains(&"part.offline"));
