@@ -340,8 +340,7 @@ fn out_of_sync_follower_does_not_make_a_consumer_reset_its_position() {
         let partition = FetchPartition { current_leader_epoch: -1, fetch_offset: 15, ..Default::default() };
         let topics = vec![FetchTopic { topic: "orders".into(), partitions: vec![partition], ..Default::default() }];
         let request = FetchRequest { session_epoch: -1, topics, ..Default::default() };
-        let ResponseBody::Fetch(response) = cluster.node.request(11, request) else { panic!() };
-        response.responses[0].partitions[0].error_code
+        cluster.node.call(11, request).responses[0].partitions[0].error_code
     };
     assert_eq!(fetch_beyond_end(&mut Fixture::new(&[2, 1]).cluster), ErrorCode::OffsetOutOfRange.code());
     let mut cluster = Cluster::new(&[2, 3]);

@@ -9,9 +9,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState};
-use ottla_protocol::messages::{
-    DeleteGroupsRequest, ListGroupsRequest, OffsetCommitKey, OffsetCommitValue, ResponseBody,
-};
+use ottla_protocol::messages::{DeleteGroupsRequest, ListGroupsRequest, OffsetCommitKey, OffsetCommitValue};
 use ottla_protocol::records::{BatchBuilder, NewRecord, patch};
 
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
@@ -57,9 +55,7 @@ impl Loading {
 
     fn finish_and_count_groups(mut self) -> i64 {
         while self.complete_read() {}
-        let ResponseBody::ListGroups(list) = self.cluster.node.request(5, ListGroupsRequest::default()) else {
-            panic!()
-        };
+        let list = self.cluster.node.call(5, ListGroupsRequest::default());
         assert_eq!(list.error_code, 0);
         list.groups.len().try_into().unwrap()
     }
@@ -118,7 +114,7 @@ fn writes_do_not_queue_behind_a_batch_that_cannot_commit() {
     for follower in [2, 3] {
         cluster.heartbeat(follower, |request| request.want_fence = true);
     }
-    let ResponseBody::DeleteGroups(response) = cluster.node.request(2, delete("group-1")) else { panic!() };
+    let response = cluster.node.call(2, delete("group-1"));
     assert_eq!(response.results[0].error_code, ErrorCode::CoordinatorNotAvailable.code());
 }
 

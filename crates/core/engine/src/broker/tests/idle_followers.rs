@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ids::{PartitionId, TopicId};
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::{BrokerRegistrationRequest, FetchRequest, ResponseBody};
+use ottla_protocol::messages::{BrokerRegistrationRequest, FetchRequest};
 
 use super::{fetch_as, follower_request, produce};
 use crate::controller::tests::cluster::{Cluster, log_dir};
@@ -25,13 +25,13 @@ impl Session {
         let mut cluster = Cluster::with(&[2], &[]);
         let topic_id = cluster.create("orders", &[&[1, 2]]);
         let first = FetchRequest { session_epoch: 0, ..follower_request(&cluster, 2, topic_id, 0..0) };
-        let ResponseBody::Fetch(response) = cluster.node.request(17, first.clone()) else { panic!() };
+        let response = cluster.node.call(17, first.clone());
         let next = FetchRequest { session_id: response.session_id, session_epoch: 1, topics: Vec::new(), ..first };
         Self { cluster, topic_id, next }
     }
 
     fn fetch(&mut self) {
-        let ResponseBody::Fetch(response) = self.cluster.node.request(17, self.next.clone()) else { panic!() };
+        let response = self.cluster.node.call(17, self.next.clone());
         assert_eq!(response.error_code, 0);
         self.next.session_epoch += 1;
     }
@@ -124,7 +124,7 @@ fn follower_in_a_failed_log_dir_neither_rejoins_the_isr_nor_delays_commits() {
         produce(&mut cluster);
         fetch_as(&mut cluster, 3, topic_id, 1);
         let request = follower_request(&cluster, 3, topic_id, 0..1);
-        let ResponseBody::Fetch(response) = cluster.node.request(17, request) else { panic!() };
+        let response = cluster.node.call(17, request);
         assert_eq!(response.responses[0].partitions[0].high_watermark, 1);
         assert_eq!(cluster.state("orders", 0).1, [1, 3]);
     }

@@ -59,7 +59,7 @@ fn only_a_debugging_tool_may_query_a_follower() {
         let partitions = vec![ListOffsetsPartition { timestamp: -1, current_leader_epoch: -1, ..Default::default() }];
         let topics = vec![ListOffsetsTopic { name: "orders".into(), partitions, ..Default::default() }];
         let request = ListOffsetsRequest { replica_id, topics, ..Default::default() };
-        let ResponseBody::ListOffsets(response) = f.cluster.node.request(7, request) else { panic!() };
+        let response = f.cluster.node.call(7, request);
         let partition = &response.topics[0].partitions[0];
         assert_eq!((partition.error_code, partition.offset), expected);
     }

@@ -7,7 +7,7 @@ use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, LogState, StorageError, StorageErrorKind};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
-use ottla_protocol::messages::{FetchRequest, FetchResponse, RequestBody, ResponseBody};
+use ottla_protocol::messages::{FetchRequest, FetchResponse, RequestBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
 use super::{Fixture, fetch_as, partition_data};
@@ -150,11 +150,7 @@ fn follower_that_is_rebuilding_a_corrupt_log_does_not_serve_consumers() {
     let topic_id = f.log.topic_id;
     let consume = |f: &mut Fixture| {
         let topics = vec![FetchTopic { topic_id, partitions: vec![FetchPartition::default()], ..Default::default() }];
-        let ResponseBody::Fetch(response) = f.cluster.node.request(17, FetchRequest { topics, ..Default::default() })
-        else {
-            panic!("unexpected response type")
-        };
-        response.responses[0].partitions[0].error_code
+        f.cluster.node.call(17, FetchRequest { topics, ..Default::default() }).responses[0].partitions[0].error_code
     };
     assert_eq!(consume(&mut f), 0);
 

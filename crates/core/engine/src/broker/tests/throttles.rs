@@ -8,22 +8,18 @@ use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, ReadSlice};
 use ottla_protocol::messages::fetch_response::PartitionData;
-use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
-use ottla_protocol::messages::{FetchResponse, IncrementalAlterConfigsRequest, RequestBody, ResponseBody};
+use ottla_protocol::messages::{FetchResponse, RequestBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
 use super::{Fixture, follower_request, partition_data};
+use crate::metadata::tests::driver::alter_config_request;
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
 
 impl Fixture {
     fn set_config(&mut self, resource_type: i8, resource: &str, name: &str, value: &str) {
-        let configs = vec![AlterableConfig { name: name.into(), value: Some(value.into()), ..Default::default() }];
-        let resource_name = resource.into();
-        let resources = vec![AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() }];
-        let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
-        let ResponseBody::IncrementalAlterConfigs(response) = self.cluster.node.request(1, request) else { panic!() };
+        let response = self.cluster.node.call(1, alter_config_request(resource_type, resource, name, Some(value)));
         assert_eq!(response.responses[0].error_code, 0, "{response:?}");
     }
 

@@ -9,14 +9,12 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
-use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
-use ottla_protocol::messages::{
-    AlterPartitionRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest, ResponseBody,
-};
+use ottla_protocol::messages::{AlterPartitionRequest, ElectLeadersRequest, ResponseBody};
 use proptest::prelude::*;
 
 use super::cluster::Cluster;
 use crate::metadata::Partition;
+use crate::metadata::tests::driver::alter_config_request;
 
 const BROKERS: [i32; 4] = [2, 3, 4, 5];
 /// Each topic has one partition, with these replicas.
@@ -223,15 +221,7 @@ impl Simulation {
     }
 
     fn set_min_isr(&mut self, topic: usize, min: usize) {
-        let value = Some(alloc::format!("{min}"));
-        let config = AlterableConfig { name: "min.insync.replicas".into(), value, ..Default::default() };
-        let resource = AlterConfigsResource {
-            resource_type: 2,
-            resource_name: TOPICS[topic].0.into(),
-            configs: vec![config],
-            ..Default::default()
-        };
-        let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
+        let request = alter_config_request(2, TOPICS[topic].0, "min.insync.replicas", Some(&alloc::format!("{min}")));
         let ResponseBody::IncrementalAlterConfigs(response) = self.cluster.request(request) else { panic!() };
         assert_eq!(response.responses[0].error_code, 0);
         self.logs[topic].min_isr = min;

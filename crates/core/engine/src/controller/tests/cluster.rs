@@ -140,9 +140,7 @@ impl Cluster {
 
     /// Creates a topic with the given replica assignment.
     pub(crate) fn create(&mut self, name: &str, replicas: &[&[i32]]) -> TopicId {
-        let ResponseBody::CreateTopics(response) = self.node.request(7, create_topics_request(name, replicas)) else {
-            panic!()
-        };
+        let response = self.node.call(7, create_topics_request(name, replicas));
         assert_eq!(response.topics[0].error_code, 0, "{:?}", response.topics[0].error_message);
         self.take_records();
         response.topics[0].topic_id
@@ -162,12 +160,8 @@ impl Cluster {
     ) -> i16 {
         let partitions = vec![ReassignablePartition { replicas, ..Default::default() }];
         let topics = vec![ReassignableTopic { name: topic.into(), partitions, ..Default::default() }];
-        let ResponseBody::AlterPartitionReassignments(response) =
-            self.node.request(1, AlterPartitionReassignmentsRequest { topics, ..request })
-        else {
-            panic!()
-        };
-        response.responses[0].partitions[0].error_code
+        self.node.call(1, AlterPartitionReassignmentsRequest { topics, ..request }).responses[0].partitions[0]
+            .error_code
     }
 
     pub(crate) fn partition(&self, topic: &str, index: i32) -> &Partition {

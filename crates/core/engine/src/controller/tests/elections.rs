@@ -4,10 +4,7 @@ use alloc::vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
-use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
-use ottla_protocol::messages::{
-    ElectLeadersRequest, IncrementalAlterConfigsRequest, ResponseBody, UnregisterBrokerRequest,
-};
+use ottla_protocol::messages::{ElectLeadersRequest, UnregisterBrokerRequest};
 
 use super::alter_partition::{proposal, propose};
 use super::cluster::Cluster;
@@ -19,21 +16,11 @@ const UNCLEAN: i8 = 1;
 pub(crate) fn elect(cluster: &mut Cluster, topic: &str, election_type: i8) -> i16 {
     let topics = vec![TopicPartitions { topic: topic.into(), partitions: vec![0], ..Default::default() }];
     let request = ElectLeadersRequest { election_type, topic_partitions: Some(topics), ..Default::default() };
-    let ResponseBody::ElectLeaders(response) = cluster.node.request(2, request) else { panic!() };
-    response.replica_election_results[0].partition_result[0].error_code
+    cluster.node.call(2, request).replica_election_results[0].partition_result[0].error_code
 }
 
 fn configure(cluster: &mut Cluster, topic: &str, name: &str, value: &str) {
-    let config = AlterableConfig { name: name.into(), value: Some(value.into()), ..Default::default() };
-    let resource = AlterConfigsResource {
-        resource_type: 2,
-        resource_name: topic.into(),
-        configs: vec![config],
-        ..Default::default()
-    };
-    let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
-    let ResponseBody::IncrementalAlterConfigs(response) = cluster.node.request(1, request) else { panic!() };
-    assert_eq!(response.responses[0].error_code, 0);
+    assert_eq!(cluster.node.alter_topic_config(topic, name, Some(value)), 0);
 }
 
 /// Returns a cluster in which the preferred leader, broker 4, has lost leadership and rejoined the ISR.
@@ -79,7 +66,7 @@ fn elect_leaders_elects_only_where_needed() {
     assert_eq!(elect(&mut cluster, "nowhere", PREFERRED), ErrorCode::UnknownTopicOrPartition.code());
     // When the request covers all partitions, the response omits those that needed no election.
     let all = ElectLeadersRequest { topic_partitions: None, ..Default::default() };
-    let ResponseBody::ElectLeaders(response) = cluster.node.request(2, all) else { panic!() };
+    let response = cluster.node.call(2, all);
     assert_eq!((response.error_code, response.replica_election_results.len()), (0, 0));
 }
 
@@ -127,8 +114,7 @@ fn unregistered_broker_leaves_isr_but_keeps_its_assignments() {
     cluster.create("talk", &[&[4, 5]]);
     let mut unregister = |broker_id| {
         let request = UnregisterBrokerRequest { broker_id, ..Default::default() };
-        let ResponseBody::UnregisterBroker(response) = cluster.node.request(0, request) else { panic!() };
-        response.error_code
+        cluster.node.call(0, request).error_code
     };
     assert_eq!(unregister(4), 0);
     assert_eq!(unregister(4), ErrorCode::BrokerIdNotRegistered.code());

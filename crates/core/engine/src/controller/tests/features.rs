@@ -7,9 +7,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::update_features_request::{FeatureUpdateKey, UpdateFeaturesRequest};
 use ottla_protocol::messages::update_features_response::UpdateFeaturesResponse;
-use ottla_protocol::messages::{
-    BrokerRegistrationRequest, IncrementalAlterConfigsRequest, MetadataRecord, ResponseBody,
-};
+use ottla_protocol::messages::{BrokerRegistrationRequest, IncrementalAlterConfigsRequest, MetadataRecord};
 
 use super::cluster::Cluster;
 use crate::metadata::image::ResourceType;
@@ -28,8 +26,7 @@ fn request(updates: &[(&str, i16)], upgrade_type: i8) -> UpdateFeaturesRequest {
 }
 
 fn update_features(cluster: &mut Cluster, version: i16, request: UpdateFeaturesRequest) -> UpdateFeaturesResponse {
-    let ResponseBody::UpdateFeatures(response) = cluster.node.request(version, request) else { panic!() };
-    response
+    cluster.node.call(version, request)
 }
 
 /// Sends an update and returns the reason for its rejection, or an empty string on success.

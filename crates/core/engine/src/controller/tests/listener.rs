@@ -57,7 +57,7 @@ fn describe_cluster_lists_only_controllers() {
 #[test]
 fn metadata_reports_the_connected_broker_as_controller() {
     let mut cluster = Cluster::with(&[2], &[("node.id", "5")]);
-    let ResponseBody::Metadata(response) = cluster.node.request(12, MetadataRequest::default()) else { panic!() };
+    let response = cluster.node.call(12, MetadataRequest::default());
     assert_eq!(response.controller_id, 5);
 }
 

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
     AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, MetadataRecord, PartitionChangeRecord,
-    ResponseBody, alter_partition_response,
+    alter_partition_response,
 };
 
 use super::alter_partition::{proposal, propose};
@@ -24,8 +24,7 @@ fn change(cluster: &mut Cluster) -> PartitionChangeRecord {
 /// The names of the topics that are being reassigned.
 fn ongoing(cluster: &mut Cluster) -> Vec<String> {
     let request = ListPartitionReassignmentsRequest { topics: None, ..Default::default() };
-    let ResponseBody::ListPartitionReassignments(response) = cluster.node.request(0, request) else { panic!() };
-    response.topics.into_iter().map(|topic| topic.name).collect()
+    cluster.node.call(0, request).topics.into_iter().map(|topic| topic.name).collect()
 }
 
 #[test]

@@ -197,14 +197,10 @@ fn client_metrics_subscriptions_are_stored_and_listed() {
     let described = describe(&mut node, METRICS, "m", None).configs;
     let stored: Vec<_> = described.iter().map(|c| (c.name.as_str(), c.value.as_deref().unwrap())).collect();
     assert_eq!(stored, requested);
-    let ResponseBody::ListConfigResources(listed) = node.request(0, ListConfigResourcesRequest::default()) else {
-        panic!()
-    };
+    let listed = node.call(0, ListConfigResourcesRequest::default());
     assert_eq!(listed.config_resources.iter().map(|r| r.resource_name.as_str()).collect::<Vec<_>>(), ["m"]);
     assert_eq!(alter(&mut node, METRICS, "m", &requested.map(|(key, _)| (DELETE, key, None))), 0);
-    let ResponseBody::ListConfigResources(listed) = node.request(0, ListConfigResourcesRequest::default()) else {
-        panic!()
-    };
+    let listed = node.call(0, ListConfigResourcesRequest::default());
     assert!(listed.config_resources.is_empty());
 }
 
@@ -299,7 +295,7 @@ fn legacy_alter_configs_replaces_all_overrides() {
         ..Default::default()
     };
     let request = AlterConfigsRequest { resources: vec![resource], ..Default::default() };
-    let ResponseBody::AlterConfigs(response) = node.request(2, request) else { panic!() };
+    let response = node.call(2, request);
     assert_eq!(response.responses[0].error_code, 0);
     assert_eq!(overrides(&node, "t"), [("segment.ms".into(), "11".into())]);
 }
@@ -421,7 +417,7 @@ fn describe_configs_response_size_is_bounded() {
         ..Default::default()
     };
     let request = DescribeConfigsRequest { resources: vec![resource; 2000], ..Default::default() };
-    let ResponseBody::DescribeConfigs(response) = node.request(4, request) else { panic!() };
+    let response = node.call(4, request);
     assert_eq!(response.results.len(), 2000);
     assert!(response.results.iter().map(|result| result.configs.len()).sum::<usize>() < 101_000);
     assert_eq!((response.results[0].error_code, response.results[1999].error_code), (0, 44));

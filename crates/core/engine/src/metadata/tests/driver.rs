@@ -19,6 +19,7 @@ use ottla_protocol::messages::{IncrementalAlterConfigsRequest, RequestBody, Resp
 use ottla_protocol::records::{batches, check};
 use ottla_protocol::wire::Message;
 
+use crate::api;
 use crate::config::{NodeConfig, Properties, TopicConfig};
 use crate::effect::{Effect, Effects, Response, SecurityChange};
 use crate::event::{Event, EventKind};
@@ -80,12 +81,7 @@ impl Node {
 
     /// Creates a node on `disk` without starting it.
     pub(crate) fn on(disk: Disk, properties: &[(&str, &str)]) -> Self {
-        let mut all = Properties::new();
-        for (key, value) in [("node.id", "1"), ("log.dirs", "/data")].iter().chain(properties) {
-            all.insert((*key).into(), (*value).into());
-        }
-        let mut config = NodeConfig::from_properties(all).unwrap();
-        config.cluster_id = "cluster".into();
+        let config = config(properties);
         Self {
             node: node(&config, 1),
             disk,
@@ -198,73 +194,43 @@ impl Node {
 
     fn execute(&mut self, effect: Effect) -> Option<Input> {
         match effect {
-            Effect::Disk(DiskJob::Flush(LogId::METADATA, up_to)) if self.holds_flushes => {
-                self.held_flushes.push(up_to);
-                None
-            }
-            Effect::Disk(job @ DiskJob::LoadRecords { log, .. }) if self.holds_logs && log != LogId::METADATA => {
-                self.jobs.push(job);
-                None
-            }
-            Effect::Disk(DiskJob::Delete(_)) if self.holds_deletions => None,
-            Effect::Disk(job) => {
-                let is_opened = matches!(&job, DiskJob::Open(open) if open.log != LogId::METADATA);
-                let report = Input::Disk(self.do_job(job)?);
-                let is_append = matches!(report, Input::Disk(DiskReport::Appended(log, _)) if log != LogId::METADATA);
-                if is_append && self.holds_appends {
-                    self.held_appends.push(report);
-                    return None;
-                }
-                if is_opened && self.holds_logs {
-                    self.held_logs.push(report);
-                    return None;
-                }
-                Some(report)
-            }
-            Effect::Respond(id, response) => {
-                self.responses.push((id, response));
-                None
-            }
-            Effect::RespondLater(id, response) => self.execute(Effect::Respond(id, response.run())),
-            Effect::EncodeSnapshot(job) => Some(job.run()),
-            Effect::Fatal(message) => {
-                self.fatal = Some(message);
-                None
-            }
-            Effect::IdTaken => {
-                self.fatal = Some("the id is taken".into());
-                None
-            }
-            Effect::Ready => {
-                self.is_ready = true;
-                None
-            }
+            Effect::Disk(job) => return self.execute_job(job).map(Input::Disk),
+            Effect::EncodeSnapshot(job) => return Some(job.run()),
             Effect::CheckRecords(ticket, jobs) => {
                 let results = jobs.iter().map(|job| check(&job.records, &job.rules));
-                Some(Input::RecordsChecked(ticket, results.collect()))
+                return Some(Input::RecordsChecked(ticket, results.collect()));
             }
-            Effect::Call(call) => {
-                self.calls.push(*call);
-                None
-            }
-            Effect::SecurityChanged(change) => {
-                self.security_changes.push(change);
-                None
-            }
-            Effect::Denied(_) => None,
-            Effect::Stopped { .. } => {
-                self.has_stopped = true;
-                None
-            }
+            Effect::Respond(id, response) => self.responses.push((id, response)),
+            Effect::RespondLater(id, response) => self.responses.push((id, response.run())),
+            Effect::Fatal(message) => self.fatal = Some(message),
+            Effect::IdTaken => self.fatal = Some("the id is taken".into()),
+            Effect::Ready => self.is_ready = true,
+            Effect::Call(call) => self.calls.push(*call),
+            Effect::SecurityChanged(change) => self.security_changes.push(change),
+            Effect::Denied(_) => {}
+            Effect::Stopped { .. } => self.has_stopped = true,
         }
+        None
     }
 
-    fn do_job(&mut self, job: DiskJob) -> Option<DiskReport> {
-        if job.ordering_key() != Some(LogId::METADATA) {
-            self.jobs.push(job.clone());
-            return topic_job_report(job);
+    fn execute_job(&mut self, job: DiskJob) -> Option<DiskReport> {
+        match job {
+            DiskJob::Flush(LogId::METADATA, up_to) if self.holds_flushes => self.held_flushes.push(up_to),
+            job if job.ordering_key() == Some(LogId::METADATA) => return self.disk.execute(job),
+            DiskJob::Delete(_) if self.holds_deletions => {}
+            job => {
+                self.jobs.push(job.clone());
+                match topic_job_report(job)? {
+                    DiskReport::RecordsLoaded(..) if self.holds_logs => {}
+                    report @ DiskReport::Opened(..) if self.holds_logs => self.held_logs.push(Input::Disk(report)),
+                    report @ DiskReport::Appended(..) if self.holds_appends => {
+                        self.held_appends.push(Input::Disk(report))
+                    }
+                    report => return Some(report),
+                }
+            }
         }
-        self.disk.execute(job)
+        None
     }
 
     pub(crate) fn send(&mut self, version: i16, body: impl Into<RequestBody>) -> RequestId {
@@ -296,15 +262,14 @@ impl Node {
         self.take_response(id).expect("the node responds immediately")
     }
 
+    /// Like [`Self::request`], but returns the API's own response type.
+    pub(crate) fn call<A: api::Request>(&mut self, version: i16, body: A) -> A::Response {
+        A::downcast_response(self.request(version, body)).unwrap()
+    }
+
     /// Sets a topic config, or deletes it if `value` is `None`. Returns the error code.
     pub(crate) fn alter_topic_config(&mut self, topic: &str, name: &str, value: Option<&str>) -> i16 {
-        let (config_operation, value) = (value.is_none().into(), value.map(String::from));
-        let configs = vec![AlterableConfig { name: name.into(), config_operation, value, ..Default::default() }];
-        let resource_name = topic.into();
-        let resources = vec![AlterConfigsResource { resource_type: 2, resource_name, configs, ..Default::default() }];
-        let response = self.request(1, IncrementalAlterConfigsRequest { resources, ..Default::default() });
-        let ResponseBody::IncrementalAlterConfigs(response) = response else { panic!("{response:?}") };
-        response.responses[0].error_code
+        self.call(1, alter_config_request(2, topic, name, value)).responses[0].error_code
     }
 
     pub(crate) fn take_response(&mut self, id: RequestId) -> Option<ResponseBody> {
@@ -398,7 +363,29 @@ fn metadata_event(event: Event) -> Option<MetadataEvent> {
     Some(MetadataEvent { cause, kind })
 }
 
-fn node(config: &NodeConfig, incarnation: u128) -> crate::node::Node {
+pub(crate) fn config(properties: &[(&str, &str)]) -> NodeConfig {
+    let all = [("node.id", "1"), ("log.dirs", "/data")].iter().chain(properties);
+    let all: Properties = all.map(|(key, value)| ((*key).into(), (*value).into())).collect();
+    let mut config = NodeConfig::from_properties(all).unwrap();
+    config.cluster_id = "cluster".into();
+    config
+}
+
+/// Builds a request that sets a config, or deletes it if `value` is `None`.
+pub(crate) fn alter_config_request(
+    resource_type: i8,
+    resource: &str,
+    name: &str,
+    value: Option<&str>,
+) -> IncrementalAlterConfigsRequest {
+    let (config_operation, value) = (value.is_none().into(), value.map(String::from));
+    let configs = vec![AlterableConfig { name: name.into(), config_operation, value, ..Default::default() }];
+    let resource =
+        AlterConfigsResource { resource_type, resource_name: resource.into(), configs, ..Default::default() };
+    IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() }
+}
+
+pub(crate) fn node(config: &NodeConfig, incarnation: u128) -> crate::node::Node {
     let (config, incarnation_id) = (config.clone(), Uuid::from_u128(incarnation << 64));
     crate::node::Node::new(NodeSetup { config, incarnation_id, seed: incarnation })
 }

@@ -266,7 +266,7 @@ fn describe_cluster_on_broker_listener_returns_only_brokers() {
     let mut node = Node::new();
     let describe = |endpoint_type| DescribeClusterRequest { endpoint_type, ..Default::default() };
     for (version, endpoint, code) in [(0, 1, 0), (1, 1, 0), (2, 1, 0), (1, 2, 114), (1, 9, 115)] {
-        let ResponseBody::DescribeCluster(response) = node.request(version, describe(endpoint)) else { panic!() };
+        let response = node.call(version, describe(endpoint));
         assert!(encodes(&response, version));
         assert_eq!(response.error_code, code);
         if code == 0 {

@@ -202,7 +202,7 @@ fn topic_deleted_by_name_at_old_versions_can_be_recreated() {
     let first = node.image().topics.by_name("a").unwrap().id;
     for version in 1..=5 {
         let request = DeleteTopicsRequest { topic_names: vec!["a".into(), "x".into()], ..Default::default() };
-        let ResponseBody::DeleteTopics(response) = node.request(version, request) else { panic!() };
+        let response = node.call(version, request);
         assert_eq!(response.responses.iter().map(|r| r.error_code).collect::<Vec<_>>(), [0, 3]);
         assert!(encodes(&response, version));
         node.request(7, create("a", 1));
@@ -216,7 +216,7 @@ fn deletion_can_be_disabled() {
     node.request(7, create("a", 1));
     for (version, expected) in [(1, 42), (3, 73)] {
         let request = DeleteTopicsRequest { topic_names: vec!["a".into()], ..Default::default() };
-        let ResponseBody::DeleteTopics(response) = node.request(version, request) else { panic!() };
+        let response = node.call(version, request);
         assert_eq!(response.responses[0].error_code, expected);
     }
 }

@@ -10,9 +10,7 @@ use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
-use ottla_protocol::messages::{
-    CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest, ProduceRequest, ResponseBody,
-};
+use ottla_protocol::messages::{CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest, ProduceRequest};
 use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch};
 
 use super::driver::TestNode;
@@ -92,16 +90,14 @@ fn duplicate_and_reserved_names_change_nothing() {
         ..Default::default()
     };
     let topics = ["twice", "twice", "__cluster_metadata", "once"].map(new).into();
-    let response = m.request(7, CreateTopicsRequest { topics, timeout_ms: 1000, ..Default::default() });
-    let ResponseBody::CreateTopics(response) = response else { panic!("{response:?}") };
+    let response = m.call(7, CreateTopicsRequest { topics, timeout_ms: 1000, ..Default::default() });
     let codes: Vec<_> = response.topics.iter().map(|topic| topic.error_code).collect();
     assert_eq!(codes, [InvalidRequest, InvalidRequest, TopicAuthorizationFailed].map(ErrorCode::code));
 
     let grow =
         |name: &str| CreatePartitionsTopic { name: name.into(), count: 2, assignments: None, ..Default::default() };
     let topics = ["closed", "closed", "open"].map(grow).into();
-    let response = m.request(3, CreatePartitionsRequest { topics, timeout_ms: 1000, ..Default::default() });
-    let ResponseBody::CreatePartitions(response) = response else { panic!("{response:?}") };
+    let response = m.call(3, CreatePartitionsRequest { topics, timeout_ms: 1000, ..Default::default() });
     let codes: Vec<_> = response.results.iter().map(|topic| topic.error_code).collect();
     assert_eq!(codes, [InvalidRequest, TopicAuthorizationFailed].map(ErrorCode::code));
     assert_eq!(m.disk.logs.len(), logs);

@@ -47,7 +47,7 @@ fn compacted_topic_rejects_records_without_a_key_and_lists_each_one() {
     let rejected = produced(m.request(9, produce(1, "state", vec![(0, keyed(&[Some("a"), None, Some("b"), None]))])));
     let indexes: Vec<_> = rejected[0].record_errors.iter().map(|error| error.batch_index).collect();
     assert_eq!((rejected[0].error_code, indexes), (ErrorCode::InvalidRecord.code(), vec![1, 3]));
-    assert!(m.log("state", 0).batches.is_empty());
+    assert!(m.log("state", 0).log.is_empty());
 }
 
 #[test]
@@ -199,8 +199,7 @@ fn paused_round_keeps_its_thread_until_its_log_is_deleted() {
     m.create_topic("other", 1, COMPACTED);
     m.advance(2 * BACKOFF_MS);
     assert_eq!(others(&m), 0);
-    let topics = vec![DeleteTopicState { name: Some("state".into()), ..Default::default() }];
-    m.request(6, DeleteTopicsRequest { topics, timeout_ms: 1000, ..Default::default() });
+    m.delete_topic("state");
     m.advance(2000);
     assert!(others(&m) > 0);
 }

@@ -7,10 +7,9 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
-use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
-    FindCoordinatorRequest, IncrementalAlterConfigsRequest, JoinGroupRequest, ListGroupsRequest, ResponseBody,
+    FindCoordinatorRequest, JoinGroupRequest, ListGroupsRequest, ResponseBody,
 };
 
 use super::driver::TestNode;
@@ -18,6 +17,7 @@ use super::groups::{
     assign_all, code_of, commit_of, committed, delete, deleted, heartbeat, join_of, joined, stable_single_member,
 };
 use crate::effect::Effect;
+use crate::metadata::tests::driver::alter_config_request;
 
 fn test_node() -> TestNode {
     let properties = [("offsets.topic.num.partitions", "3"), ("group.initial.rebalance.delay.ms", "0")];
@@ -39,9 +39,7 @@ pub(super) fn join_heartbeat_request(member_id: &str) -> ConsumerGroupHeartbeatR
 }
 
 fn send_heartbeat(m: &mut TestNode, request: ConsumerGroupHeartbeatRequest) -> ConsumerGroupHeartbeatResponse {
-    let body = m.request(1, request);
-    let ResponseBody::ConsumerGroupHeartbeat(response) = body else { panic!("{body:?}") };
-    response
+    m.call(1, request)
 }
 
 /// A member and the partitions that it owns.
@@ -100,9 +98,11 @@ fn converge(m: &mut TestNode, members: &mut [Member]) {
 }
 
 fn listed(m: &mut TestNode) -> Vec<(String, String)> {
-    let body = m.request(5, ListGroupsRequest::default());
-    let ResponseBody::ListGroups(response) = body else { panic!("{body:?}") };
-    response.groups.into_iter().map(|group| (group.group_type, group.group_state)).collect()
+    m.call(5, ListGroupsRequest::default())
+        .groups
+        .into_iter()
+        .map(|group| (group.group_type, group.group_state))
+        .collect()
 }
 
 #[test]
@@ -122,8 +122,7 @@ fn members_share_the_partitions_and_keep_them_through_a_restart() {
     assert_eq!((&members[0].owned, owned(&members)), (&before, (2, vec![0, 1, 2, 3])));
     assert_eq!(listed(&mut m), [("consumer".into(), "Stable".into())]);
 
-    let body = m.request(1, ConsumerGroupDescribeRequest { group_ids: vec!["readers".into()], ..Default::default() });
-    let ResponseBody::ConsumerGroupDescribe(described) = body else { panic!("{body:?}") };
+    let described = m.call(1, ConsumerGroupDescribeRequest { group_ids: vec!["readers".into()], ..Default::default() });
     assert_eq!((described.groups[0].error_code, described.groups[0].members.len()), (0, 2));
     let report = m.node.groups().remove(0);
     assert_eq!(report.members, 2);
@@ -263,19 +262,7 @@ fn group_config_is_validated_against_broker_limits() {
     let mut m = test_node();
     let mut members = [Member::join(&mut m, "a")];
     let alter = |m: &mut TestNode, value: &str| {
-        let config = AlterableConfig {
-            name: "consumer.heartbeat.interval.ms".into(),
-            value: Some(value.into()),
-            ..Default::default()
-        };
-        let resource = AlterConfigsResource {
-            resource_type: 32,
-            resource_name: "readers".into(),
-            configs: vec![config],
-            ..Default::default()
-        };
-        let body = m.request(1, IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() });
-        let ResponseBody::IncrementalAlterConfigs(response) = body else { panic!("{body:?}") };
+        let response = m.call(1, alter_config_request(32, "readers", "consumer.heartbeat.interval.ms", Some(value)));
         ErrorCode::from_code(response.responses[0].error_code)
     };
     assert_eq!(alter(&mut m, "16000"), Some(ErrorCode::InvalidConfig), "the broker's maximum is 15000");

@@ -7,9 +7,7 @@ use ottla_access::Principal;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
-use ottla_protocol::messages::{
-    AbortTransactionRecord, BeginTransactionRecord, MetadataRecord, MetadataRequest, ResponseBody,
-};
+use ottla_protocol::messages::{AbortTransactionRecord, BeginTransactionRecord, MetadataRecord, MetadataRequest};
 
 use super::driver::TestNode;
 use crate::api::ENTRIES_PER_STEP;
@@ -22,9 +20,11 @@ const WIDE: usize = ENTRIES_PER_STEP + 1;
 /// Requests one topic, or all. Returns the error code and the partition count of each topic in the response.
 fn describe(m: &mut TestNode, name: Option<&str>) -> Vec<(i16, usize)> {
     let topics = name.map(|name| vec![MetadataRequestTopic { name: Some(name.into()), ..Default::default() }]);
-    let response = m.request(12, MetadataRequest { topics, ..Default::default() });
-    let ResponseBody::Metadata(response) = response else { panic!("{response:?}") };
-    response.topics.iter().map(|topic| (topic.error_code, topic.partitions.len())).collect()
+    m.call(12, MetadataRequest { topics, ..Default::default() })
+        .topics
+        .iter()
+        .map(|topic| (topic.error_code, topic.partitions.len()))
+        .collect()
 }
 
 #[test]

@@ -12,12 +12,13 @@ use ottla_protocol::messages::{
 };
 use ottla_protocol::records::ProducerBatch;
 
-use super::driver::{LOG_DIR, TestNode, batch, values};
+use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce, produced};
 use crate::effect::Effect;
 use crate::event::Cause;
 use crate::input::Input;
 use crate::problem::Problem;
+use crate::raft::tests::disk::LOG_DIR;
 
 const STORAGE_ERROR: i16 = ErrorCode::KafkaStorageError as i16;
 
@@ -146,11 +147,11 @@ fn full_disk_rejects_metadata_changes_without_stopping_the_node() {
         assert_eq!(create(&mut m, "late"), STORAGE_ERROR);
     }
     let names = |m: &mut TestNode| {
-        let ResponseBody::Metadata(response) = m.request(9, MetadataRequest { topics: None, ..Default::default() })
-        else {
-            panic!()
-        };
-        response.topics.into_iter().filter_map(|topic| topic.name).collect::<Vec<_>>()
+        m.call(9, MetadataRequest { topics: None, ..Default::default() })
+            .topics
+            .into_iter()
+            .filter_map(|topic| topic.name)
+            .collect::<Vec<_>>()
     };
     assert_eq!(names(&mut m), ["orders"]);
     assert_eq!(m.fatal, None);
@@ -191,7 +192,7 @@ fn full_disk_rejects_all_in_flight_metadata_changes() {
     assert_eq!(create(&mut m, "b"), 0);
     let request =
         InitProducerIdRequest { transactional_id: None, producer_id: -1, producer_epoch: -1, ..Default::default() };
-    let ResponseBody::InitProducerId(response) = m.request(4, request) else { panic!() };
+    let response = m.call(4, request);
     assert_eq!(response.error_code, 0);
 }
 

@@ -6,9 +6,8 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{DiskJob, StorageErrorKind};
 use ottla_protocol::messages::create_acls_request::AclCreation;
-use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::fetch_request::ForgottenTopic;
-use ottla_protocol::messages::{CreateAclsRequest, DeleteTopicsRequest, FetchRequest};
+use ottla_protocol::messages::{CreateAclsRequest, FetchRequest};
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce};
@@ -166,8 +165,7 @@ fn topic_ids_are_used_from_version_13() {
 fn topic_deletion_completes_parked_fetches() {
     let mut m = with_records(1, &[]);
     let id = m.send(12, fetch(60_000, 1, "orders", &[(0, 0)]));
-    let names = vec![DeleteTopicState { name: Some("orders".into()), ..Default::default() }];
-    m.request(6, DeleteTopicsRequest { topics: names, timeout_ms: 1000, ..Default::default() });
+    m.delete_topic("orders");
     let response = fetched(m.response(id));
     assert_eq!(partitions(&response)[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
 }
@@ -263,8 +261,7 @@ fn deletion_of_an_idle_partition_completes_the_parked_fetch() {
     let mut m = with_records(2, &[]);
     let request = idle_session(&mut m, 60_000, 1);
     let id = m.send(12, request);
-    let names = vec![DeleteTopicState { name: Some("orders".into()), ..Default::default() }];
-    m.request(6, DeleteTopicsRequest { topics: names, timeout_ms: 1000, ..Default::default() });
+    m.delete_topic("orders");
     assert_eq!(partitions(&fetched(m.response(id)))[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
 }
 

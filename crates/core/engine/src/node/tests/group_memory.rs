@@ -9,7 +9,7 @@ use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use ottla_protocol::messages::{
     ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, JoinGroupRequest, JoinGroupResponse, OffsetCommitRequest,
-    ResponseBody, SyncGroupRequest,
+    SyncGroupRequest,
 };
 
 use super::consumer_groups::join_heartbeat_request;
@@ -64,10 +64,7 @@ fn memory_limit_rejects_new_members_and_keeps_existing_groups() {
             subscribed_topic_names: Some(topics),
             ..join_heartbeat_request("member")
         };
-        let ResponseBody::ConsumerGroupHeartbeat(response) = m.request(1, request) else {
-            panic!("unexpected response type")
-        };
-        response
+        m.call(1, request)
     };
     assert_eq!(send_heartbeat("small", vec!["orders".into()]).error_code, 0, "a member that fits is accepted");
     let rejected = send_heartbeat("large", vec!["t".repeat(30_000); 3]);
@@ -97,8 +94,7 @@ fn memory_limit_applies_to_assignments_and_subscription_updates() {
         let assignment = vec![0; bytes].into();
         let share = SyncGroupRequestAssignment { member_id: member_id.clone(), assignment, ..Default::default() };
         let request = SyncGroupRequest { assignments: vec![share], ..sync_of(&member_id, generation + 1) };
-        let ResponseBody::SyncGroup(response) = m.request(4, request) else { panic!("unexpected response type") };
-        response.error_code
+        m.call(4, request).error_code
     };
     assert_eq!(sync(MAX_BYTES), ErrorCode::CoordinatorNotAvailable.code());
     assert_eq!(sync(300 * KIB), 0);
@@ -110,9 +106,7 @@ fn memory_limit_applies_to_assignments_and_subscription_updates() {
             subscribed_topic_names: Some((0..names).map(|n| format!("{n}{}", "t".repeat(30 * KIB))).collect()),
             ..join_heartbeat_request(member)
         };
-        let ResponseBody::ConsumerGroupHeartbeat(response) = m.request(1, request) else {
-            panic!("unexpected response type")
-        };
+        let response = m.call(1, request);
         (response.error_code, response.member_epoch)
     };
     let members = ["a", "b", "c"].map(|member| (member, send_heartbeat(member, 0, 1).1));

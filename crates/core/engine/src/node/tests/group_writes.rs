@@ -6,11 +6,8 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
-use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestPartition;
-use ottla_protocol::messages::{
-    ConsumerGroupHeartbeatRequest, DeleteTopicsRequest, FindCoordinatorRequest, JoinGroupRequest, ResponseBody,
-};
+use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, FindCoordinatorRequest, JoinGroupRequest, ResponseBody};
 
 use super::driver::TestNode;
 use super::groups::{
@@ -102,7 +99,7 @@ fn commit_with_an_oversized_record_is_rejected() {
                 ..Default::default()
             })
             .collect();
-        let ResponseBody::OffsetCommit(response) = m.request(8, request) else { panic!("unexpected response type") };
+        let response = m.call(8, request);
         let codes: Vec<_> = response.topics[0].partitions.iter().map(|partition| code(partition.error_code)).collect();
         assert_eq!(codes, [ErrorCode::UnknownServerError; 3], "record {too_large}");
         assert_eq!(committed(&mut m, "readers"), Ok(-1), "nothing was written");
@@ -123,8 +120,7 @@ fn deleting_offsets_topic_fails_pending_requests_and_resets_groups() {
     let appended = m.send(8, commit_of("others", 6));
     let gathering = m.send(8, commit_of("others", 7));
     let deletion = delete(&mut m, &["others"]);
-    let name = DeleteTopicState { name: Some("__consumer_offsets".into()), ..Default::default() };
-    m.request(6, DeleteTopicsRequest { topics: [name].into(), timeout_ms: 1000, ..Default::default() });
+    m.delete_topic("__consumer_offsets");
     for commit in [appended, gathering] {
         assert!(matches!(code_of(&m.response(commit)), ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable));
     }
@@ -139,9 +135,7 @@ fn deleting_offsets_topic_fails_pending_requests_and_resets_groups() {
 }
 
 fn send_heartbeat(m: &mut TestNode, request: ConsumerGroupHeartbeatRequest) -> ErrorCode {
-    let ResponseBody::ConsumerGroupHeartbeat(response) = m.request(1, request) else {
-        panic!("unexpected response type")
-    };
+    let response = m.call(1, request);
     code(response.error_code)
 }
 
@@ -283,8 +277,7 @@ fn topic_deletion_removes_in_flight_commits() {
     let mut m = test_node(&[]);
     m.hold(|effect| matches!(effect, Effect::Disk(DiskJob::Append(write)) if write.log != LogId::METADATA));
     let commits = [5, 6].map(|offset| m.send(8, commit_of("others", offset)));
-    let name = DeleteTopicState { name: Some("orders".into()), ..Default::default() };
-    m.request(6, DeleteTopicsRequest { topics: [name].into(), timeout_ms: 1000, ..Default::default() });
+    m.delete_topic("orders");
     m.release();
     for commit in commits {
         assert_eq!(code_of(&m.response(commit)), ErrorCode::None);

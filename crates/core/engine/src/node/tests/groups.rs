@@ -9,16 +9,14 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
-use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use ottla_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use ottla_protocol::messages::{
     ConsumerProtocolAssignment, ConsumerProtocolSubscription, CreatePartitionsRequest, DeleteGroupsRequest,
-    DeleteTopicsRequest, DescribeGroupsRequest, FindCoordinatorRequest, HeartbeatRequest, JoinGroupRequest,
-    JoinGroupResponse, ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest, ResponseBody, SyncGroupRequest,
-    SyncGroupResponse,
+    DescribeGroupsRequest, FindCoordinatorRequest, HeartbeatRequest, JoinGroupRequest, JoinGroupResponse,
+    ListGroupsRequest, OffsetCommitRequest, OffsetFetchRequest, ResponseBody, SyncGroupRequest, SyncGroupResponse,
 };
 use ottla_protocol::wire::{Message, Writer};
 
@@ -34,8 +32,7 @@ const PROPERTIES: [(&str, &str); 2] =
 fn test_node() -> TestNode {
     let mut m = TestNode::with(&PROPERTIES);
     m.create_topic("orders", 2, &[]);
-    let found = m.request(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
-    let ResponseBody::FindCoordinator(found) = found else { panic!("{found:?}") };
+    let found = m.call(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
     assert_eq!((found.coordinators[0].error_code, found.coordinators[0].node_id), (0, 1));
     m
 }
@@ -78,8 +75,7 @@ pub(super) fn committed(m: &mut TestNode, group: &str) -> Result<i64, ErrorCode>
     let topics =
         vec![OffsetFetchRequestTopics { name: "orders".into(), partition_indexes: vec![0], ..Default::default() }];
     let group = OffsetFetchRequestGroup { group_id: group.into(), topics: Some(topics), ..Default::default() };
-    let body = m.request(8, OffsetFetchRequest { groups: vec![group], ..Default::default() });
-    let ResponseBody::OffsetFetch(response) = body else { panic!("{body:?}") };
+    let response = m.call(8, OffsetFetchRequest { groups: vec![group], ..Default::default() });
     match response.groups[0].error_code {
         0 => Ok(response.groups[0].topics[0].partitions[0].committed_offset),
         rejected => Err(code(rejected)),
@@ -160,14 +156,12 @@ pub(super) fn heartbeat(m: &mut TestNode, member_id: &str, generation_id: i32) -
         generation_id,
         ..Default::default()
     };
-    let body = m.request(4, request);
-    let ResponseBody::Heartbeat(response) = body else { panic!("{body:?}") };
+    let response = m.call(4, request);
     code(response.error_code)
 }
 
 fn groups(m: &mut TestNode) -> Vec<(String, String)> {
-    let body = m.request(5, ListGroupsRequest::default());
-    let ResponseBody::ListGroups(response) = body else { panic!("{body:?}") };
+    let response = m.call(5, ListGroupsRequest::default());
     assert_eq!(response.error_code, 0);
     response.groups.into_iter().map(|group| (group.group_id, group.group_state)).collect()
 }
@@ -242,8 +236,7 @@ fn loading_coordinator_returns_load_in_progress_but_accepts_heartbeats() {
     );
     assert_eq!(committed(&mut m, "readers"), Err(ErrorCode::CoordinatorLoadInProgress));
     assert_eq!(heartbeat(&mut m, &member_id, generation), ErrorCode::None);
-    let body = m.request(5, ListGroupsRequest::default());
-    let ResponseBody::ListGroups(list) = body else { panic!("{body:?}") };
+    let list = m.call(5, ListGroupsRequest::default());
     assert_eq!(code(list.error_code), ErrorCode::CoordinatorLoadInProgress);
     m.release();
     assert_eq!(committed(&mut m, "others"), Ok(1));
@@ -339,8 +332,7 @@ fn disconnected_member_is_removed_after_session_timeout() {
 fn unknown_group_error_depends_on_request_version() {
     let mut m = test_node();
     for (version, reported) in [(5, ErrorCode::None), (6, ErrorCode::GroupIdNotFound)] {
-        let body = m.request(version, DescribeGroupsRequest { groups: vec!["nobody".into()], ..Default::default() });
-        let ResponseBody::DescribeGroups(response) = body else { panic!("{body:?}") };
+        let response = m.call(version, DescribeGroupsRequest { groups: vec!["nobody".into()], ..Default::default() });
         let group = &response.groups[0];
         assert_eq!((code(group.error_code), group.group_state.as_str()), (reported, "Dead"));
     }
@@ -388,8 +380,7 @@ fn offsets_of_a_topic_that_was_deleted_during_loading_are_removed() {
     m.restart_holding(
         |effect| matches!(effect, Effect::Disk(DiskJob::LoadRecords { log, .. }) if *log != LogId::METADATA),
     );
-    let names = vec![DeleteTopicState { name: Some("orders".into()), ..Default::default() }];
-    m.request(6, DeleteTopicsRequest { topics: names, timeout_ms: 1000, ..Default::default() });
+    m.delete_topic("orders");
     m.release();
     assert_eq!(groups(&mut m), []);
 }
@@ -399,8 +390,7 @@ fn topic_deletion_removes_committed_offsets() {
     let mut m = test_node();
     m.create_topic("returns", 1, &[]);
     commit(&mut m, "readers", 5);
-    let names = vec![DeleteTopicState { name: Some("orders".into()), ..Default::default() }];
-    m.request(6, DeleteTopicsRequest { topics: names, timeout_ms: 1000, ..Default::default() });
+    m.delete_topic("orders");
     assert_eq!(groups(&mut m), [], "nothing is left of the group");
     m.create_topic("orders", 2, &[]);
     assert_eq!(committed(&mut m, "readers"), Ok(-1));
@@ -410,8 +400,7 @@ fn topic_deletion_removes_committed_offsets() {
 fn offsets_topic_partition_count_cannot_change() {
     let mut m = test_node();
     let topic = CreatePartitionsTopic { name: "__consumer_offsets".into(), count: 9, ..Default::default() };
-    let body = m.request(3, CreatePartitionsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() });
-    let ResponseBody::CreatePartitions(response) = body else { panic!("{body:?}") };
+    let response = m.call(3, CreatePartitionsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() });
     assert_eq!(code(response.results[0].error_code), ErrorCode::InvalidPartitions);
 }
 

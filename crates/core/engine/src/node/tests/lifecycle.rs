@@ -4,15 +4,13 @@ use alloc::vec::Vec;
 use ottla_protocol::ids::{Offset, PartitionId, Uuid};
 use ottla_protocol::log::{DiskJob, DiskReport, FlushReport, LogId};
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
-use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
-use ottla_protocol::messages::{
-    ApiVersionsRequest, CreateDelegationTokenRequest, CreateTopicsRequest, DeleteTopicsRequest,
-};
+use ottla_protocol::messages::{ApiVersionsRequest, CreateDelegationTokenRequest, CreateTopicsRequest};
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce, produced};
 use crate::effect::{Effect, Response};
 use crate::input::Input;
+use crate::raft::tests::disk::Disk;
 
 #[test]
 fn records_survive_restart() {
@@ -55,8 +53,7 @@ fn topic_deletion_deletes_its_logs() {
     let mut m = TestNode::new();
     m.create_topic("orders", 2, &[]);
     let log = m.log_id("orders", 0);
-    let names = vec![DeleteTopicState { name: Some("orders".into()), ..Default::default() }];
-    m.request(6, DeleteTopicsRequest { topics: names, timeout_ms: 1000, ..Default::default() });
+    m.delete_topic("orders");
     assert!(!m.disk.logs.contains_key(&log));
     m.create_topic("orders", 1, &[]);
     let fresh = produced(m.request(9, produce(1, "orders", vec![(0, batch(&["a"], None))])));
@@ -75,8 +72,7 @@ fn recreated_topic_waits_until_the_old_log_is_deleted() {
         || CreatableTopic { name: "orders".into(), num_partitions: 1, replication_factor: 1, ..Default::default() };
     let mut created = Vec::new();
     for _ in 0..3 {
-        let names = vec![DeleteTopicState { name: Some("orders".into()), ..Default::default() }];
-        m.request(6, DeleteTopicsRequest { topics: names, timeout_ms: 1000, ..Default::default() });
+        m.delete_topic("orders");
         created.push(m.send(7, CreateTopicsRequest { topics: vec![topic()], timeout_ms: 1000, ..Default::default() }));
     }
     let last = created.pop().unwrap();
@@ -97,7 +93,7 @@ fn recreated_topic_waits_until_the_old_log_is_deleted() {
 fn unassigned_logs_are_marked_stray() {
     let mut m = TestNode::new();
     let stray = LogId { topic_id: Uuid::from_u128(77), partition: PartitionId::new(0) };
-    m.disk.logs.insert(stray, super::driver::DiskLog { topic: "gone".into(), ..Default::default() });
+    m.disk.logs.insert(stray, Disk { topic: "gone".into(), ..Default::default() });
     m.restart();
     assert_eq!(m.disk.strays, [stray]);
 }

@@ -6,6 +6,7 @@ mod cleaning;
 mod consumer_groups;
 mod deferred_work;
 mod disk_full;
+mod disks;
 mod driver;
 mod fetching;
 mod group_memory;

@@ -160,8 +160,7 @@ impl Clients {
     }
 
     fn check(self, m: &mut TestNode) {
-        let logs: Vec<_> =
-            (0..PARTITIONS).map(|partition| values(&m.log("orders", partition).batches.concat())).collect();
+        let logs: Vec<_> = (0..PARTITIONS).map(|partition| values(&m.log("orders", partition).log.concat())).collect();
         for log in &logs {
             let offsets: Vec<_> = log.iter().map(|(offset, _)| *offset).collect();
             assert_eq!(offsets, (0..i64::try_from(log.len()).unwrap()).collect::<Vec<_>>(), "offsets are contiguous");

@@ -39,7 +39,7 @@ fn acknowledges_with_consecutive_offsets() {
         let second = produced(m.request(9, produce(acks, "orders", vec![(0, batch(&["c"], None))])));
         assert_eq!((first[0].error_code, first[0].base_offset, first[0].log_append_time_ms), (0, 0, -1));
         assert_eq!((second[0].error_code, second[0].base_offset, second[0].log_start_offset), (0, 2, 0));
-        let stored = &m.log("orders", 0).batches;
+        let stored = &m.log("orders", 0).log;
         assert_eq!(values(&stored.concat()), [(0, "a".into()), (1, "b".into()), (2, "c".into())]);
     }
 }
@@ -157,7 +157,7 @@ fn requests_on_one_connection_are_appended_in_order() {
     let second = m.send_on(other, 9, produce(1, "orders", vec![(0, batch(&["second"], producer_batch(1)))]));
     let third = m.send_on(ConnectionId(3), 9, produce(1, "orders", vec![(0, batch(&["other"], None))]));
     assert!(m.run_one(1), "the second request is validated before the first");
-    assert!(m.log("orders", 0).batches.is_empty());
+    assert!(m.log("orders", 0).log.is_empty());
     assert!(m.run_one(1), "the third request is on another connection and does not wait");
     m.run();
     assert_eq!(produced(m.response(third))[0].base_offset, 0);

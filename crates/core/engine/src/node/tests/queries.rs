@@ -10,7 +10,7 @@ use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListO
 use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use ottla_protocol::messages::{
     DeleteRecordsRequest, DescribeLogDirsRequest, DescribeProducersRequest, ListOffsetsRequest,
-    OffsetForLeaderEpochRequest, ResponseBody,
+    OffsetForLeaderEpochRequest,
 };
 use ottla_protocol::records::ProducerBatch;
 
@@ -35,7 +35,7 @@ fn list(m: &mut TestNode, version: i16, timestamps: &[i64]) -> Vec<(i16, i64, i6
         let topics =
             vec![ListOffsetsTopic { name: "orders".into(), partitions: vec![partition], ..Default::default() }];
         let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
-        let ResponseBody::ListOffsets(response) = m.request(version, request) else { panic!() };
+        let response = m.call(version, request);
         let entry = &response.topics[0].partitions[0];
         responses.push((entry.error_code, entry.offset, entry.timestamp));
     }
@@ -74,7 +74,7 @@ fn duplicate_partition_is_an_invalid_request() {
         ..Default::default()
     }];
     let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
-    let ResponseBody::ListOffsets(response) = m.request(7, request) else { panic!() };
+    let response = m.call(7, request);
     let codes: Vec<_> = response.topics[0].partitions.iter().map(|entry| entry.error_code).collect();
     assert_eq!(codes, [ErrorCode::InvalidRequest.code()], "the partition appears once in the response");
 }
@@ -93,7 +93,7 @@ fn returns_end_offset_of_leader_epoch() {
         let topics =
             vec![OffsetForLeaderTopic { topic: "orders".into(), partitions: vec![partition], ..Default::default() }];
         let request = OffsetForLeaderEpochRequest { replica_id: -2, topics, ..Default::default() };
-        let ResponseBody::OffsetForLeaderEpoch(response) = m.request(4, request) else { panic!() };
+        let response = m.call(4, request);
         let entry = &response.topics[0].partitions[0];
         (entry.error_code, entry.leader_epoch, entry.end_offset)
     };
@@ -107,7 +107,7 @@ fn delete(m: &mut TestNode, topic: &str, offset: i64) -> (i16, i64) {
     let partition = DeleteRecordsPartition { offset, ..Default::default() };
     let topics = vec![DeleteRecordsTopic { name: topic.into(), partitions: vec![partition], ..Default::default() }];
     let request = DeleteRecordsRequest { topics, timeout_ms: 1000, ..Default::default() };
-    let ResponseBody::DeleteRecords(response) = m.request(2, request) else { panic!() };
+    let response = m.call(2, request);
     let entry = &response.topics[0].partitions[0];
     (entry.error_code, entry.low_watermark)
 }
@@ -134,25 +134,21 @@ fn retention_removes_deleted_records_and_emits_event() {
     delete(&mut m, "orders", 3);
     m.take_events();
     m.advance(31_000);
-    assert_eq!(m.log("orders", 0).batches.len(), 1);
+    assert_eq!(m.log("orders", 0).log.len(), 1);
     assert!(m.take_events().contains(&"log.expired"));
 }
 
 #[test]
 fn describes_log_dirs() {
     let mut m = with_records();
-    let size = i64::try_from(m.log("orders", 0).batches.iter().map(bytes::Bytes::len).sum::<usize>()).unwrap();
-    let ResponseBody::DescribeLogDirs(all) =
-        m.request(4, DescribeLogDirsRequest { topics: None, ..Default::default() })
-    else {
-        panic!()
-    };
+    let size = i64::try_from(m.log("orders", 0).log.iter().map(bytes::Bytes::len).sum::<usize>()).unwrap();
+    let all = m.call(4, DescribeLogDirsRequest { topics: None, ..Default::default() });
     let log_dir = &all.results[0];
     assert_eq!((log_dir.log_dir.as_str(), log_dir.total_bytes, log_dir.usable_bytes), ("/data", 1000, -1));
     assert_eq!((log_dir.topics[0].name.as_str(), log_dir.topics[0].partitions[0].partition_size), ("orders", size));
     let other = DescribableLogDirTopic { topic: "other".into(), partitions: vec![0], ..Default::default() };
     let request = DescribeLogDirsRequest { topics: Some(vec![other]), ..Default::default() };
-    let ResponseBody::DescribeLogDirs(none) = m.request(4, request) else { panic!() };
+    let none = m.call(4, request);
     assert!(none.results[0].topics.is_empty());
 }
 
@@ -164,7 +160,7 @@ fn describes_producers() {
     m.request(9, produce(-1, "orders", vec![(0, batch(&["x", "y"], Some(producer)))]));
     let topic = TopicRequest { name: "orders".into(), partition_indexes: vec![0, 9], ..Default::default() };
     let request = DescribeProducersRequest { topics: vec![topic], ..Default::default() };
-    let ResponseBody::DescribeProducers(response) = m.request(0, request) else { panic!() };
+    let response = m.call(0, request);
     let known = &response.topics[0].partitions[0].active_producers[0];
     assert_eq!((known.producer_id, known.producer_epoch, known.last_sequence), (7, 2, 1));
     assert_eq!((known.coordinator_epoch, known.current_txn_start_offset), (-1, -1));
@@ -180,8 +176,7 @@ fn producer_id_expiration_is_dynamically_configurable() {
     let known = |m: &mut TestNode| {
         let topic = TopicRequest { name: "orders".into(), partition_indexes: vec![0], ..Default::default() };
         let request = DescribeProducersRequest { topics: vec![topic], ..Default::default() };
-        let ResponseBody::DescribeProducers(response) = m.request(0, request) else { panic!() };
-        response.topics[0].partitions[0].active_producers.len()
+        m.call(0, request).topics[0].partitions[0].active_producers.len()
     };
     // Long enough for the next retention check.
     m.advance(301_000);

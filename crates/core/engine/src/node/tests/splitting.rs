@@ -6,7 +6,6 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
-use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -43,11 +42,11 @@ use ottla_protocol::messages::{
 };
 
 use super::consumer_groups::join_heartbeat_request;
-use super::driver::{TestNode, batch};
+use super::driver::{TestNode, batch, origin};
 use super::{fetched, partitions, produce};
 use crate::api::{ENTRIES_PER_STEP, RequestParts, Split, entries, split_request};
 use crate::effect::Response;
-use crate::input::{ConnectionId, Origin, Request, RequestId};
+use crate::input::{Request, RequestId};
 
 const MANY: i32 = 3500;
 const PAGE: u32 = 2000;
@@ -61,20 +60,7 @@ fn with_records() -> TestNode {
 }
 
 fn split(version: i16, body: impl Into<RequestBody>) -> Split {
-    let request = Request {
-        id: RequestId(1),
-        origin: Arc::new(Origin {
-            connection: ConnectionId(1),
-            listener: "PLAINTEXT".into(),
-            dialled: ("localhost".into(), 9092),
-            peer: "127.0.0.1:50000".into(),
-            address: [127, 0, 0, 1].into(),
-            principal: ottla_access::Principal::anonymous(),
-        }),
-        client_id: None,
-        version,
-        body: body.into(),
-    };
+    let request = Request { id: RequestId(1), origin: origin().into(), client_id: None, version, body: body.into() };
     split_request(request.into(), PAGE)
 }
 
@@ -142,9 +128,7 @@ fn metadata_requests_by_name_and_by_id_are_split() {
         };
         assert_eq!(response.topics.iter().filter(|topic| !topic.partitions.is_empty()).count(), 2);
     }
-    let ResponseBody::Metadata(known) = m.request(13, MetadataRequest { topics: None, ..Default::default() }) else {
-        panic!()
-    };
+    let known = m.call(13, MetadataRequest { topics: None, ..Default::default() });
     let ids = (1..=MANY).map(|i| Uuid::from_u128(u128::try_from(i).unwrap() << 70));
     let ids = ids.chain(known.topics.iter().map(|topic| topic.topic_id)).chain([Uuid::ZERO]);
     let of_id = |topic_id| MetadataRequestTopic { name: Some("orders".into()), topic_id, ..Default::default() };

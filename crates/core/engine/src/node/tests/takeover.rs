@@ -5,9 +5,7 @@ use alloc::vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::messages::{
-    ConfigRecord, FindCoordinatorRequest, ResponseBody, ShareGroupMetadataKey, StreamsGroupMetadataKey,
-};
+use ottla_protocol::messages::{ConfigRecord, FindCoordinatorRequest, ShareGroupMetadataKey, StreamsGroupMetadataKey};
 
 use super::consumer_groups::join_heartbeat_request;
 use super::driver::{TestNode, batch};
@@ -61,9 +59,7 @@ fn share_and_streams_groups_keep_their_ids_and_offsets() {
         let end = m.log(OFFSETS_TOPIC, 0).end();
 
         assert_eq!(code(joined(m.request(3, join_of(""))).error_code), ErrorCode::InconsistentGroupProtocol);
-        let ResponseBody::ConsumerGroupHeartbeat(response) = m.request(1, join_heartbeat_request("a")) else {
-            panic!()
-        };
+        let response = m.call(1, join_heartbeat_request("a"));
         assert_eq!(code(response.error_code), ErrorCode::GroupIdNotFound);
         let id = delete(&mut m, &["readers"]);
         assert_eq!(deleted(&mut m, id), [ErrorCode::NonEmptyGroup]);
@@ -86,5 +82,5 @@ fn share_group_state_is_kept_and_cannot_be_written() {
     assert_eq!(code(produced(response)[0].error_code), ErrorCode::InvalidTopicException);
     m.advance(30 * DAY_MS);
     let log = m.log("__share_group_state", 0);
-    assert_eq!((log.start.get(), log.end().get()), (0, 1));
+    assert_eq!((log.log_start.get(), log.end().get()), (0, 1));
 }

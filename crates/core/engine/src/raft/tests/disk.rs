@@ -1,21 +1,24 @@
-//! An in-memory disk for one metadata log.
+//! The in-memory files of one log, which all of the engine's test drivers use.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::{Bytes, BytesMut};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Uuid};
 use ottla_protocol::log::{
-    AppendReport, DerivedStateWriter, DiskJob, DiskReport, EpochCache, FlushReport, LogId, LogState, ProducerTable,
-    SnapshotBytes, StartupScan, StorageError, StorageErrorKind,
+    AppendReport, DerivedStateWriter, DiskJob, DiskReport, EpochCache, FlushReport, LogId, LogRead, LogState, LogWrite,
+    OffsetQuery, ProducerTable, ReadSlice, SnapshotBytes, StartupScan, StorageError, StorageErrorKind,
+    TimestampAndOffset,
 };
-use ottla_protocol::records::BatchView;
+use ottla_protocol::records::{BatchView, EndTxn, Records, end_txn_coordinator_epoch, patch};
 
 pub(crate) const LOG_DIR: Uuid = Uuid::from_u128(0xf0_1d_e2 << 64);
 
-/// A member's on-disk state.
+/// The contents of one log's directory. Only the metadata log has a quorum state and a snapshot.
 #[derive(Debug)]
 pub(crate) struct Disk {
     pub(crate) log_dir: Uuid,
+    pub(crate) topic: String,
     pub(crate) quorum_state: Option<Bytes>,
     pub(crate) snapshot: Option<(Offset, i32, Bytes)>,
     /// Whole batches, in order.
@@ -29,6 +32,7 @@ impl Default for Disk {
     fn default() -> Self {
         Self {
             log_dir: LOG_DIR,
+            topic: String::new(),
             quorum_state: None,
             snapshot: None,
             log: Vec::new(),
@@ -41,19 +45,12 @@ impl Default for Disk {
 
 impl Clone for Disk {
     fn clone(&self) -> Self {
-        Self {
-            log_dir: self.log_dir,
-            quorum_state: self.quorum_state.clone(),
-            snapshot: self.snapshot.clone(),
-            log: self.log.clone(),
-            log_start: self.log_start,
-            flushed: self.flushed,
-            derived: DerivedStateWriter::default(),
-        }
+        let (topic, quorum_state, snapshot) = (self.topic.clone(), self.quorum_state.clone(), self.snapshot.clone());
+        Self { topic, quorum_state, snapshot, log: self.log.clone(), derived: DerivedStateWriter::default(), ..*self }
     }
 }
 
-fn end_of(batch: &Bytes) -> Offset {
+pub(crate) fn end_of(batch: &Bytes) -> Offset {
     BatchView::parse(batch).unwrap().header().next_offset()
 }
 
@@ -96,15 +93,80 @@ impl Disk {
         }
     }
 
-    fn load(&self, from: Offset, max_bytes: u32) -> Bytes {
+    pub(crate) fn append(&mut self, write: LogWrite) -> AppendReport {
+        let base_offset = write.batches.first().unwrap().base_offset;
+        let mut size_bytes = 0;
+        for batch in write.batches {
+            assert_eq!(batch.base_offset, self.end(), "appends are contiguous");
+            let mut bytes = BytesMut::from(&batch.bytes[..]);
+            patch(&mut bytes, batch.base_offset, batch.leader_epoch).unwrap();
+            BatchView::parse(&bytes).unwrap().check_crc().unwrap();
+            assert!(write.log != LogId::METADATA || bytes == batch.bytes, "the quorum writes complete headers");
+            self.derived.update_epochs(|epochs| epochs.assign(batch.leader_epoch, batch.base_offset));
+            self.derived.update_producers(|producers| match marker_of(&bytes) {
+                Some(marker) => _ = producers.apply_marker(&marker, batch.base_offset),
+                None => producers.apply(&batch.summary, batch.base_offset),
+            });
+            size_bytes += bytes.len() as u64;
+            self.log.push(bytes.freeze());
+        }
+        AppendReport { base_offset, log_end_offset: self.end(), size_bytes, segment_base: Offset::ZERO, rolled: false }
+    }
+
+    pub(crate) fn flush(&mut self, up_to: Offset) -> FlushReport {
+        let up_to = up_to.min(self.end());
+        self.flushed = self.flushed.max(up_to);
+        FlushReport { up_to }
+    }
+
+    pub(crate) fn load(&self, from: Offset, max_bytes: u32) -> Bytes {
+        let (log, upper) = (LogId::METADATA, self.end());
+        let read = LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
+        self.read(&read).records.in_memory().unwrap().clone()
+    }
+
+    pub(crate) fn read(&self, read: &LogRead) -> ReadSlice {
         let mut out = BytesMut::new();
-        for batch in self.log.iter().filter(|batch| end_of(batch) > from) {
-            if !out.is_empty() && out.len() + batch.len() > max_bytes as usize {
+        let mut next_offset = read.from;
+        let mut time = None;
+        for batch in &self.log {
+            let header = *BatchView::parse(batch).unwrap().header();
+            if header.next_offset() <= read.from {
+                continue;
+            }
+            let fits = out.len() + batch.len() <= read.max_bytes as usize || (out.is_empty() && read.at_least_one);
+            if header.base_offset < read.upper && time.is_none() {
+                time = header.first_timestamp();
+            }
+            if header.base_offset >= read.upper || !fits {
                 break;
             }
             out.extend_from_slice(batch);
+            next_offset = header.next_offset();
         }
-        out.freeze()
+        ReadSlice { records: Records::Memory(out.freeze()), next_offset, first_timestamp: time, aborted: Vec::new() }
+    }
+
+    pub(crate) fn find(&self, query: OffsetQuery, upper: Offset) -> Option<TimestampAndOffset> {
+        let mut best: Option<TimestampAndOffset> = None;
+        for batch in &self.log {
+            let view = BatchView::parse(batch).unwrap();
+            for record in view.records().unwrap().map(Result::unwrap).filter(|r| r.offset >= self.log_start) {
+                let found = TimestampAndOffset {
+                    offset: record.offset,
+                    timestamp: record.timestamp,
+                    leader_epoch: view.header().leader_epoch.unwrap(),
+                };
+                match query {
+                    OffsetQuery::AtOrAfter(time) if record.timestamp >= time => return Some(found),
+                    OffsetQuery::MaxTimestamp if best.is_none_or(|b| b.timestamp < record.timestamp) => {
+                        best = Some(found);
+                    }
+                    OffsetQuery::AtOrAfter(_) | OffsetQuery::MaxTimestamp => {}
+                }
+            }
+        }
+        best.filter(|found| found.offset < upper)
     }
 
     /// Simulates a power loss by dropping unflushed batches.
@@ -120,26 +182,8 @@ impl Disk {
                 self.recover();
                 DiskReport::Opened(open.log, Ok(self.state()))
             }
-            DiskJob::Append(write) => {
-                let base_offset = self.end();
-                for batch in write.batches {
-                    assert_eq!(batch.base_offset, self.end(), "appends are contiguous");
-                    let view = BatchView::parse(&batch.bytes).unwrap();
-                    view.check_crc().unwrap();
-                    assert_eq!(view.header().base_offset, batch.base_offset);
-                    assert_eq!(view.header().leader_epoch, Some(batch.leader_epoch));
-                    self.derived.update_epochs(|epochs| epochs.assign(batch.leader_epoch, batch.base_offset));
-                    self.log.push(batch.bytes);
-                }
-                let (log_end_offset, segment_base) = (self.end(), Offset::ZERO);
-                let report = AppendReport { base_offset, log_end_offset, size_bytes: 1, segment_base, rolled: false };
-                DiskReport::Appended(LogId::METADATA, Ok(report))
-            }
-            DiskJob::Flush(log, up_to) => {
-                let up_to = up_to.min(self.end());
-                self.flushed = self.flushed.max(up_to);
-                DiskReport::Flushed(log, Ok(FlushReport { up_to }))
-            }
+            DiskJob::Append(write) => DiskReport::Appended(write.log, Ok(self.append(write))),
+            DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, Ok(self.flush(up_to))),
             DiskJob::LoadRecords { log, from, max_bytes } => {
                 DiskReport::RecordsLoaded(log, Ok(self.load(from, max_bytes)))
             }
@@ -196,4 +240,17 @@ impl Disk {
         let header = |batch: &Bytes| *BatchView::parse(batch).unwrap().header();
         self.log.iter().map(header).map(|h| (h.base_offset, h.leader_epoch.unwrap())).collect()
     }
+}
+
+fn marker_of(batch: &[u8]) -> Option<EndTxn> {
+    let view = BatchView::parse(batch).unwrap();
+    let producer = view.header().producer().filter(|_| view.header().attributes.is_control())?;
+    let record = view.records().unwrap().next()?.unwrap();
+    let coordinator_epoch = end_txn_coordinator_epoch(record.value?)?;
+    Some(EndTxn {
+        producer_id: producer.id,
+        producer_epoch: producer.epoch,
+        coordinator_epoch,
+        timestamp: record.timestamp,
+    })
 }

@@ -8,7 +8,7 @@ use ottla_protocol::ErrorCode::{
     self, ConcurrentTransactions, InvalidProducerEpoch, InvalidProducerIdMapping, InvalidRequest,
     InvalidTransactionTimeout, InvalidTxnState, OperationNotAttempted, ProducerFenced,
 };
-use ottla_protocol::messages::{EndTxnRequest, InitProducerIdRequest, ListTransactionsRequest, ResponseBody};
+use ottla_protocol::messages::{EndTxnRequest, InitProducerIdRequest, ListTransactionsRequest};
 
 use super::{
     PROTOCOLS, Producer, Protocol, TIMEOUT_MS, TestNode, added, code, init_request, is_marker_append, is_state_append,
@@ -213,7 +213,7 @@ fn list_applies_every_filter() {
     producer.write(&mut m, &[0]);
     m.advance(1_000);
     let mut list = |request: ListTransactionsRequest| {
-        let ResponseBody::ListTransactions(response) = m.request(2, request) else { panic!("unexpected response") };
+        let response = m.call(2, request);
         let ids: Vec<String> = response.transaction_states.into_iter().map(|it| it.transactional_id).collect();
         (code(response.error_code), ids.join(" "), response.unknown_state_filters.join(" "))
     };

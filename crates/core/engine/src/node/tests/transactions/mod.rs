@@ -180,7 +180,7 @@ fn log(m: &TestNode, topic: &str, partition: i32) -> String {
         let key = batch.records().unwrap().next().unwrap().unwrap().key.unwrap();
         if ControlType::from_key(key) == Some(ControlType::Commit) { 'C' } else { 'A' }
     };
-    m.log(topic, partition).batches.iter().map(letter).collect()
+    m.log(topic, partition).log.iter().map(letter).collect()
 }
 
 fn last_stable_offset(m: &mut TestNode, partition: i32) -> i64 {

@@ -7,7 +7,7 @@ use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use ottla_protocol::messages::{AddOffsetsToTxnRequest, OffsetFetchRequest, ResponseBody, TxnOffsetCommitRequest};
+use ottla_protocol::messages::{AddOffsetsToTxnRequest, OffsetFetchRequest, TxnOffsetCommitRequest};
 
 use super::super::groups::{code_of, commit_of, committed, delete, deleted, stable_single_member};
 use super::{ID, PROTOCOLS, Producer, Protocol, TestNode, code, log, test_node};
@@ -27,7 +27,7 @@ fn request(producer: &Producer, committed_offset: i64) -> TxnOffsetCommitRequest
 }
 
 fn send(m: &mut TestNode, version: i16, request: TxnOffsetCommitRequest) -> ErrorCode {
-    let ResponseBody::TxnOffsetCommit(response) = m.request(version, request) else { panic!("unexpected response") };
+    let response = m.call(version, request);
     code(response.topics[0].partitions[0].error_code)
 }
 
@@ -53,7 +53,7 @@ fn stable(m: &mut TestNode) -> Result<i64, ErrorCode> {
         require_stable: true,
         ..Default::default()
     };
-    let ResponseBody::OffsetFetch(response) = m.request(7, request) else { panic!("unexpected response") };
+    let response = m.call(7, request);
     let partition = &response.topics[0].partitions[0];
     if partition.error_code == 0 { Ok(partition.committed_offset) } else { Err(code(partition.error_code)) }
 }

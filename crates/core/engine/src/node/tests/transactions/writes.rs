@@ -144,7 +144,7 @@ fn marker_results_for_one_producer_share_a_response_entry() {
     let first = request.markers[0].clone();
     request.markers.extend([first.clone(), WritableTxnMarker { producer_id: 99, topics: vec![], ..first }]);
     request.markers[0].topics[0].partition_indexes = vec![7];
-    let ResponseBody::WriteTxnMarkers(response) = m.request(2, request) else { panic!("unexpected response") };
+    let response = m.call(2, request);
     let [entry] = &response.markers[..] else { panic!("{response:?}") };
     let results = entry.topics[0].partitions.iter().map(|it| (it.partition_index, code(it.error_code)));
     assert!(results.eq([(7, ErrorCode::UnknownTopicOrPartition), (0, ErrorCode::None)]), "{entry:?}");
