@@ -10,8 +10,8 @@
 //! | `HandingOver` | the controller accepts | `AwaitingSpace`; the replica stops leading and does not fetch |
 //! | `HandingOver` | the periodic check finds that the request has failed | `Restoring` |
 //! | `AwaitingSpace` | the disk has free space, or the partition has no leader | `Restoring` |
-//! | none | the repair of a leader's log takes long, and `min.insync.replicas` other replicas are in sync | `Repairing` |
-//! | `Repairing` | the repair ends, no replica can help, the request has failed, or the partition has no leader | `Restoring` |
+//! | none | a leader's repair takes long, and `min.insync.replicas` other replicas are in sync | `Repairing` |
+//! | `Repairing` | the repair ends, no replica can help, the request fails, or there is no leader | `Restoring` |
 //! | none | a replica goes offline because its log is corrupt or it has violated an invariant | `Corrupt` |
 //! | `Corrupt` | the controller has accepted, and another replica leads | `Replacing`; the log is kept as a stray |
 //! | `Replacing` | an empty log is open | `Refetching` |

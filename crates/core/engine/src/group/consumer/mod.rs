@@ -1,9 +1,8 @@
 //! The consumer group protocol, in which the coordinator assigns the partitions and each member reconciles
 //! independently (KIP-848).
 //!
-//! The group's [epochs](super::epochs) determine when a target assignment is computed. Each member then reconciles over
-//! its next heartbeats: it revokes partitions, advances its epoch, and receives new partitions as other members release
-//! them.
+//! Once the coordinator has computed a target assignment for the group epoch, each member reconciles over its next
+//! heartbeats: it revokes partitions, advances its epoch, and receives new partitions as other members release them.
 //!
 //! A member moves between states as follows:
 //!
