@@ -3,11 +3,12 @@
 use alloc::vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiKey, FindCoordinatorRequest, ResponseBody};
 
 use crate::config::Address;
-use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::error::INCOMPLETE_RESPONSE;
 use crate::network::{Call, CoordinatorType, Network, Peer, Response};
 
 /// The first FindCoordinator version that takes a list of keys (KIP-699).

@@ -32,11 +32,12 @@ pub use admin::{Admin, AdminConfig, AdminEvent, Target, VersionedRequest};
 pub use config::{Address, ClientConfig, ConfigError};
 pub use consumer::{
     Assignor, AutoOffsetReset, CommitId, Consumer, ConsumerConfig, ConsumerEvent, ConsumerRecord, GroupProtocol,
-    IsolationLevel, PositionReason, SeekTo, WantsPoll, decode_assignment,
+    PositionReason, SeekTo, WantsPoll, decode_assignment,
 };
 pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};
 pub use metadata::Broker;
+pub use ottla_protocol::fetch::IsolationLevel;
 pub use producer::{
     Acks, AppendError, Appended, BatchId, BatchInfo, PartitionedBy, Partitioner, ProduceError, Producer,
     ProducerConfig, ProducerEvent, ProducerRecord, Record, SendReason, Serialize, TransactionError, TransactionEvent,

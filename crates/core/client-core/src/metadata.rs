@@ -6,13 +6,13 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
 use ottla_protocol::messages::MetadataResponse;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::metadata_response::MetadataResponseTopic;
 
 use crate::config::Address;
-use crate::error::check;
 use crate::topic::TopicPartition;
 
 const TOPIC_NAME_BYTES_MAX: usize = 249;

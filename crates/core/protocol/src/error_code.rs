@@ -286,6 +286,14 @@ pub enum ErrorCode {
     ControllerIdNotRegistered = 136,
 }
 
+/// Converts the code in a response to a `Result`.
+///
+/// # Errors
+/// The result of [`ErrorCode::from_wire`], unless `code` is 0.
+pub fn check(code: i16) -> Result<(), ErrorCode> {
+    if code == 0 { Ok(()) } else { Err(ErrorCode::from_wire(code)) }
+}
+
 impl ErrorCode {
     /// Every code, in numeric order.
     pub const ALL: &'static [Self] = &[
@@ -439,6 +447,12 @@ impl ErrorCode {
     #[must_use]
     pub fn from_code(code: i16) -> Option<Self> {
         Self::ALL.iter().copied().find(|e| e.code() == code)
+    }
+
+    /// Reads the code in a response. An unknown code, from a newer protocol version, becomes `UNKNOWN_SERVER_ERROR`.
+    #[must_use]
+    pub fn from_wire(code: i16) -> Self {
+        Self::from_code(code).unwrap_or(Self::UnknownServerError)
     }
 
     /// Returns the protocol's name for the error, such as `UNKNOWN_TOPIC_OR_PARTITION`.

@@ -8,6 +8,7 @@
 pub mod api;
 mod downgrade;
 pub mod error_code;
+pub mod fetch;
 pub mod frame;
 pub mod group;
 pub mod health;

@@ -178,6 +178,6 @@ fn first_error(response: ResponseBody) -> Option<String> {
     let successes =
         [ErrorCode::None, ErrorCode::ElectionNotNeeded, ErrorCode::ConcurrentTransactions].map(ErrorCode::code);
     let (code, message) = results.into_iter().find(|(code, _)| !successes.contains(code))?;
-    let name = ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError).name();
+    let name = ErrorCode::from_wire(code).name();
     Some(message.unwrap_or_else(|| format!("The cluster responded with {name}.")))
 }

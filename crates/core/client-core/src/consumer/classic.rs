@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::join_group_response::JoinGroupResponseMember;
 use ottla_protocol::messages::leave_group_request::MemberIdentity;
@@ -22,7 +23,7 @@ use super::member::Phase;
 use super::{Consumer, Request, embedded};
 use crate::clock::add_ms;
 use crate::config::Value;
-use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::error::INCOMPLETE_RESPONSE;
 use crate::network::{Call, Peer};
 
 const PROTOCOL_TYPE: &str = "consumer";

@@ -5,6 +5,7 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{Offset, TopicId};
 use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use ottla_protocol::messages::{ApiKey, OffsetCommitRequest, ResponseBody};
@@ -17,7 +18,7 @@ use super::record::Position;
 use super::{Consumer, Request};
 use crate::clock::add_ms;
 use crate::driver::{Input, Now};
-use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::error::INCOMPLETE_RESPONSE;
 use crate::group::PartitionOffset;
 use crate::network::{Call, Peer, Response};
 use crate::topic::{TopicPartition, by_topic};

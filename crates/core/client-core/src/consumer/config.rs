@@ -3,6 +3,8 @@
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 
+use ottla_protocol::fetch::IsolationLevel;
+
 use super::assignor::Assignor;
 use crate::config::{ClientConfig, ConfigError, choices, require, settings};
 
@@ -128,17 +130,6 @@ pub enum AutoOffsetReset {
     /// Do not reset. The consumer reports `OFFSET_OUT_OF_RANGE` or a log truncation, and stops fetching the partition
     /// until the application seeks.
     None,
-}
-
-/// Which transactional records a consumer receives (`isolation.level`, KIP-98).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[repr(i8)]
-pub enum IsolationLevel {
-    /// All records below the high watermark.
-    ReadUncommitted = 0,
-    /// The records below the last stable offset, except those of aborted transactions. An open transaction holds back
-    /// all later records of its partitions, including those of other producers.
-    ReadCommitted = 1,
 }
 
 choices!(IsolationLevel { "read_uncommitted" => ReadUncommitted, "read_committed" => ReadCommitted });

@@ -8,6 +8,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use ottla_protocol::messages::{ApiKey, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
@@ -15,7 +16,6 @@ use ottla_protocol::messages::{ApiKey, ConsumerGroupHeartbeatRequest, ConsumerGr
 use super::event::ConsumerEvent;
 use super::member::Phase;
 use super::{Consumer, Request};
-use crate::error::check;
 use crate::network::{Call, Peer};
 use crate::topic::TopicPartition;
 

@@ -30,7 +30,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 
 pub use self::assignor::Assignor;
-pub use self::config::{AutoOffsetReset, ConsumerConfig, GroupProtocol, IsolationLevel};
+pub use self::config::{AutoOffsetReset, ConsumerConfig, GroupProtocol};
 pub use self::embedded::decode_assignment;
 pub use self::event::{CommitId, ConsumerEvent, PositionReason, WantsPoll};
 use self::member::{Leave, Member, Phase};

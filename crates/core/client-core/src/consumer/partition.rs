@@ -15,6 +15,7 @@
 
 use alloc::collections::VecDeque;
 
+use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, TopicId};
 
 use super::event::PositionReason;
@@ -33,25 +34,6 @@ pub enum SeekTo {
     Latest,
     /// The first record with at least this timestamp, or [`Self::Latest`] if there is none (KIP-79).
     Time(Timestamp),
-}
-
-/// An offset to look up at the leader with ListOffsets.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum OffsetSpec {
-    Earliest,
-    Latest,
-    Time(Timestamp),
-}
-
-impl OffsetSpec {
-    /// Returns the value of the ListOffsets `timestamp` field.
-    pub(super) fn to_wire(self) -> i64 {
-        match self {
-            Self::Earliest => -2,
-            Self::Latest => -1,
-            Self::Time(time) => time.get().max(0),
-        }
-    }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -2,6 +2,7 @@
 
 use alloc::vec;
 
+use ottla_protocol::fetch::CONSUMER_REPLICA_ID;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -17,8 +18,6 @@ use super::partition::{FetchState, Partition};
 use super::session::FetchPlan;
 use crate::topic::{TopicPartition, by_topic};
 
-/// The replica id that identifies the sender as a consumer.
-const CONSUMER_REPLICA_ID: i32 = -1;
 /// The first OffsetFetch version with `require_stable`, which makes the coordinator return a retriable error while a
 /// transactional commit is pending (KIP-447).
 const FIRST_VERSION_WITH_STABLE: i16 = 7;

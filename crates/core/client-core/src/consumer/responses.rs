@@ -1,17 +1,19 @@
 //! Applies the responses to OffsetFetch, ListOffsets, OffsetForLeaderEpoch and Fetch to the partitions.
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
+use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 
 use super::Consumer;
 use super::config::AutoOffsetReset;
 use super::event::{ConsumerEvent, PositionReason};
-use super::partition::{FetchState, OffsetSpec};
+use super::partition::FetchState;
 use super::partitions::Slot;
 use super::record::{CompletedFetch, Position};
 use super::results::{PartitionResponse, PartitionResults};
 use super::session::is_session_error;
-use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::error::INCOMPLETE_RESPONSE;
 use crate::network::{Call, Peer, Response};
 
 impl Consumer {
@@ -143,7 +145,7 @@ impl Consumer {
                     (None, None) => self.reset(slot, None),
                 }
             }
-            (PartitionResponse::Listed(None), FetchState::Resetting(OffsetSpec::Time(_), reason), _) => {
+            (PartitionResponse::Listed(None), FetchState::Resetting(OffsetSpec::Timestamp(_), reason), _) => {
                 partition.transition_to(FetchState::Resetting(OffsetSpec::Latest, reason));
             }
             (PartitionResponse::Listed(position), FetchState::Resetting(_, reason), _) => {

@@ -5,14 +5,15 @@ use core::mem;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
+use ottla_protocol::fetch::IsolationLevel;
 use ottla_protocol::ids::{NodeId, Offset, TopicId};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{OffsetFetchResponse, ResponseBody};
 
 use super::aborted::AbortedTransactions;
-use super::config::IsolationLevel;
 use super::record::Position;
-use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::error::INCOMPLETE_RESPONSE;
 use crate::topic::TopicPartition;
 
 /// The result for one partition in a response.

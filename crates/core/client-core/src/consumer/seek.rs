@@ -1,10 +1,11 @@
 //! Lets the application inspect and move its positions, and pause partitions.
 
+use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::ids::Offset;
 
 use super::Consumer;
 use super::event::PositionReason;
-use super::partition::{FetchState, OffsetSpec, SeekTo};
+use super::partition::{FetchState, SeekTo};
 use super::record::Position;
 use crate::driver::{Client, Input, Now};
 use crate::group::PartitionOffset;
@@ -32,7 +33,7 @@ impl Consumer {
                 }
                 SeekTo::Earliest => OffsetSpec::Earliest,
                 SeekTo::Latest => OffsetSpec::Latest,
-                SeekTo::Time(time) => OffsetSpec::Time(time),
+                SeekTo::Time(time) => OffsetSpec::Timestamp(time),
             };
             self.partitions.at_mut(slot).1.transition_to(FetchState::Resetting(spec, PositionReason::Seek));
         }

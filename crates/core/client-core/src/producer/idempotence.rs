@@ -13,11 +13,12 @@
 //! A transactional producer gets its id from the transaction coordinator instead, and bumps its epoch after a failure.
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, TopicId};
 use ottla_protocol::messages::{ApiKey, InitProducerIdRequest, ResponseBody};
 use ottla_protocol::records::ProducerBatch;
 
-use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::error::INCOMPLETE_RESPONSE;
 use crate::network::{Call, Network, Response};
 
 pub(super) type ProducerIdAndEpoch = (ProducerId, ProducerEpoch);

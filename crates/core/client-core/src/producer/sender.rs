@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::produce_response::PartitionProduceResponse;
@@ -16,7 +17,7 @@ use super::error::ProduceError;
 use super::event::{BatchId, ProducerEvent, SendReason};
 use super::transaction::TransactionState;
 use super::{Producer, Request};
-use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::error::INCOMPLETE_RESPONSE;
 use crate::network::{Call, Network, Peer, Response};
 use crate::topic::{TopicPartition, by_topic};
 

@@ -5,9 +5,10 @@
 
 use ottla_engine::Mono;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::ids::{Offset, TopicId};
 
-use super::calls::{self, Bound, Component, Reply};
+use super::calls::{self, Component, Reply};
 use super::effect::Context;
 use super::follower::Progress;
 use super::replica::RequestId;
@@ -64,7 +65,7 @@ impl Barrier {
     fn start_query(&mut self, cx: &mut Context<'_>) {
         let metadata = cx.metadata;
         let call = match &metadata.topic {
-            Some(topic) => calls::list_offset(Component::Barrier, &metadata.name, topic, Bound::HighWatermark),
+            Some(topic) => calls::list_offset(Component::Barrier, &metadata.name, topic, OffsetSpec::Latest),
             // Ask the controller whether the topic exists, because this node's metadata may be slightly behind.
             None => Ok(calls::create_topic(Component::Barrier, metadata, true)),
         };

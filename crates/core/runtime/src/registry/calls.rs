@@ -2,6 +2,7 @@
 
 use ottla_engine::config::RegistryConfig;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp};
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -23,10 +24,6 @@ pub const CALL_TIMEOUT_MS: u32 = 5_000;
 const BROKER_TIMEOUT_MS: i32 = 2_000;
 /// Limits the size of a Fetch response, and thus how long applying it holds the replica's write lock.
 const FETCH_MAX_BYTES: i32 = 256 * 1024;
-/// A full fetch that creates no session (KIP-227).
-const SESSIONLESS: i32 = -1;
-/// The `replica_id` of a consumer.
-const CONSUMER: i32 = -1;
 /// The protocol type of the groups with which Confluent's registry and Karapace elect their writer.
 const REGISTRY_PROTOCOL_TYPE: &str = "sr";
 const UNEXPECTED: &str = "a broker's response does not match the request";
@@ -66,13 +63,6 @@ pub struct Call {
     pub body: RequestBody,
 }
 
-/// The start or the end of the committed log, represented by its special ListOffsets timestamp.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Bound {
-    LogStart = -2,
-    HighWatermark = -1,
-}
-
 /// A response, or why there is none.
 pub(super) type Reply = Result<ResponseBody, String>;
 
@@ -80,17 +70,17 @@ fn to_leader(component: Component, topic: &Topic, body: impl Into<RequestBody>) 
     Ok(Call { component, to: Some(topic.leader.ok_or("the partition has no leader")?), body: body.into() })
 }
 
-pub(super) fn list_offset(component: Component, name: &str, topic: &Topic, bound: Bound) -> Result<Call, String> {
+pub(super) fn list_offset(component: Component, name: &str, topic: &Topic, spec: OffsetSpec) -> Result<Call, String> {
     let current_leader_epoch = topic.leader_epoch.map_or(-1, LeaderEpoch::get);
-    let partition = ListOffsetsPartition { current_leader_epoch, timestamp: bound as i64, ..Default::default() };
+    let partition = ListOffsetsPartition { current_leader_epoch, timestamp: spec.to_wire(), ..Default::default() };
     let topics = vec![ListOffsetsTopic { name: name.to_owned(), partitions: vec![partition], ..Default::default() }];
-    to_leader(component, topic, ListOffsetsRequest { replica_id: CONSUMER, topics, ..Default::default() })
+    to_leader(component, topic, ListOffsetsRequest { replica_id: CONSUMER_REPLICA_ID, topics, ..Default::default() })
 }
 
 pub(super) fn listed_offset(reply: Reply) -> Result<Offset, String> {
     let ResponseBody::ListOffsets(response) = reply? else { return Err(UNEXPECTED.into()) };
     let listed = response.topics.iter().flat_map(|topic| &topic.partitions).next().ok_or(UNEXPECTED)?;
-    let code = error_code(listed.error_code);
+    let code = ErrorCode::from_wire(listed.error_code);
     if code == ErrorCode::None {
         Ok(Offset::new(listed.offset))
     } else {
@@ -111,7 +101,6 @@ pub(super) fn fetch(name: &str, topic: &Topic, position: Position, waits: bool) 
         max_wait_ms: if waits { BROKER_TIMEOUT_MS } else { 0 },
         min_bytes: 1,
         max_bytes: FETCH_MAX_BYTES,
-        session_epoch: SESSIONLESS,
         topics: vec![FetchTopic { topic: name.to_owned(), topic_id: topic.id, partitions, ..Default::default() }],
         ..Default::default()
     };
@@ -121,7 +110,7 @@ pub(super) fn fetch(name: &str, topic: &Topic, position: Position, waits: bool) 
 pub(super) fn fetched(reply: Reply) -> Result<(ErrorCode, PartitionData), String> {
     let ResponseBody::Fetch(response) = reply? else { return Err(UNEXPECTED.into()) };
     let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next().ok_or(UNEXPECTED)?;
-    Ok((error_code(data.error_code), data))
+    Ok((ErrorCode::from_wire(data.error_code), data))
 }
 
 /// Builds a request that appends `records` only if the log ends at `basis`.
@@ -151,7 +140,7 @@ pub(super) fn produce(metadata: &Metadata, request: &ProduceRequest) -> Result<C
 pub(super) fn produced(reply: Reply) -> Result<(ErrorCode, String), String> {
     let ResponseBody::Produce(response) = reply? else { return Err(UNEXPECTED.into()) };
     let result = response.responses.into_iter().flat_map(|topic| topic.partition_responses).next().ok_or(UNEXPECTED)?;
-    Ok((error_code(result.error_code), result.error_message.map(|it| format!(": {it}")).unwrap_or_default()))
+    Ok((ErrorCode::from_wire(result.error_code), result.error_message.map(|it| format!(": {it}")).unwrap_or_default()))
 }
 
 pub(super) fn create_topic(component: Component, metadata: &Metadata, validate_only: bool) -> Call {
@@ -177,7 +166,7 @@ pub(super) fn create_topic(component: Component, metadata: &Metadata, validate_o
 pub(super) fn created_topic(reply: Reply) -> Result<(ErrorCode, String), String> {
     let ResponseBody::CreateTopics(response) = reply? else { return Err(UNEXPECTED.into()) };
     let result = response.topics.into_iter().next().ok_or(UNEXPECTED)?;
-    let code = error_code(result.error_code);
+    let code = ErrorCode::from_wire(result.error_code);
     Ok((code, format!("the controller responded with {code}: {}", result.error_message.unwrap_or_default())))
 }
 
@@ -191,13 +180,9 @@ pub(super) fn list_groups(coordinator: NodeId) -> Call {
 /// Returns the id of a listed group that belongs to another registry.
 pub(super) fn registry_group(reply: Reply) -> Result<Option<String>, String> {
     let ResponseBody::ListGroups(response) = reply? else { return Err(UNEXPECTED.into()) };
-    let code = error_code(response.error_code);
+    let code = ErrorCode::from_wire(response.error_code);
     if code != ErrorCode::None {
         return Err(format!("ListGroups failed with {code}"));
     }
     Ok(response.groups.into_iter().find(|it| it.protocol_type == REGISTRY_PROTOCOL_TYPE).map(|it| it.group_id))
-}
-
-fn error_code(code: i16) -> ErrorCode {
-    ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError)
 }

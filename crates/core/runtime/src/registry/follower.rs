@@ -2,10 +2,11 @@
 
 use ottla_engine::Mono;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::ids::{Offset, TopicId};
 use ottla_protocol::records::Records;
 
-use super::calls::{self, Bound, Component, Reply};
+use super::calls::{self, Component, Reply};
 use super::effect::{Context, Effect, Notice};
 use super::replica::{Applied, Job, Position, Task};
 
@@ -66,7 +67,7 @@ impl Follower {
             Some(at) => (Activity::Fetching(at), calls::fetch(name, topic, at, self.progress.is_loaded)),
             None => (
                 Activity::FindingStart(topic.id),
-                calls::list_offset(Component::Follower, name, topic, Bound::LogStart),
+                calls::list_offset(Component::Follower, name, topic, OffsetSpec::Earliest),
             ),
         };
         match call {

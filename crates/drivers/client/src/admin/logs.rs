@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use ottla_client_core::{IsolationLevel, TopicPartition};
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, OffsetSpec};
+use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
@@ -14,24 +15,11 @@ use super::Admin;
 use super::operation::{ITEMS_PER_REQUEST, Results, flatten, nest, omitted};
 use crate::Error;
 
-/// The `ReplicaId` of a client.
-const CLIENT_REPLICA_ID: i32 = -1;
 /// The last Fetch version that identifies topics by name.
 const LAST_FETCH_VERSION_WITH_NAMES: i16 = 12;
 /// The size limit of a `peek`, which equals the producer's default `batch.size`. A broker returns the first batch even
 /// if it is larger (KIP-74).
 const PEEK_BYTES: i32 = 16 * 1024;
-
-/// The offset to look up in a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OffsetSpec {
-    /// The log start offset.
-    Earliest,
-    /// The high watermark; with `read_committed`, the last stable offset.
-    Latest,
-    /// The first record whose timestamp is at or after this one.
-    Timestamp(Timestamp),
-}
 
 impl Admin {
     /// Looks up an offset in each partition. The result for a timestamp is `None` if all records are older.
@@ -44,17 +32,12 @@ impl Admin {
         let send = |target, partitions: Vec<TopicPartition>| async move {
             let partition = |it: &TopicPartition| ListOffsetsPartition {
                 partition_index: it.partition.get(),
-                timestamp: match specs[it] {
-                    OffsetSpec::Earliest => -2,
-                    OffsetSpec::Latest => -1,
-                    // Clamp to 0, because negative timestamps are sentinels such as earliest and latest.
-                    OffsetSpec::Timestamp(timestamp) => timestamp.get().max(0),
-                },
+                timestamp: specs[it].to_wire(),
                 ..Default::default()
             };
             let topic = |name, partitions| ListOffsetsTopic { name, partitions, ..Default::default() };
             let request = ListOffsetsRequest {
-                replica_id: CLIENT_REPLICA_ID,
+                replica_id: CONSUMER_REPLICA_ID,
                 isolation_level: isolation_level as i8,
                 topics: nest(&partitions, partition, topic),
                 timeout_ms: operation.timeout_ms(),

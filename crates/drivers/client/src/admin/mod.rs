@@ -43,6 +43,7 @@ use std::time::Duration;
 
 use ottla_client_core::{self as client_core, AdminConfig, Broker, Target, VersionedRequest};
 use ottla_protocol::ErrorCode;
+pub use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use self::calls::Calls;
@@ -50,7 +51,6 @@ pub use self::cluster::{LogDir, Quorum, QuorumReplica};
 pub use self::configs::{ConfigEntry, ConfigResource, ConfigSource, ConfigSynonym};
 pub use self::diagnostics::Diagnostic;
 pub use self::groups::{GroupDescription, GroupListing, MemberDescription};
-pub use self::logs::OffsetSpec;
 pub use self::metadata::{BrokerDescription, Metadata, PartitionDescription, TopicDescription};
 pub use self::operation::Results;
 pub use self::partitions::{Election, Reassignment};

@@ -38,7 +38,7 @@ impl Admin {
 
     fn complete(&mut self, outcome: Outcome, code: i16, low_watermark: Option<i64>, io: &mut ClientIo<'_>) {
         if let Some((_, invoked, tp, before)) = self.in_flight.take() {
-            let error = (code != 0).then(|| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError).name());
+            let error = (code != 0).then(|| ErrorCode::from_wire(code).name());
             let kind = OpKind::DeleteRecords { tp, before, low_watermark };
             io.record(self.process, invoked, outcome, error, kind);
         }

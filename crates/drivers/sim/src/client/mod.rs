@@ -162,7 +162,7 @@ impl ClientIo<'_> {
 
     /// Records an operation whose response had the given error code.
     pub(crate) fn record_response(&mut self, process: u32, invoked: u64, code: i16, kind: OpKind) {
-        let error = (code != 0).then(|| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError));
+        let error = (code != 0).then(|| ErrorCode::from_wire(code));
         let outcome = match (error, &kind) {
             (None, _) => Outcome::Ok,
             // The commit may still have reached the log.

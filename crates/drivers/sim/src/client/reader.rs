@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use ottla_client_core::IsolationLevel;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::CONSUMER_REPLICA_ID;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -271,7 +272,7 @@ pub(super) fn list_offsets(tp: &Tp, timestamp: i64, io: &mut ClientIo<'_>) -> i3
     let version = io.version(ApiKey::ListOffsets, 1);
     let partition = ListOffsetsPartition { partition_index: tp.partition, timestamp, ..Default::default() };
     let topic = ListOffsetsTopic { name: tp.topic.to_string(), partitions: vec![partition], ..Default::default() };
-    let body = ListOffsetsRequest { replica_id: -1, topics: vec![topic], ..Default::default() };
+    let body = ListOffsetsRequest { replica_id: CONSUMER_REPLICA_ID, topics: vec![topic], ..Default::default() };
     io.send_request(version, RequestBody::ListOffsets(body))
 }
 

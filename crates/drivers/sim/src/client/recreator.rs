@@ -260,7 +260,7 @@ impl Recreator {
     }
 
     fn record(&self, invoked: u64, code: i16, kind: OpKind, io: &mut ClientIo<'_>) {
-        let error = (code != 0).then(|| ErrorCode::from_code(code).unwrap_or(ErrorCode::UnknownServerError).name());
+        let error = (code != 0).then(|| ErrorCode::from_wire(code).name());
         let outcome = if code == 0 { Outcome::Ok } else { Outcome::Unknown };
         io.record(self.process, invoked, outcome, error, kind);
     }

@@ -3,6 +3,7 @@
 use alloc::string::String;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{LeaderEpoch, ProducerEpoch, ProducerId, TopicId};
 use ottla_protocol::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use ottla_protocol::messages::txn_offset_commit_request::{
@@ -13,7 +14,7 @@ use ottla_protocol::messages::{
     TxnOffsetCommitRequest,
 };
 
-use crate::error::{INCOMPLETE_RESPONSE, check};
+use crate::error::INCOMPLETE_RESPONSE;
 use crate::group::{GroupMetadata, PartitionOffset};
 use crate::network::{Call, Network, Peer};
 use crate::producer::config::ProducerConfig;

@@ -1,0 +1,43 @@
+//! The special values in the fields of Fetch and ListOffsets requests.
+
+use crate::ids::Timestamp;
+
+/// The replica id of a client. It reads only committed records.
+pub const CONSUMER_REPLICA_ID: i32 = -1;
+/// The replica id of a debugging tool. For this id, the latest offset is the log end offset.
+pub const DEBUGGING_REPLICA_ID: i32 = -2;
+
+/// Which transactional records a consumer receives (`isolation.level`, KIP-98).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[repr(i8)]
+pub enum IsolationLevel {
+    /// All records below the high watermark.
+    ReadUncommitted = 0,
+    /// The records below the last stable offset, except those of aborted transactions. An open transaction holds back
+    /// all later records of its partitions, including those of other producers.
+    ReadCommitted = 1,
+}
+
+/// The offset to look up in a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OffsetSpec {
+    /// The log start offset.
+    Earliest,
+    /// The high watermark; with `read_committed`, the last stable offset.
+    Latest,
+    /// The first record whose timestamp is at or after this one.
+    Timestamp(Timestamp),
+}
+
+impl OffsetSpec {
+    /// Returns the value of the ListOffsets `timestamp` field.
+    #[must_use]
+    pub fn to_wire(self) -> i64 {
+        match self {
+            Self::Earliest => -2,
+            Self::Latest => -1,
+            // Clamp to 0, because the negative timestamps have special meanings.
+            Self::Timestamp(timestamp) => timestamp.get().max(0),
+        }
+    }
+}
