@@ -80,7 +80,8 @@ pub fn now_ms() -> i64 {
 }
 
 /// Returns the time since `timestamp`, or 0 if `timestamp` is in the future because of clock skew.
-fn age_ms(timestamp: Timestamp) -> u64 {
+#[must_use]
+pub fn age_ms(timestamp: Timestamp) -> u64 {
     now_ms().saturating_sub(timestamp.get()).try_into().unwrap_or(0)
 }
 
@@ -93,7 +94,8 @@ fn total(parts: impl IntoIterator<Item = Option<u64>>) -> Option<u64> {
     parts.into_iter().try_fold(0_u64, |total, part| Some(total.saturating_add(part?)))
 }
 
-fn by_topic(partitions: Vec<TopicPartition>) -> BTreeMap<Arc<str>, Vec<i32>> {
+/// Returns the partition indexes of each topic.
+pub fn by_topic(partitions: impl IntoIterator<Item = TopicPartition>) -> BTreeMap<Arc<str>, Vec<i32>> {
     let mut topics = BTreeMap::<_, Vec<_>>::new();
     for it in partitions {
         topics.entry(it.topic).or_default().push(it.partition.get());

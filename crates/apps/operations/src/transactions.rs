@@ -6,13 +6,11 @@ use std::sync::Arc;
 use futures_util::future::try_join;
 use ottla_client::admin::{ProducerState, TransactionDescription, TransactionListing};
 use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
+use ottla_lag::OPEN_TRANSACTION_STATES;
 pub use ottla_lag::TransactionStatus;
 use serde::{Serialize, Serializer};
 
 use crate::{Listing, age_ms};
-
-/// The states in which a coordinator is going to write markers.
-const OPEN_STATES: [&str; 4] = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
 
 /// The current or last transaction of a transactional id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -164,7 +162,7 @@ async fn open_producers(admin: &Admin, partitions: Vec<TopicPartition>) -> Listi
 }
 
 fn is_open(state: &str) -> bool {
-    OPEN_STATES.contains(&state)
+    OPEN_TRANSACTION_STATES.contains(&state)
 }
 
 fn serialize_status<S: Serializer>(status: &TransactionStatus, serializer: S) -> Result<S::Ok, S::Error> {

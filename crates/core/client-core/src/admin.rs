@@ -85,6 +85,36 @@ impl VersionedRequest {
     pub fn new(api: ApiKey, max_version: i16, build: impl Fn(i16) -> RequestBody + Send + Sync + 'static) -> Self {
         Self { api, max_version, build: Arc::new(build) }
     }
+
+    /// Creates a request that has the same form in every version up to `max_version`.
+    pub fn at_most(max_version: i16, body: impl Into<RequestBody>) -> Self {
+        let body = body.into();
+        Self::new(body.api_key(), max_version, move |_| body.clone())
+    }
+
+    /// Returns the request's API.
+    #[must_use]
+    pub const fn api(&self) -> ApiKey {
+        self.api
+    }
+
+    /// Returns the highest version in which the request may be sent.
+    #[must_use]
+    pub const fn max_version(&self) -> i16 {
+        self.max_version
+    }
+
+    /// Builds the request for a version.
+    #[must_use]
+    pub fn build(&self, version: i16) -> RequestBody {
+        (self.build)(version)
+    }
+}
+
+impl<R: Into<RequestBody>> From<R> for VersionedRequest {
+    fn from(body: R) -> Self {
+        Self::at_most(i16::MAX, body)
+    }
 }
 
 impl fmt::Debug for VersionedRequest {
@@ -122,8 +152,7 @@ impl Admin {
     /// Sends a request. Exactly one event with this token follows.
     pub fn send(&mut self, now: Now, token: u64, target: Target, body: RequestBody) {
         if has_response(&body) {
-            let request = VersionedRequest::new(body.api_key(), i16::MAX, move |_| body.clone());
-            self.send_versioned(now, token, target, request);
+            self.send_versioned(now, token, target, body.into());
         } else {
             self.reject(token, ErrorCode::InvalidRequiredAcks);
             self.step(now, Input::Tick);

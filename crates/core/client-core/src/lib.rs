@@ -19,6 +19,7 @@ mod clock;
 mod config;
 mod consumer;
 mod coordinator;
+mod description;
 mod driver;
 mod error;
 mod group;
@@ -26,14 +27,16 @@ mod metadata;
 mod network;
 mod producer;
 mod random;
+pub mod requests;
 mod topic;
 
 pub use admin::{Admin, AdminConfig, AdminEvent, Target, VersionedRequest};
 pub use config::{Address, ClientConfig, ConfigError};
 pub use consumer::{
     Assignor, AutoOffsetReset, CommitId, Consumer, ConsumerConfig, ConsumerEvent, ConsumerRecord, GroupProtocol,
-    PositionReason, SeekTo, WantsPoll, decode_assignment,
+    PositionReason, SeekTo, WantsPoll,
 };
+pub use description::{GroupDescription, GroupListing, MemberDescription};
 pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};
 pub use metadata::Broker;

@@ -2,8 +2,8 @@
 
 use ottla_protocol::ids::Offset;
 
-use super::Verdict;
-use super::commits::Commits;
+use crate::commits::Commits;
+use crate::verdict::Verdict;
 
 /// Earlier measurements of a partition, for comparison with the next one.
 #[derive(Debug, Default)]

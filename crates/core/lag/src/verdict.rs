@@ -22,10 +22,8 @@
 //! - `slower_than_producers`: commits have not stalled, but the lag is growing.
 //! - `catching_up`: commits have not stalled, and the lag is not growing.
 
+use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::ids::Offset;
-
-/// A consumer that makes no progress for this long is considered stalled rather than slow.
-pub const STALL_THRESHOLD_MS: i64 = 30_000;
 
 /// The diagnosis of a group's lag on one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,17 +82,6 @@ impl Verdict {
             Self::CatchingUp => "catching_up",
         }
     }
-}
-
-/// Whether a consumer has received records from a partition in the last 30 s.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fetching {
-    /// The consumer has received records.
-    Yes,
-    /// The consumer has not received records.
-    No,
-    /// The consumer may be fetching from another broker, whose fetch activity no Kafka API exposes.
-    Unknown,
 }
 
 /// A group's state, reduced to what the diagnosis needs.

@@ -5,6 +5,7 @@
 #![warn(clippy::indexing_slicing)]
 #![cfg_attr(test, allow(clippy::indexing_slicing, reason = "a test may panic"))]
 
+pub mod activity;
 pub mod api;
 mod downgrade;
 pub mod error_code;

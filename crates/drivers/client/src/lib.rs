@@ -18,7 +18,7 @@ pub use ottla_access as access;
 pub use ottla_client_core::{
     Acks, Address, AdminConfig, Assignor, AutoOffsetReset, Broker, ClientConfig, ConfigError, ConsumerConfig,
     ConsumerRecord, GroupMember, GroupMetadata, GroupProtocol, Header, IsolationLevel, PartitionOffset, Partitioner,
-    ProduceError, ProducerConfig, Record, SeekTo, Target, TopicPartition, TransactionError, TransactionState,
+    ProduceError, ProducerConfig, Record, SeekTo, Target, TopicPartition, TransactionError, TransactionState, requests,
 };
 pub use ottla_protocol as protocol;
 pub use ottla_protocol::ErrorCode;

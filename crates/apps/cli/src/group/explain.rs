@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use ottla_operations::lag::{Finding, GroupLag, LagMonitor, explain};
+use ottla_operations::lag::{Finding, GroupLag, LagClient, explain};
 
 use super::lag::{measure, verdict};
 use crate::context::Context;
@@ -27,13 +27,13 @@ pub(super) struct ExplainArgs {
 }
 
 pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
-    let mut monitor = LagMonitor::new(cx.admin().await?);
-    let (mut lag, started) = (measure(cx, &mut monitor, &args.group).await?, Instant::now());
+    let mut client = LagClient::new(cx.admin().await?);
+    let (mut lag, started) = (measure(cx, &mut client, &args.group).await?, Instant::now());
     let progress = cx.progress(format!("Observing the commits of {}", args.group), None);
     while !lag.is_conclusive() && started.elapsed() < args.observe {
         progress.set_message(format!("{}s of at most {}", started.elapsed().as_secs(), format_duration(args.observe)));
         tokio::time::sleep(INTERVAL).await;
-        lag = measure(cx, &mut monitor, &args.group).await?;
+        lag = measure(cx, &mut client, &args.group).await?;
     }
     drop(progress);
     let explanation = explain(&lag);
@@ -42,11 +42,12 @@ pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
 }
 
 fn headline(lag: &GroupLag, is_caught_up: bool) -> String {
-    let (group, records) = (&lag.group, plural(lag.lag_records_at_least, "record"));
-    match (lag.lag_records, lag.lag_ms) {
+    let known = lag.known_records().unwrap_or(0);
+    let (group, records) = (&lag.group.id, plural(known, "record"));
+    match (lag.records(), lag.age_ms()) {
         _ if lag.partitions.is_empty() => format!("Group {group} has no assigned partitions and no committed offsets."),
         _ if is_caught_up => format!("Group {group} has consumed every record."),
-        (None, _) if lag.lag_records_at_least == 0 => format!("The lag of group {group} is unknown."),
+        (None, _) if known == 0 => format!("The lag of group {group} is unknown."),
         (None, _) => format!("Group {group} is at least {records} behind."),
         (Some(_), None | Some(0)) => format!("Group {group} is {records} behind."),
         (Some(_), Some(ms)) => {

@@ -1,13 +1,12 @@
 //! `ottla group lag` and `describe`.
 
-use std::collections::BTreeSet;
-
 use clap::Args;
-use ottla_client::ErrorCode;
-use ottla_operations::groups;
-use ottla_operations::lag::{GroupLag, LagMonitor, Member, PartitionLag, Trend, Verdict};
+use ottla_client::admin::MemberDescription;
+use ottla_client::{NodeId, Offset};
+use ottla_operations::lag::{GroupLag, LagClient, PartitionLag, Trend, Verdict};
+use ottla_operations::{Listing, by_topic};
 
-use super::{NO_GROUPS, explain_error, state};
+use super::{NO_GROUPS, explain_error, json, state};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
@@ -43,16 +42,17 @@ pub(super) struct DescribeArgs {
 }
 
 pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
-    let mut monitor = LagMonitor::new(cx.admin().await?);
+    let mut client = LagClient::new(cx.admin().await?);
     let (mut behind, mut is_complete) = (Vec::new(), true);
     let query = async || {
-        let (groups, warnings) = measure_groups(cx, &mut monitor, &args.groups).await?;
+        let Listing { items: groups, warnings } = measure_groups(cx, &mut client, &args.groups).await?;
         let exceeds =
-            |it: &&GroupLag| !it.partitions.is_empty() && it.lag_records.is_none_or(|lag| Some(lag) > args.max_lag);
+            |it: &&GroupLag| !it.partitions.is_empty() && it.records().is_none_or(|lag| Some(lag) > args.max_lag);
         (behind, is_complete) =
-            (groups.iter().filter(exceeds).map(|it| it.group.clone()).collect(), warnings.is_empty());
+            (groups.iter().filter(exceeds).map(|it| it.group.id.clone()).collect(), warnings.is_empty());
         let header = ["GROUP", "STATE", "TOPIC", "LAG", "BEHIND", "TREND", "SLOWEST", "VERDICT"];
-        let report = Report::new("GroupLag", &groups).table(Table::new(header, groups.iter().flat_map(topic_rows)));
+        let report = Report::new("GroupLag", groups.iter().map(json::group))
+            .table(Table::new(header, groups.iter().flat_map(topic_rows)));
         Ok(with_pending_note(report, &groups).if_empty(NO_GROUPS).with_warnings(&warnings))
     };
     args.watch.run(cx, query).await?;
@@ -67,40 +67,29 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
 }
 
 pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
-    let mut monitor = LagMonitor::new(cx.admin().await?);
-    args.watch.run(cx, async || Ok(details(&measure(cx, &mut monitor, &args.group).await?))).await
+    let mut client = LagClient::new(cx.admin().await?);
+    args.watch.run(cx, async || Ok(details(&measure(cx, &mut client, &args.group).await?))).await
 }
 
 /// Measures a group that the user named.
-pub(super) async fn measure(cx: &Context, monitor: &mut LagMonitor, id: &str) -> Result<GroupLag> {
-    let (mut groups, _) = measure_groups(cx, monitor, &[id.to_owned()]).await?;
+pub(super) async fn measure(cx: &Context, client: &mut LagClient, id: &str) -> Result<GroupLag> {
+    let mut groups = measure_groups(cx, client, &[id.to_owned()]).await?.items;
     Ok(groups.pop().expect("`measure_groups` returns every named group or an error"))
 }
 
-/// Measures the named groups. If `named` is empty, measures all groups, and returns a warning for each group that
-/// cannot be measured.
-async fn measure_groups(
-    cx: &Context,
-    monitor: &mut LagMonitor,
-    named: &[String],
-) -> Result<(Vec<GroupLag>, Vec<String>)> {
-    let (mut ids, mut warnings) = (BTreeSet::from_iter(named.iter().cloned()), Vec::new());
+/// Measures the named groups, or all groups if `named` is empty.
+async fn measure_groups(cx: &Context, client: &mut LagClient, named: &[String]) -> Result<Listing<GroupLag>> {
     if named.is_empty() {
-        let listed = groups::list(&cx.admin().await?).await?;
-        ids.extend(listed.items.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group));
-        warnings = listed.warnings;
+        return Ok(client.measure_all().await?);
     }
-    let mut groups = Vec::new();
-    for (id, lag) in monitor.measure(&ids).await? {
+    let mut items = Vec::new();
+    for (id, lag) in client.measure(&named.iter().cloned().collect()).await? {
         match lag {
-            Ok(lag) => groups.push(lag),
-            Err(error) if !named.is_empty() => return Err(explain_error(cx, &id, error).await),
-            // The group was deleted after it was listed.
-            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
-            Err(error) => warnings.push(format!("cannot measure group {id}: {error}")),
+            Ok(lag) => items.push(lag),
+            Err(error) => return Err(explain_error(cx, &id, error).await),
         }
     }
-    Ok((groups, warnings))
+    Ok(Listing { items, warnings: Vec::new() })
 }
 
 /// Returns one row per topic, or a single row if the group has no topics.
@@ -108,60 +97,61 @@ fn topic_rows(group: &GroupLag) -> Vec<[Cell; 8]> {
     let row = |topic: &GroupLag| {
         let slowest = topic.slowest();
         [
-            (&topic.group).into(),
-            state(&topic.state),
-            slowest.map(|it| &*it.topic).into(),
-            topic.lag_records.map(Cell::count).into(),
-            topic.lag_ms.map(Cell::millis).into(),
-            slowest.and_then(|it| it.trend).map(Trend::name).into(),
-            slowest.filter(|it| it.verdict != Some(Verdict::CaughtUp)).map(PartitionLag::name).into(),
-            verdict(topic.verdict),
+            (*topic.group.id).into(),
+            state(topic.state()),
+            slowest.map(|it| &*it.partition.topic).into(),
+            topic.records().map(Cell::count).into(),
+            topic.age_ms().map(Cell::millis).into(),
+            slowest.and_then(PartitionLag::conclusive_trend).map(Trend::name).into(),
+            slowest.filter(|it| it.verdict != Verdict::CaughtUp).map(|it| it.partition.to_string()).into(),
+            verdict(topic.conclusive_verdict()),
         ]
     };
     if group.partitions.is_empty() { vec![row(group)] } else { group.by_topic().map(|topic| row(&topic)).collect() }
 }
 
-fn details(group: &GroupLag) -> Report {
+fn details(lag: &GroupLag) -> Report {
+    let group = &lag.group;
     let fields = [
-        ("Group", (&group.group).into()),
-        ("State", state(&group.state)),
-        ("Type", group.group_type.into()),
+        ("Group", (*group.id).into()),
+        ("State", state(lag.state())),
+        ("Type", group.group_type().into()),
         ("Assignor", (&group.assignor).into()),
-        ("Coordinator", group.coordinator.into()),
+        ("Coordinator", lag.coordinator.map(NodeId::get).into()),
         ("Members", group.members.len().into()),
-        ("Lag", group.lag_records.map(Cell::count).into()),
+        ("Lag", lag.records().map(Cell::count).into()),
     ];
-    let partitions = group.partitions.iter().map(|it| {
+    let partitions = lag.partitions.iter().map(|it| {
         [
-            (*it.topic).into(),
-            it.partition.into(),
-            it.committed_offset.into(),
-            it.high_watermark.into(),
-            it.lag_records.map(Cell::count).into(),
-            it.lag_ms.map(Cell::millis).into(),
+            (*it.partition.topic).into(),
+            it.partition.partition.get().into(),
+            it.committed.map(Offset::get).into(),
+            it.bounds.map(|bounds| bounds.high_watermark.get()).into(),
+            it.records.map(Cell::count).into(),
+            it.age_ms.map(Cell::millis).into(),
             it.owner.as_ref().map(|owner| &owner.client_id).into(),
-            verdict(it.verdict),
+            verdict(it.conclusive_verdict()),
         ]
     });
-    let report = Report::new("GroupLag", [group])
+    let report = Report::new("GroupLag", [json::group(lag)])
         .fields(fields)
         .table(Table::new(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "OWNER", "VERDICT"], partitions))
         .table(Table::new(
             ["MEMBER", "CLIENT", "HOST", "INSTANCE", "PARTITIONS"],
-            group.members.iter().map(member_row),
+            group.members.iter().map(|it| member_row(it)),
         ));
-    with_pending_note(report, std::slice::from_ref(group))
+    with_pending_note(report, std::slice::from_ref(lag))
 }
 
-fn member_row(member: &Member) -> [Cell; 5] {
-    let Member { identity, instance_id, assignment } = member;
-    let [id, client, host] = [&identity.member_id, &identity.client_id, &identity.client_host].map(Cell::from);
-    [id, client, host, instance_id.as_ref().into(), Cell::partitions(assignment)]
+fn member_row(member: &MemberDescription) -> [Cell; 5] {
+    let [id, client, host] = [&member.id, &member.client_id, &member.host].map(Cell::from);
+    let assignment = by_topic(member.assignment.iter().flatten().cloned());
+    [id, client, host, member.instance_id.as_ref().into(), Cell::partitions(&assignment)]
 }
 
 fn with_pending_note(report: Report, groups: &[GroupLag]) -> Report {
     match groups.iter().find(|it| !it.is_conclusive()) {
-        Some(it) => report.text(format!("Some verdicts need more time; run `ottla group explain {}`.", it.group)),
+        Some(it) => report.text(format!("Some verdicts need more time; run `ottla group explain {}`.", it.group.id)),
         None => report,
     }
 }

@@ -1,6 +1,7 @@
 //! `ottla group`.
 
 mod explain;
+mod json;
 mod lag;
 mod seek;
 

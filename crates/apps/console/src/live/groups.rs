@@ -1,10 +1,12 @@
 //! Converts the lag monitor's groups to the JSON types that the explorer page reads.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use ottla_engine::group::lag::{self, GroupLag, PartitionLag, TransactionStatus};
+use ottla_client::admin::MemberDescription;
 use ottla_explorer::contract::{BlockingTransaction, Group, GroupOffset, Member, MemberState};
-use ottla_protocol::ids::{NodeId, Offset, TopicId};
+use ottla_lag::{GroupLag, PartitionLag, TransactionStatus};
+use ottla_protocol::ids::{NodeId, Offset};
 
 use super::metadata::ShownTopic;
 use super::snapshot::ClusterSnapshot;
@@ -19,11 +21,10 @@ pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
     let all = snapshot.lag.as_ref().map_or(&[][..], |measurement| &measurement.groups);
     let (mut shown, mut omitted, mut rows_left) = (Vec::new(), all.len().saturating_sub(MAX_GROUPS), MAX_GROUP_ROWS);
     for lag in all.iter().take(MAX_GROUPS) {
-        let subscribed = lag.group.members.iter().flat_map(|member| member.subscribed.iter().copied());
-        let consumed: BTreeSet<_> =
-            lag.partitions.iter().map(|it| it.partition.log.topic_id).chain(subscribed).collect();
+        let subscribed = lag.group.members.iter().flat_map(|member| &member.subscription);
+        let consumed: BTreeSet<_> = lag.partitions.iter().map(|it| &it.partition.topic).chain(subscribed).collect();
         let topics: Vec<_> =
-            snapshot.metadata.topics.iter().filter(|shown| consumed.contains(&shown.topic.id)).collect();
+            snapshot.metadata.topics.iter().filter(|shown| consumed.contains(&shown.topic.name)).collect();
         let rows: usize = topics.iter().map(|shown| shown.partitions().count() + lag.group.members.len()).sum();
         if (1..=rows_left).contains(&rows) {
             rows_left -= rows;
@@ -39,9 +40,9 @@ pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
 
 fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Group {
     let group = &lag.group;
-    let members: Vec<_> = group.members.iter().filter_map(|it| member(it, &group.state, topic.topic.id)).collect();
-    let of_topic = lag.partitions.iter().filter(|lag| lag.partition.log.topic_id == topic.topic.id);
-    let lags: BTreeMap<_, _> = of_topic.map(|lag| (lag.partition.log.partition, lag)).collect();
+    let members: Vec<_> = group.members.iter().filter_map(|it| member(it, &group.state, &topic.topic.name)).collect();
+    let of_topic = lag.partitions.iter().filter(|lag| lag.topic_id == topic.topic.id);
+    let lags: BTreeMap<_, _> = of_topic.map(|lag| (lag.partition.partition, lag)).collect();
     let coordinator = snapshot.metadata.coordinator(&group.id);
     let assignor_key = if group.epoch.is_some() { "group.remote.assignor" } else { "partition.assignment.strategy" };
     let settings = [("group.protocol", group.group_type()), (assignor_key, &group.assignor)];
@@ -51,7 +52,7 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
         topic: topic.topic.name.clone(),
         state: lag.state().to_owned(),
         generation: group.epoch.unwrap_or(-1),
-        is_static: group.members.iter().any(|member| member.is_static),
+        is_static: group.members.iter().any(|member| member.instance_id.is_some()),
         config: known.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
         coordinator: coordinator.and_then(|(_, broker)| broker).map(NodeId::get),
         offsets_partition: coordinator.map_or(-1, |(partition, _)| partition.get()),
@@ -65,13 +66,13 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
 
 /// Returns `None` if the member consumes only other topics. During a classic rebalance, subscriptions are unknown and
 /// every member is included.
-fn member(member: &lag::Member, group_state: &str, topic: TopicId) -> Option<Member> {
-    let of_topic = member.assigned.iter().filter(|partition| partition.log.topic_id == topic);
-    let assigned: Vec<_> = of_topic.map(|partition| partition.log.partition.get()).collect();
-    let has_topics = !member.subscribed.is_empty() || !member.assigned.is_empty();
+fn member(member: &MemberDescription, group_state: &str, topic: &Arc<str>) -> Option<Member> {
+    let of_topic = member.assignment.iter().flatten().filter(|partition| partition.topic == *topic);
+    let assigned: Vec<_> = of_topic.map(|partition| partition.partition.get()).collect();
+    let has_topics = !member.subscription.is_empty() || member.assignment.as_ref().is_some_and(|it| !it.is_empty());
     let state = match group_state {
         _ if !assigned.is_empty() => MemberState::Active,
-        _ if has_topics && !member.subscribed.contains(&topic) => return None,
+        _ if has_topics && !member.subscription.contains(topic) => return None,
         "Stable" => MemberState::Idle,
         _ => MemberState::Joining,
     };
@@ -91,7 +92,7 @@ fn offset(id: i32, lag: Option<&PartitionLag>) -> GroupOffset {
     }
 }
 
-fn transaction(transaction: &lag::BlockingTransaction) -> BlockingTransaction {
+fn transaction(transaction: &ottla_lag::BlockingTransaction) -> BlockingTransaction {
     BlockingTransaction {
         producer_id: transaction.producer_id.get(),
         transactional_id: transaction.status.transactional_id().cloned(),

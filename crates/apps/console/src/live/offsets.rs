@@ -3,19 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use ottla_client::TopicPartition;
+use ottla_client::requests::{list_offsets, listed_offsets};
+use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{NodeId, TopicId};
-use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{ListOffsetsRequest, ResponseBody};
 use ottla_server::peers::{Connection, PeerError};
 
-use super::metadata::{Metadata, ShownTopic};
+use super::metadata::Metadata;
 
-/// With this replica id, the latest offset is the high watermark.
-const CONSUMER: i32 = -1;
-/// With this replica id, the latest offset is the log end offset.
-const DEBUGGER: i32 = -2;
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
 /// A rate averaged over a longer window is too stale to report.
 const MAX_RATE_WINDOW: Duration = Duration::from_secs(15);
 
@@ -60,44 +56,36 @@ pub(super) async fn query(
     broker: NodeId,
     metadata: &Metadata,
 ) -> Result<PerPartition<Offsets>, PeerError> {
+    let mut led = Vec::new();
+    for shown in &metadata.topics {
+        let partitions = shown.partitions().filter(|(_, partition)| partition.leader == Some(broker));
+        led.extend(partitions.map(|(partition, _)| TopicPartition { topic: shown.topic.name.clone(), partition }));
+    }
     // Offsets can grow between the requests. This order preserves log start <= high watermark <= log end.
-    let starts = list(connection, request(broker, metadata, CONSUMER, EARLIEST), metadata).await?;
-    let watermarks = list(connection, request(broker, metadata, CONSUMER, LATEST), metadata).await?;
-    let ends = list(connection, request(broker, metadata, DEBUGGER, LATEST), metadata).await?;
+    let starts = list(connection, &led, CONSUMER_REPLICA_ID, OffsetSpec::Earliest).await?;
+    let watermarks = list(connection, &led, CONSUMER_REPLICA_ID, OffsetSpec::Latest).await?;
+    let ends = list(connection, &led, DEBUGGING_REPLICA_ID, OffsetSpec::Latest).await?;
     let sampled_at = Instant::now();
-    let complete = ends.into_iter().filter_map(|(partition, log_end)| {
-        let (log_start, high_watermark) = (*starts.get(&partition)?, *watermarks.get(&partition)?);
-        Some((partition, Offsets { log_start, high_watermark, log_end, rate: None, is_current: true, sampled_at }))
+    let complete = ends.into_iter().filter_map(|(it, log_end)| {
+        let (log_start, high_watermark) = (*starts.get(&it)?, *watermarks.get(&it)?);
+        let offsets = Offsets { log_start, high_watermark, log_end, rate: None, is_current: true, sampled_at };
+        Some(((metadata.topic_id(&it.topic)?, it.partition.get()), offsets))
     });
     Ok(complete.collect())
 }
 
-fn request(broker: NodeId, metadata: &Metadata, replica_id: i32, timestamp: i64) -> ListOffsetsRequest {
-    let topic = |shown: &ShownTopic| {
-        let led = shown.partitions().filter(|(_, partition)| partition.leader == Some(broker));
-        let partitions =
-            led.map(|(id, _)| ListOffsetsPartition { partition_index: id.get(), timestamp, ..Default::default() });
-        ListOffsetsTopic { name: shown.topic.name.to_string(), partitions: partitions.collect(), ..Default::default() }
-    };
-    let topics = metadata.topics.iter().map(topic).filter(|topic| !topic.partitions.is_empty()).collect();
-    ListOffsetsRequest { replica_id, topics, ..Default::default() }
-}
-
 async fn list(
     connection: &mut Connection,
-    request: ListOffsetsRequest,
-    metadata: &Metadata,
-) -> Result<PerPartition<i64>, PeerError> {
-    let ResponseBody::ListOffsets(response) = connection.send_request(&request.into()).await? else {
+    partitions: &[TopicPartition],
+    replica_id: i32,
+    spec: OffsetSpec,
+) -> Result<BTreeMap<TopicPartition, i64>, PeerError> {
+    let request = list_offsets(partitions.iter().map(|it| (it, None, spec)), IsolationLevel::ReadUncommitted);
+    let request = ListOffsetsRequest { replica_id, ..request }.into();
+    let ResponseBody::ListOffsets(response) = connection.send_request(&request).await? else {
         return Err(PeerError::UnexpectedResponse);
     };
-    let mut offsets = PerPartition::new();
-    for topic in response.topics {
-        let Some(id) = metadata.topic_id(&topic.name) else { continue };
-        let known = topic.partitions.iter().filter(|partition| partition.error_code == 0 && partition.offset >= 0);
-        offsets.extend(known.map(|partition| ((id, partition.partition_index), partition.offset)));
-    }
-    Ok(offsets)
+    Ok(listed_offsets(response).into_iter().filter_map(|(it, offset)| Some((it, offset.ok()??.get()))).collect())
 }
 
 #[cfg(test)]

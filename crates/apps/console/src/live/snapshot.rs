@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_engine::peer::Endpoint;
+use ottla_lag::Measurement;
 use ottla_protocol::ids::NodeId;
 use ottla_server::http::NodeView;
-use ottla_server::lag::Measurement;
 use ottla_server::peers::{Connection, Connector, PeerError};
 use tokio::task::JoinSet;
 use tokio::time::timeout;

@@ -3,11 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_lag::{TransactionStatus, Verdict};
-use serde::Serialize;
+use ottla_lag::{Advance, GroupLag, PartitionLag, TransactionStatus, Trend, Verdict};
+use serde::{Serialize, Serializer};
 
-use super::report::verdict_name;
-use super::{GroupLag, PartitionLag, Rates};
 use crate::shell::shell_word;
 
 /// Why a group is behind.
@@ -45,36 +43,54 @@ pub struct Finding {
     pub advice: Option<String>,
 }
 
+/// How fast offsets are consumed and produced.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize)]
+pub struct Rates {
+    /// The advance of the committed offset per second.
+    pub consumed_per_second: f64,
+    /// The advance of the high watermark per second.
+    pub produced_per_second: f64,
+}
+
+impl From<Advance> for Rates {
+    fn from(advance: Advance) -> Self {
+        let per_second = |offsets: u64| offsets as f64 * 1000.0 / advance.period_ms as f64;
+        Self { consumed_per_second: per_second(advance.consumed), produced_per_second: per_second(advance.produced) }
+    }
+}
+
 /// Explains a measurement.
 #[must_use]
 pub fn explain(lag: &GroupLag) -> Explanation {
-    let mut behind: Vec<_> = lag.partitions.iter().filter(|it| it.verdict != Some(Verdict::CaughtUp)).collect();
+    let mut behind: Vec<_> = lag.partitions.iter().filter(|it| it.verdict != Verdict::CaughtUp).collect();
     behind.sort_by_key(|it| Reverse(it.severity()));
     let mut by_verdict = BTreeMap::<_, Vec<_>>::new();
     for partition in behind {
-        by_verdict.entry(partition.verdict).or_default().push(partition);
+        by_verdict.entry(partition.conclusive_verdict()).or_default().push(partition);
     }
     let mut groups: Vec<_> = by_verdict.into_values().collect();
-    groups.sort_by_key(|partitions| Reverse((partitions[0].verdict == lag.verdict, partitions[0].severity())));
+    let verdict = lag.conclusive_verdict();
+    groups.sort_by_key(|it| Reverse((it[0].conclusive_verdict() == verdict, it[0].severity())));
     let findings = groups.iter().map(|partitions| finding(lag, partitions)).collect();
-    Explanation { group: lag.group.clone(), verdict: lag.verdict, findings }
+    Explanation { group: lag.group.id.to_string(), verdict, findings }
 }
 
 /// Builds the finding for partitions that share a verdict. `partitions` must not be empty.
 fn finding(lag: &GroupLag, partitions: &[&PartitionLag]) -> Finding {
     let owners = partitions.iter().filter_map(|it| it.owner.as_ref());
-    let owners: BTreeSet<_> = owners.map(|it| format!("{} ({})", it.client_id, it.client_host)).collect();
+    let owners: BTreeSet<_> = owners.map(|it| format!("{} ({})", it.client_id, it.host)).collect();
     let rates = partitions.iter().try_fold(Rates::default(), |total, it| {
+        let rates = Rates::from(it.advance?);
         Some(Rates {
-            consumed_per_second: total.consumed_per_second + it.rates?.consumed_per_second,
-            produced_per_second: total.produced_per_second + it.rates?.produced_per_second,
+            consumed_per_second: total.consumed_per_second + rates.consumed_per_second,
+            produced_per_second: total.produced_per_second + rates.produced_per_second,
         })
     });
     let (cause, advice) = describe(lag, partitions[0]);
     Finding {
-        verdict: partitions[0].verdict,
-        partitions: partitions.iter().map(|it| it.name()).collect(),
-        lag_records: crate::total(partitions.iter().map(|it| it.lag_records)),
+        verdict: partitions[0].conclusive_verdict(),
+        partitions: partitions.iter().map(|it| it.partition.to_string()).collect(),
+        lag_records: PartitionLag::total(partitions.iter().copied()),
         owners: owners.into_iter().collect(),
         rates,
         catch_up_ms: partitions.iter().try_fold(0, |latest, it| Some(catch_up_ms(it)?.max(latest))),
@@ -84,17 +100,18 @@ fn finding(lag: &GroupLag, partitions: &[&PartitionLag]) -> Finding {
 }
 
 fn catch_up_ms(lag: &PartitionLag) -> Option<u64> {
-    let rates = lag.rates.filter(|_| lag.trend == Some(ottla_lag::Trend::Draining))?;
-    let seconds = lag.lag_records? as f64 / (rates.consumed_per_second - rates.produced_per_second);
+    let rates = Rates::from(lag.advance.filter(|_| lag.trend == Some(Trend::Draining))?);
+    let seconds = lag.records? as f64 / (rates.consumed_per_second - rates.produced_per_second);
     std::time::Duration::try_from_secs_f64(seconds).ok()?.as_millis().try_into().ok()
 }
 
 /// Returns the cause and the advice for a partition.
 fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>) {
-    let (group, name) = (shell_word(&lag.group), partition.name());
-    let [committed, start, end] = [partition.committed_offset, partition.log_start_offset, partition.high_watermark]
+    let (group, name) = (shell_word(&lag.group.id), &partition.partition);
+    let (start, end) = partition.bounds.map(|it| (it.log_start_offset, it.high_watermark)).unzip();
+    let [committed, start, end] = [partition.committed, start, end]
         .map(|offset| offset.map_or_else(|| "none".to_owned(), |offset| offset.to_string()));
-    let (cause, advice): (String, String) = match partition.verdict {
+    let (cause, advice): (String, String) = match partition.conclusive_verdict() {
         Some(Verdict::CaughtUp) => return ("No records are left to consume.".into(), None),
         Some(Verdict::CatchingUp) => return ("The owner is committing, and the lag is not growing.".into(), None),
         Some(Verdict::OpenTransaction) => return describe_transaction(partition),
@@ -108,7 +125,7 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
         ),
         Some(Verdict::PartitionOffline) => (
             format!("{name} has no leader, or its log directory has failed."),
-            format!("Start a broker that has a replica; see `ottla topic describe {}`.", partition.topic),
+            format!("Start a broker that has a replica; see `ottla topic describe {}`.", name.topic),
         ),
         Some(Verdict::OffsetBeyondEnd) => (
             format!(
@@ -122,12 +139,12 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
             "Start a consumer. The offsets are kept for offsets.retention.minutes.".into(),
         ),
         Some(Verdict::Rebalancing) => (
-            format!("The group is rebalancing; its state is {}.", lag.state),
+            format!("The group is rebalancing; its state is {}.", lag.state()),
             format!("If this persists, look for a member that keeps leaving: `ottla group describe {group} --watch`."),
         ),
         Some(Verdict::NoOwner) => (
             format!("{name} is not assigned to any member."),
-            format!("Check whether the members still subscribe to {}.", partition.topic),
+            format!("Check whether the members still subscribe to {}.", name.topic),
         ),
         Some(Verdict::RecordsDeleted) => (
             format!(
@@ -155,19 +172,20 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
 /// Returns advice on scaling the group. Adding members helps only if the partition's owner has other partitions to give
 /// up.
 fn scaling_advice(lag: &GroupLag, partition: &PartitionLag) -> String {
-    let owned = lag.partitions.iter().filter(|it| it.owner == partition.owner).count();
+    let owner = partition.owner.as_ref().map(|it| &it.id);
+    let owned = lag.partitions.iter().filter(|it| it.owner.as_ref().map(|it| &it.id) == owner).count();
     if owned > 1 {
-        format!("Add members: the owner of {} consumes {owned} partitions.", partition.name())
+        format!("Add members: the owner of {} consumes {owned} partitions.", partition.partition)
     } else {
         format!(
             "Make the consumer faster, or spread the keys over more partitions: the owner consumes only {}.",
-            partition.name()
+            partition.partition
         )
     }
 }
 
 fn describe_transaction(partition: &PartitionLag) -> (String, Option<String>) {
-    let name = partition.name();
+    let name = &partition.partition;
     let Some(open) = &partition.blocked_by else {
         return (format!("An open transaction blocks the next record of {name} for read_committed consumers."), None);
     };
@@ -181,7 +199,7 @@ fn describe_transaction(partition: &PartitionLag) -> (String, Option<String>) {
             format!("A hanging transaction of producer {} {blocks}. No timeout will end it.", open.producer_id),
             format!(
                 "Abort it with `ottla txn abort --topic {} --partition {} --start-offset {}`.",
-                open.topic, open.partition, open.first_offset
+                name.topic, name.partition, open.first_offset
             ),
         ),
         TransactionStatus::Unknown => (
@@ -192,26 +210,31 @@ fn describe_transaction(partition: &PartitionLag) -> (String, Option<String>) {
     (cause, Some(advice))
 }
 
+fn verdict_name<S: Serializer>(verdict: &Option<Verdict>, serializer: S) -> Result<S::Ok, S::Error> {
+    verdict.map(Verdict::name).serialize(serializer)
+}
+
 #[cfg(test)]
 mod tests {
-    use ottla_lag::Trend;
+    use ottla_client::TopicPartition;
+    use ottla_client::admin::MemberDescription;
+    use ottla_lag::Group;
 
     use super::*;
-    use crate::lag::Owner;
 
     fn partition(partition: i32, lag_records: u64, verdict: Verdict, member: &str) -> PartitionLag {
-        let owner = Some(Owner { member_id: member.into(), ..Default::default() });
-        let (lag_records, verdict) = (Some(lag_records), Some(verdict));
-        PartitionLag { topic: "t".into(), partition, lag_records, verdict, owner, ..Default::default() }
+        let owner = Some(MemberDescription { id: member.into(), ..Default::default() }.into());
+        let unknown = PartitionLag::unknown(TopicPartition::new("t", partition));
+        PartitionLag { records: Some(lag_records), verdict, owner, ..unknown }
     }
 
     fn findings(partitions: Vec<PartitionLag>) -> Vec<Finding> {
-        explain(&GroupLag { partitions, ..Default::default() }.summarized()).findings
+        explain(&GroupLag { partitions, ..Default::default() }).findings
     }
 
     #[test]
     fn group_id_is_quoted_in_a_suggested_command() {
-        let lag = GroupLag { group: "a;b".into(), ..Default::default() };
+        let lag = GroupLag { group: Group { id: "a;b".into(), ..Default::default() }.into(), ..Default::default() };
         let (_, advice) = describe(&lag, &partition(0, 1, Verdict::Rebalancing, "a"));
         assert!(advice.unwrap().contains("describe 'a;b'"));
     }
@@ -246,9 +269,9 @@ mod tests {
 
     #[test]
     fn the_slowest_partition_determines_the_time_to_catch_up() {
-        let rates = Some(Rates { consumed_per_second: 30.0, produced_per_second: 20.0 });
+        let advance = Some(Advance { consumed: 30, produced: 20, period_ms: 1000 });
         let with = |lag_records, trend| PartitionLag {
-            rates,
+            advance,
             trend: Some(trend),
             ..partition(0, lag_records, Verdict::CatchingUp, "a")
         };

@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
+use ottla_lag::GroupLag;
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use super::GroupLag;
 
 const RETENTION_MS: i64 = 3_600_000;
 /// Each interval of this length keeps only its first sample, so that frequent measurements need no more memory.
@@ -15,7 +14,7 @@ const MEMBERSHIP_CHANGES_MAX: usize = 20;
 
 /// The histories of up to [`Self::GROUPS_MAX`] groups.
 #[derive(Debug, Default)]
-pub struct History(BTreeMap<String, GroupHistory>);
+pub struct History(BTreeMap<Arc<str>, GroupHistory>);
 
 /// What the measurements have shown about one group.
 #[derive(Debug, Clone, Default)]
@@ -60,8 +59,8 @@ impl History {
 
     /// Adds a measurement that was taken at `now_ms` since the Unix epoch.
     pub fn record(&mut self, lag: &GroupLag, now_ms: i64) {
-        if self.0.len() < Self::GROUPS_MAX || self.0.contains_key(&lag.group) {
-            let history = self.0.entry(lag.group.clone()).or_default();
+        if self.0.len() < Self::GROUPS_MAX || self.0.contains_key(&lag.group.id) {
+            let history = self.0.entry(Arc::clone(&lag.group.id)).or_default();
             history.record_lag(lag, now_ms);
             history.record_members(lag, now_ms);
         }
@@ -92,13 +91,13 @@ impl GroupHistory {
         // Drop samples at or after `now_ms`, in case the clock was set back.
         self.samples.truncate(self.samples.partition_point(|it| it.time_ms < now_ms));
         self.samples.drain(..self.samples.partition_point(|it| it.time_ms < now_ms - RETENTION_MS));
-        self.samples.push_back(LagSample { time_ms: now_ms, lag_records: lag.lag_records, lag_ms: lag.lag_ms });
+        self.samples.push_back(LagSample { time_ms: now_ms, lag_records: lag.records(), lag_ms: lag.age_ms() });
         self.topics.retain(|_, seen_ms| *seen_ms >= now_ms - RETENTION_MS);
-        self.topics.extend(lag.partitions.iter().map(|it| (Arc::clone(&it.topic), now_ms)));
+        self.topics.extend(lag.partitions.iter().map(|it| (Arc::clone(&it.partition.topic), now_ms)));
     }
 
     fn record_members(&mut self, lag: &GroupLag, time_ms: i64) {
-        let members: BTreeSet<_> = lag.members.iter().map(|it| it.identity.member_id.clone()).collect();
+        let members: BTreeSet<_> = lag.group.members.iter().map(|it| it.id.clone()).collect();
         if let Some(before) = &self.members {
             for id in before.difference(&members).chain(members.difference(before)) {
                 if self.membership_changes.len() == MEMBERSHIP_CHANGES_MAX {
@@ -119,16 +118,16 @@ impl GroupHistory {
 
 #[cfg(test)]
 mod tests {
+    use ottla_client::TopicPartition;
+    use ottla_client::admin::MemberDescription;
+    use ottla_lag::{Group, PartitionLag};
+
     use super::*;
-    use crate::lag::{Member, Owner, PartitionLag};
 
     fn group(topic: &str, member: &str) -> GroupLag {
-        let identity = Owner { member_id: member.to_owned(), ..Default::default() };
-        GroupLag {
-            members: vec![Member { identity, ..Default::default() }],
-            partitions: vec![PartitionLag { topic: topic.into(), ..Default::default() }],
-            ..Default::default()
-        }
+        let members = vec![MemberDescription { id: member.into(), ..Default::default() }.into()];
+        let partitions = vec![PartitionLag::unknown(TopicPartition::new(topic, 0))];
+        GroupLag { group: Group { members, ..Default::default() }.into(), partitions, ..Default::default() }
     }
 
     #[test]
@@ -158,14 +157,14 @@ mod tests {
 
     #[test]
     fn a_deleted_group_frees_capacity() {
-        let groups = Vec::from_iter(
-            (0..=History::GROUPS_MAX).map(|id| GroupLag { group: id.to_string(), ..Default::default() }),
-        );
+        let group = |id: usize| Group { id: id.to_string().into(), ..Default::default() }.into();
+        let groups =
+            Vec::from_iter((0..=History::GROUPS_MAX).map(|id| GroupLag { group: group(id), ..Default::default() }));
         let (mut history, last) = (History::default(), &groups[History::GROUPS_MAX]);
         groups.iter().for_each(|it| history.record(it, 0));
-        assert!(history.get(&last.group).is_none());
+        assert!(history.get(&last.group.id).is_none());
         history.retain(|id| id != "0");
         history.record(last, 0);
-        assert!(history.get(&last.group).is_some());
+        assert!(history.get(&last.group.id).is_some());
     }
 }

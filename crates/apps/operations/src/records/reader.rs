@@ -6,9 +6,9 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, NodeId, Offset, Target, TopicPartition};
+use ottla_client::admin::Request as _;
+use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, NodeId, Offset, Target, TopicPartition, requests};
 use ottla_protocol::messages::FetchRequest;
-use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
 
 use super::ReadError;
@@ -22,8 +22,6 @@ const FETCH_BYTES_MAX: i32 = 1 << 20;
 const WINDOW_BYTES: usize = 4 << 20;
 const FIRST_WINDOW_OFFSETS: i64 = 64;
 const WINDOW_GROWTH: i64 = 8;
-/// The last Fetch version that identifies topics by name.
-const LAST_VERSION_WITH_NAMES: i16 = 12;
 const RETRIES_MAX: u32 = 5;
 const FIRST_BACKOFF: Duration = Duration::from_millis(50);
 
@@ -106,17 +104,10 @@ impl Reader {
 
     async fn fetch(&self, admin: &Admin, offset: i64, isolation: IsolationLevel) -> Result<PartitionData, Error> {
         let leader = Target::Broker(self.leader.ok_or(ErrorCode::LeaderNotAvailable)?);
-        let partitions = vec![FetchPartition {
-            partition: self.partition.partition.get(),
-            fetch_offset: offset,
-            partition_max_bytes: self.fetch_bytes,
-            ..Default::default()
-        }];
-        let topics = vec![FetchTopic { topic: self.partition.topic.to_string(), partitions, ..Default::default() }];
-        let request = FetchRequest { isolation_level: isolation as i8, topics, ..Default::default() };
+        let request = requests::fetch([(&self.partition, Offset::new(offset))], self.fetch_bytes, isolation);
         loop {
-            let request = request.clone();
-            let mut response = admin.call_with(leader, LAST_VERSION_WITH_NAMES, move |_| request.clone()).await?;
+            let response = admin.call_versioned(leader, request.clone()).await?;
+            let mut response = FetchRequest::response(response).ok_or(ErrorCode::UnknownServerError)?;
             Error::check(response.error_code, None)?;
             match (response.responses.pop().and_then(|mut it| it.partitions.pop()), response.throttle_time_ms) {
                 (Some(data), _) => return Error::check(data.error_code, None).map(|()| data),

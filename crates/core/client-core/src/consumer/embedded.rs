@@ -56,11 +56,11 @@ pub(super) fn encode_assignment(assignment: &Assignment) -> Result<Bytes, Encode
     encode(&ConsumerProtocolAssignment { assigned_partitions, ..Default::default() })
 }
 
-/// Decodes the partitions that a classic group has assigned to a consumer.
-///
-/// # Errors
-/// Fails if `bytes` is not a `ConsumerProtocolAssignment`.
-pub fn decode_assignment(bytes: Bytes) -> Result<Assignment, DecodeError> {
+pub(crate) fn decode_subscribed_topics(bytes: Bytes) -> Option<Vec<Arc<str>>> {
+    Some(decode::<ConsumerProtocolSubscription>(bytes).ok()?.topics.into_iter().map(Arc::from).collect())
+}
+
+pub(crate) fn decode_assignment(bytes: Bytes) -> Result<Assignment, DecodeError> {
     // The coordinator sends an empty payload to a member that the leader omitted.
     let message = if bytes.is_empty() { ConsumerProtocolAssignment::default() } else { decode(bytes)? };
     Ok(flatten(message.assigned_partitions.into_iter().map(|it| (it.topic, it.partitions))))

@@ -31,7 +31,7 @@ use ottla_protocol::ids::TopicId;
 
 pub use self::assignor::Assignor;
 pub use self::config::{AutoOffsetReset, ConsumerConfig, GroupProtocol};
-pub use self::embedded::decode_assignment;
+pub(crate) use self::embedded::{decode_assignment, decode_subscribed_topics};
 pub use self::event::{CommitId, ConsumerEvent, PositionReason, WantsPoll};
 use self::member::{Leave, Member, Phase};
 pub use self::partition::SeekTo;

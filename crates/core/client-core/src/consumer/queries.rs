@@ -5,7 +5,6 @@ use alloc::vec;
 use ottla_protocol::fetch::CONSUMER_REPLICA_ID;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
-use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
@@ -16,6 +15,7 @@ use super::config::ConsumerConfig;
 use super::member::Member;
 use super::partition::{FetchState, Partition};
 use super::session::FetchPlan;
+use crate::requests;
 use crate::topic::{TopicPartition, by_topic};
 
 /// The first OffsetFetch version with `require_stable`, which makes the coordinator return a retriable error while a
@@ -56,18 +56,10 @@ pub(super) fn offset_fetch(
 pub(super) fn list_offsets(requested: &Requested<'_>, config: &ConsumerConfig) -> ListOffsetsRequest {
     let entries = requested.iter().filter_map(|(name, it)| {
         let FetchState::Resetting(spec, _) = it.state else { return None };
-        let entry = ListOffsetsPartition {
-            partition_index: name.index(),
-            current_leader_epoch: epoch_to_wire(it.leader_epoch()),
-            timestamp: spec.to_wire(),
-            ..Default::default()
-        };
-        Some((*name, it.topic_id, entry))
+        Some((*name, it.leader_epoch(), spec))
     });
-    let topics = by_topic(entries, |name, _, partitions| ListOffsetsTopic { name, partitions, ..Default::default() });
     let timeout_ms = config.client.request_timeout_ms.cast_signed();
-    let isolation_level = config.isolation_level as i8;
-    ListOffsetsRequest { replica_id: CONSUMER_REPLICA_ID, isolation_level, topics, timeout_ms, ..Default::default() }
+    ListOffsetsRequest { timeout_ms, ..requests::list_offsets(entries, config.isolation_level) }
 }
 
 pub(super) fn offset_for_leader_epoch(requested: &Requested<'_>) -> OffsetForLeaderEpochRequest {

@@ -5,9 +5,9 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_protocol::activity::LAG_CLIENT_ID;
 use ottla_protocol::log::LogId;
 
-use crate::group::lag;
 use crate::time::Mono;
 
 /// The number of most recent readers to keep per log.
@@ -30,7 +30,7 @@ pub(super) struct Readers {
 impl Readers {
     pub(super) fn record(&mut self, log: LogId, reader: &Reader, now: Mono) {
         // Ignore lag monitors: in a large cluster, their fetches would evict the real consumers.
-        if reader.client_id.as_deref() == Some(lag::CLIENT_ID) {
+        if reader.client_id.as_deref() == Some(LAG_CLIENT_ID) {
             return;
         }
         let known = self.by_log.entry(log).or_default();

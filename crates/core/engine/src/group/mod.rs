@@ -11,7 +11,6 @@ pub mod offsets;
 
 pub use coordinator::report::GroupReport;
 pub use history::Rebalance;
-pub use ottla_lag as lag;
 
 /// The approximate memory overhead of a stored string, in bytes: its pointer and length, allocator overhead, and an
 /// additional map entry that uses the string as its key.

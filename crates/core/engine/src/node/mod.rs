@@ -37,6 +37,7 @@ use alloc::vec::Vec;
 
 use ottla_access::Principal;
 use ottla_access::acl::GrantCache;
+use ottla_protocol::activity::Fetching;
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
 use ottla_protocol::log::LogId;
 
@@ -47,7 +48,6 @@ use crate::controller::Controller;
 use crate::effect::{Effect, Effects, Response};
 use crate::event::{self, Events, Observer};
 use crate::group::GroupReport;
-use crate::group::lag::{Fetching, Member};
 use crate::input::{ConnectionId, Input, Origin, RequestId, VerifiedResponse};
 use crate::metadata::Image;
 use crate::raft::{Fatal, Raft, RaftSetup};
@@ -329,8 +329,8 @@ impl Node {
 
     /// Returns whether a group member's client has recently received records of a partition from this node.
     #[must_use]
-    pub fn fetch_activity(&self, log: LogId, member: &Member, now: Mono) -> Fetching {
-        self.broker.fetch_activity(log, member, now)
+    pub fn fetch_activity(&self, log: LogId, client_id: &str, host: &str, now: Mono) -> Fetching {
+        self.broker.fetch_activity(log, client_id, host, now)
     }
 
     /// Borrows the broker together with a context for its handlers.

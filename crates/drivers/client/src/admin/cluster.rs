@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ottla_client_core::requests::{flatten, nest};
 use ottla_client_core::{Target, TopicPartition};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
@@ -15,7 +16,7 @@ use ottla_protocol::messages::{
 
 use super::Admin;
 use super::metadata::BrokerDescription;
-use super::operation::{Results, flatten, nest, omitted};
+use super::operation::{Results, omitted};
 use crate::{Error, Result};
 
 const METADATA_TOPIC: &str = "__cluster_metadata";

@@ -2,24 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use ottla_client_core::requests::{self, flatten, nest};
 use ottla_client_core::{IsolationLevel, TopicPartition};
-use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, OffsetSpec};
+use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
-use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
-use ottla_protocol::messages::fetch_response::PartitionData;
-use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use ottla_protocol::messages::{DeleteRecordsRequest, FetchRequest, ListOffsetsRequest};
+use ottla_protocol::messages::{DeleteRecordsRequest, ListOffsetsRequest};
 
 use super::Admin;
-use super::operation::{ITEMS_PER_REQUEST, Results, flatten, nest, omitted};
+use super::operation::{ITEMS_PER_REQUEST, Results};
 use crate::Error;
-
-/// The last Fetch version that identifies topics by name.
-const LAST_FETCH_VERSION_WITH_NAMES: i16 = 12;
-/// The size limit of a `peek`, which equals the producer's default `batch.size`. A broker returns the first batch even
-/// if it is larger (KIP-74).
-const PEEK_BYTES: i32 = 16 * 1024;
 
 impl Admin {
     /// Looks up an offset in each partition. The result for a timestamp is `None` if all records are older.
@@ -30,23 +22,10 @@ impl Admin {
     ) -> Results<TopicPartition, Option<Offset>> {
         let (operation, specs) = (self.operation("listing offsets"), &BTreeMap::from_iter(partitions));
         let send = |target, partitions: Vec<TopicPartition>| async move {
-            let partition = |it: &TopicPartition| ListOffsetsPartition {
-                partition_index: it.partition.get(),
-                timestamp: specs[it].to_wire(),
-                ..Default::default()
-            };
-            let topic = |name, partitions| ListOffsetsTopic { name, partitions, ..Default::default() };
-            let request = ListOffsetsRequest {
-                replica_id: CONSUMER_REPLICA_ID,
-                isolation_level: isolation_level as i8,
-                topics: nest(&partitions, partition, topic),
-                timeout_ms: operation.timeout_ms(),
-                ..Default::default()
-            };
-            let topics = operation.call(target, request).await?.topics.into_iter().map(|it| (it.name, it.partitions));
-            Ok(flatten(topics, |it| {
-                (it.partition_index, Error::check(it.error_code, None).map(|()| Offset::from_wire(it.offset)))
-            }))
+            let request = requests::list_offsets(partitions.iter().map(|it| (it, None, specs[it])), isolation_level);
+            let request = ListOffsetsRequest { timeout_ms: operation.timeout_ms(), ..request };
+            let listed = requests::listed_offsets(operation.call(target, request).await?);
+            Ok(listed.into_iter().map(|(partition, offset)| (partition, offset.map_err(Error::from))).collect())
         };
         operation.on_leaders(Vec::from_iter(specs.keys().cloned()), ITEMS_PER_REQUEST, |it| it, send).await
     }
@@ -74,36 +53,5 @@ impl Admin {
             }))
         };
         operation.on_leaders(Vec::from_iter(offsets.keys().cloned()), ITEMS_PER_REQUEST, |it| it, send).await
-    }
-
-    /// Fetches the batch at each position, and any that follow it within 16 KiB, without waiting for new records. The
-    /// batches are returned as the log holds them, including transaction markers and aborted records.
-    pub async fn peek(
-        &self,
-        positions: impl IntoIterator<Item = (TopicPartition, Offset)>,
-        isolation_level: IsolationLevel,
-    ) -> Results<(TopicPartition, Offset), PartitionData> {
-        let operation = self.operation("fetching records");
-        let send = |target, mut positions: Vec<(TopicPartition, Offset)>| async move {
-            let (partition, offset) = positions.pop().ok_or_else(omitted)?;
-            let partitions = vec![FetchPartition {
-                partition: partition.partition.get(),
-                fetch_offset: offset.get(),
-                partition_max_bytes: PEEK_BYTES,
-                ..Default::default()
-            }];
-            let request = FetchRequest {
-                isolation_level: isolation_level as i8,
-                topics: vec![FetchTopic { topic: partition.topic.to_string(), partitions, ..Default::default() }],
-                ..Default::default()
-            };
-            let mut response =
-                operation.call_with(target, LAST_FETCH_VERSION_WITH_NAMES, move |_| request.clone()).await?;
-            Error::check(response.error_code, None)?;
-            let data = response.responses.pop().and_then(|mut topic| topic.partitions.pop()).ok_or_else(omitted)?;
-            Ok([((partition, offset), Error::check(data.error_code, None).map(|()| data))].into())
-        };
-        // Send one request per position, because only the first partition of a request is exempt from the size limit.
-        operation.on_leaders(positions, 1, |(partition, _)| partition, send).await
     }
 }

@@ -41,7 +41,8 @@ mod users;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_client_core::{self as client_core, AdminConfig, Broker, Target, VersionedRequest};
+use ottla_client_core::{self as client_core, AdminConfig, Broker, Target};
+pub use ottla_client_core::{GroupDescription, GroupListing, MemberDescription, VersionedRequest};
 use ottla_protocol::ErrorCode;
 pub use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
@@ -50,7 +51,6 @@ use self::calls::Calls;
 pub use self::cluster::{LogDir, Quorum, QuorumReplica};
 pub use self::configs::{ConfigEntry, ConfigResource, ConfigSource, ConfigSynonym};
 pub use self::diagnostics::Diagnostic;
-pub use self::groups::{GroupDescription, GroupListing, MemberDescription};
 pub use self::metadata::{BrokerDescription, Metadata, PartitionDescription, TopicDescription};
 pub use self::operation::Results;
 pub use self::partitions::{Election, Reassignment};
@@ -161,10 +161,18 @@ impl Admin {
         request: impl Fn(i16) -> R + Send + Sync + 'static,
     ) -> Result<R::Response> {
         let request = VersionedRequest::new(R::API_KEY, max_version, move |version| request(version).into());
+        self.call_versioned(target, request).await.and_then(typed::<R>)
+    }
+
+    /// Like [`Self::call_with`], for a request whose API is not known at compile time.
+    ///
+    /// # Errors
+    /// See [`Self::call`].
+    pub async fn call_versioned(&self, target: Target, request: VersionedRequest) -> Result<ResponseBody> {
         let response = self
             .driver
             .with(|calls, now| calls.start(target, |core, token| core.send_versioned(now, token, target, request)));
-        response.await.unwrap_or(Err(Error::Closed)).and_then(typed::<R>)
+        response.await.unwrap_or(Err(Error::Closed))
     }
 
     /// Like [`Self::call`], for a request whose API is not known at compile time.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, stream};
-use ottla_client_core::{Target, TopicPartition};
+use ottla_client_core::{Target, VersionedRequest};
 use ottla_protocol::ErrorCode;
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -64,6 +64,15 @@ impl Operation<'_> {
         build: impl Fn(i16) -> R + Send + Sync + 'static,
     ) -> Result<R::Response> {
         self.within_deadline(self.admin.call_with(target, max_version, build)).await
+    }
+
+    /// Sends one request of the type `R`, which was built by [`ottla_client_core::requests`].
+    pub(super) async fn call_versioned<R: Request>(
+        self,
+        target: Target,
+        request: VersionedRequest,
+    ) -> Result<R::Response> {
+        self.within_deadline(self.admin.call_versioned(target, request)).await.and_then(super::typed::<R>)
     }
 
     /// Repeats `attempt` while it fails with a transient error, until the deadline passes. `attempt` receives the
@@ -168,28 +177,6 @@ pub(super) fn omitted() -> Error {
 /// Awaits the requests, with a bounded number in flight, and returns their outcomes in any order.
 pub(super) async fn concurrently<F: Future>(requests: Vec<F>) -> Vec<F::Output> {
     stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS).collect().await
-}
-
-/// Builds the topics of a request from sorted partitions.
-pub(super) fn nest<P, T>(
-    partitions: &[TopicPartition],
-    partition: impl Fn(&TopicPartition) -> P,
-    topic: impl Fn(String, Vec<P>) -> T,
-) -> Vec<T> {
-    let topics = partitions.chunk_by(|a, b| a.topic == b.topic);
-    topics.filter_map(|it| Some(topic(it.first()?.topic.to_string(), it.iter().map(&partition).collect()))).collect()
-}
-
-/// Collects the partitions of a response's topics. `partition` returns a partition's index and value.
-pub(super) fn flatten<P, V, C: FromIterator<(TopicPartition, V)>>(
-    topics: impl IntoIterator<Item = (String, Vec<P>)>,
-    partition: impl Fn(P) -> (i32, V),
-) -> C {
-    let partitions = topics.into_iter().flat_map(|(name, partitions)| {
-        let name = std::sync::Arc::<str>::from(name);
-        partitions.into_iter().map(&partition).map(move |(index, it)| (TopicPartition::new(name.clone(), index), it))
-    });
-    partitions.collect()
 }
 
 /// Returns exactly one result per item, whatever the response contains.

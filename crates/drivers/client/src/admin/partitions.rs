@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use ottla_client_core::TopicPartition;
+use ottla_client_core::requests::{flatten, nest};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
@@ -12,7 +13,7 @@ use ottla_protocol::messages::{
 
 use super::Admin;
 use super::metadata::node_ids;
-use super::operation::{Results, flatten, nest};
+use super::operation::Results;
 use crate::{Error, Result};
 
 /// A reassignment in progress.

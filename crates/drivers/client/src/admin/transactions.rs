@@ -1,16 +1,16 @@
 //! Inspects and aborts transactions (KIP-664). Inspecting needs Kafka 3.0.
 
 use ottla_client_core::TopicPartition;
+use ottla_client_core::requests::{self, flatten, nest};
 use ottla_protocol::ids::{NodeId, Offset, ProducerId, ProducerIdAndEpoch, Timestamp};
-use ottla_protocol::messages::describe_producers_request::TopicRequest;
 use ottla_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use ottla_protocol::messages::{
-    DescribeProducersRequest, DescribeTransactionsRequest, InitProducerIdRequest, ListTransactionsRequest,
-    WriteTxnMarkersRequest, describe_producers_response,
+    DescribeTransactionsRequest, InitProducerIdRequest, ListTransactionsRequest, WriteTxnMarkersRequest,
+    describe_producers_response,
 };
 
 use super::Admin;
-use super::operation::{ITEMS_PER_REQUEST, Results, flatten, nest, omitted};
+use super::operation::{ITEMS_PER_REQUEST, Results, omitted};
 use super::routing::Coordinator;
 use crate::{Error, Result};
 
@@ -109,9 +109,7 @@ impl Admin {
     ) -> Results<TopicPartition, Vec<ProducerState>> {
         let operation = self.operation("describing producers");
         let send = |target, partitions: Vec<TopicPartition>| async move {
-            let topic = |name, partition_indexes| TopicRequest { name, partition_indexes, ..Default::default() };
-            let topics = nest(&partitions, |it| it.partition.get(), topic);
-            let response = operation.call(target, DescribeProducersRequest { topics, ..Default::default() }).await?;
+            let response = operation.call(target, requests::describe_producers(&partitions)).await?;
             Ok(flatten(response.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
                 let producers = it.active_producers.iter().map(producer_state).collect();
                 (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()).map(|()| producers))

@@ -1,11 +1,11 @@
 //! The state machine that the driver steps.
 
 use ottla_engine::group::GroupReport;
-use ottla_engine::group::lag::{Fetching, Member};
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
 use ottla_engine::{Effects, Input, Mono, Now, Observer};
+use ottla_protocol::activity::Fetching;
 use ottla_protocol::log::LogId;
 
 /// A state machine that turns inputs into effects: the engine's node in production, a script in tests.
@@ -68,7 +68,7 @@ pub trait StateMachine: Send {
     }
 
     /// Returns whether a member's client has recently fetched records from a partition.
-    fn fetching(&self, _log: LogId, _member: &Member, _now: Mono) -> Fetching {
+    fn fetching(&self, _log: LogId, _client_id: &str, _host: &str, _now: Mono) -> Fetching {
         Fetching::Unknown
     }
 }
@@ -124,7 +124,7 @@ impl StateMachine for Node {
         Self::group(self, id)
     }
 
-    fn fetching(&self, log: LogId, member: &Member, now: Mono) -> Fetching {
-        Self::fetch_activity(self, log, member, now)
+    fn fetching(&self, log: LogId, client_id: &str, host: &str, now: Mono) -> Fetching {
+        Self::fetch_activity(self, log, client_id, host, now)
     }
 }

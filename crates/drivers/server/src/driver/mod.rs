@@ -40,12 +40,12 @@ use std::sync::{Arc, OnceLock, Weak};
 use crossbeam_utils::CachePadded;
 use ottla_engine::effect::{Deferred, Response};
 use ottla_engine::group::GroupReport;
-use ottla_engine::group::lag::{Fetching, Member};
 use ottla_engine::input::{ConnectionId, Request, RequestId};
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
 use ottla_engine::{Effect, Effects, Input, Now, Observer};
+use ottla_protocol::activity::Fetching;
 use ottla_protocol::log::LogId;
 use ottla_runtime::Inbox;
 use ottla_runtime::disk::{LogQueues, Queued};
@@ -341,8 +341,8 @@ impl Driver {
     }
 
     /// Returns whether a member's client has recently fetched records from a partition on this node.
-    pub(crate) fn fetching(self: &Arc<Self>, log: LogId, member: &Member) -> Fetching {
-        self.inspect(|core| core.machine.fetching(log, member, self.clock.mono()))
+    pub(crate) fn fetching(self: &Arc<Self>, log: LogId, client_id: &str, host: &str) -> Fetching {
+        self.inspect(|core| core.machine.fetching(log, client_id, host, self.clock.mono()))
     }
 
     /// Reads the clocks that the core uses.

@@ -9,12 +9,11 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
 use ottla_access::acl::{Operation, ResourceType};
 use ottla_engine::group::GroupReport;
-use ottla_engine::group::lag::{BlockingTransaction, GroupLag, PartitionLag, Trend, Verdict};
+use ottla_lag::{BlockingTransaction, GroupLag, Measurement, PartitionLag, Trend, redact};
 use ottla_protocol::ids::{NodeId, Offset};
 use serde_json::{Value, json};
 
 use super::HttpState;
-use crate::lag::Measurement;
 use crate::net::rebalance_to_json;
 use crate::security::http::Client;
 
@@ -23,7 +22,7 @@ pub(super) async fn list(State(http_state): State<HttpState>, Extension(client):
     let Some(measurement) = measure(&http_state, &client, None).await else { return shutting_down() };
     let reports = http_state.driver.groups();
     let reports: BTreeMap<_, _> = reports.iter().map(|report| (&report.id, report)).collect();
-    let groups = measurement.groups.iter().map(|lag| summary(lag, reports.get(&lag.group.id).copied(), &measurement));
+    let groups = measurement.groups.iter().map(|lag| summary(lag, reports.get(&lag.group.id).copied()));
     Json(json!({ "complete": measurement.is_complete(), "groups": groups.collect::<Value>() })).into_response()
 }
 
@@ -45,8 +44,8 @@ pub(super) async fn describe(
         };
     };
     let report = http_state.driver.group(&id);
-    let mut value = summary(lag, report.as_ref(), &measurement);
-    value["partitions"] = lag.partitions.iter().map(|lag| partition(lag, &measurement)).collect();
+    let mut value = summary(lag, report.as_ref());
+    value["partitions"] = lag.partitions.iter().map(partition).collect();
     value["rebalances"] =
         report.map_or(Value::Null, |report| report.rebalances.iter().map(rebalance_to_json).collect());
     Json(value).into_response()
@@ -59,27 +58,9 @@ async fn measure(http_state: &HttpState, client: &Client, only: Option<String>) 
     let filter = move |id: &str| only.as_deref().is_none_or(|only| only == id);
     let mut measurement = tokio::spawn(async move { monitor.measure_with_time_lag(filter).await }).await.ok()?;
     if client.is_restricted() {
-        redact(&mut measurement.groups, client);
+        redact(&mut measurement.groups, |resource_type, name| client.may(Operation::Describe, resource_type, name));
     }
     Some(measurement)
-}
-
-/// Removes the groups, topics and transactions that the client may not describe.
-fn redact(groups: &mut Vec<GroupLag>, client: &Client) {
-    let can_see = |resource_type, name: &str| client.may(Operation::Describe, resource_type, name);
-    groups.retain(|lag| can_see(ResourceType::Group, &lag.group.id));
-    let mut topics = BTreeMap::new();
-    for group in groups {
-        group.partitions.retain(|lag| {
-            let topic = &lag.partition.topic;
-            *topics.entry(topic.clone()).or_insert_with(|| can_see(ResourceType::Topic, topic))
-        });
-        for lag in &mut group.partitions {
-            lag.blocked_by.take_if(|transaction| {
-                transaction.status.transactional_id().is_some_and(|id| !can_see(ResourceType::TransactionalId, id))
-            });
-        }
-    }
 }
 
 fn shutting_down() -> Response {
@@ -91,34 +72,33 @@ fn error(status: StatusCode, message: &str) -> Response {
 }
 
 /// `report` is `None` unless this node is the coordinator.
-fn summary(lag: &GroupLag, report: Option<&GroupReport>, measurement: &Measurement) -> Value {
+fn summary(lag: &GroupLag, report: Option<&GroupReport>) -> Value {
     let group = &lag.group;
-    let known = lag.partitions.iter().filter_map(|lag| lag.records);
     json!({
         "id": &*group.id,
         "type": group.group_type(),
         "state": lag.state(),
-        "coordinator": measurement.coordinator(&group.id).map(NodeId::get),
+        "coordinator": lag.coordinator.map(NodeId::get),
         "generation": group.epoch.or(report.map(|report| report.generation)),
         "members": group.members.len(),
         "memory_bytes": report.map(|report| report.held_bytes),
         "partitions": lag.partitions.len(),
-        "lag_records": PartitionLag::total(&lag.partitions),
-        "lag_records_at_least": known.reduce(u64::saturating_add),
+        "lag_records": lag.records(),
+        "lag_records_at_least": lag.known_records(),
         "lag_ms": lag.age_ms(),
-        "verdict": lag.verdict().map(Verdict::name),
+        "verdict": lag.slowest().map(|lag| lag.verdict.name()),
     })
 }
 
-fn partition(lag: &PartitionLag, measurement: &Measurement) -> Value {
+fn partition(lag: &PartitionLag) -> Value {
     let owner = lag
         .owner
         .as_ref()
-        .map(|owner| json!({ "member_id": owner.id, "client_id": owner.client_id, "client_host": owner.client_host }));
+        .map(|owner| json!({ "member_id": owner.id, "client_id": owner.client_id, "client_host": owner.host }));
     json!({
         "topic": &*lag.partition.topic,
-        "partition": lag.partition.log.partition.get(),
-        "leader": measurement.leader(lag.partition.log).map(NodeId::get),
+        "partition": lag.partition.partition.get(),
+        "leader": lag.leader.node.map(NodeId::get),
         "committed_offset": lag.committed.map(Offset::get),
         "last_stable_offset": lag.bounds.map(|bounds| bounds.last_stable_offset.get()),
         "high_watermark": lag.bounds.map(|bounds| bounds.high_watermark.get()),

@@ -104,7 +104,7 @@ impl Channel {
         let response = connection.send_request(body).await;
         match &response {
             Ok(_) => self.backoff.reset(),
-            Err(error) if error.leaves_connection_open() => {}
+            Err(error) if error.is_unsupported() => {}
             Err(_) => {
                 self.backoff.on_disconnected();
                 return response;

@@ -9,6 +9,7 @@ use std::pin::pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_client::admin::VersionedRequest;
 use ottla_client::transport::{Connector, Stream};
 use ottla_client::{Address, ConnectionError};
 use ottla_engine::peer::Endpoint;
@@ -70,8 +71,8 @@ impl PeerError {
         matches!(self, Self::Unreachable(error) if error.is_rejection())
     }
 
-    /// Whether the connection is still usable because nothing was sent.
-    pub(super) const fn leaves_connection_open(&self) -> bool {
+    /// Whether the peer does not support the request. Nothing was sent, so the connection is still usable.
+    pub(crate) const fn is_unsupported(&self) -> bool {
         matches!(self, Self::UnsupportedApi(_) | Self::Encode(_))
     }
 }
@@ -110,12 +111,13 @@ impl Connection {
     /// # Errors
     /// [`PeerError`].
     pub async fn send_request(&mut self, body: &RequestBody) -> Result<ResponseBody, PeerError> {
-        let api = body.api_key();
-        let supported = self.supported.get(&api.code()).ok_or(PeerError::UnsupportedApi(api))?;
-        let version = highest_common(&api.stable_versions(), supported).ok_or(PeerError::UnsupportedApi(api))?;
-        self.stream.reauthenticate_if_due().await.map_err(PeerError::Unreachable)?;
-        let response = self.exchange(version, body).await?;
-        self.decode(api, version, response)
+        self.send_at(self.version(body.api_key(), i16::MAX)?, body).await
+    }
+
+    /// Like [`Self::send_request`], for a request whose fields depend on the version.
+    pub(super) async fn send_versioned(&mut self, request: &VersionedRequest) -> Result<ResponseBody, PeerError> {
+        let version = self.version(request.api(), request.max_version())?;
+        self.send_at(version, &request.build(version)).await
     }
 
     /// Sends DescribeQuorum for the metadata log, which returns its voters and leader.
@@ -149,6 +151,18 @@ impl Connection {
     pub(super) async fn closed(&mut self) {
         // Unsolicited bytes also make the connection unusable, so treat them like EOF.
         let _ = self.stream.read(&mut [0]).await;
+    }
+
+    fn version(&self, api: ApiKey, max_version: i16) -> Result<i16, PeerError> {
+        let (lowest, highest) = api.stable_versions().into_inner();
+        let common = |supported| highest_common(&(lowest..=highest.min(max_version)), supported);
+        self.supported.get(&api.code()).and_then(common).ok_or(PeerError::UnsupportedApi(api))
+    }
+
+    async fn send_at(&mut self, version: i16, body: &RequestBody) -> Result<ResponseBody, PeerError> {
+        self.stream.reauthenticate_if_due().await.map_err(PeerError::Unreachable)?;
+        let response = self.exchange(version, body).await?;
+        self.decode(body.api_key(), version, response)
     }
 
     async fn fetch_api_versions(&mut self) -> Result<HashMap<i16, RangeInclusive<i16>>, PeerError> {

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use ottla_client::admin::VersionedRequest;
 use ottla_engine::peer::Endpoint;
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::ResponseBody;
 use tokio::time::timeout;
 
 use super::{Connection, Endpoints, PeerError};
@@ -25,7 +26,7 @@ impl Reconnecting {
     pub(crate) async fn send(
         &mut self,
         to: &Endpoint,
-        request: &RequestBody,
+        request: &VersionedRequest,
         limit: Duration,
     ) -> Result<ResponseBody, PeerError> {
         let open = self.open.take().filter(|(endpoint, _)| endpoint == to);
@@ -34,7 +35,7 @@ impl Reconnecting {
                 Some(open) => open,
                 None => (to.clone(), Connection::open(self.endpoints.connector(to), to, self.client_id.into()).await?),
             };
-            let response = connection.send_request(request).await?;
+            let response = connection.send_versioned(request).await?;
             self.open = Some((endpoint, connection));
             Ok(response)
         };

@@ -134,8 +134,9 @@ impl Task {
         tokio::spawn(async move {
             let result = match endpoint {
                 Some(to) => {
-                    let response = connection.send(&to, &body, Duration::from_millis(CALL_TIMEOUT_MS.into())).await;
-                    response.map_err(|error| format!("{} to {to} failed: {error}", body.api_key().name()))
+                    let (api, limit) = (body.api_key().name(), Duration::from_millis(CALL_TIMEOUT_MS.into()));
+                    let response = connection.send(&to, &body.into(), limit).await;
+                    response.map_err(|error| format!("{api} to {to} failed: {error}"))
                 }
                 None => Err("the broker has no listener for other nodes".to_owned()),
             };

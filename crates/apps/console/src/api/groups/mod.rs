@@ -1,14 +1,13 @@
 //! Consumer groups: lag and its causes, members, rebalances and offset resets.
 
 mod monitor;
-mod node;
 mod reset;
 mod timeline;
 mod view;
 
 use ottla_client::access::acl::{Operation, ResourceType};
 use ottla_operations::Listing;
-use ottla_operations::lag::{History, LagSample, explain, identify_transactions};
+use ottla_operations::lag::{History, LagSample, explain};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -55,8 +54,8 @@ async fn list(user: User, query: GroupsQuery) -> Result<List<GroupRow>> {
     let Listing { items, warnings } = user.api.groups.measure(&user, None).await?;
     let rows = items.into_iter().filter_map(|mut lag| {
         let Some(topic) = &query.topic else { return Some(GroupRow::from(&lag)) };
-        lag.partitions.retain(|it| *it.topic == **topic);
-        (!lag.partitions.is_empty()).then(|| GroupRow::from(&lag.summarized()))
+        lag.partitions.retain(|it| *it.partition.topic == **topic);
+        (!lag.partitions.is_empty()).then(|| GroupRow::from(&lag))
     });
     Ok(List { items: rows.collect(), warnings })
 }
@@ -68,13 +67,10 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
         );
     }
     let Listing { mut items, mut warnings } = user.api.groups.measure(&user, Some(id.clone())).await?;
-    let mut lag = items.pop().ok_or_else(|| match warnings.first() {
+    let lag = items.pop().ok_or_else(|| match warnings.first() {
         Some(warning) => ApiError::new(Code::Unavailable, format!("cannot find group {id}: {warning}")),
         None => ApiError::new(Code::NotFound, format!("consumer group {id} does not exist")),
     })?;
-    if user.node().is_some() {
-        Box::pin(identify_transactions(user.admin(), vec![&mut lag])).await;
-    }
     let mut history = user.api.groups.history(&id).unwrap_or_else(|| {
         warnings.push(format!("the lag history is kept for only {} groups", History::GROUPS_MAX));
         Default::default()
@@ -90,7 +86,7 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
         findings: explain(&lag).findings.into_iter().map(LagFinding::from).collect(),
         timeline,
         partitions: lag.partitions.into_iter().map(GroupPartition::from).collect(),
-        members: lag.members.into_iter().map(GroupMember::from).collect(),
+        members: lag.group.members.iter().map(|it| GroupMember::from(&**it)).collect(),
         history: history.samples.into(),
         warnings,
     })

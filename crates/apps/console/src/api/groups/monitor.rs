@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use ottla_client::{Admin, ErrorCode};
-use ottla_operations::lag::{GroupHistory, GroupLag, History, LagMonitor};
-use ottla_operations::{Listing, groups};
+use ottla_client::Admin;
+use ottla_client::access::acl::Operation;
+use ottla_operations::Listing;
+use ottla_operations::lag::{GroupHistory, GroupLag, History, LagClient};
 use ottla_server::http::NodeView;
 use tokio::runtime::Handle;
 
-use super::node;
 use crate::api::{ApiError, Code, Result, User};
 
 const CLIENT_INTERVAL: Duration = Duration::from_secs(10);
@@ -31,7 +31,7 @@ pub(crate) struct GroupMonitor {
 
 #[derive(Debug)]
 struct ClientMonitor {
-    monitor: LagMonitor,
+    monitor: LagClient,
     last: Option<(Instant, ottla_client::Result<Listing<GroupLag>>)>,
 }
 
@@ -56,10 +56,12 @@ impl GroupMonitor {
                 return this.measure_on_node(node, only).await;
             }
             let mut groups = this.measure_as_client(sender.admin()).await?;
-            groups.items.retain(|it| only.as_ref().is_none_or(|only| *only == it.group));
+            groups.items.retain(|it| only.as_ref().is_none_or(|only| **only == *it.group.id));
             Ok(groups)
         });
-        Ok(node::redact(task.await.map_err(|_| shutting_down())??, user))
+        let mut groups = task.await.map_err(|_| shutting_down())??;
+        ottla_lag::redact(&mut groups.items, |resource_type, name| user.may(Operation::Describe, resource_type, name));
+        Ok(groups)
     }
 
     /// Returns a group's history, which is not redacted.
@@ -69,14 +71,18 @@ impl GroupMonitor {
 
     async fn measure_on_node(self: Arc<Self>, node: &NodeView, only: Option<String>) -> Result<Listing<GroupLag>> {
         let measurement = node.lag.measure_with_time_lag(|id| only.as_deref().is_none_or(|only| only == id)).await;
-        // Convert on a blocking thread. With thousands of groups, the conversion would delay the Kafka requests on this
-        // thread.
-        let converting = tokio::task::spawn_blocking(move || {
-            let groups = node::convert(&measurement, only.as_deref());
+        let warning = match &only {
+            Some(id) => (!measurement.covers(id)).then_some("the group's coordinator is unavailable"),
+            None => (!measurement.is_complete())
+                .then_some("a group coordinator is unavailable, so its groups are missing or their lag is unknown"),
+        };
+        let groups = Listing { items: measurement.groups, warnings: Vec::from_iter(warning.map(str::to_owned)) };
+        // Record on a blocking thread. With thousands of groups, this would delay the Kafka requests on this thread.
+        let recording = tokio::task::spawn_blocking(move || {
             self.record(&groups, only.is_none());
             groups
         });
-        converting.await.map_err(|_| shutting_down())
+        recording.await.map_err(|_| shutting_down())
     }
 
     async fn measure_as_client(self: &Arc<Self>, admin: &Admin) -> ottla_client::Result<Listing<GroupLag>> {
@@ -85,15 +91,14 @@ impl GroupMonitor {
         if let Some((_, last)) = client.last.as_ref().filter(|(at, _)| at.elapsed() < CLIENT_MAX_AGE) {
             return last.clone();
         }
-        let groups =
-            Box::pin(measure_all(admin, &mut client.monitor)).await.inspect(|groups| self.record(groups, true));
+        let groups = Box::pin(client.monitor.measure_all()).await.inspect(|groups| self.record(groups, true));
         client.last = Some((Instant::now(), groups.clone()));
         groups
     }
 
     fn start_client(self: &Arc<Self>, admin: &Admin) -> ClientMonitor {
         tokio::spawn(poll_cluster(Arc::downgrade(self), admin.clone()));
-        ClientMonitor { monitor: LagMonitor::new(admin.clone()), last: None }
+        ClientMonitor { monitor: LagClient::new(admin.clone()), last: None }
     }
 
     fn record(&self, groups: &Listing<GroupLag>, is_whole_cluster: bool) {
@@ -102,7 +107,7 @@ impl GroupMonitor {
         // Drop the history of deleted groups only after a complete measurement. A group may also be missing because its
         // coordinator is down.
         if is_whole_cluster && groups.warnings.is_empty() {
-            let ids: BTreeSet<_> = groups.items.iter().map(|it| &*it.group).collect();
+            let ids: BTreeSet<_> = groups.items.iter().map(|it| &*it.group.id).collect();
             history.retain(|id| ids.contains(id));
         }
         groups.items.iter().for_each(|group| history.record(group, now_ms));
@@ -130,21 +135,6 @@ async fn poll_cluster(monitor: Weak<GroupMonitor>, admin: Admin) {
             tracing::debug!(%error, "Cannot measure the consumer lag; its history will have a gap");
         }
     }
-}
-
-async fn measure_all(admin: &Admin, monitor: &mut LagMonitor) -> ottla_client::Result<Listing<GroupLag>> {
-    let Listing { items: listed, mut warnings } = groups::list(admin).await?;
-    let ids: BTreeSet<_> = listed.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group).collect();
-    let mut items = Vec::new();
-    for (id, lag) in monitor.measure(&ids).await? {
-        match lag {
-            Ok(lag) => items.push(lag),
-            // The group has been deleted since it was listed.
-            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {}
-            Err(error) => warnings.push(format!("cannot measure group {id}: {error}")),
-        }
-    }
-    Ok(Listing { items, warnings })
 }
 
 fn shutting_down() -> ApiError {

@@ -3,13 +3,12 @@
 //! Only the coordinator knows the trigger and the duration of a rebalance. If it does not report them, the timeline
 //! shows the membership changes between successive lag measurements.
 
-use ottla_client::{ErrorCode, NodeId};
+use ottla_client::ErrorCode;
 use ottla_operations::diagnostics::{self, Rebalance};
 use ottla_operations::lag::{GroupHistory, GroupLag, MembershipChange};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::node::NO_COORDINATOR;
 use crate::api::User;
 
 /// The recent rebalances of a group.
@@ -53,10 +52,8 @@ impl Timeline {
 }
 
 async fn report(user: &User, GroupLag { group, coordinator, .. }: &GroupLag) -> Result<Vec<Rebalance>, String> {
-    if *coordinator == NO_COORDINATOR {
-        return Err("the group has no coordinator".to_owned());
-    }
-    diagnostics::rebalances(user.admin(), NodeId::new(*coordinator), group).await.map_err(|error| {
+    let coordinator = coordinator.ok_or("the group has no coordinator")?;
+    diagnostics::rebalances(user.admin(), coordinator, &group.id).await.map_err(|error| {
         if error.code() == Some(ErrorCode::UnsupportedVersion) {
             format!("the coordinator, broker {coordinator}, does not report rebalances")
         } else {

@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_operations::lag::{Finding, GroupLag, Member, Owner, PartitionLag, Verdict};
+use ottla_client::NodeId;
+use ottla_client::admin::MemberDescription;
+use ottla_operations::by_topic;
+use ottla_operations::lag::{Finding, GroupLag, PartitionLag, Verdict};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::node::NO_COORDINATOR;
 use crate::api::Int64;
 
 /// The summary of a group.
@@ -78,18 +80,19 @@ pub(super) struct LagFinding {
 
 impl From<&GroupLag> for GroupRow {
     fn from(lag: &GroupLag) -> Self {
+        let topics = lag.partitions.chunk_by(|a, b| a.partition.topic == b.partition.topic);
         Self {
-            id: lag.group.clone(),
-            state: lag.state.clone(),
-            group_type: lag.group_type,
-            coordinator: Some(lag.coordinator).filter(|id| *id != NO_COORDINATOR),
-            assignor: lag.assignor.clone(),
-            member_count: lag.members.len(),
-            topics: lag.partitions.chunk_by(|a, b| a.topic == b.topic).map(|it| Arc::clone(&it[0].topic)).collect(),
-            lag_records: lag.lag_records,
-            lag_records_at_least: lag.lag_records_at_least,
-            lag_ms: lag.lag_ms,
-            verdict: lag.verdict.map(Verdict::name),
+            id: lag.group.id.to_string(),
+            state: lag.state().to_owned(),
+            group_type: lag.group.group_type(),
+            coordinator: lag.coordinator.map(NodeId::get),
+            assignor: lag.group.assignor.clone(),
+            member_count: lag.group.members.len(),
+            topics: topics.map(|it| Arc::clone(&it[0].partition.topic)).collect(),
+            lag_records: lag.records(),
+            lag_records_at_least: lag.known_records().unwrap_or(0),
+            lag_ms: lag.age_ms(),
+            verdict: lag.conclusive_verdict().map(Verdict::name),
         }
     }
 }
@@ -97,22 +100,22 @@ impl From<&GroupLag> for GroupRow {
 impl From<PartitionLag> for GroupPartition {
     fn from(lag: PartitionLag) -> Self {
         Self {
-            topic: lag.topic,
-            partition: lag.partition,
-            committed_offset: lag.committed_offset.map(Int64),
-            high_watermark: lag.high_watermark.map(Int64),
-            lag_records: lag.lag_records,
-            lag_ms: lag.lag_ms,
-            verdict: lag.verdict.map(Verdict::name),
-            owner: lag.owner.map(|it| it.client_id),
+            verdict: lag.conclusive_verdict().map(Verdict::name),
+            topic: lag.partition.topic,
+            partition: lag.partition.partition.get(),
+            committed_offset: lag.committed.map(|offset| Int64(offset.get())),
+            high_watermark: lag.bounds.map(|bounds| Int64(bounds.high_watermark.get())),
+            lag_records: lag.records,
+            lag_ms: lag.age_ms,
+            owner: lag.owner.map(|it| it.client_id.clone()),
         }
     }
 }
 
-impl From<Member> for GroupMember {
-    fn from(member: Member) -> Self {
-        let Owner { member_id, client_id, client_host } = member.identity;
-        Self { member_id, client_id, client_host, assignment: member.assignment }
+impl From<&MemberDescription> for GroupMember {
+    fn from(member: &MemberDescription) -> Self {
+        let [member_id, client_id, client_host] = [&member.id, &member.client_id, &member.host].map(String::clone);
+        Self { member_id, client_id, client_host, assignment: by_topic(member.assignment.iter().flatten().cloned()) }
     }
 }
 

@@ -5,13 +5,13 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::iter;
 
+use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::log::LogId;
 
 use super::Broker;
 use crate::config::NodeConfig;
 use crate::fetch::View;
 use crate::group::GroupReport;
-use crate::group::lag::{Fetching, Member, STALL_THRESHOLD_MS};
 use crate::metadata::Image;
 use crate::problem::{Outlook, Problem, ReplicaProblem};
 use crate::replica::{LeaderReport, Replica, ReplicaReport};
@@ -53,8 +53,8 @@ impl Broker {
     }
 
     /// Returns whether a member's client has recently received records from a partition.
-    pub(crate) fn fetch_activity(&self, log: LogId, member: &Member, now: Mono) -> Fetching {
-        let last = self.fetches.last_delivery(log, &member.client_id, &member.client_host);
+    pub(crate) fn fetch_activity(&self, log: LogId, client_id: &str, host: &str, now: Mono) -> Fetching {
+        let last = self.fetches.last_delivery(log, client_id, host);
         // With follower fetching (KIP-392) even the leader does not see every consumer.
         let sees_all = !self.properties.replication.has_rack_aware_selector
             && self.shared.replicas.get(log).is_some_and(Replica::is_leader);

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::activity::Fetching;
 use ottla_protocol::log::{DiskJob, LogId};
 use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
@@ -23,7 +24,6 @@ use ottla_protocol::wire::{Message, Writer};
 use super::driver::{TestNode, batch};
 use super::{fetch, produce};
 use crate::effect::Effect;
-use crate::group::lag::{Fetching, Member};
 use crate::input::{Input, RequestId};
 
 const PROPERTIES: [(&str, &str); 2] =
@@ -352,8 +352,7 @@ fn leader_tracks_which_clients_fetched_recently() {
     let mut m = test_node();
     m.request(9, produce(1, "orders", vec![(0, batch(&["a", "b"], None))]));
     let log = m.log_id("orders", 0);
-    let member = Member { client_id: "test".into(), client_host: "127.0.0.1".into(), ..Member::default() };
-    let fetching = |m: &TestNode, log| m.node.fetch_activity(log, &member, m.now().mono);
+    let fetching = |m: &TestNode, log| m.node.fetch_activity(log, "test", "127.0.0.1", m.now().mono);
     assert_eq!(fetching(&m, log), Fetching::No);
     m.request(12, fetch(0, 1, "orders", &[(0, 1)]));
     assert_eq!(fetching(&m, log), Fetching::Yes);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ottla_engine::group::lag::{GroupLag, PartitionLag};
+use ottla_lag::{GroupLag, PartitionLag};
 
 use super::definition::{Metric, counter, gauge};
 use super::page::{Page, Sample};
@@ -84,7 +84,7 @@ pub(super) const METRICS: &[Metric] = &[
 ];
 
 fn age(lag: &PartitionLag) -> Option<Duration> {
-    Some(Duration::from_millis(lag.age_ms?.max(0).unsigned_abs()))
+    lag.age_ms.map(Duration::from_millis)
 }
 
 fn by_group<V: Into<Sample>>(scrape: &Scrape, out: &mut Page, value: impl Fn(&[PartitionLag]) -> V) {
@@ -98,7 +98,7 @@ fn by_partition<V: Into<Sample>>(scrape: &Scrape, out: &mut Page, value: impl Fn
     for GroupLag { group, partitions, .. } in scrape.group_lags() {
         for lag in partitions {
             if let Some(value) = value(lag) {
-                out.labeled(&[&group.id, &lag.partition.topic, &lag.partition.log.partition.get()], value);
+                out.labeled(&[&group.id, &lag.partition.topic, &lag.partition.partition.get()], value);
             }
         }
     }

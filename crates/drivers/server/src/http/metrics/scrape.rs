@@ -6,9 +6,9 @@ use std::time::SystemTime;
 
 use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
-use ottla_engine::group::lag::GroupLag;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, ReplicationReport, TransactionReport};
 use ottla_engine::problem::Problem;
+use ottla_lag::GroupLag;
 use ottla_protocol::log::{LogDirUsage, LogId};
 
 use crate::descriptors::Descriptors;

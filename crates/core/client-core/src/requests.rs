@@ -1,0 +1,144 @@
+//! Builds the requests that read offsets and records without a consumer, and reads their responses. All of them identify
+//! topics by name, so they work with any broker version.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::error_code::check;
+use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
+use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
+use ottla_protocol::messages::describe_producers_request::TopicRequest;
+use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
+use ottla_protocol::messages::{
+    ApiKey, DescribeProducersRequest, FetchRequest, ListOffsetsRequest, ListOffsetsResponse, OffsetFetchRequest,
+    OffsetFetchResponse,
+};
+
+use crate::admin::VersionedRequest;
+use crate::topic::{TopicPartition, by_topic};
+
+/// The last version of OffsetFetch and OffsetCommit that identifies topics by name.
+pub const LAST_OFFSETS_VERSION_WITH_NAMES: i16 = 9;
+/// The first OffsetFetch version with a list of groups (KIP-709).
+const FIRST_VERSION_WITH_GROUPS: i16 = 8;
+/// The last Fetch version that identifies topics by name.
+const LAST_FETCH_VERSION_WITH_NAMES: i16 = 12;
+/// The size limit of a Fetch response. A broker returns the first batch even if it is larger (KIP-74).
+const FETCH_MAX_BYTES: i32 = 1024 * 1024;
+
+/// The committed offsets of a group.
+pub type CommittedOffsets = BTreeMap<TopicPartition, Offset>;
+
+/// Looks up an offset in each partition. A leader epoch stops a former leader from returning stale offsets (KIP-320).
+pub fn list_offsets<'a>(
+    partitions: impl IntoIterator<Item = (&'a TopicPartition, Option<LeaderEpoch>, OffsetSpec)>,
+    isolation_level: IsolationLevel,
+) -> ListOffsetsRequest {
+    let entries = partitions.into_iter().map(|(partition, leader_epoch, spec)| {
+        let entry = ListOffsetsPartition {
+            partition_index: partition.index(),
+            current_leader_epoch: leader_epoch.map_or(-1, LeaderEpoch::get),
+            timestamp: spec.to_wire(),
+            ..Default::default()
+        };
+        (partition, TopicId::ZERO, entry)
+    });
+    let topics = by_topic(entries, |name, _, partitions| ListOffsetsTopic { name, partitions, ..Default::default() });
+    let isolation_level = isolation_level as i8;
+    ListOffsetsRequest { replica_id: CONSUMER_REPLICA_ID, isolation_level, topics, ..Default::default() }
+}
+
+/// Returns each partition's offset, which is `None` if all records are older than the requested timestamp.
+#[must_use]
+pub fn listed_offsets(response: ListOffsetsResponse) -> BTreeMap<TopicPartition, Result<Option<Offset>, ErrorCode>> {
+    let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
+    flatten(topics, |it| (it.partition_index, check(it.error_code).map(|()| Offset::from_wire(it.offset))))
+}
+
+/// Fetches the batches at each position, without a session and without waiting for new records.
+pub fn fetch<'a>(
+    positions: impl IntoIterator<Item = (&'a TopicPartition, Offset)>,
+    partition_max_bytes: i32,
+    isolation_level: IsolationLevel,
+) -> VersionedRequest {
+    let entries = positions.into_iter().map(|(name, offset)| {
+        let (partition, fetch_offset) = (name.index(), offset.get());
+        (name, TopicId::ZERO, FetchPartition { partition, fetch_offset, partition_max_bytes, ..Default::default() })
+    });
+    let topics = by_topic(entries, |topic, _, partitions| FetchTopic { topic, partitions, ..Default::default() });
+    let isolation_level = isolation_level as i8;
+    let request = FetchRequest { max_bytes: FETCH_MAX_BYTES, isolation_level, topics, ..Default::default() };
+    VersionedRequest::at_most(LAST_FETCH_VERSION_WITH_NAMES, request)
+}
+
+/// Fetches all committed offsets of these groups, or only of the first if the broker predates KIP-709.
+#[must_use]
+pub fn offset_fetch(group_ids: Vec<String>) -> VersionedRequest {
+    VersionedRequest::new(ApiKey::OffsetFetch, LAST_OFFSETS_VERSION_WITH_NAMES, move |version| {
+        let mut ids = group_ids.iter().cloned();
+        let request = if version >= FIRST_VERSION_WITH_GROUPS {
+            let group = |group_id| OffsetFetchRequestGroup { group_id, topics: None, ..Default::default() };
+            OffsetFetchRequest { groups: ids.map(group).collect(), ..Default::default() }
+        } else {
+            OffsetFetchRequest { group_id: ids.next().unwrap_or_default(), topics: None, ..Default::default() }
+        };
+        request.into()
+    })
+}
+
+/// Reads the response to [`offset_fetch`], whose first group was `first_id`.
+#[must_use]
+pub fn committed_offsets(
+    response: OffsetFetchResponse,
+    first_id: &str,
+) -> BTreeMap<String, Result<CommittedOffsets, ErrorCode>> {
+    let read = |error_code, partitions: Vec<(TopicPartition, (i16, i64))>| {
+        check(error_code)?;
+        partitions.iter().try_for_each(|(_, (error_code, _))| check(*error_code))?;
+        Ok(partitions.into_iter().filter_map(|(it, (_, offset))| Some((it, Offset::from_wire(offset)?))).collect())
+    };
+    if response.groups.is_empty() {
+        let topics = response.topics.into_iter().map(|it| (it.name, it.partitions));
+        let partitions = flatten(topics, |it| (it.partition_index, (it.error_code, it.committed_offset)));
+        return [(first_id.into(), read(response.error_code, partitions))].into();
+    }
+    let groups = response.groups.into_iter().map(|group| {
+        let topics = group.topics.into_iter().map(|it| (it.name, it.partitions));
+        let partitions = flatten(topics, |it| (it.partition_index, (it.error_code, it.committed_offset)));
+        (group.group_id, read(group.error_code, partitions))
+    });
+    groups.collect()
+}
+
+/// Describes the producers of sorted partitions (KIP-664).
+#[must_use]
+pub fn describe_producers(partitions: &[TopicPartition]) -> DescribeProducersRequest {
+    let topic = |name, partition_indexes| TopicRequest { name, partition_indexes, ..Default::default() };
+    DescribeProducersRequest { topics: nest(partitions, TopicPartition::index, topic), ..Default::default() }
+}
+
+/// Builds the topics of a request from sorted partitions.
+pub fn nest<P, T>(
+    partitions: &[TopicPartition],
+    partition: impl Fn(&TopicPartition) -> P,
+    topic: impl Fn(String, Vec<P>) -> T,
+) -> Vec<T> {
+    by_topic(partitions.iter().map(|it| (it, TopicId::ZERO, partition(it))), |name, _, entries| topic(name, entries))
+}
+
+/// Collects the partitions of a response's topics. `partition` returns a partition's index and value.
+pub fn flatten<P, V, C: FromIterator<(TopicPartition, V)>>(
+    topics: impl IntoIterator<Item = (String, Vec<P>)>,
+    partition: impl Fn(P) -> (i32, V),
+) -> C {
+    let partitions = topics.into_iter().flat_map(|(name, partitions)| {
+        let name = Arc::<str>::from(name);
+        partitions.into_iter().map(&partition).map(move |(index, it)| (TopicPartition::new(name.clone(), index), it))
+    });
+    partitions.collect()
+}

@@ -1,0 +1,87 @@
+//! What a driver knows about the cluster without sending a request.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_client_core::requests::CommittedOffsets;
+use ottla_client_core::{GroupDescription, MemberDescription, TopicPartition};
+use ottla_protocol::activity::Fetching;
+use ottla_protocol::ids::NodeId;
+
+use crate::group::Group;
+use crate::partition::PartitionLag;
+use crate::topic::Topic;
+
+/// The cluster's metadata, from a node's image or from a Metadata response.
+pub trait Cluster {
+    /// Returns a topic, if it exists. One collection looks up each existing topic once.
+    fn topic(&self, name: &str) -> Option<Topic>;
+
+    /// Returns the live brokers.
+    fn brokers(&self) -> Vec<NodeId>;
+
+    /// Returns whether a partition's owner is fetching. Called only for partitions whose commits have stalled.
+    fn fetching(&self, _lag: &PartitionLag, _owner: &MemberDescription) -> Fetching {
+        Fetching::Unknown
+    }
+
+    /// Called whenever a partition's verdict changes. A partition's first verdict counts as a change unless it is
+    /// `CaughtUp`.
+    fn verdict_changed(&self, _group_id: &str, _lag: &PartitionLag) {}
+}
+
+/// The topics that one collection has looked up, so that all groups see the same leaders.
+#[derive(Debug, Default)]
+pub(crate) struct Topics(BTreeMap<Arc<str>, Topic>);
+
+impl Topics {
+    /// Combines a group's description and offsets, and drops their references to partitions that do not exist.
+    pub(crate) fn group(
+        &mut self,
+        id: String,
+        description: GroupDescription,
+        committed: CommittedOffsets,
+        cluster: &dyn Cluster,
+    ) -> Group {
+        let GroupDescription { state, epoch, assignor, mut members, .. } = description;
+        for MemberDescription { subscription, assignment, .. } in &mut members {
+            *subscription = subscription.iter().filter_map(|it| Some(self.get(it, cluster)?.name.clone())).collect();
+            if let Some(assigned) = assignment {
+                *assigned = assigned.iter().filter_map(|it| Some(self.partition(it, cluster)?.partition)).collect();
+            }
+        }
+        let existing = |(partition, offset)| Some((self.partition(&partition, cluster)?.partition, offset));
+        let committed = committed.into_iter().filter_map(existing).collect();
+        Group { id: id.into(), epoch, state, assignor, members: members.into_iter().map(Arc::new).collect(), committed }
+    }
+
+    /// Returns every existing partition that is assigned or has a committed offset, with unknown lag.
+    pub(crate) fn partitions(&mut self, group: &Group, cluster: &dyn Cluster) -> Vec<PartitionLag> {
+        let mut owners: BTreeMap<_, _> = group.committed.keys().map(|partition| (partition, None)).collect();
+        for member in &group.members {
+            owners.extend(member.assignment.iter().flatten().map(|partition| (partition, Some(member))));
+        }
+        let partitions = owners.into_iter().filter_map(|(partition, owner)| {
+            let committed = group.committed.get(partition).copied();
+            Some(PartitionLag { committed, owner: owner.cloned(), ..self.partition(partition, cluster)? })
+        });
+        partitions.collect()
+    }
+
+    fn partition(&mut self, partition: &TopicPartition, cluster: &dyn Cluster) -> Option<PartitionLag> {
+        let topic = self.get(&partition.topic, cluster)?;
+        // Share one copy of the name between all groups.
+        let unknown = PartitionLag::unknown(TopicPartition { topic: topic.name.clone(), ..*partition });
+        Some(PartitionLag { topic_id: topic.id, leader: topic.leader(partition.partition)?, ..unknown })
+    }
+
+    fn get(&mut self, name: &str, cluster: &dyn Cluster) -> Option<&Topic> {
+        if !self.0.contains_key(name) {
+            let topic = cluster.topic(name)?;
+            self.0.insert(topic.name.clone(), topic);
+        }
+        self.0.get(name)
+    }
+}

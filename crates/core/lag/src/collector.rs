@@ -1,0 +1,206 @@
+//! Takes a measurement through its steps.
+//!
+//! | step | brokers | requests |
+//! |---|---|---|
+//! | groups | coordinators | ListGroups, DescribeGroups, ConsumerGroupDescribe, OffsetFetch |
+//! | bounds | leaders of the groups' partitions | ListOffsets |
+//! | markers | the same leaders | Fetch |
+//! | transactions, if one blocks a group | leaders, coordinators | DescribeProducers, ListTransactions, and so on |
+//! | timestamps, as a collection of its own | leaders | Fetch |
+//!
+//! The bounds are read after the committed offsets, or a commit could appear to be beyond the end of its log.
+
+use alloc::collections::BTreeMap;
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+use core::mem::{replace, take};
+
+use ottla_client_core::Now;
+use ottla_protocol::ids::NodeId;
+
+use crate::cluster::{Cluster, Topics};
+use crate::group::GroupLag;
+use crate::measurement::Measurement;
+use crate::query::{Call, Calls, Queries, Reply};
+use crate::steps::bounds::{self, BoundsQuery};
+use crate::steps::groups::GroupQuery;
+use crate::steps::markers::{Markers, ScanPolicy};
+use crate::steps::scan::ScanQuery;
+use crate::steps::timestamps::Timestamps;
+use crate::steps::transactions::{self, CoordinatorQuery, ProducerQuery};
+use crate::tracker::Tracker;
+
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+
+/// What outlives a measurement: the history from which trends and verdicts follow, and the results of fetches.
+#[derive(Debug)]
+pub struct Collector {
+    tracker: Tracker,
+    markers: Markers,
+    timestamps: Timestamps,
+}
+
+/// One measurement in progress. The driver calls [`Collector::poll`] at the start and after each reply. Dropping a
+/// collection cancels it.
+#[derive(Debug)]
+pub struct Collection {
+    step: Step,
+    calls: Calls,
+    topics: Topics,
+    measurement: Measurement,
+}
+
+/// The state of a collection after a poll.
+#[derive(Debug)]
+pub enum Progress {
+    /// Send these calls, which may be none, and wait for the reply to any call in flight.
+    Waiting(Vec<Call>),
+    /// The collection has ended.
+    Done(Measurement),
+}
+
+#[derive(Debug)]
+enum Step {
+    Groups(Queries<GroupQuery>),
+    Bounds(Queries<BoundsQuery>),
+    Markers(Queries<ScanQuery>),
+    Producers(Queries<ProducerQuery>),
+    TransactionalIds { queries: Queries<CoordinatorQuery>, has_all_coordinators: bool },
+    Hanging(Queries<ProducerQuery>),
+    Timestamps(Queries<ScanQuery>),
+    Done,
+}
+
+impl Collector {
+    /// Creates a collector that has no history.
+    #[must_use]
+    pub fn new(policy: ScanPolicy) -> Self {
+        Self { tracker: Tracker::default(), markers: Markers::new(policy), timestamps: Timestamps::default() }
+    }
+
+    /// Starts adding the time lag to a measurement.
+    #[must_use]
+    pub fn time_lag(&self, mut measurement: Measurement) -> Collection {
+        Collection::new(Step::Timestamps(self.timestamps.queries(&mut measurement.groups)), measurement)
+    }
+
+    /// Advances a collection as far as possible.
+    pub fn poll(&mut self, collection: &mut Collection, now: Now, cluster: &dyn Cluster) -> Progress {
+        loop {
+            let calls = match &mut collection.step {
+                Step::Groups(queries) => collection.calls.advance(queries, now),
+                Step::Bounds(queries) => collection.calls.advance(queries, now),
+                Step::Markers(queries) | Step::Timestamps(queries) => collection.calls.advance(queries, now),
+                Step::Producers(queries) | Step::Hanging(queries) => collection.calls.advance(queries, now),
+                Step::TransactionalIds { queries, .. } => collection.calls.advance(queries, now),
+                Step::Done => return Progress::Done(take(&mut collection.measurement)),
+            };
+            collection.add_described_groups(cluster);
+            if collection.calls.has_calls_in_flight() {
+                return Progress::Waiting(calls);
+            }
+            collection.step = self.finish_step(collection, now, cluster);
+        }
+    }
+
+    /// Applies the results of a step whose queries have ended, and returns the next step.
+    fn finish_step(&mut self, collection: &mut Collection, now: Now, cluster: &dyn Cluster) -> Step {
+        let groups = &mut collection.measurement.groups;
+        match replace(&mut collection.step, Step::Done) {
+            Step::Groups(_) => {
+                collection.add_unreachable_groups(&self.tracker, cluster);
+                Step::Bounds(bounds::queries(&mut collection.measurement.groups))
+            }
+            Step::Bounds(queries) => {
+                bounds::apply(&queries, groups);
+                Step::Markers(self.markers.queries(groups))
+            }
+            Step::Markers(queries) => {
+                self.markers.apply(queries, groups);
+                self.tracker.update(groups, cluster, (now.mono_us / 1000).cast_signed());
+                self.timestamps.update(groups, &self.markers);
+                Step::Producers(transactions::find_producers(groups))
+            }
+            Step::Producers(queries) => {
+                transactions::apply_producers(&queries, groups);
+                let (queries, has_all_coordinators) = transactions::find_ids(groups, cluster);
+                Step::TransactionalIds { queries, has_all_coordinators }
+            }
+            Step::TransactionalIds { queries, has_all_coordinators } => {
+                let is_complete = transactions::apply_ids(&queries, groups) && has_all_coordinators;
+                if is_complete { Step::Hanging(transactions::find_hanging(groups)) } else { Step::Done }
+            }
+            Step::Hanging(queries) => {
+                transactions::apply_hanging(&queries, groups);
+                Step::Done
+            }
+            Step::Timestamps(queries) => {
+                self.timestamps.apply(queries, groups, now.wall);
+                Step::Done
+            }
+            Step::Done => Step::Done,
+        }
+    }
+}
+
+impl Collection {
+    /// Starts measuring every group that the leaders of `__consumer_offsets` list, leaving out the time lag.
+    #[must_use]
+    pub fn all_groups(cluster: &dyn Cluster) -> Self {
+        let (offsets_topic, mut queries) = (cluster.topic(OFFSETS_TOPIC), Queries::new());
+        if let Some(topic) = &offsets_topic {
+            queries.extend(topic.leaders.iter().filter_map(|it| it.node).map(|it| (it, GroupQuery::all(it, topic))));
+        }
+        Self::new(Step::Groups(queries), Measurement { offsets_topic, ..Measurement::default() })
+    }
+
+    /// Starts measuring groups on the given coordinators, leaving out the time lag. The collector forgets all other
+    /// groups.
+    pub fn named_groups(groups: impl IntoIterator<Item = (String, NodeId)>) -> Self {
+        let mut ids = BTreeMap::<_, Vec<_>>::new();
+        groups.into_iter().for_each(|(id, coordinator)| ids.entry(coordinator).or_default().push(id));
+        let queries = ids.into_iter().map(|(broker, ids)| (broker, GroupQuery::named(broker, &ids))).collect();
+        Self::new(Step::Groups(queries), Measurement::default())
+    }
+
+    /// Reports the outcome of the call to a broker.
+    pub fn on_reply(&mut self, broker: NodeId, reply: Reply) {
+        self.calls.on_reply(broker, reply);
+    }
+
+    fn new(step: Step, measurement: Measurement) -> Self {
+        Self { step, calls: Calls::default(), topics: Topics::default(), measurement }
+    }
+
+    /// Takes the results of the group queries as they arrive, so that only their existing partitions stay in memory.
+    fn add_described_groups(&mut self, cluster: &dyn Cluster) {
+        let Self { step: Step::Groups(queries), topics, measurement, .. } = self else { return };
+        for (&broker, query) in queries {
+            measurement.listed.extend(query.has_listed.then_some(broker));
+            for (id, result) in take(&mut query.results) {
+                match result {
+                    Ok((description, committed)) => {
+                        let group = Arc::new(topics.group(id, description, committed, cluster));
+                        let (partitions, coordinator) = (topics.partitions(&group, cluster), Some(broker));
+                        measurement.groups.push(GroupLag { group, coordinator, is_current: true, partitions });
+                    }
+                    Err(error) => _ = measurement.errors.insert(id, error),
+                }
+            }
+        }
+    }
+
+    /// Adds the tracked groups that could not be read and may still exist, and sorts all groups.
+    fn add_unreachable_groups(&mut self, tracker: &Tracker, cluster: &dyn Cluster) {
+        let Self { topics, measurement, .. } = self;
+        for group in tracker.groups().cloned() {
+            if measurement.errors.contains_key(&*group.id) || !measurement.covers(&group.id) {
+                let coordinator = measurement.offsets_topic.as_ref().and_then(|topic| topic.coordinator(&group.id));
+                let partitions = topics.partitions(&group, cluster);
+                measurement.groups.push(GroupLag { group, coordinator, is_current: false, partitions });
+            }
+        }
+        measurement.groups.sort_unstable_by(|a, b| a.group.id.cmp(&b.group.id));
+    }
+}

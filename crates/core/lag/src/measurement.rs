@@ -1,0 +1,87 @@
+//! The result of a collection, and what a user may see of it.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_access::acl::ResourceType;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::NodeId;
+
+use crate::group::{Group, GroupLag};
+use crate::topic::Topic;
+
+/// A snapshot of the lag of groups.
+#[derive(Debug, Default)]
+pub struct Measurement {
+    /// The groups, sorted by id. A group that was measured before stays here, with unknown lag, until it is known to
+    /// be deleted.
+    pub groups: Vec<GroupLag>,
+    /// Why a group that was named or listed could not be read.
+    pub errors: BTreeMap<String, ErrorCode>,
+    /// `__consumer_offsets`, if it exists and its leaders were to list their groups.
+    pub(crate) offsets_topic: Option<Topic>,
+    /// The brokers that listed their groups.
+    pub(crate) listed: BTreeSet<NodeId>,
+}
+
+impl Measurement {
+    /// Returns whether every coordinator listed its groups. If a coordinator did not, its previously measured groups
+    /// are kept with unknown lag, and its other groups are missing.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        self.offsets_topic.iter().flat_map(|topic| &*topic.leaders).all(|leader| self.has_listed(leader.node))
+    }
+
+    /// Returns whether this measurement would include the group if it existed.
+    #[must_use]
+    pub fn covers(&self, group_id: &str) -> bool {
+        self.offsets_topic.as_ref().is_none_or(|topic| self.has_listed(topic.coordinator(group_id)))
+    }
+
+    /// Returns a copy with only the groups whose id passes `filter`, and without errors.
+    #[must_use]
+    pub fn select(&self, filter: impl Fn(&str) -> bool) -> Self {
+        let groups = self.groups.iter().filter(|lag| filter(&lag.group.id)).cloned().collect();
+        Self { groups, errors: BTreeMap::new(), offsets_topic: self.offsets_topic.clone(), listed: self.listed.clone() }
+    }
+
+    fn has_listed(&self, broker: Option<NodeId>) -> bool {
+        broker.is_some_and(|broker| self.listed.contains(&broker))
+    }
+}
+
+/// Removes the groups, topics and transactions that a user may not describe.
+pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &str) -> bool) {
+    groups.retain(|lag| may_describe(ResourceType::Group, &lag.group.id));
+    let mut topics = BTreeMap::new();
+    let mut is_visible =
+        |name: &Arc<str>| *topics.entry(name.clone()).or_insert_with(|| may_describe(ResourceType::Topic, name));
+    for GroupLag { group, partitions, .. } in groups {
+        partitions.retain(|lag| is_visible(&lag.partition.topic));
+        if !topics_of(group).all(&mut is_visible) {
+            let group = Arc::make_mut(group);
+            group.committed.retain(|partition, _| is_visible(&partition.topic));
+            for member in group.members.iter_mut().map(Arc::make_mut) {
+                member.subscription.retain(&mut is_visible);
+                member.assignment.iter_mut().for_each(|assigned| assigned.retain(|it| is_visible(&it.topic)));
+            }
+        }
+        for lag in partitions {
+            // Refer to the redacted member.
+            let owner = lag.owner.as_ref().and_then(|it| group.members.binary_search_by_key(&&it.id, |it| &it.id).ok());
+            lag.owner = owner.map(|index| Arc::clone(&group.members[index]));
+            lag.blocked_by.take_if(|transaction| {
+                transaction.status.transactional_id().is_some_and(|id| !may_describe(ResourceType::TransactionalId, id))
+            });
+        }
+    }
+}
+
+/// Returns the topics that a group mentions, with repetitions.
+fn topics_of(group: &Group) -> impl Iterator<Item = &Arc<str>> {
+    let assigned = group.members.iter().flat_map(|member| member.assignment.iter().flatten());
+    let subscribed = group.members.iter().flat_map(|member| &member.subscription);
+    group.committed.keys().chain(assigned).map(|partition| &partition.topic).chain(subscribed)
+}

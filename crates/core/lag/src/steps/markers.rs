@@ -1,0 +1,77 @@
+//! Finds the transaction markers and aborted records that follow the groups' committed offsets.
+//!
+//! Markers and aborted records occupy offsets, but no application receives them. A group that has consumed every record
+//! can therefore stay below the high watermark indefinitely.
+
+use alloc::collections::BTreeMap;
+
+use ottla_protocol::fetch::IsolationLevel;
+
+use super::scan::{self, Scan, ScanQuery};
+use crate::group::{GroupLag, current_partitions};
+use crate::partition::{PartitionLag, Position};
+use crate::query::Queries;
+
+/// With [`ScanPolicy::Lazy`], a position that is at most this many offsets below the last stable offset is scanned at
+/// once.
+const MAX_IMMEDIATE_DISTANCE: u64 = 16;
+
+/// When to look for markers and aborted records at a group's position.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ScanPolicy {
+    /// At once. For a caller that may measure only once.
+    Eager,
+    /// Far from the end of the log, only if a group still has that position at the next measurement, so that busy
+    /// groups cause few fetches.
+    Lazy,
+}
+
+/// One scan for each group position that was below the last stable offset in the last measurement.
+#[derive(Debug)]
+pub(crate) struct Markers {
+    policy: ScanPolicy,
+    pub(super) scans: BTreeMap<Position, Scan>,
+}
+
+impl Markers {
+    pub(crate) const fn new(policy: ScanPolicy) -> Self {
+        Self { policy, scans: BTreeMap::new() }
+    }
+
+    /// Evicts the scans that no group needs. Continues those that have found no records yet, starting with the ones
+    /// closest to the end of their log.
+    pub(crate) fn queries(&mut self, groups: &mut [GroupLag]) -> Queries<ScanQuery> {
+        let (earlier, mut due) = (core::mem::take(&mut self.scans), BTreeMap::new());
+        for lag in current_partitions(groups) {
+            let (Some(position), Some(bounds), Some(leader)) = (position(lag), lag.bounds, lag.leader.node) else {
+                continue;
+            };
+            if position.offset >= bounds.last_stable_offset {
+                continue;
+            }
+            // If an earlier scan got past the current last stable offset, the log was truncated since. Start again.
+            let known = earlier.get(&position).filter(|scan| scan.offset <= bounds.last_stable_offset);
+            let scan = known.copied().unwrap_or(Scan::new(position.offset));
+            let distance = bounds.last_stable_offset.distance_from(scan.offset);
+            let is_due = self.policy == ScanPolicy::Eager || known.is_some() || distance <= MAX_IMMEDIATE_DISTANCE;
+            if is_due && !scan.has_found_records && distance > 0 {
+                due.insert((distance, position.clone()), (leader, position.clone(), scan));
+            }
+            self.scans.insert(position, scan);
+        }
+        scan::queries(due.into_values(), IsolationLevel::ReadCommitted)
+    }
+
+    /// Sets the next offset of each partition.
+    pub(crate) fn apply(&mut self, queries: Queries<ScanQuery>, groups: &mut [GroupLag]) {
+        self.scans.extend(scan::results(queries));
+        for lag in current_partitions(groups) {
+            lag.next_offset = position(lag).map(|it| self.scans.get(&it).map_or(it.offset, |scan| scan.offset));
+        }
+    }
+}
+
+/// Returns where the group resumes, if that is known.
+fn position(lag: &PartitionLag) -> Option<Position> {
+    Some(lag.position(lag.committed?.max(lag.bounds?.log_start_offset)))
+}

@@ -1,0 +1,8 @@
+//! The steps of a collection. Each builds one query per broker from the groups, and later adds its results to them.
+
+pub(crate) mod bounds;
+pub(crate) mod groups;
+pub(crate) mod markers;
+pub(crate) mod scan;
+pub(crate) mod timestamps;
+pub(crate) mod transactions;

@@ -1,0 +1,245 @@
+//! A cluster of one broker, with the group `billing` that consumes the two partitions of `orders`.
+
+use alloc::string::String;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use ottla_client_core::MemberDescription;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::activity::Fetching;
+use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
+use ottla_protocol::messages::*;
+use ottla_protocol::records::{BatchBuilder, NewRecord};
+
+use crate::*;
+
+pub(super) const BROKER: NodeId = NodeId::new(1);
+const INTERVAL_US: u64 = 10_000_000;
+/// The wall clock. The timestamp of each record is its offset.
+const NOW: Timestamp = Timestamp::new(1_000);
+
+pub(super) struct Broker {
+    pub(super) group_ids: Vec<String>,
+    pub(super) member_id: &'static str,
+    /// The committed offsets, in partition order.
+    pub(super) committed: Vec<i64>,
+    /// The log start offset, the last stable offset and the high watermark of each partition.
+    pub(super) logs: [Result<[i64; 3], ErrorCode>; 2],
+    /// The offsets that hold markers. They are the same in both partitions.
+    pub(super) markers: Range<i64>,
+    /// The id and the first offset of each producer's open transaction.
+    pub(super) producers: Vec<(i64, i64)>,
+    /// The partitions in the open transaction `checkout` of producer 3.
+    pub(super) transaction: Vec<i32>,
+    pub(super) fetching: Fetching,
+    pub(super) topic_id: TopicId,
+    /// Requests of this API get no response.
+    pub(super) failing: Option<ApiKey>,
+    /// Whether the broker predates KIP-709 and KIP-848.
+    pub(super) is_old: bool,
+}
+
+pub(super) struct Harness {
+    pub(super) broker: Broker,
+    pub(super) collector: Collector,
+    /// The APIs of the last collection's requests.
+    pub(super) sent: Vec<ApiKey>,
+    /// How long each request takes.
+    pub(super) latency_us: u64,
+    now_us: u64,
+}
+
+impl Harness {
+    /// Creates a cluster in which both partitions end at offset 100, and the only member is `a`.
+    pub(super) fn new(committed: &[i64]) -> Self {
+        let broker = Broker {
+            group_ids: vec!["billing".into()],
+            member_id: "a",
+            committed: committed.into(),
+            logs: [Ok([0, 100, 100]); 2],
+            markers: 0..0,
+            producers: Vec::new(),
+            transaction: Vec::new(),
+            fetching: Fetching::Unknown,
+            topic_id: TopicId::from_u128(7),
+            failing: None,
+            is_old: false,
+        };
+        Self { broker, collector: Collector::new(ScanPolicy::Lazy), sent: Vec::new(), latency_us: 0, now_us: 0 }
+    }
+
+    /// Measures once per interval, and returns the last result.
+    pub(super) fn after(&mut self, intervals: usize) -> GroupLag {
+        (0..intervals).filter_map(|_| self.measure().groups.pop()).last().unwrap()
+    }
+
+    pub(super) fn measure(&mut self) -> Measurement {
+        self.now_us += INTERVAL_US;
+        self.run(Collection::all_groups(&self.broker))
+    }
+
+    pub(super) fn run(&mut self, mut collection: Collection) -> Measurement {
+        self.sent.clear();
+        loop {
+            match self.collector.poll(&mut collection, Now { mono_us: self.now_us, wall: NOW }, &self.broker) {
+                Progress::Waiting(calls) => {
+                    let [Call { to, request }] = &calls[..] else { panic!("{calls:?}") };
+                    self.sent.push(request.api());
+                    self.now_us += self.latency_us;
+                    let version = if self.broker.is_old { 7 } else { request.max_version() };
+                    collection.on_reply(*to, self.broker.respond(request.build(version)));
+                }
+                Progress::Done(measurement) => return measurement,
+            }
+        }
+    }
+
+    pub(super) fn count(&self, api: ApiKey) -> usize {
+        self.sent.iter().filter(|sent| **sent == api).count()
+    }
+}
+
+impl Cluster for Broker {
+    fn topic(&self, name: &str) -> Option<Topic> {
+        let leaders = [Leader { node: Some(BROKER), epoch: None }; 2].into();
+        ["orders", "__consumer_offsets"].contains(&name).then(|| Topic {
+            name: name.into(),
+            id: self.topic_id,
+            leaders,
+        })
+    }
+
+    fn brokers(&self) -> Vec<NodeId> {
+        vec![BROKER]
+    }
+
+    fn fetching(&self, _: &PartitionLag, _: &MemberDescription) -> Fetching {
+        self.fetching
+    }
+}
+
+impl Broker {
+    #[allow(clippy::wildcard_enum_match_arm, reason = "the collector sends no other requests")]
+    fn respond(&self, request: RequestBody) -> Reply {
+        Ok(match request {
+            _ if self.failing == Some(request.api_key()) => return Err(ErrorCode::NetworkException),
+            RequestBody::ListGroups(_) => {
+                let group_type = if self.is_old { "" } else { "Consumer" };
+                let group =
+                    |id| list_groups_response::ListedGroup { group_id: id, group_type: group_type.into(), ..default() };
+                ListGroupsResponse { groups: self.group_ids.iter().cloned().map(group).collect(), ..default() }.into()
+            }
+            RequestBody::ConsumerGroupDescribe(_) if self.is_old => return Err(ErrorCode::UnsupportedVersion),
+            RequestBody::ConsumerGroupDescribe(request) => self.describe(request).into(),
+            RequestBody::DescribeGroups(request) => {
+                let group = |id| {
+                    let state = if self.group_ids.contains(&id) { "Empty" } else { "Dead" };
+                    describe_groups_response::DescribedGroup { group_id: id, group_state: state.into(), ..default() }
+                };
+                DescribeGroupsResponse { groups: request.groups.into_iter().map(group).collect(), ..default() }.into()
+            }
+            RequestBody::OffsetFetch(request) => self.committed_offsets(request).into(),
+            RequestBody::ListOffsets(request) => self.list_offsets(&request).into(),
+            RequestBody::Fetch(request) => self.fetch(&request).into(),
+            RequestBody::DescribeProducers(_) => self.describe_producers().into(),
+            RequestBody::ListTransactions(_) => {
+                let state =
+                    list_transactions_response::TransactionState { transactional_id: "checkout".into(), ..default() };
+                ListTransactionsResponse { transaction_states: vec![state], ..default() }.into()
+            }
+            RequestBody::DescribeTransactions(_) => self.describe_transactions().into(),
+            request => panic!("{request:?}"),
+        })
+    }
+
+    fn describe(&self, request: ConsumerGroupDescribeRequest) -> ConsumerGroupDescribeResponse {
+        use consumer_group_describe_response::*;
+        let assigned = |name: &str| TopicPartitions { topic_name: name.into(), partitions: vec![0, 1, 2], ..default() };
+        let assignment = Assignment { topic_partitions: vec![assigned("orders"), assigned("deleted")], ..default() };
+        let member = Member { member_id: self.member_id.into(), assignment, ..default() };
+        let group = |id| DescribedGroup {
+            group_id: id,
+            group_state: "Stable".into(),
+            members: vec![member.clone()],
+            ..default()
+        };
+        ConsumerGroupDescribeResponse { groups: request.group_ids.into_iter().map(group).collect(), ..default() }
+    }
+
+    fn committed_offsets(&self, request: OffsetFetchRequest) -> OffsetFetchResponse {
+        use offset_fetch_response::*;
+        let offsets = (0..).zip(self.committed.iter().copied());
+        if request.groups.is_empty() {
+            let entry =
+                |(at, it)| OffsetFetchResponsePartition { partition_index: at, committed_offset: it, ..default() };
+            let topic = OffsetFetchResponseTopic {
+                name: "orders".into(),
+                partitions: offsets.map(entry).collect(),
+                ..default()
+            };
+            return OffsetFetchResponse { topics: vec![topic], ..default() };
+        }
+        let entry = |(at, it)| OffsetFetchResponsePartitions { partition_index: at, committed_offset: it, ..default() };
+        let topic =
+            OffsetFetchResponseTopics { name: "orders".into(), partitions: offsets.map(entry).collect(), ..default() };
+        let group = |id| OffsetFetchResponseGroup { group_id: id, topics: vec![topic.clone()], ..default() };
+        OffsetFetchResponse { groups: request.groups.into_iter().map(|it| group(it.group_id)).collect(), ..default() }
+    }
+
+    fn list_offsets(&self, request: &ListOffsetsRequest) -> ListOffsetsResponse {
+        use list_offsets_response::*;
+        let partitions = request.topics[0].partitions.iter().map(|it| {
+            let bound = if it.timestamp == -2 { 0 } else { 2 - usize::from(request.isolation_level == 1) };
+            let (offset, code) = self.log(it.partition_index).map_or_else(|it| (-1, it.code()), |log| (log[bound], 0));
+            ListOffsetsPartitionResponse { partition_index: it.partition_index, offset, error_code: code, ..default() }
+        });
+        let topic = ListOffsetsTopicResponse { name: "orders".into(), partitions: partitions.collect(), ..default() };
+        ListOffsetsResponse { topics: vec![topic], ..default() }
+    }
+
+    /// Returns one batch per partition.
+    fn fetch(&self, request: &FetchRequest) -> FetchResponse {
+        use fetch_response::*;
+        let partitions = request.topics[0].partitions.iter().map(|it| {
+            let builder = BatchBuilder::new().base_offset(Offset::new(it.fetch_offset));
+            let mut builder = if self.markers.contains(&it.fetch_offset) { builder.control() } else { builder };
+            builder.push(&NewRecord {
+                timestamp: Timestamp::new(it.fetch_offset),
+                key: None,
+                value: None,
+                headers: &[],
+            });
+            let [_, last_stable_offset, high_watermark] = self.log(it.partition).unwrap();
+            let (partition_index, records) = (it.partition, Some(builder.build().into()));
+            PartitionData { partition_index, last_stable_offset, high_watermark, records, ..default() }
+        });
+        let topic = FetchableTopicResponse { topic: "orders".into(), partitions: partitions.collect(), ..default() };
+        FetchResponse { responses: vec![topic], ..default() }
+    }
+
+    fn describe_producers(&self) -> DescribeProducersResponse {
+        use describe_producers_response::*;
+        let producer = |&(id, start)| ProducerState { producer_id: id, current_txn_start_offset: start, ..default() };
+        let partition =
+            PartitionResponse { active_producers: self.producers.iter().map(producer).collect(), ..default() };
+        let topic = TopicResponse { name: "orders".into(), partitions: vec![partition], ..default() };
+        DescribeProducersResponse { topics: vec![topic], ..default() }
+    }
+
+    fn describe_transactions(&self) -> DescribeTransactionsResponse {
+        use describe_transactions_response::*;
+        let topics = vec![TopicData { topic: "orders".into(), partitions: self.transaction.clone(), ..default() }];
+        let (transactional_id, transaction_state) = ("checkout".into(), "Ongoing".into());
+        let state = TransactionState { transactional_id, transaction_state, producer_id: 3, topics, ..default() };
+        DescribeTransactionsResponse { transaction_states: vec![state], ..default() }
+    }
+
+    fn log(&self, index: i32) -> Result<[i64; 3], ErrorCode> {
+        self.logs[usize::try_from(index).unwrap()]
+    }
+}
+
+fn default<T: Default>() -> T {
+    T::default()
+}

@@ -1,0 +1,117 @@
+//! The requests of a collection: their cost, their fallbacks, and what a user may see of their results.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use ottla_access::acl::ResourceType;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::ApiKey;
+
+use super::broker::{BROKER, Harness};
+use crate::{Collection, Collector, ScanPolicy, TransactionStatus, redact};
+
+/// Returns the time lag of partition 0, and the number of fetches that it took.
+fn time_lag(harness: &mut Harness) -> (Option<u64>, usize) {
+    let measurement = harness.measure();
+    let measurement = harness.run(harness.collector.time_lag(measurement));
+    (measurement.groups[0].partitions[0].age_ms, harness.count(ApiKey::Fetch))
+}
+
+/// Creates a group that is blocked at offset 40 by producer 3.
+fn blocked() -> Harness {
+    let mut harness = Harness::new(&[40, 100]);
+    harness.broker.logs[0] = Ok([0, 40, 100]);
+    (harness.broker.producers, harness.broker.transaction) = ([(1, -1), (2, 50), (3, 40)].into(), [0].into());
+    harness
+}
+
+#[test]
+fn an_offset_far_from_the_log_end_is_scanned_only_if_the_group_stays_at_that_offset() {
+    let mut harness = Harness::new(&[0, 100]);
+    for (offset, fetches) in [(10, 0), (20, 0), (20, 1), (20, 0), (99, 1), (100, 0), (100, 0)] {
+        harness.broker.committed[0] = offset;
+        harness.measure();
+        assert_eq!(harness.count(ApiKey::Fetch), fetches, "{offset}");
+    }
+}
+
+#[test]
+fn an_eager_scan_starts_at_once_and_continues_after_its_time_limit() {
+    let mut harness = Harness::new(&[40, 100]);
+    (harness.collector, harness.latency_us) = (Collector::new(ScanPolicy::Eager), 25_000);
+    harness.broker.markers = 40..100;
+    assert_eq!((harness.after(1).records(), harness.count(ApiKey::Fetch)), (Some(60), 40));
+    assert_eq!((harness.after(1).records(), harness.count(ApiKey::Fetch)), (Some(0), 20));
+}
+
+#[test]
+fn a_timestamp_is_fetched_once_per_position() {
+    let mut harness = Harness::new(&[40, 100]);
+    assert_eq!([time_lag(&mut harness), time_lag(&mut harness)], [(Some(960), 1), (Some(960), 0)]);
+    // Near the end of the log, the scan for markers has already read the batch.
+    harness.broker.committed[0] = 99;
+    assert_eq!(time_lag(&mut harness), (Some(901), 0));
+}
+
+#[test]
+fn scan_is_repeated_once_its_transaction_has_ended() {
+    let mut harness = blocked();
+    assert_eq!(time_lag(&mut harness).0, Some(960));
+    (harness.broker.logs[0], harness.broker.markers) = (Ok([0, 50, 50]), 40..45);
+    assert_eq!(time_lag(&mut harness).0, Some(955));
+}
+
+#[test]
+fn the_earliest_open_transaction_is_reported_as_blocking() {
+    let mut harness = blocked();
+    let blocking = |harness: &mut Harness| {
+        let transaction = harness.after(1).partitions.remove(0).blocked_by?;
+        Some((transaction.producer_id.get(), transaction.first_offset.get(), transaction.status.clone()))
+    };
+    assert_eq!(blocking(&mut harness), Some((3, 40, TransactionStatus::Open("checkout".into()))));
+    // The producer's current transaction is in another partition.
+    harness.broker.transaction = [1].into();
+    assert_eq!(blocking(&mut harness), Some((3, 40, TransactionStatus::Hanging)));
+    harness.broker.failing = Some(ApiKey::ListTransactions);
+    assert_eq!(blocking(&mut harness), Some((3, 40, TransactionStatus::Unknown)));
+    harness.broker.producers.pop();
+    assert_eq!(blocking(&mut harness), None);
+}
+
+#[test]
+fn groups_are_read_in_batches_and_a_failed_broker_gets_no_more_requests() {
+    let mut harness = Harness::new(&[100, 100]);
+    harness.broker.group_ids = (0..250).map(|id| format!("{id}")).collect();
+    assert_eq!(harness.measure().groups.len(), 250);
+    assert_eq!([ApiKey::OffsetFetch, ApiKey::ListOffsets].map(|api| harness.count(api)), [3, 3]);
+    harness.broker.failing = Some(ApiKey::OffsetFetch);
+    let measurement = harness.measure();
+    assert_eq!(harness.sent, [ApiKey::ListGroups, ApiKey::ConsumerGroupDescribe, ApiKey::OffsetFetch]);
+    assert_eq!((measurement.errors.len(), measurement.groups.len()), (250, 250));
+    assert!(measurement.groups.iter().all(|lag| lag.records().is_none()));
+}
+
+#[test]
+fn named_groups_are_read_from_an_old_broker() {
+    let mut harness = Harness::new(&[40, 100]);
+    (harness.broker.is_old, harness.broker.group_ids) = (true, ["a".into(), "b".into()].into());
+    let measurement = harness.run(Collection::named_groups(["a", "b", "c"].map(|id| (id.into(), BROKER))));
+    let groups = Vec::from_iter(measurement.groups.iter().map(|lag| (&*lag.group.id, lag.records())));
+    assert_eq!(groups, [("a", Some(60)), ("b", Some(60))]);
+    assert_eq!(measurement.errors, [("c".into(), ErrorCode::GroupIdNotFound)].into());
+}
+
+#[test]
+fn redaction_leaves_no_trace_of_a_hidden_resource() {
+    let groups = blocked().measure().groups;
+    let names = [
+        (ResourceType::Group, "billing"),
+        (ResourceType::Topic, "orders"),
+        (ResourceType::TransactionalId, "checkout"),
+    ];
+    for (hidden, name) in names {
+        let mut redacted = groups.clone();
+        redact(&mut redacted, |resource_type, _| resource_type != hidden);
+        assert!(format!("{groups:?}").contains(name) && !format!("{redacted:?}").contains(name), "{redacted:?}");
+    }
+}

@@ -1,0 +1,170 @@
+//! Measures the lag of every consumer group in the cluster, for the HTTP API, the metrics and the web explorer's live
+//! view.
+//!
+//! The monitor is a Kafka client of all brokers, including its own node. [`ottla_lag`] decides what to send. This module
+//! adds the connections, the timer and a rate limit.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use ottla_client::admin::MemberDescription;
+use ottla_lag::{
+    Call, Cluster, Collection, Collector, GroupLag, Leader, Measurement, Now, PartitionLag, Progress, Reply,
+    ScanPolicy, Topic,
+};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::activity::{Fetching, LAG_CLIENT_ID};
+use ottla_protocol::ids::NodeId;
+use ottla_protocol::log::LogId;
+use tokio::sync::watch;
+use tokio::time::MissedTickBehavior;
+use tracing::Instrument as _;
+
+use crate::driver::{Driver, NodeState};
+use crate::peers::{Endpoints, Reconnecting};
+
+/// How long a measurement is reused, counted from its start. The value is just under the one-second refresh interval of
+/// the web explorer's live view. A slow measurement is reused for longer.
+const MAX_AGE: Duration = Duration::from_millis(900);
+/// Bounds how long an unresponsive broker can delay an HTTP request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The lag monitor of one node.
+#[derive(Debug)]
+pub struct LagMonitor {
+    driver: Arc<Driver>,
+    endpoints: Endpoints,
+    state: tokio::sync::Mutex<State>,
+    /// The groups that this node coordinated at the last periodic measurement.
+    coordinated: parking_lot::Mutex<Arc<Vec<GroupLag>>>,
+    measured: watch::Sender<()>,
+}
+
+#[derive(Debug)]
+struct State {
+    collector: Collector,
+    /// The last measurement and its expiry time.
+    last: Option<(Arc<Measurement>, Instant)>,
+}
+
+impl LagMonitor {
+    /// Starts measuring every `interval_ms` until the node stops. This runs on every node with an HTTP port, because
+    /// any of them may receive a request, and verdicts depend on earlier measurements.
+    pub(crate) fn start(driver: Arc<Driver>, endpoints: Endpoints, interval_ms: i64) -> Arc<Self> {
+        let state = State { collector: Collector::new(ScanPolicy::Lazy), last: None };
+        let (coordinated, measured) = Default::default();
+        let monitor = Arc::new(Self { driver, endpoints, state: state.into(), coordinated, measured });
+        let interval = Duration::from_millis(interval_ms.unsigned_abs());
+        tokio::spawn(Arc::clone(&monitor).run(interval).in_current_span());
+        monitor
+    }
+
+    /// Measures the lag of every group in records only, leaving out the time lag. Concurrent callers share one
+    /// measurement, and a recent one is reused (see `MAX_AGE`).
+    pub async fn measure(&self) -> Arc<Measurement> {
+        let arrived = Instant::now();
+        let mut state = self.state.lock().await;
+        if let Some((last, _)) = state.last.as_ref().filter(|(_, until)| arrived <= *until) {
+            return Arc::clone(last);
+        }
+        let started = Instant::now();
+        let measurement = Arc::new(self.collect(&mut state.collector, Collection::all_groups(self)).await);
+        // Rate limit: however often it is called, the monitor spends at most half of its time measuring.
+        state.last = Some((Arc::clone(&measurement), started + MAX_AGE.max(started.elapsed() * 2)));
+        measurement
+    }
+
+    /// Measures the groups whose id passes `filter`, including their time lag.
+    pub async fn measure_with_time_lag(&self, filter: impl Fn(&str) -> bool) -> Measurement {
+        let selected = self.measure().await.select(filter);
+        let collector = &mut self.state.lock().await.collector;
+        let collection = collector.time_lag(selected);
+        self.collect(collector, collection).await
+    }
+
+    /// The groups that this node coordinated at the last periodic measurement, sorted by id.
+    pub(crate) fn coordinated(&self) -> Arc<Vec<GroupLag>> {
+        Arc::clone(&self.coordinated.lock())
+    }
+
+    /// Notifies the receiver after each periodic measurement. Calling [`Self::measure`] right afterwards reuses that
+    /// measurement.
+    pub fn subscribe(&self) -> watch::Receiver<()> {
+        self.measured.subscribe()
+    }
+
+    async fn run(self: Arc<Self>, interval: Duration) {
+        let mut ticks = tokio::time::interval(interval);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            let state = self.driver.state().borrow().clone();
+            match state {
+                NodeState::Starting => continue,
+                NodeState::Ready => {}
+                NodeState::Stopped(_) | NodeState::Failed(_) | NodeState::IdTaken => return,
+            }
+            let own: BTreeSet<_> = self.driver.groups().into_iter().map(|group| group.id).collect();
+            let groups = self.measure_with_time_lag(|id| own.contains(id)).await.groups;
+            *self.coordinated.lock() = Arc::new(groups);
+            self.measured.send_replace(());
+        }
+    }
+
+    /// Runs a collection on connections of its own.
+    async fn collect(&self, collector: &mut Collector, mut collection: Collection) -> Measurement {
+        let (mut idle, mut in_flight) = (BTreeMap::new(), FuturesUnordered::new());
+        loop {
+            let now = self.driver.now();
+            match collector.poll(&mut collection, Now { mono_us: now.mono.as_micros(), wall: now.wall }, self) {
+                Progress::Waiting(calls) => in_flight.extend(calls.into_iter().map(|call| {
+                    let new = || Reconnecting::new(LAG_CLIENT_ID, &self.endpoints);
+                    let connection = idle.remove(&call.to).unwrap_or_else(new);
+                    self.send(call, connection)
+                })),
+                Progress::Done(measurement) => return measurement,
+            }
+            let (broker, connection, reply) =
+                in_flight.next().await.expect("a waiting collection has a call in flight");
+            idle.insert(broker, connection);
+            collection.on_reply(broker, reply);
+        }
+    }
+
+    async fn send(&self, Call { to, request }: Call, mut connection: Reconnecting) -> (NodeId, Reconnecting, Reply) {
+        let endpoint = self.driver.with_image(|image| self.endpoints.for_broker(to, image.brokers.get(&to)?));
+        let Some(endpoint) = endpoint else { return (to, connection, Err(ErrorCode::BrokerNotAvailable)) };
+        let reply = connection.send(&endpoint, &request, REQUEST_TIMEOUT).await.map_err(|error| {
+            let api = request.api().name();
+            tracing::debug!(node = %endpoint, api, %error, "a request to measure consumer lag failed");
+            if error.is_unsupported() { ErrorCode::UnsupportedVersion } else { ErrorCode::NetworkException }
+        });
+        (to, connection, reply)
+    }
+}
+
+/// Each method holds the core lock only briefly.
+impl Cluster for LagMonitor {
+    fn topic(&self, name: &str) -> Option<Topic> {
+        let topic = self.driver.with_image(|image| image.topics.by_name(name).cloned())?;
+        let leaders = topic.partitions.iter().map(|it| Leader { node: it.leader, epoch: Some(it.leader_epoch) });
+        Some(Topic { name: Arc::clone(&topic.name), id: topic.id, leaders: leaders.collect() })
+    }
+
+    fn brokers(&self) -> Vec<NodeId> {
+        self.driver.with_image(|image| image.brokers.keys().copied().filter(|id| image.is_active(*id)).collect())
+    }
+
+    fn fetching(&self, lag: &PartitionLag, owner: &MemberDescription) -> Fetching {
+        let log = LogId { topic_id: lag.topic_id, partition: lag.partition.partition };
+        self.driver.fetching(log, &owner.client_id, &owner.host)
+    }
+
+    fn verdict_changed(&self, group: &str, lag: &PartitionLag) {
+        let (topic, partition) = (&*lag.partition.topic, lag.partition.partition.get());
+        tracing::debug!(group, topic, partition, verdict = lag.verdict.name(), records = lag.records, "lag.judged");
+    }
+}
