@@ -6,10 +6,12 @@
 #![warn(missing_docs)]
 
 pub mod connection;
+pub mod discovery;
 pub mod disk;
 mod inbox;
 pub mod registry;
 pub mod validation;
+pub mod versions;
 
 // The model checks in `tests/locking.rs` substitute their own lock.
 use parking_lot::Mutex;

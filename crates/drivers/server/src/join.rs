@@ -2,7 +2,6 @@
 
 mod defaults;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,8 +11,8 @@ use ottla_client::ConnectionFailure;
 use ottla_client::transport::Connector;
 use ottla_engine::config::NodeConfig;
 use ottla_engine::peer::Endpoint;
-use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::{ApiKey, DescribeClusterRequest, DescribeClusterResponse, ResponseBody};
+pub use ottla_runtime::discovery::Cluster;
+use ottla_runtime::discovery::{self, DiscoveryError};
 pub use ottla_storage::LogDirOwner;
 use ottla_storage::{RealDisk, StartError};
 use tokio::time::timeout;
@@ -25,27 +24,6 @@ pub use defaults::{describe_defaults, try_describe_defaults};
 
 /// The total timeout for all requests to one node.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(10);
-/// The DescribeCluster endpoint type for brokers (KIP-919).
-const ENDPOINT_TYPE_BROKER: i8 = 1;
-/// The DescribeCluster endpoint type for controllers.
-const ENDPOINT_TYPE_CONTROLLER: i8 = 2;
-
-/// A cluster, as described by one of its nodes.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Cluster {
-    /// The cluster's id.
-    pub id: String,
-    /// The controllers' endpoints. Never empty.
-    pub controllers: Vec<Endpoint>,
-    /// The ids of the controllers.
-    pub controller_ids: BTreeSet<i32>,
-    /// The brokers' endpoints by id, including fenced brokers. Empty if the queried node is a controller.
-    pub brokers: BTreeMap<i32, Endpoint>,
-    /// The ids of all nodes, including fenced brokers. `None` if the queried node cannot list them all.
-    pub node_ids: Option<BTreeSet<i32>>,
-    /// Whether the queried node is on another machine.
-    pub is_remote: bool,
-}
 
 /// Cluster discovery failed.
 #[derive(Debug, thiserror::Error)]
@@ -62,18 +40,8 @@ pub struct JoinError {
 enum QueryError {
     #[error(transparent)]
     Peer(#[from] PeerError),
-    #[error("the node responded with {0}")]
-    ErrorResponse(String),
-    #[error(
-        "the node does not expose its controllers' endpoints. Start an Ottla node with --controller-port N to let \
-         others join it; for any other cluster, specify a controller's address"
-    )]
-    ControllersUnknown,
-    #[error(
-        "this node's principal may not read the broker's defaults, such as log.retention.ms. Add it to super.users, or \
-         allow it DescribeConfigs on the cluster"
-    )]
-    DefaultsDenied,
+    #[error(transparent)]
+    Response(#[from] DiscoveryError),
     #[error("with the inter-broker listener's settings: {0}; with the controller listener's settings: {1}")]
     Both(Box<Self>, Box<Self>),
 }
@@ -84,8 +52,9 @@ impl QueryError {
         match self {
             Self::Both(first, second) => first.is_retriable() || second.is_retriable(),
             Self::Peer(PeerError::Unreachable(error)) => !error.is_rejection(),
-            Self::ErrorResponse(_) | Self::Peer(PeerError::Broken(_) | PeerError::TimedOut) => true,
-            Self::ControllersUnknown | Self::DefaultsDenied | Self::Peer(_) => false,
+            Self::Response(DiscoveryError::ErrorResponse(_))
+            | Self::Peer(PeerError::Broken(_) | PeerError::TimedOut) => true,
+            Self::Response(_) | Self::Peer(_) => false,
         }
     }
 }
@@ -177,93 +146,11 @@ async fn query_with_timeout(connector: &Connector, node: &Endpoint, limit: Durat
 async fn query_node(connector: &Connector, node: &Endpoint) -> Result<Cluster, QueryError> {
     let mut connection = Connection::open(connector, node, Arc::from("ottla")).await?;
     let is_remote = !connection.is_local().map_err(PeerError::Broken)?;
-    let mut cluster = if connection.supports(ApiKey::BrokerRegistration) {
-        query_controller(&mut connection, node).await?
-    } else {
-        query_broker(&mut connection).await?
-    };
-    cluster.is_remote = is_remote;
-    Ok(cluster)
-}
-
-async fn query_controller(connection: &mut Connection, node: &Endpoint) -> Result<Cluster, QueryError> {
-    let response = describe_cluster(connection, ENDPOINT_TYPE_CONTROLLER, false).await?;
-    // List the queried address first, because it is known to work. The others are the controllers' advertised
-    // endpoints.
-    let mut controllers = vec![node.clone()];
-    for other in &response.brokers {
-        let other = endpoint(&other.host, u16::try_from(other.port).unwrap_or(0));
-        if !controllers.contains(&other) {
-            controllers.push(other);
-        }
+    let (requests, mut responses) = (discovery::cluster_requests(connection.versions()), Vec::new());
+    for request in &requests {
+        responses.push(connection.send_request(request).await?);
     }
-    let controller_ids = response.brokers.iter().map(|controller| controller.broker_id).collect();
-    Ok(Cluster {
-        id: response.cluster_id,
-        controllers,
-        controller_ids,
-        brokers: BTreeMap::new(),
-        node_ids: None,
-        is_remote: false,
-    })
-}
-
-async fn query_broker(connection: &mut Connection) -> Result<Cluster, QueryError> {
-    let (response, is_complete) = match describe_cluster(connection, ENDPOINT_TYPE_BROKER, true).await {
-        // Before Apache Kafka 4.0, DescribeCluster cannot include fenced brokers.
-        Err(QueryError::Peer(PeerError::Encode(_))) => {
-            (describe_cluster(connection, ENDPOINT_TYPE_BROKER, false).await?, false)
-        }
-        response => (response?, true),
-    };
-    let quorum = match connection.describe_quorum().await {
-        Ok(quorum) => quorum,
-        Err(PeerError::UnsupportedApi(_)) => return Err(QueryError::ControllersUnknown),
-        Err(error) => return Err(error.into()),
-    };
-    check_error_code(quorum.error_code)?;
-    let partition = quorum.topics.first().and_then(|topic| topic.partitions.first());
-    check_error_code(partition.map_or(0, |partition| partition.error_code))?;
-    let listeners = quorum.nodes.iter().filter_map(|node| node.listeners.first());
-    let controllers: Vec<Endpoint> = listeners.map(|it| endpoint(&it.host, it.port)).collect();
-    if controllers.is_empty() {
-        return Err(QueryError::ControllersUnknown);
-    }
-    let controller_ids: BTreeSet<i32> = quorum.nodes.iter().map(|node| node.node_id).collect();
-    // Controllers that are not voters appear as observers.
-    let observers = partition.iter().flat_map(|partition| &partition.observers).map(|observer| observer.replica_id);
-    let brokers: BTreeMap<i32, Endpoint> = response
-        .brokers
-        .iter()
-        .map(|it| (it.broker_id, endpoint(&it.host, u16::try_from(it.port).unwrap_or(0))))
-        .collect();
-    let node_ids = is_complete.then(|| brokers.keys().chain(&controller_ids).copied().chain(observers).collect());
-    Ok(Cluster { id: response.cluster_id, controllers, controller_ids, brokers, node_ids, is_remote: false })
-}
-
-async fn describe_cluster(
-    connection: &mut Connection,
-    endpoint_type: i8,
-    include_fenced_brokers: bool,
-) -> Result<DescribeClusterResponse, QueryError> {
-    let request = DescribeClusterRequest { endpoint_type, include_fenced_brokers, ..Default::default() };
-    let ResponseBody::DescribeCluster(response) = connection.send_request(&request.into()).await? else {
-        return Err(PeerError::UnexpectedResponse.into());
-    };
-    check_error_code(response.error_code)?;
-    Ok(response)
-}
-
-fn check_error_code(error_code: i16) -> Result<(), QueryError> {
-    match ErrorCode::from_code(error_code) {
-        Some(ErrorCode::None) => Ok(()),
-        Some(code) => Err(QueryError::ErrorResponse(code.to_string())),
-        None => Err(QueryError::ErrorResponse(format!("error {error_code}"))),
-    }
-}
-
-fn endpoint(host: &str, port: u16) -> Endpoint {
-    Endpoint { host: host.to_owned(), port }
+    Ok(Cluster { is_remote, ..discovery::read_cluster(node, connection.versions(), &responses)? })
 }
 
 #[cfg(test)]

@@ -1,20 +1,17 @@
-//! Reads the [defaults](cluster_defaults) of a cluster's brokers with DescribeConfigs.
+//! Reads the defaults of a cluster's brokers with DescribeConfigs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_client::transport::Connector;
-use ottla_engine::config::cluster_defaults::{self, Description};
-use ottla_engine::metadata::ResourceType;
+use ottla_engine::config::cluster_defaults::Description;
 use ottla_engine::peer::Endpoint;
-use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
-use ottla_protocol::messages::{DescribeConfigsRequest, ResponseBody};
+use ottla_runtime::discovery;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::{JoinError, QUERY_TIMEOUT, QueryError, check_error_code};
+use super::{JoinError, QUERY_TIMEOUT, QueryError};
 use crate::peers::{Connection, Connectors, PeerError};
 use crate::retry::Retry;
 
@@ -63,20 +60,6 @@ pub async fn try_describe_defaults(
 }
 
 async fn describe(connector: &Connector, id: i32, at: &Endpoint) -> Result<Description, QueryError> {
-    let resource = DescribeConfigsResource {
-        resource_type: ResourceType::Broker.code(),
-        resource_name: id.to_string(),
-        configuration_keys: Some(cluster_defaults::property_names().map(str::to_owned).collect()),
-        ..Default::default()
-    };
-    let request = DescribeConfigsRequest { resources: vec![resource], include_synonyms: true, ..Default::default() };
     let mut connection = Connection::open(connector, at, Arc::from("ottla")).await?;
-    let ResponseBody::DescribeConfigs(mut response) = connection.send_request(&request.into()).await? else {
-        return Err(PeerError::UnexpectedResponse.into());
-    };
-    let result = response.results.pop().ok_or(PeerError::UnexpectedResponse)?;
-    if result.error_code == ErrorCode::ClusterAuthorizationFailed.code() {
-        return Err(QueryError::DefaultsDenied);
-    }
-    check_error_code(result.error_code).map(|()| result.configs)
+    Ok(discovery::read_defaults(connection.send_request(&discovery::defaults_request(id)).await?)?)
 }

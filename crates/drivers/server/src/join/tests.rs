@@ -2,7 +2,10 @@ use bytes::Bytes;
 use ottla_protocol::frame::{decode_request, encode_response};
 use ottla_protocol::messages::api_versions_response::ApiVersion;
 use ottla_protocol::messages::describe_cluster_response::DescribeClusterBroker;
-use ottla_protocol::messages::{ApiVersionsResponse, DescribeQuorumResponse, RequestBody, describe_quorum_response};
+use ottla_protocol::messages::{
+    ApiKey, ApiVersionsResponse, DescribeClusterResponse, DescribeQuorumResponse, RequestBody, ResponseBody,
+    describe_quorum_response,
+};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
@@ -38,11 +41,11 @@ impl FakeNode {
                 ApiVersionsResponse { api_keys, ..Default::default() }.into()
             }
             (Self::Broker(_), RequestBody::DescribeCluster(request)) => {
-                assert!(request.endpoint_type == ENDPOINT_TYPE_BROKER && request.include_fenced_brokers);
+                assert!(request.endpoint_type == 1 && request.include_fenced_brokers);
                 describe_cluster_response(&[(1, "b1", 9092), (3, "b3", 9092)])
             }
             (Self::Controller, RequestBody::DescribeCluster(request)) => {
-                assert_eq!(request.endpoint_type, ENDPOINT_TYPE_CONTROLLER);
+                assert_eq!(request.endpoint_type, 2);
                 describe_cluster_response(&[(8, "c8", 9093), (9, "c9", 9093)])
             }
             (Self::Broker(true), RequestBody::DescribeQuorum(_)) => {
@@ -77,6 +80,10 @@ fn describe_cluster_response(nodes: &[(i32, &str, i32)]) -> ResponseBody {
     };
     let brokers = nodes.iter().map(node).collect();
     DescribeClusterResponse { cluster_id: "abc".to_owned(), brokers, ..Default::default() }.into()
+}
+
+fn endpoint(host: &str, port: u16) -> Endpoint {
+    Endpoint { host: host.to_owned(), port }
 }
 
 fn serve(node: FakeNode, listener: TcpListener) {

@@ -1,10 +1,8 @@
 //! A client connection to another node. It has one request in flight at a time, at the highest version that both nodes
 //! support. It is set up by [`ottla_client::transport`], like the connections of the client library.
 
-use std::collections::HashMap;
 use std::future::poll_fn;
 use std::io;
-use std::ops::RangeInclusive;
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -13,13 +11,11 @@ use ottla_client::admin::VersionedRequest;
 use ottla_client::transport::{Connector, Stream};
 use ottla_client::{Address, ConnectionError};
 use ottla_engine::peer::Endpoint;
-use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
-use ottla_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
-use ottla_protocol::messages::{
-    ApiKey, ApiVersionsRequest, DescribeQuorumRequest, DescribeQuorumResponse, RequestBody, ResponseBody,
-};
+use ottla_protocol::messages::{ApiKey, DescribeQuorumResponse, RequestBody, ResponseBody};
 use ottla_protocol::wire::{DecodeError, EncodeError};
+use ottla_runtime::discovery;
+use ottla_runtime::versions::PeerVersions;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::frame::FrameReader;
@@ -27,8 +23,6 @@ use crate::frame::budget::Budget;
 
 /// The maximum response size. Expected responses are much smaller.
 const MAX_RESPONSE_BYTES: usize = 256 * 1024 * 1024;
-/// The first ApiVersions version that includes the client software name. Later versions add nothing that a node needs.
-const API_VERSIONS_VERSION: i16 = 3;
 
 /// The reason a request to another node failed.
 #[derive(Debug, thiserror::Error)]
@@ -84,8 +78,7 @@ pub struct Connection {
     reader: FrameReader,
     client_id: Arc<str>,
     correlation_id: i32,
-    /// The versions that the peer supports, by API key.
-    supported: HashMap<i16, RangeInclusive<i16>>,
+    versions: PeerVersions,
 }
 
 impl Connection {
@@ -98,8 +91,8 @@ impl Connection {
         let stream = Box::pin(connector.connect(&address)).await.map_err(PeerError::Unreachable)?;
         // No memory budget is needed: only one response is read at a time, and its size is limited.
         let reader = FrameReader::new(Budget::new(u64::MAX), MAX_RESPONSE_BYTES);
-        let mut connection = Self { stream, reader, client_id, correlation_id: 0, supported: HashMap::new() };
-        connection.supported = connection.fetch_api_versions().await?;
+        let mut connection = Self { stream, reader, client_id, correlation_id: 0, versions: PeerVersions::default() };
+        connection.versions = connection.fetch_api_versions().await?;
         Ok(connection)
     }
 
@@ -125,18 +118,15 @@ impl Connection {
     /// # Errors
     /// See [`Self::send_request`].
     pub async fn describe_quorum(&mut self) -> Result<DescribeQuorumResponse, PeerError> {
-        let partitions = vec![PartitionData::default()];
-        let topic = TopicData { topic_name: "__cluster_metadata".to_owned(), partitions, ..Default::default() };
-        let request = DescribeQuorumRequest { topics: vec![topic], ..Default::default() };
-        let ResponseBody::DescribeQuorum(response) = self.send_request(&request.into()).await? else {
+        let ResponseBody::DescribeQuorum(response) = self.send_request(&discovery::quorum_request()).await? else {
             return Err(PeerError::UnexpectedResponse);
         };
         Ok(response)
     }
 
-    /// Whether the peer supports any version of the API.
-    pub(crate) fn supports(&self, api: ApiKey) -> bool {
-        self.supported.contains_key(&api.code())
+    /// Returns the versions that the peer supports.
+    pub(crate) const fn versions(&self) -> &PeerVersions {
+        &self.versions
     }
 
     /// Whether both ends have the same IP address, which implies that the peer is on this machine.
@@ -154,9 +144,7 @@ impl Connection {
     }
 
     fn version(&self, api: ApiKey, max_version: i16) -> Result<i16, PeerError> {
-        let (lowest, highest) = api.stable_versions().into_inner();
-        let common = |supported| highest_common(&(lowest..=highest.min(max_version)), supported);
-        self.supported.get(&api.code()).and_then(common).ok_or(PeerError::UnsupportedApi(api))
+        self.versions.at_most(api, max_version).ok_or(PeerError::UnsupportedApi(api))
     }
 
     async fn send_at(&mut self, version: i16, body: &RequestBody) -> Result<ResponseBody, PeerError> {
@@ -165,24 +153,17 @@ impl Connection {
         self.decode(body.api_key(), version, response)
     }
 
-    async fn fetch_api_versions(&mut self) -> Result<HashMap<i16, RangeInclusive<i16>>, PeerError> {
-        let request = RequestBody::ApiVersions(ApiVersionsRequest {
-            client_software_name: "ottla".to_owned(),
-            client_software_version: env!("CARGO_PKG_VERSION").to_owned(),
-            ..Default::default()
-        });
-        let mut version = API_VERSIONS_VERSION;
+    async fn fetch_api_versions(&mut self) -> Result<PeerVersions, PeerError> {
+        let (mut version, request) = PeerVersions::request();
         let mut response = self.exchange(version, &request).await?;
-        // A node that does not support this version sends its error as a version 0 response (KIP-511). Retry with
-        // version 0, which every node supports.
-        if response.get(4..6) == Some(&ErrorCode::UnsupportedVersion.code().to_be_bytes()) {
-            version = 0;
+        if let Some(fallback) = PeerVersions::fallback(&response) {
+            version = fallback;
             response = self.exchange(version, &request).await?;
         }
         let ResponseBody::ApiVersions(response) = self.decode(ApiKey::ApiVersions, version, response)? else {
             return Err(PeerError::UnexpectedResponse);
         };
-        Ok(response.api_keys.iter().map(|api| (api.api_key, api.min_version..=api.max_version)).collect())
+        Ok(PeerVersions(response.api_keys))
     }
 
     /// Sends a request, and reads the next frame.
@@ -213,9 +194,4 @@ impl Connection {
         let (correlation_id, body) = decode_response(api, version, frame)?;
         if correlation_id == self.correlation_id { Ok(body) } else { Err(PeerError::UnexpectedResponse) }
     }
-}
-
-fn highest_common(ours: &RangeInclusive<i16>, theirs: &RangeInclusive<i16>) -> Option<i16> {
-    let (lowest, highest) = (*ours.start().max(theirs.start()), *ours.end().min(theirs.end()));
-    (lowest <= highest).then_some(highest)
 }
