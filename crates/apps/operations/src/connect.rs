@@ -6,15 +6,15 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http_body_util::Full;
 use hyper::{Method, Request, header};
-use ottla_client::transport::{Connector as Transport, http};
+use ottla_client::transport::Connector as Transport;
+use ottla_client::transport::http::{self, Response};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::failure::Failure;
-use crate::registry::http::{Response, exchange};
+use crate::registry::http::RESPONSE_BYTES_MAX;
 use crate::registry::{Url, escape};
 
 /// A Connect worker. Any worker can serve requests for its whole cluster. This type is parsed from a URL that may
@@ -160,9 +160,9 @@ impl Worker {
         if let Some(authorization) = self.url.authorization() {
             request = request.header(header::AUTHORIZATION, authorization);
         }
-        let request = request.body(Full::default()).map_err(|error| error.to_string())?;
+        let request = request.body(Bytes::new()).map_err(|error| error.to_string())?;
         let sender = http::connect(&self.url.address, self.transport.tls().map(|tls| &**tls)).await;
-        exchange(&mut sender.map_err(|error| error.to_string())?, request).await
+        http::exchange(&mut sender.map_err(|error| error.to_string())?, request, RESPONSE_BYTES_MAX).await
     }
 
     fn error(&self, failure: Failure, predicate: impl fmt::Display) -> Error {

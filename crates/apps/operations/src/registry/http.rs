@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full, Limited};
-use hyper::{Method, Request, StatusCode, header};
+use hyper::{Method, Request, header};
 use ottla_client::ConnectionFailure;
-use ottla_client::transport::http::{self, Sender};
+use ottla_client::transport::http::{self, Response, Sender};
 use tokio::time::{Instant, timeout};
 
 use super::security::Security;
@@ -14,13 +13,7 @@ use super::{Error, ErrorKind, Result, Url};
 
 pub(super) const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
 /// Enough for the list of a million subjects.
-const RESPONSE_BYTES_MAX: usize = 64 << 20;
-
-#[derive(Debug)]
-pub(crate) struct Response {
-    pub(crate) status: StatusCode,
-    pub(crate) body: Bytes,
-}
+pub(crate) const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Debug)]
 pub(super) struct HttpClient {
@@ -88,7 +81,7 @@ impl HttpClient {
     }
 
     /// Builds a request to the first server.
-    async fn request(&self, method: &Method, path: &str, body: &Bytes) -> Result<Request<Full<Bytes>>> {
+    async fn request(&self, method: &Method, path: &str, body: &Bytes) -> Result<Request<Bytes>> {
         let url = &self.urls[0];
         let mut request = Request::builder()
             .method(method.clone())
@@ -99,10 +92,10 @@ impl HttpClient {
         if let Some(authorization) = self.security.authorization(url).await? {
             request = request.header(header::AUTHORIZATION, authorization);
         }
-        request.body(Full::new(body.clone())).map_err(invalid_request)
+        request.body(body.clone()).map_err(invalid_request)
     }
 
-    async fn attempt(&mut self, request: &Request<Full<Bytes>>, limit: Duration) -> Result<Response, Failure> {
+    async fn attempt(&mut self, request: &Request<Bytes>, limit: Duration) -> Result<Response, Failure> {
         let (url, method, path, started_at) = (&self.urls[0], request.method(), request.uri().path(), Instant::now());
         tracing::debug!(%url, %method, path, "Sending a request to the schema registry");
         // The server may have closed the idle connection. If a request fails on it, retry on a new connection.
@@ -114,7 +107,7 @@ impl HttpClient {
                 None => connect(url, &self.security, limit.saturating_sub(started_at.elapsed())).await?,
             };
             let remaining = limit.saturating_sub(started_at.elapsed());
-            let result = timeout(remaining, exchange(&mut sender, request.clone())).await;
+            let result = timeout(remaining, http::exchange(&mut sender, request.clone(), RESPONSE_BYTES_MAX)).await;
             match result.map_err(|_| Failure::TimedOut(limit))? {
                 Ok(response) => {
                     self.idle = Some(sender);
@@ -141,12 +134,4 @@ async fn connect(url: &Url, security: &Security, limit: Duration) -> Result<Send
 
 pub(super) fn invalid_request(error: hyper::http::Error) -> Error {
     Error::new(ErrorKind::Invalid, "cannot build the request to the schema registry").why(error)
-}
-
-pub(crate) async fn exchange(sender: &mut Sender, request: Request<Full<Bytes>>) -> Result<Response, String> {
-    sender.ready().await.map_err(|error| error.to_string())?;
-    let (head, body) = sender.send_request(request).await.map_err(|error| error.to_string())?.into_parts();
-    let body = Limited::new(body, RESPONSE_BYTES_MAX).collect().await;
-    let body = body.map_err(|error| format!("cannot read the response: {error}"))?;
-    Ok(Response { status: head.status, body: body.to_bytes() })
 }

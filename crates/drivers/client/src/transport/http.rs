@@ -1,4 +1,4 @@
-//! A minimal HTTP/1.1 client, for OAuth endpoints and for a node's HTTP API.
+//! A minimal HTTP/1.1 client, for OAuth endpoints, schema registries, Kafka Connect and a node's HTTP API.
 
 use std::fs::File;
 use std::io::Read as _;
@@ -27,6 +27,15 @@ const BODY_BYTES_MAX: usize = 1024 * 1024;
 
 /// Sends requests on one connection, which closes when this is dropped.
 pub type Sender = http1::SendRequest<Full<Bytes>>;
+
+/// A complete response.
+#[derive(Debug)]
+pub struct Response {
+    /// The status.
+    pub status: StatusCode,
+    /// The body.
+    pub body: Bytes,
+}
 
 /// Why content could not be obtained.
 #[derive(Debug)]
@@ -68,6 +77,19 @@ pub async fn connect(address: &Address, tls: Option<&ClientTls>) -> Result<Sende
     // The task's result can be ignored, because `sender` also reports connection errors.
     tokio::spawn(connection);
     Ok(sender)
+}
+
+/// Sends a request, and reads its response. The caller sets the timeout.
+///
+/// # Errors
+/// Fails if the connection breaks, or if the body exceeds `max_bytes`.
+pub async fn exchange(sender: &mut Sender, request: Request<Bytes>, max_bytes: usize) -> Result<Response, String> {
+    sender.ready().await.map_err(|error| error.to_string())?;
+    let response = sender.send_request(request.map(Full::new)).await;
+    let (head, body) = response.map_err(|error| error.to_string())?.into_parts();
+    let body = Limited::new(body, max_bytes).collect().await;
+    let body = body.map_err(|error| format!("cannot read the response: {error}"))?;
+    Ok(Response { status: head.status, body: body.to_bytes() })
 }
 
 /// Returns the content at an `http:`, `https:` or `file:` URL. Without `tls`, an `https:` server is verified with the
@@ -113,10 +135,8 @@ async fn send(url: &str, tls: Option<&ClientTls>, request: Builder, body: Bytes)
         .uri(uri.path_and_query().map_or("/", |it| it.as_str()))
         .header(HOST, uri.port().map_or_else(|| host.to_owned(), |port| format!("{host}:{port}")))
         .header(ACCEPT, "application/json");
-    let request = request
-        .body(Full::new(body))
-        .map_err(|error| Failure::permanent(format!("the request is invalid: {error}")))?;
-    let exchange = async {
+    let request = request.body(body).map_err(|error| Failure::permanent(format!("the request is invalid: {error}")))?;
+    let attempt = async {
         let sender = match tls {
             _ if !is_https => connect(&address, None).await?,
             Some(tls) => connect(&address, Some(tls)).await?,
@@ -125,7 +145,7 @@ async fn send(url: &str, tls: Option<&ClientTls>, request: Builder, body: Bytes)
         let result = round_trip(sender, request).await;
         result.map_err(|it| Failure { reason: format!("the request to {address} failed: {}", it.reason), ..it })
     };
-    let result = timeout(TIMEOUT, Box::pin(exchange)).await;
+    let result = timeout(TIMEOUT, Box::pin(attempt)).await;
     result.map_err(|_| Failure::retriable(format!("{address} did not respond in time")))?
 }
 
@@ -139,13 +159,9 @@ async fn connect_with_system_roots(address: &Address) -> Result<Sender, Failure>
     })
 }
 
-async fn round_trip(mut sender: Sender, request: Request<Full<Bytes>>) -> Result<Bytes, Failure> {
-    let response = sender.send_request(request).await.map_err(|error| Failure::retriable(error.to_string()))?;
-    if !response.status().is_success() {
-        return Err(Failure::of_status(response.status()));
-    }
-    let body = Limited::new(response.into_body(), BODY_BYTES_MAX).collect().await;
-    Ok(body.map_err(|error| Failure::retriable(error.to_string()))?.to_bytes())
+async fn round_trip(mut sender: Sender, request: Request<Bytes>) -> Result<Bytes, Failure> {
+    let Response { status, body } = exchange(&mut sender, request, BODY_BYTES_MAX).await.map_err(Failure::retriable)?;
+    if status.is_success() { Ok(body) } else { Err(Failure::of_status(status)) }
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, String> + Send + 'static) -> Result<T, String> {
