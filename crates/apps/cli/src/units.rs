@@ -3,47 +3,30 @@
 //! The parsers serve as clap value parsers, so their errors describe the expected input.
 
 use std::fmt::Display;
-use std::str::FromStr;
 use std::time::Duration;
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+pub(crate) use ottla_operations::now_ms;
+pub(crate) use ottla_operations::offsets::Position;
 pub(crate) use ottla_operations::units::{format_bytes, parse_bytes, parse_count, parse_duration};
 
-/// A position in a partition.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Position {
-    /// `@earliest`: the log start offset.
-    Earliest,
-    /// `@latest`: the end of the log.
-    Latest,
-    /// `42`.
-    Offset(i64),
-    /// `+10` or `-10`: a number of records from a base that depends on the command.
-    Shift(i64),
-    /// The first record at or after a time, in milliseconds since the Unix epoch. See [`parse_time`].
-    Time(i64),
-}
-
-impl FromStr for Position {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        match (text.strip_prefix('@').unwrap_or(text), text.parse()) {
-            ("earliest" | "start" | "beginning", _) => Ok(Self::Earliest),
-            ("latest" | "end", _) => Ok(Self::Latest),
-            (_, Ok(0)) if text.starts_with(['+', '-']) => {
-                Err("a shift by 0 records is ambiguous; use @earliest or @latest".to_owned())
-            }
-            (_, Ok(records)) if text.starts_with(['+', '-']) => Ok(Self::Shift(records)),
-            (_, Ok(offset)) => Ok(Self::Offset(offset)),
-            (_, Err(_)) => parse_time(text).map(Self::Time).map_err(|_| {
-                "expected @earliest, @latest, an offset, a number of records such as -10, or a time such as -2h or \
-                 2026-11-30T12:00Z"
-                    .to_owned()
-            }),
+/// Parses `@earliest`, `@latest`, an offset, a shift such as `-10`, or a time (see [`parse_time`]).
+pub(crate) fn parse_position(text: &str) -> Result<Position, String> {
+    match (text.strip_prefix('@').unwrap_or(text), text.parse()) {
+        ("earliest" | "start" | "beginning", _) => Ok(Position::Earliest),
+        ("latest" | "end", _) => Ok(Position::Latest),
+        (_, Ok(0)) if text.starts_with(['+', '-']) => {
+            Err("a shift by 0 records is ambiguous; use @earliest or @latest".to_owned())
         }
+        (_, Ok(records)) if text.starts_with(['+', '-']) => Ok(Position::Shift(records)),
+        (_, Ok(offset)) => Ok(Position::Offset(offset)),
+        (_, Err(_)) => parse_time(text).map(Position::Time).map_err(|_| {
+            "expected @earliest, @latest, an offset, a number of records such as -10, or a time such as -2h or \
+                 2026-11-30T12:00Z"
+                .to_owned()
+        }),
     }
 }
 
@@ -80,11 +63,6 @@ pub(crate) fn parse_key_value(text: &str) -> Result<(String, String), String> {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
         _ => Err("expected KEY=VALUE".to_owned()),
     }
-}
-
-/// The current time in milliseconds since the Unix epoch.
-pub(crate) fn now_ms() -> i64 {
-    Timestamp::now().as_millisecond()
 }
 
 /// Formats an integer with thousands separators: `1,482`.
@@ -160,7 +138,7 @@ mod tests {
 
     #[test]
     fn positions_distinguish_offsets_shifts_and_times() {
-        let position = |text: &str| text.parse::<Position>();
+        let position = parse_position;
         assert_eq!(position("@earliest"), Ok(Position::Earliest));
         assert_eq!(position("latest"), Ok(Position::Latest));
         assert_eq!(position("42"), Ok(Position::Offset(42)));

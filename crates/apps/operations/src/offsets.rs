@@ -1,8 +1,10 @@
 //! The bounds of partitions, and positions within them.
 
+use std::collections::BTreeMap;
+
 use futures_util::future::join;
 use ottla_client::admin::{Metadata, OffsetSpec, Results};
-use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Result, Timestamp, TopicPartition};
+use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, Offset, Result, Timestamp, TopicPartition};
 pub use ottla_lag::LogBounds;
 
 /// A position in a partition, as a user names it.
@@ -62,8 +64,21 @@ impl Located {
     }
 }
 
+/// Looks up a position in each partition, for a plan. A plan must not silently skip a partition.
+///
+/// # Errors
+/// Returns the first partition whose lookup failed.
+pub async fn locate_all(
+    admin: &Admin,
+    partitions: &[TopicPartition],
+    position: Position,
+) -> Result<BTreeMap<TopicPartition, Located>, (TopicPartition, Error)> {
+    let located = locate(admin, partitions, position).await.into_iter();
+    located.map(|(partition, it)| Ok((partition.clone(), it.map_err(|error| (partition, error))?))).collect()
+}
+
 /// Looks up a position in each partition.
-pub async fn locate(
+pub(crate) async fn locate(
     admin: &Admin,
     partitions: &[TopicPartition],
     position: Position,

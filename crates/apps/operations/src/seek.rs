@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_client::{Offset, TopicPartition};
+use ottla_client::admin::Results;
+use ottla_client::{Admin, Offset, TopicPartition};
 use serde::Serialize;
 
 use crate::offsets::Located;
 
-/// The change of one committed offset. Execute it with [`ottla_client::Admin::alter_group_offsets`].
+/// The change of one committed offset. Execute it with [`commit`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Seek {
     /// The topic name.
@@ -43,6 +44,29 @@ impl Seek {
     pub fn undo(&self) -> Option<(TopicPartition, Offset)> {
         Some((self.change()?.0, Offset::new(self.committed_offset?)))
     }
+}
+
+/// Returns the partitions that a seek moves by default: those with a committed offset. It skips partitions that no
+/// longer exist, because committed offsets can outlive their topic.
+///
+/// # Errors
+/// Fails if no broker returns the metadata.
+pub async fn default_partitions(
+    admin: &Admin,
+    committed: &BTreeMap<TopicPartition, Offset>,
+) -> ottla_client::Result<Vec<TopicPartition>> {
+    let metadata = admin.metadata().await?;
+    Ok(committed.keys().filter(|it| metadata.partition(it).is_some()).cloned().collect())
+}
+
+/// Commits the changes of a plan. Also returns the [formatted](format_offsets) previous offsets of the partitions that
+/// were changed, so that the user can undo even a partial change.
+pub async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> (Results<TopicPartition, ()>, String) {
+    let results = admin.alter_group_offsets(group, Vec::from_iter(plan.iter().filter_map(Seek::change))).await;
+    let undo =
+        plan.iter().filter_map(Seek::undo).filter(|(partition, _)| matches!(results.get(partition), Some(Ok(()))));
+    let undo = format_offsets(undo);
+    (results, undo)
 }
 
 /// Formats offsets as the argument of `ottla group seek --offsets`: `orders-0=42,orders-1=17`.

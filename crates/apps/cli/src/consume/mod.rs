@@ -24,7 +24,7 @@ use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::terminal::Format;
 use crate::topic;
-use crate::units::{Position, parse_count};
+use crate::units::{Position, parse_count, parse_position};
 
 /// Shorter than the default `fetch.max.wait.ms`, because the command learns that a partition is empty only when a fetch
 /// returns.
@@ -56,13 +56,13 @@ pub(crate) struct ConsumeArgs {
     /// @earliest, @latest, an offset, the last records (-10), all but the first records (+10), or a time (-2h,
     /// 2026-11-30T12:00Z). With --group, only @earliest and @latest are allowed, and they apply to the partitions that
     /// have no committed offset.
-    #[arg(long, value_name = "POSITION", allow_hyphen_values = true)]
+    #[arg(long, value_name = "POSITION", allow_hyphen_values = true, value_parser = parse_position)]
     from: Option<Position>,
     /// Where to stop in each partition: @latest, an offset or a time. The record at that position is not printed.
     ///
     /// The command waits until every partition has reached the offset, or until the time has passed. Add --exit-at-end
     /// to also stop at the end of a shorter partition.
-    #[arg(long, value_name = "POSITION", allow_hyphen_values = true)]
+    #[arg(long, value_name = "POSITION", allow_hyphen_values = true, value_parser = parse_position)]
     to: Option<Position>,
     /// Stop at the current end of the partitions instead of waiting for new records.
     #[arg(short, long)]

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{ArgGroup, Args};
 use ottla_client::admin::GroupDescription;
-use ottla_client::{Admin, ErrorCode, Offset, TopicPartition};
+use ottla_client::{ErrorCode, Offset, TopicPartition};
 use ottla_operations::offsets::Located;
-use ottla_operations::seek::{Seek, format_offsets, plan_seek};
+use ottla_operations::seek::{Seek, commit, default_partitions, plan_seek};
 
 use super::{explain_error, require_empty};
 use crate::confirm::Confirm;
@@ -16,7 +16,7 @@ use crate::help::examples;
 use crate::outcome::all_succeeded;
 use crate::output::{Cell, Report, Table};
 use crate::topic;
-use crate::units::{Position, plural};
+use crate::units::{Position, parse_position, plural};
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("target").required(true), after_help = examples(&[
@@ -30,7 +30,7 @@ pub(super) struct SeekArgs {
     group: String,
     /// Where to continue: @earliest, @latest, an offset, a time such as -2h, or +N or -N records from the committed
     /// offset.
-    #[arg(long, group = "target", value_name = "POSITION", allow_hyphen_values = true)]
+    #[arg(long, group = "target", value_name = "POSITION", allow_hyphen_values = true, value_parser = parse_position)]
     to: Option<Position>,
     /// Set the offset of each of these partitions, as in orders-0=42,orders-1=17.
     #[arg(long, group = "target", value_name = "PARTITION=OFFSET,...")]
@@ -62,34 +62,33 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
         return Err(error);
     }
     let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
-    let plan = plan_seek(&targets(&args, &committed, &admin, cx).await?, &committed)
+    let plan = plan_seek(&targets(&args, &committed, cx).await?, &committed)
         .map_err(|error| Error::new(Exit::Conflict, error.to_string()).hint("use an offset or a time for --to"))?;
     cx.print(
         &preview(&plan)
             .with_warnings(active.map(|_| format!("group {id} is active; stop its consumers before you seek"))),
     )?;
-    let changes: Vec<_> = plan.iter().filter_map(Seek::change).collect();
-    if changes.is_empty() {
+    let count = plan.iter().filter_map(Seek::change).count();
+    if count == 0 {
         cx.note("The group is already there.");
         return Ok(());
     }
-    if !args.confirm.ask(cx, format!("Move {} of group {id}?", plural(changes.len(), "offset")))? {
+    if !args.confirm.ask(cx, format!("Move {} of group {id}?", plural(count, "offset")))? {
         return Ok(());
     }
-    let results = admin.alter_group_offsets(id, changes.clone()).await.into_iter();
-    all_succeeded("move", "offset", results.map(|(partition, result)| (partition, result.map_err(explain))))?;
-    cx.note(format!("Moved {}.", plural(changes.len(), "offset")));
-    let undo = format_offsets(plan.iter().filter_map(Seek::undo));
+    let (results, undo) = commit(&admin, id, &plan).await;
+    let results = results.into_iter().map(|(partition, result)| (partition, result.map_err(explain)));
+    let result =
+        all_succeeded("move", "offset", results).inspect(|()| cx.note(format!("Moved {}.", plural(count, "offset"))));
     if !undo.is_empty() {
         cx.note_undo(&format!("ottla group seek {} --offsets {undo}", crate::output::shell_word(id)));
     }
-    Ok(())
+    result
 }
 
 async fn targets(
     args: &SeekArgs,
     committed: &BTreeMap<TopicPartition, Offset>,
-    admin: &Admin,
     cx: &Context,
 ) -> Result<BTreeMap<TopicPartition, Located>> {
     let Some(position) = args.to else { return exact_targets(&args.offsets.iter().cloned().collect(), cx).await };
@@ -98,9 +97,7 @@ async fn targets(
         partitions.extend(topic::select(&topic::find(cx, name).await?, &args.partitions)?);
     }
     if args.topics.is_empty() {
-        // Skip partitions that no longer exist, because committed offsets can outlive their topic.
-        let metadata = admin.metadata().await?;
-        partitions.extend(committed.keys().filter(|it| metadata.partition(it).is_some()).cloned());
+        partitions = default_partitions(&cx.admin().await?, committed).await?;
     }
     if partitions.is_empty() {
         return Err(Error::usage(format!("group \"{}\" has no committed offsets", args.group))

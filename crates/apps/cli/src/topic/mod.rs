@@ -80,24 +80,13 @@ pub(crate) fn select(topic: &TopicDescription, indexes: &[i32]) -> Result<Vec<To
     Ok(topic.topic_partitions().filter(|it| indexes.is_empty() || indexes.contains(&it.partition.get())).collect())
 }
 
-/// Looks up a position in each partition. Fails if any lookup fails, because a plan must not silently skip a partition.
+/// Looks up a position in each partition. Fails if any lookup fails.
 pub(crate) async fn locate(
     cx: &Context,
     partitions: &[TopicPartition],
     position: Position,
 ) -> Result<BTreeMap<TopicPartition, Located>> {
-    let position = match position {
-        Position::Earliest => offsets::Position::Earliest,
-        Position::Latest => offsets::Position::Latest,
-        Position::Offset(offset) => offsets::Position::Offset(offset),
-        Position::Shift(count) => offsets::Position::Shift(count),
-        Position::Time(timestamp_ms) => offsets::Position::Time(timestamp_ms),
-    };
     let _progress = cx.progress("Reading offsets", None);
-    let located = offsets::locate(&cx.admin().await?, partitions, position).await.into_iter();
-    let located = located.map(|(partition, located)| match located {
-        Ok(located) => Ok((partition, located)),
-        Err(error) => Err(Error::from(error).context(format!("cannot read the offsets of {partition}"))),
-    });
-    located.collect()
+    let located = offsets::locate_all(&cx.admin().await?, partitions, position).await;
+    located.map_err(|(partition, error)| Error::from(error).context(format!("cannot read the offsets of {partition}")))
 }

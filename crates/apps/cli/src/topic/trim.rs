@@ -10,7 +10,7 @@ use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::outcome::all_succeeded;
 use crate::output::{Cell, Report, Table};
-use crate::units::{Position, plural};
+use crate::units::{Position, parse_position, plural};
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
@@ -23,7 +23,7 @@ pub(super) struct TrimArgs {
     topic: String,
     /// The first record to keep: an offset, a time such as -7d, -N for the last N records of each partition, or @latest
     /// to keep none.
-    #[arg(long, value_name = "POSITION", allow_hyphen_values = true)]
+    #[arg(long, value_name = "POSITION", allow_hyphen_values = true, value_parser = parse_position)]
     before: Position,
     /// Trim only these partitions.
     #[arg(short, long = "partition", value_name = "N,...", value_delimiter = ',')]

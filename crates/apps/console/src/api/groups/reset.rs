@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::{Admin, Offset, TopicPartition};
-use ottla_operations::offsets::{Located, Position, locate};
-use ottla_operations::seek::{Seek, format_offsets, plan_seek};
+use ottla_operations::offsets::{Located, Position, locate_all};
+use ottla_operations::seek::{Seek, commit, default_partitions, format_offsets, plan_seek};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -115,7 +115,11 @@ impl Change for ResetOffsets {
         let targets = Box::pin(self.targets(admin, &committed)).await?;
         let plan = plan_seek(&targets, &committed).map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
         if mode == Mode::Apply {
-            commit(admin, id, &plan).await?;
+            let (results, undo) = commit(admin, id, &plan).await;
+            if let Some(error) = results.into_values().find_map(|it| it.err()).map(ApiError::from) {
+                let hint = format!("other partitions were reset; their previous offsets are {undo}");
+                return Err(if undo.is_empty() { error } else { error.hint(hint) });
+            }
         }
         let undo = plan.iter().filter_map(Seek::undo).map(|(it, offset)| CommittedOffset {
             topic: it.topic,
@@ -144,21 +148,15 @@ impl ResetOffsets {
             (None, None, Some(_)) => return Err(ApiError::invalid("a partition needs a topic")),
             (None, Some(topic), Some(partition)) => vec![TopicPartition::new(topic.as_str(), partition)],
             (None, Some(topic), None) => admin.describe_topic(topic).await?.topic_partitions().collect(),
-            (None, None, None) => {
-                // Skip partitions that no longer exist, because committed offsets can outlive their topic.
-                let metadata = admin.metadata().await?;
-                committed.keys().filter(|it| metadata.partition(it).is_some()).cloned().collect()
-            }
+            (None, None, None) => default_partitions(admin, committed).await?,
         };
         if partitions.is_empty() {
             return Err(ApiError::invalid("there are no offsets to reset").hint("choose a topic"));
         }
-        let mut targets = BTreeMap::new();
-        for (partition, located) in locate(admin, &partitions, position).await {
-            let located =
-                located.map_err(|error| ApiError::from(error).hint(format!("check partition {partition}")))?;
-            let offset = exact.as_ref().and_then(|exact| exact.get(&partition));
-            targets.insert(partition, offset.map_or(located, |offset| located.at(*offset)));
+        let located = locate_all(admin, &partitions, position).await;
+        let mut targets = located.map_err(|(it, error)| ApiError::from(error).hint(format!("check partition {it}")))?;
+        for (partition, offset) in exact.into_iter().flatten() {
+            targets.entry(partition).and_modify(|located| *located = located.at(offset));
         }
         Ok(targets)
     }
@@ -184,20 +182,6 @@ impl From<Seek> for PartitionReset {
         let (committed_offset, new_offset) = (seek.committed_offset.map(Int64), Int64(seek.new_offset));
         Self { topic, partition, committed_offset, new_offset, replayed_records, skipped_records, is_clamped }
     }
-}
-
-/// Commits the planned offsets. If only some partitions fail, the error lists the previous offsets of the partitions
-/// that were reset.
-async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> Result<()> {
-    let changes: Vec<_> = plan.iter().filter_map(Seek::change).collect();
-    let results = admin.alter_group_offsets(group, changes).await;
-    let Some(error) = results.values().find_map(|it| it.clone().err()).map(ApiError::from) else { return Ok(()) };
-    let moved =
-        plan.iter().filter_map(Seek::undo).filter(|(partition, _)| matches!(results.get(partition), Some(Ok(()))));
-    Err(match format_offsets(moved).as_str() {
-        "" => error,
-        previous => error.hint(format!("other partitions were reset; their previous offsets are {previous}")),
-    })
 }
 
 fn by_partition(offsets: &[CommittedOffset]) -> BTreeMap<TopicPartition, Offset> {
