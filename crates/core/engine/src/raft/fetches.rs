@@ -1,6 +1,6 @@
 //! Serves Fetch and FetchSnapshot requests from other members.
 //!
-//! A fetch at the log end is parked. It completes when the leader has flushed new records, when the leader's high
+//! A fetch at the log end is parked. It completes when the leader has written new records, when the leader's high
 //! watermark exceeds the request's high watermark (KIP-1166), or when `max_wait_ms` expires.
 
 use alloc::vec::Vec;

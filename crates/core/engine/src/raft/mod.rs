@@ -330,6 +330,10 @@ impl Raft {
             DiskReport::Appended(_, report) => {
                 self.log.on_appended(report.map_err(storage_error)?.log_end_offset);
                 self.on_log_written(now, effects);
+                // The followers flush the records while this leader does (Raft thesis, section 10.2.1).
+                if self.is_leader() {
+                    self.complete_fetches(effects);
+                }
             }
             DiskReport::Flushed(_, report) => {
                 self.log.on_flushed(match report {

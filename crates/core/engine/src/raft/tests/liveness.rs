@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
-use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
+use ottla_protocol::log::{DiskJob, DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::messages::{RequestBody, ResponseBody, TopicRecord};
 use ottla_protocol::records::Records;
 
@@ -58,6 +58,27 @@ fn fetch_result(response: Option<ResponseBody>) -> FetchResult {
 fn grants_vote(member: &mut Member, request: RequestBody) -> bool {
     let Some(ResponseBody::Vote(response)) = member.request(request) else { panic!("no response") };
     messages::is_granted(&response)
+}
+
+#[test]
+fn parked_fetch_gets_new_records_before_the_leader_has_flushed_them() {
+    let mut member = leader(Disk::default());
+    let (epoch, end) = member.raft.log.end();
+    let position = FetchPosition {
+        replica: Some(key(2)),
+        epoch,
+        log_end: (epoch, end),
+        high_watermark: Some(end),
+        max_wait_ms: 500,
+    };
+    assert!(member.request(messages::build_fetch_request(CLUSTER, position)).is_none());
+    member.append(VersionedRecord::of(TopicRecord::default().into()));
+    for _ in 0..2 {
+        member.run_disk_job();
+        member.jobs.retain(|job| !matches!(job, DiskJob::Flush(..)));
+    }
+    assert!(matches!(fetch_result(member.take_responses().pop()), FetchResult::Records(it) if it != Records::EMPTY));
+    assert_eq!((member.raft.log.flushed_offset(), member.raft.high_watermark), (end, end));
 }
 
 #[test]

@@ -83,6 +83,13 @@ impl Member {
         self.calls.extend(self.raft.take_calls());
     }
 
+    /// Appends a record as the leader.
+    pub(super) fn append(&mut self, record: VersionedRecord) {
+        let mut effects = Effects::new();
+        self.raft.append(Vec::from([record]), self.now().wall, &mut effects).unwrap();
+        self.execute_effects(effects);
+    }
+
     /// Runs the oldest disk job. Returns `None` if there is none.
     pub(super) fn run_disk_job(&mut self) -> Option<()> {
         let job = self.jobs.pop_front()?;
