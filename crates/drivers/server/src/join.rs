@@ -112,7 +112,7 @@ pub fn new_cluster_id() -> String {
 /// A directory's `meta.properties` is invalid.
 pub fn log_dir_owner(config: &NodeConfig) -> Result<Option<LogDirOwner>, StartError> {
     let log_dirs: Vec<PathBuf> = config.log_dirs.iter().chain([&config.metadata_log_dir]).map(PathBuf::from).collect();
-    ottla_storage::log_dir_owner(&RealDisk, &log_dirs)
+    ottla_storage::log_dir_owner(&RealDisk::default(), &log_dirs)
 }
 
 /// Tries both connectors if necessary, because `node` may be a broker listener or a controller listener.

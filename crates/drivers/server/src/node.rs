@@ -439,7 +439,7 @@ fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<
         journal: JournalConfig::default(),
         reserve_bytes: RESERVE_BYTES,
     };
-    let disk: Arc<dyn Disk> = Arc::new(RetryingDisk(Arc::clone(descriptors)));
+    let disk: Arc<dyn Disk> = Arc::new(RetryingDisk::new(Arc::clone(descriptors)));
     if let Some(metadata) = inspect_takeover(disk.as_ref(), &setup)? {
         check_takeover(config, &metadata).map_err(StartError)?;
     }

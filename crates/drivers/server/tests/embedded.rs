@@ -9,7 +9,9 @@ use ottla_server::{Cluster, NodeError};
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
 
-const PROPERTIES: [(&str, &str); 3] = [
+const PROPERTIES: [(&str, &str); 4] = [
+    // The journal starts the disk's background threads.
+    ("log.flush.interval.messages", "1"),
     ("group.initial.rebalance.delay.ms", "0"),
     ("offsets.topic.num.partitions", "1"),
     ("broker.session.timeout.ms", "4000"),

@@ -80,8 +80,10 @@ pub(super) fn repair(source: &Source, selected: &[i64], confirm: Confirm, cx: &C
     }
     for of_segment in ranges.chunk_by(|a, b| a.segment.path == b.segment.path) {
         let is_selected = |damage: &Damage| of_segment.iter().any(|it| it.position == damage.bytes.start);
-        let kept =
-            of_segment[0].segment.give_up_damage(&RealDisk, is_selected).map_err(|error| storage_error(&error))?;
+        let kept = of_segment[0]
+            .segment
+            .give_up_damage(&RealDisk::default(), is_selected)
+            .map_err(|error| storage_error(&error))?;
         kept.iter().for_each(|path| cx.note(format!("Kept the removed bytes in {}.", path.display())));
     }
     cx.note("Start the node. It rebuilds the indexes, and consumers skip the offsets that were given up.");
@@ -103,7 +105,7 @@ fn list<'a>(logs: &'a StoppedLogs, cx: &Context) -> Result<Vec<DamagedRange<'a>>
     let (mut ranges, mut batches) = (Vec::new(), 0_usize);
     let progress = cx.progress("Verifying segments", Some(logs.segments.len() as u64));
     for (done, segment) in (1..).zip(&logs.segments) {
-        for found in segment.scan(&RealDisk).map_err(|error| storage_error(&error))? {
+        for found in segment.scan(&RealDisk::default()).map_err(|error| storage_error(&error))? {
             match found {
                 Found::Batch(_) => batches += 1,
                 Found::Damage(damage) => ranges.push(DamagedRange::new(segment, damage)),

@@ -32,10 +32,11 @@ pub(super) struct DumpArgs {
 pub(super) fn run(args: &DumpArgs, cx: &Context) -> Result<()> {
     let logs = args.source.open(false)?;
     logs.warnings.iter().for_each(|warning| cx.warn(warning));
+    let disk = RealDisk::default();
     for segment in &logs.segments {
         print(cx, "segment", &[("path", segment.path.to_string_lossy().into())])?;
-        let mut read = segment.reader(&RealDisk);
-        for found in segment.scan(&RealDisk).map_err(|error| storage_error(&error))? {
+        let mut read = segment.reader(&disk);
+        for found in segment.scan(&disk).map_err(|error| storage_error(&error))? {
             match found {
                 Found::Batch(batch) if batch.header.next_offset().get() > args.from => {
                     print_batch(&batch, cx)?;

@@ -70,7 +70,7 @@ pub(crate) fn run(args: LogArgs, cx: &Context) -> Result<()> {
 impl Source {
     fn open(&self, is_writable: bool) -> Result<StoppedLogs> {
         let options = OpenOptions { is_writable, is_compacted: self.compacted };
-        let opened = self.path.canonicalize().and_then(|path| StoppedLogs::open(&RealDisk, &path, options));
+        let opened = self.path.canonicalize().and_then(|path| StoppedLogs::open(&RealDisk::default(), &path, options));
         let mut logs = opened.map_err(|error| {
             if error.kind() != io::ErrorKind::WouldBlock {
                 return Error::file("open", &self.path, &error);

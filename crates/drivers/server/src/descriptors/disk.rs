@@ -25,9 +25,16 @@ const ATTEMPTS_PER_WARNING: u64 = 6000;
 
 /// [`RealDisk`], retrying every operation that fails for lack of a descriptor.
 #[derive(Debug)]
-pub(crate) struct RetryingDisk(pub(crate) Arc<Descriptors>);
+pub(crate) struct RetryingDisk {
+    disk: RealDisk,
+    descriptors: Arc<Descriptors>,
+}
 
 impl RetryingDisk {
+    pub(crate) fn new(descriptors: Arc<Descriptors>) -> Self {
+        Self { disk: RealDisk::default(), descriptors }
+    }
+
     fn retry<T>(&self, path: &Path, mut operation: impl FnMut() -> io::Result<T>) -> io::Result<T> {
         let mut attempt = 0_u64;
         loop {
@@ -35,9 +42,9 @@ impl RetryingDisk {
                 Err(error) if matches!(Errno::from_io_error(&error), Some(Errno::MFILE | Errno::NFILE)) => error,
                 result => return result,
             };
-            self.0.open_files.evict_all();
+            self.descriptors.open_files.evict_all();
             if attempt == 0 {
-                self.0.waits.fetch_add(1, Ordering::Relaxed);
+                self.descriptors.waits.fetch_add(1, Ordering::Relaxed);
             } else {
                 std::thread::sleep(BACKOFF);
             }
@@ -55,55 +62,59 @@ impl RetryingDisk {
 
 impl Disk for RetryingDisk {
     fn create_dir_all(&self, path: &Path) -> io::Result<()> {
-        RealDisk.create_dir_all(path)
+        self.disk.create_dir_all(path)
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<Entry>> {
-        self.retry(path, || RealDisk.list(path))
+        self.retry(path, || self.disk.list(path))
     }
 
     fn open(&self, path: &Path, mode: FileMode) -> io::Result<Arc<dyn DiskFile>> {
-        self.retry(path, || RealDisk.open(path, mode))
+        self.retry(path, || self.disk.open(path, mode))
     }
 
     fn file_len(&self, path: &Path) -> io::Result<u64> {
-        RealDisk.file_len(path)
+        self.disk.file_len(path)
     }
 
     fn modified(&self, path: &Path) -> io::Result<Timestamp> {
-        RealDisk.modified(path)
+        self.disk.modified(path)
     }
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
-        RealDisk.rename(from, to)
+        self.disk.rename(from, to)
     }
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
-        RealDisk.remove_file(path)
+        self.disk.remove_file(path)
     }
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
-        self.retry(path, || RealDisk.remove_dir_all(path))
+        self.retry(path, || self.disk.remove_dir_all(path))
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.retry(path, || RealDisk.sync_dir(path))
+        self.retry(path, || self.disk.sync_dir(path))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn DiskLock>> {
-        self.retry(path, || RealDisk.lock(path))
+        self.retry(path, || self.disk.lock(path))
     }
 
     fn space(&self, path: &Path) -> io::Result<DiskSpace> {
-        RealDisk.space(path)
+        self.disk.space(path)
     }
 
     fn spawn(&self, job: Job) {
-        RealDisk.spawn(job);
+        self.disk.spawn(job);
+    }
+
+    fn join(&self) {
+        self.disk.join();
     }
 
     fn run_parallel(&self, count: usize, job: &(dyn Fn(usize) + Sync)) {
-        RealDisk.run_parallel(count, job);
+        self.disk.run_parallel(count, job);
     }
 }
 
@@ -113,7 +124,7 @@ mod tests {
 
     #[test]
     fn only_descriptor_exhaustion_is_retried() {
-        let disk = RetryingDisk(Descriptors::new(256));
+        let disk = RetryingDisk::new(Descriptors::new(256));
         let mut errors = [Errno::MFILE, Errno::NFILE, Errno::IO, Errno::MFILE].into_iter();
         let result = disk.retry(Path::new("/"), || errors.next().map_or(Ok(()), |errno| Err(errno.into())));
         assert_eq!(Errno::from_io_error(&result.unwrap_err()), Some(Errno::IO));

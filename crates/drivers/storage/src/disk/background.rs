@@ -2,17 +2,16 @@
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "implements the real disk")]
 
+use std::iter;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, OnceLock};
-use std::thread;
+use std::sync::mpsc::{SendError, Sender, channel};
+use std::thread::{self, JoinHandle};
 
 use parking_lot::Mutex;
 
 use super::{Job, platform};
 
-/// Number of background workers. With two, one can keep the disk busy while the other is blocked.
-const WORKERS: usize = 2;
 /// Maximum number of threads in [`run_all`]. Journaling file systems commit concurrent fsyncs together, so a hundred
 /// fsyncs take little longer than one.
 const MAX_PARALLEL: usize = 64;
@@ -20,15 +19,67 @@ const MAX_PARALLEL: usize = 64;
 /// a controller on the same machine for long enough to cause an election.
 const LOW_PRIORITY_JOBS: usize = 1000;
 
-/// Queues a job for the background workers, which start on first use. Runs the job inline if no thread can be spawned.
-pub(super) fn run(job: Job) {
-    static JOBS: OnceLock<Option<Sender<Job>>> = OnceLock::new();
-    let unsent = match JOBS.get_or_init(start_workers) {
-        Some(jobs) => jobs.send(job).err().map(|unsent| unsent.0),
-        None => Some(job),
-    };
-    if let Some(job) = unsent {
-        job();
+/// Threads that run jobs in FIFO order. They start on first use.
+#[derive(Debug)]
+pub(super) struct Workers {
+    name: &'static str,
+    count: usize,
+    running: Mutex<Option<Running>>,
+    queued: Arc<AtomicUsize>,
+}
+
+#[derive(Debug)]
+struct Running {
+    jobs: Sender<Job>,
+    threads: Vec<JoinHandle<()>>,
+}
+
+impl Workers {
+    pub(super) fn new(name: &'static str, count: usize) -> Self {
+        Self { name, count, running: Mutex::new(None), queued: Arc::default() }
+    }
+
+    /// Queues a job. Runs it inline if no thread can be spawned.
+    pub(super) fn run(&self, job: Job) {
+        self.queued.fetch_add(1, Ordering::Relaxed);
+        let sent = self.running.lock().get_or_insert_with(|| self.start()).jobs.send(job);
+        if let Err(SendError(job)) = sent {
+            self.queued.fetch_sub(1, Ordering::Relaxed);
+            job();
+        }
+    }
+
+    /// Returns the number of jobs that are waiting for a thread.
+    pub(super) fn queued(&self) -> usize {
+        self.queued.load(Ordering::Relaxed)
+    }
+
+    /// Waits for all jobs, including those that they queue, and ends the threads. A job must not call this.
+    pub(super) fn join(&self) {
+        loop {
+            let Some(Running { jobs, threads }) = self.running.lock().take() else { return };
+            drop(jobs);
+            for thread in threads {
+                // The thread has already printed its panic, if any.
+                let _ = thread.join();
+            }
+        }
+    }
+
+    fn start(&self) -> Running {
+        let (jobs, receiver) = channel::<Job>();
+        let receiver = Arc::new(Mutex::new(receiver));
+        let spawn = |_| {
+            let (receiver, queued) = (Arc::clone(&receiver), Arc::clone(&self.queued));
+            let work = move || {
+                for job in iter::from_fn(|| receiver.lock().recv().ok()) {
+                    queued.fetch_sub(1, Ordering::Relaxed);
+                    job();
+                }
+            };
+            thread::Builder::new().name(self.name.to_owned()).spawn(work).ok()
+        };
+        Running { jobs, threads: (0..self.count).filter_map(spawn).collect() }
     }
 }
 
@@ -56,31 +107,27 @@ pub(super) fn run_all(count: usize, job: &(dyn Fn(usize) + Sync)) {
     });
 }
 
-fn start_workers() -> Option<Sender<Job>> {
-    let (sender, receiver) = channel();
-    let jobs: Arc<Mutex<Receiver<Job>>> = Arc::new(Mutex::new(receiver));
-    let mut workers = 0;
-    for _ in 0..WORKERS {
-        let jobs = Arc::clone(&jobs);
-        let spawned = thread::Builder::new().name("disk".to_owned()).spawn(move || {
-            loop {
-                let next = jobs.lock().recv();
-                match next {
-                    Ok(job) => job(),
-                    Err(_) => return,
-                }
-            }
-        });
-        workers += usize::from(spawned.is_ok());
-    }
-    (workers > 0).then_some(sender)
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Barrier;
 
     use super::*;
+
+    #[test]
+    fn join_waits_for_the_jobs_that_other_jobs_queue() {
+        fn chain(workers: &Arc<Workers>, left: &Arc<AtomicUsize>) {
+            let (again, left) = (Arc::clone(workers), Arc::clone(left));
+            workers.run(Box::new(move || {
+                if left.fetch_sub(1, Ordering::SeqCst) > 1 {
+                    chain(&again, &left);
+                }
+            }));
+        }
+        let (workers, left) = (Arc::new(Workers::new("test", 2)), Arc::new(AtomicUsize::new(100)));
+        chain(&workers, &left);
+        workers.join();
+        assert_eq!((left.load(Ordering::SeqCst), workers.queued(), Arc::strong_count(&workers)), (0, 0, 1));
+    }
 
     #[test]
     fn run_all_runs_each_index_once_and_in_parallel() {

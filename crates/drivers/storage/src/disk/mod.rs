@@ -123,6 +123,9 @@ pub trait Disk: fmt::Debug + Send + Sync {
         job();
     }
 
+    /// Waits for the background jobs, and ends their threads.
+    fn join(&self) {}
+
     /// Runs `job` for each index in `0..count` and waits until all have finished.
     ///
     /// Intended for I/O-bound jobs, many of which run concurrently. A disk without threads runs them sequentially.

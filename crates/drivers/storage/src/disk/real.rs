@@ -13,20 +13,33 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use ottla_protocol::ids::Timestamp;
 
-use super::{Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, Job, background, platform, uncached, writeback};
+use super::background::{self, Workers};
+use super::{Disk, DiskFile, DiskLock, DiskSpace, Entry, FileMode, Job, platform, uncached, writeback};
 
 /// Maximum number of buffers per system call (`IOV_MAX` on Linux and the BSDs).
 const MAX_IO_SLICES: usize = 1024;
+/// The number of threads for background jobs. With two, one can keep the disk busy while the other is blocked.
+const WORKERS: usize = 2;
 
-/// The local file system.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct RealDisk;
+/// The local file system, with background threads that start on first use.
+#[derive(Debug)]
+pub struct RealDisk {
+    workers: Workers,
+    writeback: Arc<Workers>,
+}
+
+impl Default for RealDisk {
+    fn default() -> Self {
+        Self { workers: Workers::new("ottla-disk", WORKERS), writeback: Arc::new(Workers::new("ottla-writeback", 1)) }
+    }
+}
 
 #[derive(Debug)]
 struct RealFile {
     file: Arc<File>,
     /// Whether the file uses direct I/O.
     is_direct: bool,
+    writeback: Arc<Workers>,
 }
 
 #[derive(Debug)]
@@ -68,7 +81,7 @@ impl Disk for RealDisk {
         };
         let file = options.open(path)?;
         let is_direct = mode == FileMode::Uncached && platform::bypass_cache(&file);
-        Ok(Arc::new(RealFile { file: Arc::new(file), is_direct }))
+        Ok(Arc::new(RealFile { file: Arc::new(file), is_direct, writeback: Arc::clone(&self.writeback) }))
     }
 
     fn file_len(&self, path: &Path) -> io::Result<u64> {
@@ -110,7 +123,12 @@ impl Disk for RealDisk {
     }
 
     fn spawn(&self, job: Job) {
-        background::run(job);
+        self.workers.run(job);
+    }
+
+    fn join(&self) {
+        self.workers.join();
+        self.writeback.join();
     }
 
     fn run_parallel(&self, count: usize, job: &(dyn Fn(usize) + Sync)) {
@@ -150,7 +168,7 @@ impl DiskFile for RealFile {
             if written as u64 != total {
                 self.write_rest(position, bufs, written)?;
             }
-            writeback::on_write(&self.file, position..position + total);
+            writeback::on_write(&self.writeback, &self.file, position..position + total);
             return Ok(());
         }
         for chunk in bufs.chunks(MAX_IO_SLICES) {
@@ -222,7 +240,7 @@ mod tests {
         fs::create_dir_all(root.join("a")).unwrap();
         std::os::unix::fs::symlink("a", root.join("b")).unwrap();
         std::os::unix::fs::symlink("missing", root.join("c")).unwrap();
-        let listed: Vec<bool> = RealDisk.list(&root).unwrap().iter().map(|entry| entry.is_dir).collect();
+        let listed: Vec<bool> = RealDisk::default().list(&root).unwrap().iter().map(|entry| entry.is_dir).collect();
         fs::remove_dir_all(&root).unwrap();
         assert_eq!(listed, [true, true, false]);
     }

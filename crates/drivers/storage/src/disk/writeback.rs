@@ -7,10 +7,9 @@
 
 use std::fs::File;
 use std::ops::Range;
-use std::sync::mpsc::{SyncSender, sync_channel};
-use std::sync::{Arc, OnceLock, Weak};
-use std::thread;
+use std::sync::Arc;
 
+use super::background::Workers;
 use super::platform;
 
 /// Writeback is started in aligned chunks of this size.
@@ -19,37 +18,25 @@ const CHUNK_BYTES: u64 = 8 << 20;
 /// writing back.
 const MAX_QUEUED: usize = 64;
 
-/// A byte range to write back. The file reference is weak so that a queued chunk does not keep its file open.
-type Chunk = (Weak<File>, Range<u64>);
-
 /// Queues writeback of the chunks that this write completed. Those chunks never include the page that the next append
 /// writes to.
-pub(super) fn on_write(file: &Arc<File>, written: Range<u64>) {
-    static QUEUE: OnceLock<Option<SyncSender<Chunk>>> = OnceLock::new();
+pub(super) fn on_write(worker: &Workers, file: &Arc<File>, written: Range<u64>) {
     let complete = completed_chunks(written);
-    if complete.is_empty() {
+    // If the queue is full, skip the chunk. The kernel eventually writes it back anyway.
+    if complete.is_empty() || worker.queued() >= MAX_QUEUED {
         return;
     }
-    if let Some(queue) = QUEUE.get_or_init(spawn_worker) {
-        // If the queue is full, skip the chunk. The kernel eventually writes it back anyway.
-        let _ = queue.try_send((Arc::downgrade(file), complete));
-    }
+    // A queued chunk must not keep its file open.
+    let file = Arc::downgrade(file);
+    worker.run(Box::new(move || {
+        if let Some(file) = file.upgrade() {
+            platform::start_writeback(&file, &complete);
+        }
+    }));
 }
 
 const fn completed_chunks(written: Range<u64>) -> Range<u64> {
     written.start / CHUNK_BYTES * CHUNK_BYTES..written.end / CHUNK_BYTES * CHUNK_BYTES
-}
-
-fn spawn_worker() -> Option<SyncSender<Chunk>> {
-    let (sender, receiver) = sync_channel::<Chunk>(MAX_QUEUED);
-    let work = move || {
-        for (file, range) in receiver {
-            if let Some(file) = file.upgrade() {
-                platform::start_writeback(&file, &range);
-            }
-        }
-    };
-    thread::Builder::new().name("write-out".to_owned()).spawn(work).is_ok().then_some(sender)
 }
 
 #[cfg(test)]

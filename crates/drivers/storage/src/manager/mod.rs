@@ -112,6 +112,13 @@ pub struct LogManager {
     pass: Mutex<scrubbing::Pass>,
 }
 
+impl Drop for LogManager {
+    /// Keeps the log directories locked until no background job can write to them.
+    fn drop(&mut self) {
+        self.disk.join();
+    }
+}
+
 impl LogManager {
     /// Locks and loads the log directories: reads or writes `meta.properties`, reads the checkpoints, and removes the
     /// clean shutdown marker. A directory that cannot be loaded is marked offline. Logs are opened individually later.

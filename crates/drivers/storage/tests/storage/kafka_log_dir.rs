@@ -32,10 +32,10 @@ pub(crate) fn kafka_log_dir(without: &[&str]) -> Harness {
     let disk = MemDisk::new(1);
     for (from, to) in [(testdata(), "/data/d0"), (testdata().join("log-0"), "/data/d0/log-0")] {
         disk.create_dir_all(Path::new(to)).unwrap();
-        for entry in RealDisk.list(&from).unwrap() {
+        for entry in RealDisk::default().list(&from).unwrap() {
             if !entry.is_dir && !without.iter().any(|end| entry.name.ends_with(end)) {
                 let copy = disk.open(&Path::new(to).join(&entry.name), FileMode::CreateEmpty).unwrap();
-                copy.write_at(0, &[IoSlice::new(&content(&RealDisk, &from.join(&entry.name)))]).unwrap();
+                copy.write_at(0, &[IoSlice::new(&content(&RealDisk::default(), &from.join(&entry.name)))]).unwrap();
             }
         }
     }
@@ -116,11 +116,11 @@ fn recovered_indexes_and_snapshot_match_kafka() {
     let (node, state) = open(&harness);
     check(&node, &state);
     node.stop(1).unwrap();
-    for entry in RealDisk.list(&testdata().join("log-0")).unwrap() {
+    for entry in RealDisk::default().list(&testdata().join("log-0")).unwrap() {
         // Only the latest snapshot is compared, because it contains the complete producer state.
         let is_old = entry.name.ends_with(".snapshot") && !entry.name.starts_with("00000000000000000042");
         if derived.iter().any(|end| entry.name.ends_with(end)) && !is_old {
-            let reference = content(&RealDisk, &testdata().join("log-0").join(&entry.name));
+            let reference = content(&RealDisk::default(), &testdata().join("log-0").join(&entry.name));
             let ours = content(harness.disk.as_ref(), &Path::new("/data/d0/log-0").join(&entry.name));
             assert_eq!(ours, reference, "{}", entry.name);
         }
@@ -147,13 +147,13 @@ fn rewritten_log_matches_kafka_byte_for_byte() {
     }
     node.update_high_watermark(log(), at(42));
     node.stop(13).unwrap();
-    let reference = RealDisk.list(&testdata().join("log-0")).unwrap();
+    let reference = RealDisk::default().list(&testdata().join("log-0")).unwrap();
     assert_eq!(fresh.disk.list(Path::new("/data/d0/log-0")).unwrap(), reference);
     for entry in reference {
-        let reference = content(&RealDisk, &testdata().join("log-0").join(&entry.name));
+        let reference = content(&RealDisk::default(), &testdata().join("log-0").join(&entry.name));
         let ours = content(fresh.disk.as_ref(), &Path::new("/data/d0/log-0").join(&entry.name));
         assert!(ours == reference, "{}", entry.name);
     }
     let marker_file = content(fresh.disk.as_ref(), Path::new("/data/d0/.kafka_cleanshutdown"));
-    assert_eq!(marker_file, content(&RealDisk, &testdata().join(".kafka_cleanshutdown")));
+    assert_eq!(marker_file, content(&RealDisk::default(), &testdata().join(".kafka_cleanshutdown")));
 }

@@ -16,7 +16,7 @@ fn kafka_log_dir() -> MemDisk {
     for dir in ["", "log-0"] {
         let target = Path::new("/data").join(dir);
         disk.create_dir_all(&target).unwrap();
-        let real = ottla_storage::RealDisk;
+        let real = ottla_storage::RealDisk::default();
         for entry in real.list(&source.join(dir)).unwrap().iter().filter(|entry| !entry.is_dir) {
             let file = real.open(&source.join(dir).join(&entry.name), FileMode::Read).unwrap();
             let mut bytes = vec![0; usize::try_from(file.len().unwrap()).unwrap()];

@@ -49,7 +49,7 @@ impl Harness {
     }
 
     pub(crate) fn real_at(root: PathBuf) -> Self {
-        Self { disk: Arc::new(RealDisk), root, memory: None, journal: JournalConfig::NONE }
+        Self { disk: Arc::new(RealDisk::default()), root, memory: None, journal: JournalConfig::NONE }
     }
 
     pub(crate) fn memory() -> Self {
