@@ -158,6 +158,15 @@ impl Simulation {
         }
     }
 
+    /// Returns the offset below which all other replicas have deleted a log, if this machine's replica is damaged below
+    /// it. Such damage cannot be repaired, and affects only records that retention was entitled to delete.
+    pub(super) fn deleted_around_damage(&self, at: usize, log: LogId) -> Option<Offset> {
+        let others = self.machines.iter().enumerate().filter(|(other, _)| *other != at);
+        let start = others.map(|(_, machine)| machine.start_of(log)).min()??;
+        let is_below = |it: &Injection| it.machine == at && it.log == log && it.header.base_offset < start;
+        self.damage.injections.iter().any(|it| !it.is_repaired && is_below(it)).then_some(start)
+    }
+
     /// A35: returns a damaged batch that is not back on its replica, or that the replica still reports.
     pub(super) fn find_unrepaired(&self) -> Option<Anomaly> {
         self.damage.injections.iter().find_map(|&Injection { machine, log, header, .. }| {

@@ -102,7 +102,8 @@ impl Simulation {
         // first offset in the files. A compacted log is the exception, because compaction removes leading records
         // without advancing the log start offset.
         let first = if is_compacted { 0 } else { machine.first_offset(topic.id, tp.partition) };
-        let start = start.max().unwrap_or(0).max(first);
+        let log = LogId { topic_id: topic.id, partition: PartitionId::new(tp.partition) };
+        let start = start.chain(self.deleted_around_damage(leader, log).map(Offset::get)).fold(first, i64::max);
         records.retain(|record| record.offset >= start);
         let setting = |key: &str| config.and_then(|topic| topic.setting(key));
         FinalLog {
