@@ -47,7 +47,17 @@ enum Command {
     Sim(sim::SimArgs),
 }
 
+/// The only command that a node needs. Building the parsers of the others would add to its startup time and memory.
+#[derive(Debug, Parser)]
+enum NodeCommand {
+    Start(start_args::StartArgs),
+}
+
 fn main() -> ExitCode {
+    // Help and errors come from the complete parser.
+    if let Ok(NodeCommand::Start(args)) = NodeCommand::try_parse() {
+        return start::run(&args);
+    }
     match Cli::parse().command {
         Command::Start(args) => start::run(&args),
         Command::Client(command) => {
