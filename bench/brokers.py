@@ -228,7 +228,7 @@ class Sink(Broker):
     mode = "discard"
 
     def command(self):
-        return [TARGET_DIR / "release" / "sink", self.mode, self.data, "--port", str(self.port), "--partitions", "6"]
+        return [TARGET_DIR / "release" / "sink", self.mode, self.data, "--port", str(self.port), "--partitions", "16"]
 
     def create_topic(self, topic, partitions=6, **configs):
         """Does nothing, because a sink accepts any topic."""

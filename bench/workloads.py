@@ -337,7 +337,12 @@ ALL = {
 }
 # The modes of `src/bin/sink.rs` that can run a cell, keyed by the first three characters of the cell's name. All modes
 # accept writes, but only `append` serves fetches.
-SINKS_BY_CELL = {"w1-": ("discard", "append", "overwrite", "direct"), "w6-": ("append",), "w7": ("append",)}
+SINKS_BY_CELL = {
+    "w1-": ("discard", "append", "overwrite", "direct"),
+    "w5-": ("discard", "append"),
+    "w6-": ("append",),
+    "w7": ("append",),
+}
 NO_WAIT_CELLS = ("w15",)
 
 

@@ -9,7 +9,7 @@
 
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
-use std::io::{self, Read, Write};
+use std::io::{self, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::PathBuf;
@@ -43,7 +43,8 @@ struct Sink {
     partitions: i32,
     port: u16,
     logs: Mutex<HashMap<(String, i32), Arc<Mutex<Partition>>>>,
-    appended: (Mutex<u64>, Condvar),
+    /// Whether a fetch is waiting for an append.
+    appended: (Mutex<bool>, Condvar),
 }
 
 fn main() -> io::Result<()> {
@@ -75,7 +76,7 @@ fn main() -> io::Result<()> {
         partitions,
         port,
         logs: Mutex::default(),
-        appended: (Mutex::new(0), Condvar::new()),
+        appended: (Mutex::new(false), Condvar::new()),
     });
     for stream in listener.incoming() {
         let (sink, stream) = (sink.clone(), stream?);
@@ -89,10 +90,11 @@ fn main() -> io::Result<()> {
 
 fn serve(sink: &Sink, mut stream: TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    let mut frame = Vec::new();
+    // The buffer lets one system call read a small request and its length.
+    let (mut reader, mut frame) = (BufReader::new(stream.try_clone()?), Vec::new());
     loop {
         let mut length = [0u8; 4];
-        stream.read_exact(&mut length)?;
+        reader.read_exact(&mut length)?;
         let length = usize::try_from(i32::from_be_bytes(length)).map_err(io::Error::other)?;
         if length > 128 << 20 {
             return Err(io::Error::other("frame too large"));
@@ -100,7 +102,7 @@ fn serve(sink: &Sink, mut stream: TcpStream) -> io::Result<()> {
         if frame.len() < length {
             frame.resize(length, 0);
         }
-        stream.read_exact(&mut frame[..length])?;
+        reader.read_exact(&mut frame[..length])?;
         let mut request = Cursor { bytes: &frame[..length], at: 0 };
         let (key, version, correlation) = (request.i16()?, request.i16()?, request.i32()?);
         let mut response = Response::new(correlation);
@@ -219,8 +221,9 @@ fn store(sink: &Sink, topic: &str, partition: i32, records: &[u8]) -> io::Result
     if sink.mode == Mode::Append {
         log.batches.push((base, position));
         drop(log);
-        *sink.appended.0.lock().map_err(|_| io::Error::other("poisoned"))? += 1;
-        sink.appended.1.notify_all();
+        if std::mem::take(&mut *sink.appended.0.lock().map_err(|_| io::Error::other("poisoned"))?) {
+            sink.appended.1.notify_all();
+        }
     }
     Ok(base)
 }
@@ -320,8 +323,9 @@ fn fetch(
     }
     let mut ranges = collect(sink, &requested, &mut budget)?;
     if ranges.iter().all(|r| r.2 == 0) && max_wait > 0 {
-        let appended = sink.appended.0.lock().map_err(|_| io::Error::other("poisoned"))?;
-        drop(sink.appended.1.wait_timeout(appended, Duration::from_millis(max_wait.unsigned_abs().into())));
+        let mut is_waiting = sink.appended.0.lock().map_err(|_| io::Error::other("poisoned"))?;
+        *is_waiting = true;
+        drop(sink.appended.1.wait_timeout(is_waiting, Duration::from_millis(max_wait.unsigned_abs().into())));
         ranges = collect(sink, &requested, &mut budget)?;
     }
     let mut heads = Vec::new();
