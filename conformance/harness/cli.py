@@ -9,8 +9,8 @@ import sys
 import time
 
 from . import brokers, expected, install, replicated, stages
+from .access import suite as security
 from .paths import WORK_DIR, HarnessError
-from .security import suite as security
 
 DESCRIPTION = """Runs real clients, Kafka's tools and raw requests, and compares the results with Apache Kafka 4.4.
 

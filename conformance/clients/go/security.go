@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Login describes how a client connects. The zero value means plaintext. See harness/secure/logins.py.
+// Login describes how a client connects. The zero value means plaintext. See harness/security/logins.py.
 type Login struct {
 	// The paths of PEM files.
 	CA, Cert, Key string

@@ -38,7 +38,7 @@ CompressionCodecs[CompressionTypes.ZSTD] = () => ({
   decompress: async (data) => Buffer.from((await zstd).decompress(data)),
 });
 
-// See harness/secure/logins.py.
+// See harness/security/logins.py.
 const security = JSON.parse(process.env.CLIENT_SECURITY ?? '{}');
 const readFile = (path) => path && fs.readFileSync(path);
 const ssl = security.ca && { ca: readFile(security.ca), cert: readFile(security.cert), key: readFile(security.key) };

@@ -5,7 +5,7 @@ import json
 import os
 import sys
 
-# The client's security properties. See harness/secure/logins.py.
+# The client's security properties. See harness/security/logins.py.
 SECURITY = json.loads(os.environ.get("CLIENT_SECURITY", "{}"))
 
 

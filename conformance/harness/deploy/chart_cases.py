@@ -4,7 +4,7 @@ import json
 import time
 
 from ..paths import HarnessError, run
-from ..secure.certificates import Authority
+from ..security.certificates import Authority
 from .containers import DEPLOY_DIR, IMAGE, expect
 from .kubernetes import CORE, NAMESPACE, ControlPlane, Kubelet
 from .load import Client

@@ -6,7 +6,7 @@ import shlex
 
 from ..brokers import new_cluster_id
 from ..paths import ROOT, run, wait_until
-from ..secure.relay import Relay
+from ..security.relay import Relay
 from .containers import DEPLOY_DIR, TIMEOUT, Container, expect
 from .load import Client
 

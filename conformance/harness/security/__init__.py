@@ -1,1 +1,1 @@
-"""The `security/*` cases: authorization, SASL and their admin APIs, on a broker that requires a login."""
+"""Tests of secured brokers and clusters with real clients (`conformance/security`)."""

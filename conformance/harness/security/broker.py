@@ -1,77 +1,75 @@
-"""The secured broker. Ottla and Apache Kafka get the same properties."""
+"""The single broker of the client cases, with a listener for each way to connect."""
 
-from .. import install
-from ..paths import free_port
-from ..replicated import ReplicatedBroker
+from ..cluster.network import Network
+from . import certificates, oidc
+from .logins import LOGIN_MODULES, SECURITY_PACKAGE
+from .nodes import PROTOCOLS, Layout, SecureCluster, prefixed
+from .relay import Relay
 
-ADMIN = "admin"
-PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
-SCRAM_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule"
-SHORT_SESSION_MS = 1000
+SESSION_SECONDS = 2  # on the listener SHORT_SESSIONS
 SETTINGS = {
-    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-    "super.users": f"User:{ADMIN};User:ANONYMOUS",
-    "listener.security.protocol.map": (
-        "SASL:SASL_PLAINTEXT,EXPIRING:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT"
-    ),
-    "inter.broker.listener.name": "SASL",
-    "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
-    "listener.name.controller.sasl.enabled.mechanisms": "PLAIN",
-    "sasl.mechanism.inter.broker.protocol": "PLAIN",
-    "sasl.mechanism.controller.protocol": "PLAIN",
-    "listener.name.expiring.plain.connections.max.reauth.ms": 3_600_000,
-    "listener.name.expiring.scram-sha-256.connections.max.reauth.ms": 3_600_000,
-    "listener.name.expiring.scram-sha-512.connections.max.reauth.ms": SHORT_SESSION_MS,
-    **{
-        f"listener.name.{listener}.scram-sha-{bits}.sasl.jaas.config": f"{SCRAM_MODULE} required;"
-        for listener in ("sasl", "expiring")
-        for bits in (256, 512)
-    },
-    "group.consumer.session.timeout.ms": 60_000,  # no member expires during its case
-    "log.cleaner.dedupe.buffer.size": 4 << 20,
+    "min.insync.replicas": 1,
+    "offsets.topic.replication.factor": 1,
+    "broker.session.timeout.ms": 30_000,
 }
 
 
-def password_of(user):
-    return f"{user}-secret"
-
-
-def login_module(user, module=PLAIN_MODULE, options=""):
-    """Returns a value for `sasl.jaas.config`."""
-    return f'{module} required username="{user}" password="{password_of(user)}"{options};'
-
-
-class SecuredBroker(ReplicatedBroker):
-    """One or more combined nodes with an authorizer, static PLAIN users and these listeners:
-
-    - SASL, for the cases and for replication.
-    - EXPIRING, which is like SASL but limits the lifetime of a session (KIP-368).
-    - CONTROLLER, with PLAIN only.
-    - PLAINTEXT, on which the harness prepares topics and groups as the anonymous super user.
+class SecureBroker(SecureCluster):
+    """
+    | listener       | protocol       | certificate | clients log in with                                      |
+    |----------------|----------------|-------------|----------------------------------------------------------|
+    | SASL_SSL       | SASL_SSL       | EC, PEM     | any mechanism                                            |
+    | PEM            | SSL            | EC, PEM     | a certificate                                            |
+    | PKCS12         | SSL            | RSA, PKCS12 | a certificate                                            |
+    | SASL_PLAINTEXT | SASL_PLAINTEXT |             | SCRAM-SHA-256                                            |
+    | SHORT_SESSIONS | SASL_SSL       | EC, PEM     | SCRAM-SHA-512, repeatedly; they connect through `relay`  |
     """
 
-    def __init__(self, name, run_dir, count, users):
-        self.name = name
-        super().__init__(run_dir / "secured", count)
-        jaas = login_module(ADMIN, options="".join(f' user_{user}="{password_of(user)}"' for user in (ADMIN, *users)))
-        logins = {f"listener.name.{name}.plain.sasl.jaas.config": jaas for name in ("sasl", "expiring", "controller")}
-        if name == "kafka":
-            install.kafka()
-        self.listeners = {}  # the ports, by node ID and listener name
-        for node in self.nodes:
-            ports = self.listeners[node.number] = {
-                "SASL": free_port(),
-                "EXPIRING": free_port(),
-                "PLAINTEXT": node.port,
-                "CONTROLLER": node.controller_port,
-            }
-            listeners = ",".join(f"{listener}://127.0.0.1:{port}" for listener, port in ports.items())
-            node.configure(node.properties | SETTINGS | logins | {"listeners": listeners})
-            node.format_storage(node.properties["ottla.cluster.id"])
-        self.bootstrap = f"127.0.0.1:{self.listeners[1]['SASL']}"
+    protocols = PROTOCOLS | {
+        "PEM": "SSL",
+        "PKCS12": "SSL",
+        "SASL_PLAINTEXT": "SASL_PLAINTEXT",
+        "SHORT_SESSIONS": "SASL_SSL",
+    }
+    layout = Layout(listeners=("SASL_SSL", "PEM", "PKCS12", "SASL_PLAINTEXT", "SHORT_SESSIONS"))
 
-    def await_metadata(self):
-        # Apache Kafka applies ACLs, credentials and quotas after the configs in the same commit, so wait twice.
-        super().await_metadata()
-        if self.name == "kafka":
-            super().await_metadata()
+    def __init__(self, directory, kind, plain_users, oidc_server):
+        self.plain_users, self.oidc, self.relay = (*self.plain_users, *plain_users), oidc_server, None
+        super().__init__(directory, [], [kind], Network(), SETTINGS)
+        (self.node,) = self.nodes
+        allowed_urls = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={oidc_server.jwks_url}"
+        self.node.environment = self.node.environment | {"JAVA_TOOL_OPTIONS": allowed_urls}
+
+    def advertised(self, node, listener):
+        if listener != "SHORT_SESSIONS":
+            return self.address(node, listener)
+        self.relay = self.relay or Relay(self.port(node, listener))
+        return f"{node.host}:{self.relay.port}"
+
+    def authentication_settings(self, node):
+        pkcs12_stores = {
+            **self.authority.issue("pkcs12", "RSA", node.host).keystore("PKCS12"),
+            **certificates.truststore(self.client_trust, "PKCS12"),
+        }
+        validator = SECURITY_PACKAGE + "oauthbearer.OAuthBearerValidatorCallbackHandler"
+        return {
+            **super().authentication_settings(node),
+            "advertised.listeners": ",".join(
+                f"{name}://{self.advertised(node, name)}" for name in self.layout.listeners
+            ),
+            "ssl.principal.mapping.rules": "RULE:^CN=([^,]+),OU=Clients,O=Conformance$/$1/L,DEFAULT",
+            "sasl.oauthbearer.jwks.endpoint.url": self.oidc.jwks_url,
+            "sasl.oauthbearer.expected.issuer": self.oidc.issuer,
+            "sasl.oauthbearer.expected.audience": oidc.AUDIENCE,
+            **self.sasl_settings("SASL_SSL", LOGIN_MODULES),
+            **prefixed("SASL_SSL", {"oauthbearer.sasl.server.callback.handler.class": validator}),
+            **prefixed("PEM", {"ssl.client.auth": "required"}),
+            **prefixed("PKCS12", {"ssl.client.auth": "required", **pkcs12_stores}),
+            **self.sasl_settings("SASL_PLAINTEXT", ["SCRAM-SHA-256"]),
+            **self.sasl_settings("SHORT_SESSIONS", ["SCRAM-SHA-512"]),
+            **prefixed("SHORT_SESSIONS", {"connections.max.reauth.ms": SESSION_SECONDS * 1000}),
+        }
+
+    def kill_all(self):
+        super().kill_all()
+        self.relay.close()

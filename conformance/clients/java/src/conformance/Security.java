@@ -6,7 +6,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import java.util.HashMap;
 import java.util.Map;
 
-/** The security properties of every client in this process. See harness/secure/logins.py. */
+/** The security properties of every client in this process. See harness/security/logins.py. */
 final class Security {
     private static final Map<String, String> PROPERTIES = read();
 

@@ -1,1 +1,0 @@
-"""Tests of secured brokers and clusters with real clients (`conformance/security`)."""
