@@ -50,7 +50,7 @@ impl AutoTopicCreation {
     pub(super) fn create_needed_topics(
         &mut self,
         request: &Request,
-        properties: &NodeConfig,
+        static_config: &NodeConfig,
         shared: &mut Shared,
         cx: &Context<'_>,
     ) -> Vec<String> {
@@ -58,7 +58,7 @@ impl AutoTopicCreation {
             return Vec::new();
         }
         let needed = match &request.body {
-            RequestBody::Metadata(body) => missing_topics(request, body, properties, cx),
+            RequestBody::Metadata(body) => missing_topics(request, body, static_config, cx),
             RequestBody::FindCoordinator(body) => {
                 let topic = CoordinatorTopic::by_key_type(body.key_type).map(CoordinatorTopic::name);
                 topic.filter(|name| cx.image.topics.by_name(name).is_none()).map(Into::into).into_iter().collect()
@@ -66,7 +66,7 @@ impl AutoTopicCreation {
             _ => return Vec::new(),
         };
         let new = needed.iter().filter(|name| !self.being_created.contains(*name));
-        let topics: Vec<CreatableTopic> = new.map(|name| to_create(name, properties, cx)).collect();
+        let topics: Vec<CreatableTopic> = new.map(|name| to_create(name, static_config, cx)).collect();
         if !topics.is_empty() {
             let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
             self.being_created.extend(names.iter().cloned());
@@ -106,8 +106,13 @@ impl AutoTopicCreation {
 }
 
 /// Returns the topics of a Metadata request that do not exist and may be auto-created.
-fn missing_topics(request: &Request, body: &MetadataRequest, properties: &NodeConfig, cx: &Context<'_>) -> Vec<String> {
-    let is_allowed = properties.auto_create_topics_enable
+fn missing_topics(
+    request: &Request,
+    body: &MetadataRequest,
+    static_config: &NodeConfig,
+    cx: &Context<'_>,
+) -> Vec<String> {
+    let is_allowed = static_config.auto_create_topics_enable
         && (request.version < 4 || body.allow_auto_topic_creation)
         && !is_invalid_metadata_request(body, request.version);
     if !is_allowed {
@@ -123,9 +128,9 @@ fn missing_topics(request: &Request, body: &MetadataRequest, properties: &NodeCo
     missing
 }
 
-fn to_create(name: &str, properties: &NodeConfig, cx: &Context<'_>) -> CreatableTopic {
+fn to_create(name: &str, static_config: &NodeConfig, cx: &Context<'_>) -> CreatableTopic {
     let name = name.to_string();
-    let Some(definition) = CoordinatorTopic::by_name(&name).map(|topic| topic.definition(properties)) else {
+    let Some(definition) = CoordinatorTopic::by_name(&name).map(|topic| topic.definition(static_config)) else {
         return CreatableTopic { name, num_partitions: -1, replication_factor: -1, ..Default::default() };
     };
     let brokers = cx.image.brokers.values().filter(|broker| broker.is_active()).count();

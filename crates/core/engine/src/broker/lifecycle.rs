@@ -43,7 +43,7 @@ const CONTROLLED_SHUTDOWN_TIMEOUT_MS: i64 = 60_000;
 #[derive(Debug)]
 pub(super) struct Lifecycle {
     /// The static configuration, without dynamic overrides.
-    properties: Arc<NodeConfig>,
+    static_config: Arc<NodeConfig>,
     /// Identifies this run of the broker process (KIP-631).
     incarnation_id: Uuid,
     /// The broker epoch of the previous incarnation, if it shut down cleanly (KIP-966).
@@ -56,9 +56,9 @@ pub(super) struct Lifecycle {
 }
 
 impl Lifecycle {
-    pub(super) fn new(properties: Arc<NodeConfig>, incarnation_id: Uuid) -> Self {
+    pub(super) fn new(static_config: Arc<NodeConfig>, incarnation_id: Uuid) -> Self {
         Self {
-            properties,
+            static_config,
             incarnation_id,
             previous_broker_epoch: None,
             is_reregistering: false,
@@ -69,7 +69,7 @@ impl Lifecycle {
 
     pub(super) fn start(&mut self, previous_broker_epoch: Option<i64>, shared: &mut Shared) {
         // A controller-only node hosts no replicas, so its broker never starts.
-        if self.properties.is_broker {
+        if self.static_config.is_broker {
             shared.state = BrokerState::Starting;
         }
         self.previous_broker_epoch = previous_broker_epoch;
@@ -79,7 +79,7 @@ impl Lifecycle {
         if shared.state != BrokerState::Registering && !self.is_reregistering {
             return;
         }
-        let config = &self.properties;
+        let config = &self.static_config;
         let listener = |listener: &Listener| {
             let (host, port) = listener.endpoint();
             let (name, security_protocol) = (listener.name.clone(), listener.protocol.code());
@@ -178,7 +178,7 @@ impl Lifecycle {
     /// to other brokers (controlled shutdown).
     pub(super) fn stop(&mut self, state: BrokerState, heartbeats: &Heartbeats, cx: &Context<'_>) -> BrokerState {
         self.controlled_shutdown_since = cx.now.mono;
-        let is_possible = self.properties.lifecycle.has_controlled_shutdown && state == BrokerState::Serving;
+        let is_possible = self.static_config.lifecycle.has_controlled_shutdown && state == BrokerState::Serving;
         if is_possible && needs_controlled_shutdown(heartbeats, cx) {
             BrokerState::ControlledShutdown
         } else {

@@ -73,17 +73,6 @@ impl ConfigKey {
         self.default.and_then(|text| self.parse(text).ok())
     }
 
-    /// Returns the value in Kafka's canonical form: plain numbers and booleans, and list items joined by single commas.
-    #[must_use]
-    pub fn normalise(&self, text: &str) -> String {
-        match self.parse(text) {
-            Ok(ConfigValue::Boolean(value)) => value.to_string(),
-            Ok(ConfigValue::Integer(value)) => value.to_string(),
-            Ok(ConfigValue::List(items)) => items.join(","),
-            Ok(ConfigValue::Double(_) | ConfigValue::Text(_)) | Err(_) => text.trim().to_owned(),
-        }
-    }
-
     fn parse(&self, text: &str) -> Result<ConfigValue, String> {
         let trimmed = text.trim();
         match self.kind {

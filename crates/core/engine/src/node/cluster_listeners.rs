@@ -23,10 +23,10 @@ impl Node {
     pub(super) fn check_cluster_listeners(&mut self, io: &mut Io<'_>) -> Result<(), Fatal> {
         let node = self.config.node_id;
         let listeners = self.missing_listeners().join(", ");
-        if !self.properties.is_broker || listeners.is_empty() {
+        if !self.static_config.is_broker || listeners.is_empty() {
             return Ok(());
         }
-        if self.properties.requires_cluster_listeners && !self.metadata.image().brokers.contains_key(&node) {
+        if self.static_config.requires_cluster_listeners && !self.metadata.image().brokers.contains_key(&node) {
             return Err(Fatal(format!(
                 "broker {node} lacks listeners that all other brokers have: {listeners}. Clients of those listeners \
                  would be unable to reach its partitions. Set listeners, listener.security.protocol.map and \
@@ -42,7 +42,10 @@ impl Node {
     /// defaults with them. Only the metadata log tells a node that has joined through a controller about those brokers.
     pub(super) fn check_cluster_defaults(&self) -> Result<(), Fatal> {
         let brokers = &self.metadata.image().brokers;
-        if !self.properties.has_unchecked_defaults || brokers.is_empty() || brokers.contains_key(&self.config.node_id) {
+        if !self.static_config.has_unchecked_defaults
+            || brokers.is_empty()
+            || brokers.contains_key(&self.config.node_id)
+        {
             return Ok(());
         }
         let active = brokers.values().filter(|broker| broker.is_active());
@@ -58,7 +61,8 @@ impl Node {
         let others = self.metadata.image().brokers.iter().filter(|(id, _)| **id != self.config.node_id);
         let Some((_, first)) = others.clone().next() else { return Vec::new() };
         let is_common = |name: &&String| others.clone().all(|(_, broker)| broker.endpoints.contains_key(*name));
-        let is_own = |name: &String| self.properties.listeners.iter().any(|it| !it.is_controller && it.name == *name);
+        let is_own =
+            |name: &String| self.static_config.listeners.iter().any(|it| !it.is_controller && it.name == *name);
         first.endpoints.keys().filter(|name| !is_own(name)).filter(is_common).map(String::as_str).collect()
     }
 }

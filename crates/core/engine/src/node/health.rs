@@ -40,7 +40,7 @@ impl Node {
     #[must_use]
     pub fn is_inactive_broker(&self) -> bool {
         let is_active = self.image().brokers.get(&self.config.node_id).is_some_and(Broker::is_active);
-        self.properties.is_broker && !(is_active && self.broker.is_serving())
+        self.static_config.is_broker && !(is_active && self.broker.is_serving())
     }
 
     /// Lists this node's current problems, with at most 1,000 replicas for each kind. Healthy replicas cost nothing.

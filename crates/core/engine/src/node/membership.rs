@@ -30,9 +30,9 @@ impl Node {
     /// Warns if `controller.quorum.voters` differs from the voters in the metadata log, which take precedence
     /// (KIP-853).
     pub(super) fn check_configured_voters(&mut self, io: &mut Io<'_>) {
-        let configured: BTreeSet<NodeId> = self.properties.quorum.voters.iter().map(|(id, _)| *id).collect();
+        let configured: BTreeSet<NodeId> = self.static_config.quorum.voters.iter().map(|(id, _)| *id).collect();
         let voters: BTreeSet<NodeId> = self.raft.voter_ids().collect();
-        if self.properties.is_controller && !configured.is_empty() && configured != voters {
+        if self.static_config.is_controller && !configured.is_empty() && configured != voters {
             let (node, configured, voters) = (self.config.node_id, format_ids(&configured), format_ids(&voters));
             self.report(MetadataEventKind::VotersDiffer { node, configured, voters }, io);
         }

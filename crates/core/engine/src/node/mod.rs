@@ -89,8 +89,8 @@ pub struct Node {
     state: RunState,
     incarnation_id: Uuid,
     seed: u128,
-    /// The static configuration.
-    properties: Arc<NodeConfig>,
+    /// The configuration without dynamic overrides.
+    static_config: Arc<NodeConfig>,
     /// The effective configuration, including dynamic overrides.
     config: Arc<NodeConfig>,
     raft: Raft,
@@ -136,7 +136,7 @@ impl Node {
             state: RunState::Running,
             incarnation_id,
             seed,
-            properties: config.clone(),
+            static_config: config.clone(),
             raft: Raft::new(RaftSetup::of(&config, seed)),
             metadata: Publisher::for_node(&config),
             controller: None,

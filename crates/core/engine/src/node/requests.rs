@@ -34,7 +34,7 @@ impl Node {
     }
 
     pub(super) fn is_on_controller_listener(&self, request: &Request) -> bool {
-        self.properties.listeners.iter().any(|own| own.is_controller && *own.name == *request.origin.listener)
+        self.static_config.listeners.iter().any(|own| own.is_controller && *own.name == *request.origin.listener)
     }
 
     /// Delivers the requests that the broker has sent to itself, and their responses.
@@ -118,7 +118,7 @@ impl Node {
                 Err(code) => Some(envelope::failure(code)),
             }
         } else if route == Route::Metadata {
-            let view = View { image: self.metadata.image(), config: &self.properties, request: &request };
+            let view = View { image: self.metadata.image(), config: &self.static_config, request: &request };
             describe::handle_controller_read_request(view, self.metadata.features_offset(), self.raft.leader_id())
         } else {
             None

@@ -66,7 +66,7 @@ impl Node {
                 self.send_to_controller(request, io);
             }
         }
-        if self.broker.epoch().is_some() || !self.properties.is_broker {
+        if self.broker.epoch().is_some() || !self.static_config.is_broker {
             self.raft.mark_registered();
         }
         self.finish_voter_recovery(io);
@@ -198,7 +198,7 @@ impl Node {
                 self.check_cluster_defaults()?;
                 self.check_configured_voters(io);
                 self.broker.on_caught_up();
-                if !self.properties.is_broker {
+                if !self.static_config.is_broker {
                     io.effects.push(Effect::Ready);
                 }
             }
@@ -293,7 +293,7 @@ impl Node {
         let cause = self.raft.dead_leader().map_or(MetadataCause::Node, MetadataCause::ProcessDied);
         self.report_with(cause, MetadataEventKind::ControllerElected { node: self.config.node_id, epoch }, io);
         let image = Image::clone(self.metadata.image());
-        let mut controller = Controller::new(image, self.properties.clone(), self.seed, epoch);
+        let mut controller = Controller::new(image, self.static_config.clone(), self.seed, epoch);
         controller.activate(self.incarnation_id, &self.metadata, io.now, &mut self.raft, io.effects).map_err(
             |error| {
                 Fatal(alloc::format!("cannot append the controller's activation records to the metadata log: {error}"))
@@ -319,7 +319,7 @@ impl Node {
         let node = self.config.node_id;
         let others = self.metadata.image().brokers.keys().filter(|other| **other != node);
         let brokers = others.map(ToString::to_string).collect::<Vec<_>>().join(", ");
-        if !brokers.is_empty() && !self.properties.listeners.iter().any(|listener| listener.is_controller) {
+        if !brokers.is_empty() && !self.static_config.listeners.iter().any(|listener| listener.is_controller) {
             self.report(MetadataEventKind::ControllerUnreachable { node, brokers }, io);
         }
     }
@@ -358,8 +358,8 @@ impl Node {
 
     /// Recomputes the effective configuration from the static properties and the dynamic overrides.
     fn read_config(&mut self) {
-        let layers = metadata::layers(self.metadata.image(), &self.properties);
-        self.config = Arc::new(self.properties.with_dynamic_config(layers));
+        let layers = metadata::layers(self.metadata.image(), &self.static_config);
+        self.config = Arc::new(self.static_config.with_dynamic_config(layers));
         self.broker.configure_replication(&self.config.replication);
     }
 

@@ -227,6 +227,9 @@ impl Produces {
     }
 
     /// Times out a request. Its appended records stay in the log and may still be committed.
+    ///
+    /// The replicas may still complete the request's slots. The parts of a split request share its id, so this is safe
+    /// only because no further part starts after a timeout.
     pub(crate) fn expire(&mut self, id: RequestId, cx: &mut Context<'_>) {
         let Some(pending) = self.pending.get_mut(&id) else { return };
         for slot in 0..pending.slots.len() {

@@ -128,6 +128,6 @@ mod tests {
         let mut errors = [Errno::MFILE, Errno::NFILE, Errno::IO, Errno::MFILE].into_iter();
         let result = disk.retry(Path::new("/"), || errors.next().map_or(Ok(()), |errno| Err(errno.into())));
         assert_eq!(Errno::from_io_error(&result.unwrap_err()), Some(Errno::IO));
-        assert_eq!(disk.0.waits(), 1);
+        assert_eq!(disk.descriptors.waits(), 1);
     }
 }

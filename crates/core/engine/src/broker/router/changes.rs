@@ -63,7 +63,7 @@ impl Broker {
         let mut configs = TopicConfigs::new(cx.image);
         for of_topic in partitions.chunk_by(|a, b| a.log.topic_id == b.log.topic_id) {
             // Skip a topic that is no longer in the image. Its `TopicDeleted` change will be applied later.
-            let Some(config) = configs.get(of_topic[0].log.topic_id, &self.properties) else { continue };
+            let Some(config) = configs.get(of_topic[0].log.topic_id, &self.static_config) else { continue };
             for hosted in of_topic {
                 if self.shared.replicas.get(hosted.log).is_none() {
                     let replica = self.logs.new_replica(hosted, config.clone(), cx);
@@ -164,7 +164,7 @@ impl Broker {
     fn configure(&mut self, topics: &[TopicId], cx: &mut Context<'_>) {
         let mut configs = TopicConfigs::new(cx.image);
         for topic_id in topics {
-            if let Some(config) = configs.get(*topic_id, &self.properties) {
+            if let Some(config) = configs.get(*topic_id, &self.static_config) {
                 self.configure_topic(*topic_id, config, cx);
             }
         }

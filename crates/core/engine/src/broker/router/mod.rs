@@ -49,7 +49,7 @@ use crate::verifier::{Verifier, WriteRequest};
 #[derive(Debug)]
 pub(crate) struct Broker {
     /// The static configuration, without dynamic overrides.
-    properties: Arc<NodeConfig>,
+    static_config: Arc<NodeConfig>,
     shared: Shared,
     lifecycle: Lifecycle,
     heartbeats: Heartbeats,
@@ -78,15 +78,15 @@ pub(crate) struct Broker {
 
 impl Broker {
     /// Creates a broker that has not started yet. `seed` must differ for each incarnation.
-    pub(crate) fn new(properties: Arc<NodeConfig>, incarnation_id: Uuid, seed: u128) -> Self {
+    pub(crate) fn new(static_config: Arc<NodeConfig>, incarnation_id: Uuid, seed: u128) -> Self {
         let mut broker = Self {
-            properties: properties.clone(),
+            static_config: static_config.clone(),
             shared: Shared::default(),
-            lifecycle: Lifecycle::new(properties.clone(), incarnation_id),
+            lifecycle: Lifecycle::new(static_config.clone(), incarnation_id),
             heartbeats: Heartbeats::default(),
             warning_limiter: WarningLimiter::default(),
             produces: Produces::default(),
-            fetches: Fetches::new(properties.max_incremental_fetch_session_cache_slots, seed),
+            fetches: Fetches::new(static_config.max_incremental_fetch_session_cache_slots, seed),
             queries: Queries::default(),
             markers: MarkerRequests::default(),
             auto_create: AutoTopicCreation::default(),
@@ -103,7 +103,7 @@ impl Broker {
             scrubber: Scrubber::default(),
             repairs: Repairs::default(),
         };
-        broker.configure_replication(&properties.replication);
+        broker.configure_replication(&static_config.replication);
         broker
     }
 

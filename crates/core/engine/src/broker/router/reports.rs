@@ -169,7 +169,7 @@ impl Broker {
         let topic = cx.image.topics.by_id(log.topic_id).filter(|_| result.as_ref().is_ok_and(|state| state.created));
         let replica = topic.and_then(|topic| {
             let hosted = HostedPartition::of(topic, log.partition, cx.config.node_id)?;
-            Some(self.logs.new_replica(&hosted, topic_config(cx.image, &self.properties, topic), cx))
+            Some(self.logs.new_replica(&hosted, topic_config(cx.image, &self.static_config, topic), cx))
         });
         self.withdrawals().on_replacement_opened(log, replica.is_some(), cx);
         if let Some(replica) = replica {

@@ -158,7 +158,7 @@ impl Broker {
 
     /// Serves a request from the metadata image, after auto-creating the topics that it needs.
     fn look_up(&mut self, request: Box<Request>, cx: &mut Context<'_>) {
-        let missing = self.auto_create.create_needed_topics(&request, &self.properties, &mut self.shared, cx);
+        let missing = self.auto_create.create_needed_topics(&request, &self.static_config, &mut self.shared, cx);
         if missing.is_empty() {
             self.respond_from_image(&request, Vec::new(), cx);
         } else {
@@ -167,10 +167,10 @@ impl Broker {
     }
 
     pub(super) fn respond_from_image(&mut self, request: &Request, after_open: Vec<LogId>, cx: &mut Context<'_>) {
-        if after_open.is_empty() && describe::try_defer(request, &self.properties, cx) {
+        if after_open.is_empty() && describe::try_defer(request, &self.static_config, cx) {
             return;
         }
-        let view = View { image: cx.image, config: &self.properties, request };
+        let view = View { image: cx.image, config: &self.static_config, request };
         let body = describe::handle_read_request(view).expect(SAME_ROUTE);
         self.logs.respond_after_open(request.id, body, after_open, cx);
     }
