@@ -16,7 +16,7 @@ use crate::topic::Topic;
 
 /// The cluster's metadata, from a node's image or from a Metadata response.
 pub trait Cluster {
-    /// Returns a topic, if it exists. One collection looks up each existing topic once.
+    /// Returns a topic, if it exists. One collection looks up each topic once.
     fn topic(&self, name: &str) -> Option<Topic>;
 
     /// Returns the live brokers.
@@ -34,7 +34,7 @@ pub trait Cluster {
 
 /// The topics that one collection has looked up, so that all groups see the same leaders.
 #[derive(Debug, Default)]
-pub(crate) struct Topics(BTreeMap<Arc<str>, Topic>);
+pub(crate) struct Topics(BTreeMap<Arc<str>, Option<Topic>>);
 
 impl Topics {
     /// Combines a group's description and offsets, and drops their references to partitions that do not exist.
@@ -79,9 +79,8 @@ impl Topics {
 
     fn get(&mut self, name: &str, cluster: &dyn Cluster) -> Option<&Topic> {
         if !self.0.contains_key(name) {
-            let topic = cluster.topic(name)?;
-            self.0.insert(topic.name.clone(), topic);
+            self.0.insert(name.into(), cluster.topic(name));
         }
-        self.0.get(name)
+        self.0.get(name)?.as_ref()
     }
 }

@@ -65,6 +65,7 @@ enum Step {
     Groups(Queries<GroupQuery>),
     Bounds(Queries<BoundsQuery>),
     Markers(Queries<ScanQuery>),
+    UnstableMarkers(Queries<ScanQuery>),
     Producers(Queries<ProducerQuery>),
     TransactionalIds { queries: Queries<CoordinatorQuery>, has_all_coordinators: bool },
     Hanging(Queries<ProducerQuery>),
@@ -91,7 +92,9 @@ impl Collector {
             let calls = match &mut collection.step {
                 Step::Groups(queries) => collection.calls.advance(queries, now),
                 Step::Bounds(queries) => collection.calls.advance(queries, now),
-                Step::Markers(queries) | Step::Timestamps(queries) => collection.calls.advance(queries, now),
+                Step::Markers(queries) | Step::UnstableMarkers(queries) | Step::Timestamps(queries) => {
+                    collection.calls.advance(queries, now)
+                }
                 Step::Producers(queries) | Step::Hanging(queries) => collection.calls.advance(queries, now),
                 Step::TransactionalIds { queries, .. } => collection.calls.advance(queries, now),
                 Step::Done => return Progress::Done(take(&mut collection.measurement)),
@@ -116,7 +119,8 @@ impl Collector {
                 bounds::apply(&queries, groups);
                 Step::Markers(self.markers.queries(groups))
             }
-            Step::Markers(queries) => {
+            Step::Markers(queries) => Step::UnstableMarkers(self.markers.unstable_queries(queries, groups)),
+            Step::UnstableMarkers(queries) => {
                 self.markers.apply(queries, groups);
                 self.tracker.update(groups, cluster, (now.mono_us / 1000).cast_signed());
                 self.timestamps.update(groups, &self.markers);

@@ -33,6 +33,8 @@ struct Snapshot {
     metadata: Metadata,
     /// Why brokers did not respond. The collector keeps only an error code.
     failures: BTreeMap<NodeId, Error>,
+    /// When the first leader was asked for its offsets.
+    bounds_requested_at: Option<Instant>,
 }
 
 impl LagClient {
@@ -68,25 +70,44 @@ impl LagClient {
     /// Fails if no broker returns the metadata.
     pub async fn measure(&mut self, ids: &BTreeSet<String>) -> Result<Results<String, GroupLag>> {
         let (started, mut backoff) = (Instant::now(), FIRST_BACKOFF);
+        let (mut results, mut bounds_requested_at) = (Results::new(), None);
+        // The collector never retries, so measure again while a coordinator or a leader is moving.
         loop {
             let coordinators = self.admin.find_group_coordinators(ids.clone()).await;
-            let results = Box::pin(self.attempt(&coordinators)).await?;
-            // The collector never retries, so measure again while a coordinator or a leader is moving.
-            let retry_for = results.iter().map(|(id, result)| match result {
-                Err(error) if error.is_retriable() && coordinators[id].is_ok() => self.api_timeout(),
-                Ok(lag) if lag.partitions.iter().any(|it| it.verdict == Verdict::Unknown) => self.detail_timeout(),
-                Ok(_) | Err(_) => Duration::ZERO,
-            });
-            if retry_for.max() <= Some(started.elapsed() + backoff) {
-                return Ok(results);
+            let mut cluster = match self.admin.metadata().await {
+                Ok(metadata) => Snapshot { metadata, failures: BTreeMap::new(), bounds_requested_at },
+                Err(error) => return if results.is_empty() { Err(error) } else { Ok(results) },
+            };
+            for (id, result) in Box::pin(self.attempt(&coordinators, &mut cluster)).await {
+                // A passing failure does not undo an earlier success.
+                if !result.as_ref().is_err_and(Error::is_retriable) || !results.get(&id).is_some_and(Result::is_ok) {
+                    results.insert(id, result);
+                }
             }
+            let leader_deadline = *cluster.bounds_requested_at.get_or_insert_with(Instant::now) + self.detail_timeout();
+            let is_coordinator_moving =
+                results.iter().any(|(id, it)| it.as_ref().is_err_and(Error::is_retriable) && coordinators[id].is_ok());
+            let is_leader_moving =
+                results.values().flatten().flat_map(|lag| &lag.partitions).any(|it| it.verdict == Verdict::Unknown);
+            let retry_at = Instant::now() + backoff;
+            bounds_requested_at = if is_coordinator_moving && retry_at < started + self.api_timeout() {
+                // The leaders get their own time once all groups have been read.
+                None
+            } else if is_leader_moving && retry_at < leader_deadline {
+                cluster.bounds_requested_at
+            } else {
+                return Ok(results);
+            };
             sleep(backoff).await;
             backoff = MAX_BACKOFF.min(backoff * 2);
         }
     }
 
-    async fn attempt(&mut self, coordinators: &Results<String, NodeId>) -> Result<Results<String, GroupLag>> {
-        let cluster = &mut Snapshot { metadata: self.admin.metadata().await?, failures: BTreeMap::new() };
+    async fn attempt(
+        &mut self,
+        coordinators: &Results<String, NodeId>,
+        cluster: &mut Snapshot,
+    ) -> Results<String, GroupLag> {
         let found = coordinators.iter().filter_map(|(id, broker)| Some((id.clone(), *broker.as_ref().ok()?)));
         let measurement = self.collect(Collection::named_groups(found), cluster).await;
         let Measurement { groups, errors, .. } = self.collect(self.collector.time_lag(measurement), cluster).await;
@@ -96,7 +117,7 @@ impl LagClient {
             (Some(code), _) => Err(Error::from(*code)),
             (None, _) => Ok(groups.remove(id).expect("the collector returns each named group or its error")),
         };
-        Ok(coordinators.iter().map(|(id, found)| (id.clone(), found.clone().and_then(|it| result(id, it)))).collect())
+        coordinators.iter().map(|(id, found)| (id.clone(), found.clone().and_then(|it| result(id, it)))).collect()
     }
 
     async fn collect(&mut self, mut collection: Collection, cluster: &mut Snapshot) -> Measurement {
@@ -104,7 +125,12 @@ impl LagClient {
         loop {
             let mono_us = self.started.elapsed().as_micros().try_into().unwrap_or(u64::MAX);
             match self.collector.poll(&mut collection, Now { mono_us, wall: Timestamp::new(now_ms()) }, cluster) {
-                Progress::Waiting(calls) => in_flight.extend(calls.into_iter().map(|it| send(&self.admin, it, limits))),
+                Progress::Waiting(calls) => {
+                    if calls.iter().any(|call| call.request.api() == ApiKey::ListOffsets) {
+                        cluster.bounds_requested_at.get_or_insert_with(Instant::now);
+                    }
+                    in_flight.extend(calls.into_iter().map(|call| send(&self.admin, call, limits)));
+                }
                 Progress::Done(measurement) => return measurement,
             }
             let (broker, result) = in_flight.next().await.expect("a waiting collection has a call in flight");
@@ -141,7 +167,8 @@ async fn send(admin: &Admin, call: Call, (long, short): (Duration, Duration)) ->
 impl Cluster for Snapshot {
     fn topic(&self, name: &str) -> Option<Topic> {
         let topic = self.metadata.topic(name)?;
-        let leaders = topic.partitions.iter().map(|it| Leader { node: it.leader, epoch: it.leader_epoch });
+        // Send no leader epochs, because brokers before Kafka 2.4 may report stale ones (KAFKA-9212).
+        let leaders = topic.partitions.iter().map(|it| Leader { node: it.leader, epoch: None });
         Some(Topic { name: Arc::clone(&topic.name), id: topic.id.unwrap_or(TopicId::ZERO), leaders: leaders.collect() })
     }
 

@@ -26,7 +26,7 @@ pub enum ScanPolicy {
     Lazy,
 }
 
-/// One scan for each group position that was below the last stable offset in the last measurement.
+/// One scan for each group position that was below the high watermark in the last measurement.
 #[derive(Debug)]
 pub(crate) struct Markers {
     policy: ScanPolicy,
@@ -62,9 +62,28 @@ impl Markers {
         scan::queries(due.into_values(), IsolationLevel::ReadCommitted)
     }
 
+    /// Keeps the results of [`Self::queries`], and scans the positions inside an open transaction's range. Only
+    /// `read_uncommitted` groups get there.
+    pub(crate) fn unstable_queries(
+        &mut self,
+        stable: Queries<ScanQuery>,
+        groups: &mut [GroupLag],
+    ) -> Queries<ScanQuery> {
+        self.scans.extend(scan::results(stable));
+        let due = current_partitions(groups).filter_map(|lag| {
+            let (position, bounds, leader) = (position(lag)?, lag.bounds?, lag.leader.node?);
+            let is_unstable = bounds.last_stable_offset < position.offset && position.offset < bounds.high_watermark;
+            let is_near = || bounds.high_watermark.distance_from(position.offset) <= MAX_IMMEDIATE_DISTANCE;
+            (is_unstable && (self.policy == ScanPolicy::Eager || is_near())).then_some((position, leader))
+        });
+        let scans = BTreeMap::from_iter(due).into_iter().map(|(it, leader)| (leader, it.clone(), Scan::new(it.offset)));
+        scan::queries(scans, IsolationLevel::ReadUncommitted)
+    }
+
     /// Sets the next offset of each partition.
-    pub(crate) fn apply(&mut self, queries: Queries<ScanQuery>, groups: &mut [GroupLag]) {
-        self.scans.extend(scan::results(queries));
+    pub(crate) fn apply(&mut self, unstable: Queries<ScanQuery>, groups: &mut [GroupLag]) {
+        // Keep only the offsets, because the records that these scans have found may still be aborted.
+        self.scans.extend(scan::results(unstable).map(|(position, scan)| (position, Scan::new(scan.offset))));
         for lag in current_partitions(groups) {
             lag.next_offset = position(lag).map(|it| self.scans.get(&it).map_or(it.offset, |scan| scan.offset));
         }

@@ -62,6 +62,15 @@ fn scan_is_repeated_once_its_transaction_has_ended() {
 }
 
 #[test]
+fn markers_beyond_an_open_transaction_are_no_lag_for_a_group_that_reads_uncommitted_records() {
+    let mut harness = blocked();
+    (harness.broker.committed[0], harness.broker.markers) = (98, 98..99);
+    assert_eq!(harness.after(1).records(), Some(2));
+    harness.broker.markers = 98..100;
+    assert_eq!(harness.after(1).records(), Some(0));
+}
+
+#[test]
 fn the_earliest_open_transaction_is_reported_as_blocking() {
     let mut harness = blocked();
     let blocking = |harness: &mut Harness| {

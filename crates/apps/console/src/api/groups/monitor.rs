@@ -8,7 +8,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use ottla_client::Admin;
-use ottla_client::access::acl::Operation;
+use ottla_client::access::acl::{Operation, ResourceType};
 use ottla_operations::Listing;
 use ottla_operations::lag::{GroupHistory, GroupLag, History, LagClient};
 use ottla_server::http::NodeView;
@@ -61,6 +61,10 @@ impl GroupMonitor {
         });
         let mut groups = task.await.map_err(|_| shutting_down())??;
         ottla_lag::redact(&mut groups.items, |resource_type, name| user.may(Operation::Describe, resource_type, name));
+        // DescribeProducers, which finds a blocking transaction, requires READ.
+        for lag in groups.items.iter_mut().flat_map(|group| &mut group.partitions) {
+            lag.blocked_by.take_if(|_| !user.may(Operation::Read, ResourceType::Topic, &lag.partition.topic));
+        }
         Ok(groups)
     }
 
