@@ -30,6 +30,8 @@ pub(crate) struct Harness<C> {
     /// The id of the topic "t" in Metadata responses.
     pub(crate) topic_id: TopicId,
     pub(crate) is_down: bool,
+    /// Whether Metadata requests are queued too.
+    pub(crate) queues_metadata: bool,
     pub(crate) requests: VecDeque<ReceivedRequest>,
     /// The times of the client's connection attempts, in ms.
     pub(crate) connects: Vec<u64>,
@@ -49,6 +51,7 @@ impl<C: Client> Harness<C> {
             transaction_version: 0,
             topic_id: TopicId::ZERO,
             is_down: false,
+            queues_metadata: false,
             requests: VecDeque::new(),
             connects: Vec::new(),
             ticks: 0,
@@ -117,7 +120,7 @@ impl<C: Client> Harness<C> {
                 let api_keys = (0..30).map(version).collect();
                 self.respond(&received, ApiVersionsResponse { api_keys, finalized_features, ..Default::default() });
             }
-            ApiKey::Metadata => self.respond(&received, metadata(self.topic_id)),
+            ApiKey::Metadata if !self.queues_metadata => self.respond(&received, metadata(self.topic_id)),
             ApiKey::FindCoordinator => {
                 let coordinators =
                     vec![Coordinator { node_id: 1, host: "one".into(), port: 9092, ..Default::default() }];

@@ -41,6 +41,20 @@ fn session_lists_only_changed_partitions() {
 }
 
 #[test]
+fn request_behind_a_long_poll_does_not_time_out_before_it() {
+    let mut it = assigned("request.timeout.ms=200 fetch.max.wait.ms=900 metadata.max.age.ms=500");
+    let (connection, _) = it.requests[0];
+    let pending = |it: &Harness<Consumer>| {
+        Vec::from_iter(it.requests.iter().filter(|(on, _)| *on == connection).map(|(_, it)| it.header.api_key))
+    };
+    it.queues_metadata = true;
+    it.advance(700);
+    assert_eq!(pending(&it), [ApiKey::Fetch, ApiKey::Metadata]);
+    it.advance(400);
+    assert_eq!(pending(&it), []);
+}
+
+#[test]
 fn evicted_session_is_replaced_without_backoff() {
     let mut it = assigned("");
     it.serve_fetch(vec![data(0, batch(0, 1).build())]);
