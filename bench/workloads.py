@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import statistics
 import subprocess
 import time
 
@@ -229,6 +230,16 @@ def w16(broker, seconds):
     }
 
 
+def metadata_write(broker, seconds):
+    """Changes a quota repeatedly. The controller responds once a majority of the voters has flushed the record."""
+    latencies, deadline = [], time.monotonic() + seconds
+    with Connection(broker.port) as c:
+        while (started := time.monotonic()) < deadline:
+            c.set_quota("metadata-write", "producer_byte_rate", len(latencies) + 1)
+            latencies.append((time.monotonic() - started) * 1e6)
+    return {"p50_us": statistics.median(latencies), "p99_us": statistics.quantiles(latencies, n=100)[-1]}
+
+
 @contextlib.contextmanager
 def pin_to_separate_cores(broker):
     """Pins the broker to half of the cores and the clients to the rest, to approximate separate machines."""
@@ -325,6 +336,7 @@ ALL = {
     "w12-16x100": w12(16, records=100),
     "w15": w15,
     "w16": w16,
+    "metadata-write": metadata_write,
     "w21-settle": w21_rebalance("settle"),
     "w21-settle-eager": w21_rebalance("settle-eager"),
     "w21-settle-apart": w21_rebalance("settle", pin_to_separate_cores),
