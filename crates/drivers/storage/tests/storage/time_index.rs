@@ -125,3 +125,29 @@ fn restarts_do_not_make_the_indexes_sparser() {
     };
     assert_eq!([1, 3, 12].map(index_bytes), [5 * 8; 3]);
 }
+
+#[test]
+fn indexes_below_a_recovery_point_that_only_follows_the_log_start_are_rebuilt() {
+    let (disk, config) = (MemDisk::new(1), LogConfig { index_interval_bytes: 0, ..config() });
+    let time_index = Path::new("/data/d0/t-0/00000000000000000000.timeindex");
+    let node = Harness::on(&disk).start();
+    open(&node, config.clone());
+    for n in 0..10 {
+        append(&node, vec![batch(n, &[10 * n + 10])]).unwrap();
+    }
+    node.update_high_watermark(LOG, at(10));
+    node.advance_log_start(LOG, at(5)).unwrap();
+    node.stop(1).unwrap();
+    drop(node);
+    let complete_bytes = disk.file_len(time_index).unwrap();
+
+    // A power loss has kept the offset index, but not the time index.
+    disk.remove_file(Path::new("/data/d0/.kafka_cleanshutdown")).unwrap();
+    let checkpoint = disk.open(Path::new("/data/d0/recovery-point-offset-checkpoint"), FileMode::CreateEmpty).unwrap();
+    checkpoint.write_at(0, &[IoSlice::new(b"0\n1\nt 0 5\n")]).unwrap();
+    disk.open(time_index, FileMode::CreateEmpty).unwrap();
+    let node = Harness::on(&disk).start();
+    open(&node, config);
+    node.stop(2).unwrap();
+    assert_eq!(disk.file_len(time_index).unwrap(), complete_bytes);
+}

@@ -127,7 +127,9 @@ impl Recovery<'_> {
     /// Validates the segment that contains the recovery point. Returns its end offset.
     fn check_recovery_point_segment(&mut self, segment: &Segment) -> Result<Offset, StorageError> {
         let recovery_point = self.recovery_point();
-        if let Some((position, from)) = self.last_indexed(segment, recovery_point)? {
+        // Deleting records raises the recovery point to the log start offset without syncing the indexes.
+        let is_synced = recovery_point <= segment.base || self.checkpointed.start < Some(recovery_point);
+        if is_synced && let Some((position, from)) = self.last_indexed(segment, recovery_point)? {
             if self.producers_at < from {
                 replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from, drop)?;
                 self.producers_at = from;
