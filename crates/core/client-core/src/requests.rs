@@ -1,5 +1,5 @@
-//! Builds the requests that read offsets and records without a consumer, and reads their responses. All of them identify
-//! topics by name, so they work with any broker version.
+//! Builds the requests that read offsets and records without a consumer, and reads their responses. All of them
+//! identify topics by name, so they work with any broker version.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;

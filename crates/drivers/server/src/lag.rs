@@ -1,8 +1,8 @@
 //! Measures the lag of every consumer group in the cluster, for the HTTP API, the metrics and the web explorer's live
 //! view.
 //!
-//! The monitor is a Kafka client of all brokers, including its own node. [`ottla_lag`] decides what to send. This module
-//! adds the connections, the timer and a rate limit.
+//! The monitor is a Kafka client of all brokers, including its own node. [`ottla_lag`] decides what to send. This
+//! module adds the connections, the timer and a rate limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -297,8 +297,8 @@ impl<T> Network<T> {
         self.effects.push_back(Effect::Send { connection: connection.id, frame });
         if has_response(&body) {
             let sent_us = self.clock.now_us();
-            // Responses arrive in order. If a request timed out behind a long poll, it would close a healthy connection,
-            // and so would each retry.
+            // Responses arrive in order. If a request timed out behind a long poll, it would close a healthy
+            // connection, and so would each retry.
             let behind_us = connection.in_flight.back().map_or(0, |earlier| earlier.deadline_us);
             let timeout_ms = timeout_ms.unwrap_or(self.config.request_timeout_ms);
             let deadline_us = self.clock.schedule_after(timeout_ms).max(behind_us);

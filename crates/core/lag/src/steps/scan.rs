@@ -16,7 +16,8 @@ use ottla_protocol::records::{Records, batches};
 use crate::partition::Position;
 use crate::query::{Queries, Query, Reply};
 
-/// No more requests are sent to a leader once this many bytes have been fetched from it or `MAX_DURATION_US` has passed.
+/// No more requests are sent to a leader once this many bytes have been fetched from it or `MAX_DURATION_US` has
+/// passed.
 const MAX_BYTES_PER_LEADER: usize = 32 * 1024 * 1024;
 const MAX_DURATION_US: u64 = 1_000_000;
 const PARTITIONS_PER_REQUEST: usize = 32;
