@@ -55,8 +55,9 @@ fn broker_and_group_configs_are_set_and_unset() {
     ] {
         let get = || cluster.items(&format!("config get --{kind} {name} {key}"))[0].take();
         cluster.run(&format!("config set --{kind} {name} {key}={value}")).success();
-        assert_eq!(eventually(|| Some(get()).filter(|config| config["source"] == kind))["value"], value);
+        // Apache Kafka may report the new source before the new value.
+        eventually(|| Some(get()).filter(|config| config["source"] == kind && config["value"] == value));
         cluster.run(&format!("config unset --{kind} {name} {key}")).success();
-        assert_ne!(eventually(|| Some(get()).filter(|config| config["source"] != kind))["value"], value);
+        eventually(|| Some(get()).filter(|config| config["source"] != kind && config["value"] != value));
     }
 }
