@@ -7,11 +7,9 @@ use alloc::format;
 use alloc::string::String;
 use core::fmt;
 
+use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiVersionsRequest, FetchRequest, RequestBody};
-
-/// The replica id for reading from a replica that need not be the leader. Tools, unclean recovery and repairs use it.
-pub(crate) const DEBUGGING_REPLICA_ID: i32 = -2;
 
 /// The tagged field with which a replica that unclean recovery inspects reports the leader epoch of its last committed
 /// record, as an `int32`. Apache Kafka numbers its tags from 0, and ignores unknown ones (KIP-482).

@@ -4,8 +4,13 @@ use crate::ids::Timestamp;
 
 /// The replica id of a client. It reads only committed records.
 pub const CONSUMER_REPLICA_ID: i32 = -1;
-/// The replica id of a debugging tool. For this id, the latest offset is the log end offset.
+/// The replica id for reading from a replica that need not be the leader. Tools, unclean recovery and repairs use it.
+/// For this id, the latest offset is the log end offset.
 pub const DEBUGGING_REPLICA_ID: i32 = -2;
+/// The ListOffsets timestamp of [`OffsetSpec::Latest`].
+pub const LATEST_TIMESTAMP: i64 = -1;
+/// The ListOffsets timestamp of [`OffsetSpec::Earliest`].
+pub const EARLIEST_TIMESTAMP: i64 = -2;
 
 /// Which transactional records a consumer receives (`isolation.level`, KIP-98).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,8 +39,8 @@ impl OffsetSpec {
     #[must_use]
     pub fn to_wire(self) -> i64 {
         match self {
-            Self::Earliest => -2,
-            Self::Latest => -1,
+            Self::Earliest => EARLIEST_TIMESTAMP,
+            Self::Latest => LATEST_TIMESTAMP,
             // Clamp to 0, because the negative timestamps have special meanings.
             Self::Timestamp(timestamp) => timestamp.get().max(0),
         }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_engine::config::cluster_defaults::{self, Description};
-use ottla_engine::metadata::ResourceType;
+use ottla_engine::metadata::{METADATA_TOPIC, ResourceType};
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
@@ -120,7 +120,7 @@ pub fn read_cluster(
 #[must_use]
 pub fn quorum_request() -> RequestBody {
     let partitions = vec![PartitionData::default()];
-    let topic = TopicData { topic_name: "__cluster_metadata".to_owned(), partitions, ..Default::default() };
+    let topic = TopicData { topic_name: METADATA_TOPIC.to_owned(), partitions, ..Default::default() };
     DescribeQuorumRequest { topics: vec![topic], ..Default::default() }.into()
 }
 

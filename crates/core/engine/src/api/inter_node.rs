@@ -1,11 +1,12 @@
 //! Recognizes inter-node requests, and the responses that report an authorization failure for such a request.
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::FIRST_BATCHED_ADD_PARTITIONS;
 use crate::input::Request;
-use crate::peer::{DEBUGGING_REPLICA_ID, is_repair};
+use crate::peer::is_repair;
 
 /// Returns whether a request on a broker listener claims to come from another broker. Client quotas do not apply to
 /// such a request, unless it [is denied](is_inter_node_denial).

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPartition;
@@ -9,7 +10,7 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset,
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use crate::metadata::{Image, TopicRef, locate};
-use crate::peer::{COMMITTED_EPOCH_TAG, DEBUGGING_REPLICA_ID};
+use crate::peer::COMMITTED_EPOCH_TAG;
 use crate::replica::{Replica, Replicas};
 
 /// A leader epoch and the offset after its last record. Each value is `None` if it is unknown.

@@ -15,6 +15,7 @@
 use alloc::collections::BTreeMap;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{DiskJob, LogId, OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
 use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
@@ -27,15 +28,9 @@ use crate::effect::Effect;
 use crate::event::Isolation;
 use crate::input::RequestId;
 use crate::metadata::{TopicRef, locate};
-use crate::peer::DEBUGGING_REPLICA_ID;
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
-/// The replica id of ordinary consumers, which see only records below the high watermark.
-const CONSUMER_REPLICA_ID: i32 = -1;
-
-// The special timestamps in the table above.
-pub(crate) const LATEST_TIMESTAMP: i64 = -1;
-pub(crate) const EARLIEST_TIMESTAMP: i64 = -2;
+// The other special timestamps in the table above.
 const MAX_TIMESTAMP: i64 = -3;
 const EARLIEST_LOCAL_TIMESTAMP: i64 = -4;
 const LATEST_TIERED_TIMESTAMP: i64 = -5;

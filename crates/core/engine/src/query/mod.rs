@@ -24,7 +24,6 @@ use crate::replica::Replicas;
 use crate::time::Mono;
 
 pub(crate) use leader_epoch::offset_for_leader_epoch;
-pub(crate) use list_offsets::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 pub(crate) use producers::describe_producers;
 
 use delete_records::Deletion;

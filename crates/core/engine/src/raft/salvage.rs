@@ -8,6 +8,7 @@
 //! remains a prefix of some leader's log, as Raft requires.
 
 use bytes::Bytes;
+use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::messages::{FetchRequest, FetchResponse};
 use ottla_protocol::records::{Records, batches};
@@ -19,7 +20,7 @@ use super::peers::RequestState;
 use super::{Fatal, Raft, Role};
 use crate::effect::Effects;
 use crate::input::RequestId;
-use crate::peer::{CallId, DEBUGGING_REPLICA_ID};
+use crate::peer::CallId;
 use crate::time::{Mono, Now};
 
 /// The pause after a fetch that returned nothing, in ms.

@@ -26,6 +26,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_protocol::fetch::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -36,7 +37,6 @@ use crate::config::ReplicationConfig;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::peer::{Call, CallId, FetcherId, Link};
-use crate::query::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 use crate::replica::{FetchPosition, Replicas, Throttle};
 use crate::time::Mono;
 

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::{DamagedRange, DiskJob, LogId, LogRepair, StorageError};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
@@ -19,7 +20,7 @@ use crate::broker::shared::Shared;
 use crate::context::Context;
 use crate::effect::Effect;
 use crate::event::DamageChange;
-use crate::peer::{Call, CallId, DEBUGGING_REPLICA_ID, Link};
+use crate::peer::{Call, CallId, Link};
 use crate::replica::Replica;
 
 /// The maximum size of one fetch, in bytes.

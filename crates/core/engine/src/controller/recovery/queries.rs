@@ -9,6 +9,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
@@ -16,7 +17,7 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::choice::{LogEnd, ReplicaLog};
-use crate::peer::{COMMITTED_EPOCH_TAG, CallId, DEBUGGING_REPLICA_ID, Link};
+use crate::peer::{COMMITTED_EPOCH_TAG, CallId, Link};
 use crate::time::Mono;
 
 /// The initial backoff, in ms. A query usually fails because the broker's metadata lags briefly.
