@@ -211,8 +211,9 @@ impl Verifier {
             let end = position + u64::from(header.size_bytes);
             let after = Offset::new(next_offset.get() + i64::from(header.last_offset_delta) + 1);
             let overlaps = self.expected.allows_gaps
+                && header.next_offset() <= self.expected.end_offset
                 && self.header_at(end).is_ok_and(|next| next.base_offset < header.next_offset());
-            // If two batches overlap, either base offset may be the wrong one.
+            // If two batches overlap and both fit the segment, either base offset may be the wrong one.
             if overlaps {
                 from = end + 1;
             } else if let Ok(next) = self.check(Boundary::new(end, after)) {

@@ -208,6 +208,21 @@ fn a_lost_write_that_ends_in_the_base_offset_of_a_compacted_batch_loses_no_recor
 }
 
 #[test]
+fn a_base_offset_beyond_a_compacted_segment_does_not_discredit_the_next_batch() {
+    let source = Replica::new(Topic::Compacted);
+    let file = &source.files(".log")[0];
+    for boundary in source.boundaries(file) {
+        // A flip in the checksum damages exactly one batch.
+        let [by_offset, by_checksum] = [3, 18].map(|at| {
+            let mut replica = source.damaged(Moment::Running, |it| it.harm(file, Harm::Flip(boundary + at)));
+            replica.heal(&[]);
+            replica.damage()
+        });
+        assert_eq!(by_offset, by_checksum, "byte {boundary}");
+    }
+}
+
+#[test]
 fn a_bad_sector_does_not_prevent_the_start_after_a_failed_flush() {
     let source = Replica::new(Topic::Plain);
     let file = source.files(".log").pop().unwrap();
