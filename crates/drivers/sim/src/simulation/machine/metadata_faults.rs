@@ -1,8 +1,10 @@
 //! Damages the files of a machine's metadata log, and restores an outdated image of its disk.
 
+use std::collections::BTreeMap;
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
+use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_storage::{Disk as _, FileMode, MemDisk, Operation};
 
@@ -30,8 +32,8 @@ impl FileDamage {
 
 #[derive(Debug, Default)]
 pub(super) struct MetadataFaults {
-    /// The disk as it was at an earlier boot.
-    old_disk: Option<MemDisk>,
+    /// The disk as it was at an earlier boot, and where its logs had been damaged by then.
+    old_disk: Option<(MemDisk, BTreeMap<LogId, Offset>)>,
     /// The file that cannot be read, until the node has noticed.
     unreadable: Option<String>,
     /// Whether a segment or snapshot was damaged since the last boot.
@@ -71,18 +73,18 @@ impl Machine {
 
     /// Replaces the disk with an image from an earlier boot. Returns `false` if there is none.
     pub(crate) fn restore_old_disk(&mut self, now: u64) -> bool {
-        let Some(old_disk) = self.metadata_faults.old_disk.take() else { return false };
+        let Some((old_disk, damaged)) = self.metadata_faults.old_disk.take() else { return false };
         self.log_fault(now, format_args!("the disk is outdated"));
         let cleaned = std::mem::take(&mut self.log_history.cleaned);
         self.replace_disk();
-        (self.disk, self.log_history.cleaned) = (old_disk, cleaned);
+        (self.disk, self.log_history.cleaned, self.log_history.damaged) = (old_disk, cleaned, damaged);
         true
     }
 
     /// Keeps an image of the stopped node's disk, unless an older one has yet to be restored.
     pub(crate) fn keep_old_disk(&mut self) {
         if self.plan.swaps_disks && self.incarnation > 0 && self.metadata_faults.old_disk.is_none() {
-            self.metadata_faults.old_disk = Some(self.disk.copy());
+            self.metadata_faults.old_disk = Some((self.disk.copy(), self.log_history.damaged.clone()));
         }
     }
 
