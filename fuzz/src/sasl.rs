@@ -21,11 +21,12 @@ pub fn run(input: &[u8]) {
     if text.matches('[').count() <= 2 {
         let _ = jaas::bootstrap_credentials(&text);
     }
+    let _ = jaas::JaasFile::parse(&text);
     let _ = AccessToken::from_token_response(input, 0);
 
     let config = &server_config();
     let keys = &KeySet::parse(JWKS.as_bytes()).expect("the test data is a key set");
-    let environment = Environment { config, keys, now_ms: 0, decoy_secret: b"", credential: &|_, _| None };
+    let environment = Environment { config, keys, now_ms: 0, decoy_secret: b"", credentials: &|_| Vec::new() };
     if let Ok(keys) = &KeySet::parse(input) {
         for token in TOKENS.lines() {
             let _ = verify_token(token, Environment { keys, ..environment });

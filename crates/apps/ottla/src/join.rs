@@ -11,7 +11,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{anyhow, bail, ensure};
-use ottla_server::config::{Listener, NodeConfig, Origin, Sources, resolve};
+use ottla_server::config::{Listener, NodeConfig, Origin, Sources, resolve, with_saved_overrides};
 use ottla_server::join::{Cluster, LogDirOwner, find_cluster, log_dir_owner, try_find_cluster};
 use ottla_server::peers::Connectors;
 
@@ -41,7 +41,7 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     let is_id_configured = has_configured_id(&sources);
     let nodes = &node.quorum.bootstrap;
     let saved = saved_controllers::read(node);
-    let connectors = Connectors::new(node)?;
+    let connectors = Connectors::new(&with_saved_overrides(node)?)?;
     let cluster = match owner.as_ref().filter(|_| has_joined_before && (node.is_controller || saved.is_some())) {
         None => find_cluster(&connectors, nodes, NO_NODE_ADVICE).await?,
         Some(owner) => match try_find_cluster(&connectors, nodes, RESTART_TIMEOUT).await {

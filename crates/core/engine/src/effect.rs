@@ -15,6 +15,7 @@ use ottla_protocol::log::{DiskJob, Ticket};
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 use ottla_protocol::records::{SchemaRules, ValidationRules};
 
+use crate::config::ConfigMap;
 use crate::input::{Input, RequestId};
 use crate::peer::Call;
 
@@ -68,6 +69,9 @@ pub enum SecurityChange {
     Quotas(Arc<Quotas>),
     /// This user's last SCRAM credential was deleted.
     UserDeleted(String),
+    /// These overrides, for [`with_connection_overrides`](crate::config::NodeConfig::with_connection_overrides),
+    /// replace all earlier ones. The first such change also shows that the node has loaded its users and ACLs.
+    Configs(ConfigMap),
 }
 
 /// An operation for the driver to execute. The node treats I/O as done only when the driver reports its result (see
@@ -91,6 +95,9 @@ pub enum Effect {
     /// Send a request to another node. A result always arrives, as either [`Input::PeerResponse`] or
     /// [`Input::ConnectionRefused`].
     Call(Box<Call>),
+    /// Check that the driver could apply these overrides as a [`SecurityChange::Configs`]. The result arrives as
+    /// [`Input::ConfigsChecked`].
+    CheckConfigs(RequestId, ConfigMap),
     /// Write a denial to the audit log.
     Denied(Box<Denial>),
     /// Apply a change to the open connections.

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ottla_access::SecurityProtocol;
-use ottla_client::ConnectionFailure;
 use ottla_client::transport::Connector;
+use ottla_client::{Address, ConnectionError, ConnectionFailure};
 use ottla_engine::config::NodeConfig;
 use ottla_engine::peer::Endpoint;
 pub use ottla_runtime::discovery::Cluster;
@@ -148,7 +148,15 @@ async fn query_node(connector: &Connector, node: &Endpoint) -> Result<Cluster, Q
     let is_remote = !connection.is_local().map_err(PeerError::Broken)?;
     let (requests, mut responses) = (discovery::cluster_requests(connection.versions()), Vec::new());
     for request in &requests {
-        responses.push(connection.send_request(request).await?);
+        match connection.send_request(request).await {
+            // A SASL listener closes the connection at the first request after ApiVersions.
+            Err(PeerError::Broken(_)) if responses.is_empty() && connector.sasl().is_none() => {
+                let lost =
+                    ConnectionError::new(Address { host: node.host.clone(), port: node.port }, ConnectionFailure::Lost);
+                return Err(PeerError::Unreachable(connector.explain_early_close(lost).await).into());
+            }
+            result => responses.push(result?),
+        }
     }
     Ok(Cluster { is_remote, ..discovery::read_cluster(node, connection.versions(), &responses)? })
 }

@@ -8,6 +8,7 @@ mod cluster;
 pub mod config;
 pub mod descriptors;
 pub mod driver;
+mod fairness;
 pub mod frame;
 mod histogram;
 pub mod http;
@@ -34,6 +35,7 @@ mod workers;
 
 pub use bind::ListenError;
 pub use cluster::{Cluster, cluster_configs};
+pub use fairness::{FairPermit, FairSemaphore, Owner};
 pub use node::{NodeError, RunningNode, cores};
 pub use own_address::own_names;
 pub use ready::{Addresses, BoundListener, bootstrap_servers, local_address};

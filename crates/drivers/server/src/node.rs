@@ -145,6 +145,7 @@ impl BoundNode {
         let clock = Clock::start();
         let security = Security::start(&mut config, clock)?;
         let bound = listeners::bind(&mut config).await?;
+        security.check_own_connections(&config);
         let http = match &mut config.http_listener {
             Some((host, port)) => {
                 let bound = bind::bind("HTTP", host, *port, HTTP_BACKLOG).await?;
@@ -165,7 +166,8 @@ impl BoundNode {
         let Self { mut config, clock, security, bound, http, registry: registry_port } = self;
         let Bound { addresses: listeners, brokers, controllers } = bound;
         if config.cluster_id.is_empty() && log_dir_owner(&config)?.is_none() {
-            config.cluster_id = Box::pin(cluster_to_join(&config, &security.connectors)).await?;
+            let connectors = security.connectors().borrow().clone();
+            config.cluster_id = Box::pin(cluster_to_join(&config, &connectors)).await?;
         }
         let descriptors = Descriptors::from_process_limit(nodes);
         let storage = Arc::new(open_log_dirs(&config, &descriptors)?);
@@ -196,13 +198,13 @@ impl BoundNode {
             Box::new(EventObserver::new(Arc::clone(&counters))),
             storage,
             clock,
-            Peers::new(&format!("ottla-{}", addresses.node_id), security.connectors.clone(), Handle::current()),
+            Peers::new(&format!("ottla-{}", addresses.node_id), security.connectors(), Handle::current()),
             cores(),
             &Handle::current(),
         );
         security.attach(&driver, &config.cluster_id);
         let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config);
-        let endpoints = Endpoints::new(&config, &addresses, security.connectors.clone());
+        let endpoints = Endpoints::new(&config, &addresses, security.connectors());
         let registry = Registry::start(&driver, clock, &config, endpoints.clone(), cores());
         if let Some((bound, port)) = registry_port.zip(security.registry.clone()) {
             let allowed_hosts = AllowedHosts::new(&config, &bound.addresses);
@@ -447,7 +449,6 @@ fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<
 }
 
 fn limits(config: &NodeConfig, shares: Shares) -> Limits {
-    let count = |descriptors| u32::try_from(descriptors).unwrap_or(u32::MAX);
     Limits {
         max_frame_bytes: config.socket_request_max_bytes as usize,
         max_memory_bytes: config.request_memory_max_bytes,
@@ -458,9 +459,8 @@ fn limits(config: &NodeConfig, shares: Shares) -> Limits {
             as usize,
         authentication_timeout_ms: config.security.authentication_timeout_ms,
         max_page_partitions: config.max_request_partition_size_limit,
-        max_connections: config.max_connections.min(count(shares.client_connections)),
-        max_total_connections: count(shares.client_connections + shares.node_connections),
-        max_connections_per_ip: config.max_connections_per_ip,
+        client_descriptors: shares.client_connections,
+        node_descriptors: shares.node_connections,
         send_buffer_bytes: config
             .socket_send_buffer_bytes
             .filter(|_| is_configured(config, "socket.send.buffer.bytes")),

@@ -1,9 +1,9 @@
 //! Validation of individual X.509 certificates.
 
-use rustls::pki_types::CertificateDer;
+use rustls::CertificateError;
+use rustls::pki_types::{CertificateDer, UnixTime};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::time::ASN1Time;
-use x509_parser::x509::X509Version;
 
 pub(crate) fn parse(der: &[u8]) -> Result<X509Certificate<'_>, String> {
     match x509_parser::parse_x509_certificate(der) {
@@ -12,29 +12,31 @@ pub(crate) fn parse(der: &[u8]) -> Result<X509Certificate<'_>, String> {
     }
 }
 
-/// Rejects X.509 versions other than v3, because `rustls` accepts older versions only as trust anchors.
-pub(crate) fn check_version(certificate: &X509Certificate<'_>) -> Result<(), String> {
-    if certificate.version() == X509Version::V3 {
-        return Ok(());
+/// Fails unless the certificate is valid at `now`.
+pub(crate) fn check_validity(certificate: &X509Certificate<'_>, now: UnixTime) -> Result<(), CertificateError> {
+    let (validity, now_seconds) = (certificate.validity(), i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
+    if now_seconds > validity.not_after.timestamp() {
+        Err(CertificateError::Expired)
+    } else if now_seconds < validity.not_before.timestamp() {
+        Err(CertificateError::NotValidYet)
+    } else {
+        Ok(())
     }
-    Err(format!(
-        "the certificate \"{}\" has X.509 version {}, but version 3 is required; issue it again with an extension, \
-         for example by adding -extfile <(echo subjectAltName=DNS:HOST) to openssl x509 -req",
-        certificate.subject().to_string().escape_debug(),
-        certificate.version().0.saturating_add(1),
-    ))
+}
+
+/// Returns the subject alternative names, in an arbitrary but comparable form.
+pub(crate) fn alternative_names(certificate: &X509Certificate<'_>) -> Vec<String> {
+    let extension = certificate.subject_alternative_name().ok().flatten();
+    extension.iter().flat_map(|it| &it.value.general_names).map(ToString::to_string).collect()
 }
 
 /// Checks the chain that is presented to peers. Returns its earliest expiry, in seconds since the Unix epoch.
 pub(crate) fn check_own_chain(chain: &[CertificateDer<'_>]) -> Result<i64, String> {
     let now = ASN1Time::now();
     let mut expires_at_seconds = i64::MAX;
-    for (index, der) in chain.iter().enumerate() {
+    for der in chain {
         let certificate = parse(der)?;
         let (subject, validity) = (certificate.subject(), certificate.validity());
-        if index == 0 {
-            check_version(&certificate)?;
-        }
         if now > validity.not_after {
             return Err(format!("the certificate \"{subject}\" expired on {}; renew it", validity.not_after));
         }

@@ -1,7 +1,6 @@
 //! Pairs a private key with its certificate chain.
 
 use pkcs8::PrivateKeyInfoRef;
-use rustls::InconsistentKeys;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
@@ -22,12 +21,12 @@ pub(crate) fn certify(
     let key = load(key).or_else(|| load(completed?)).ok_or_else(|| {
         format!("{MISMATCH}, or it is not one of RSA (2048 to 4096 bits), ECDSA (P-256, P-384) and Ed25519")
     })?;
-    let key = CertifiedKey::new(chain, key);
-    match key.keys_match() {
-        Ok(()) => Ok(key),
-        Err(rustls::Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => Err(MISMATCH.to_owned()),
-        Err(error) => Err(format!("the key's certificate cannot be used ({error})")),
+    // Do not use `CertifiedKey::keys_match`, which cannot parse an X.509 v1 certificate.
+    let leaf = certificate::parse(chain.first().ok_or("the key has no certificate")?)?;
+    if key.public_key().is_none_or(|public_key| *public_key != *leaf.public_key().raw) {
+        return Err(MISMATCH.to_owned());
     }
+    Ok(CertifiedKey::new(chain, key))
 }
 
 /// Adds the public key of `leaf` to an elliptic curve private key (RFC 5915). Java omits the public key, but `ring`

@@ -9,7 +9,9 @@ mod certificate;
 mod client;
 mod der;
 mod distinguished_name;
+mod explain;
 pub mod generate;
+mod jks;
 mod key;
 mod mapping;
 mod pem;
@@ -22,14 +24,16 @@ mod stores;
 #[cfg(test)]
 mod tests;
 mod trust;
+mod version1;
 
 pub use rustls;
 
 pub use self::client::{ClientTls, server_name};
 pub use self::distinguished_name::subject_name;
+pub use self::explain::explain;
 pub use self::mapping::MappingRules;
 pub use self::server::ServerTls;
-pub use self::settings::{CLIENT_KEYS, Properties};
+pub use self::settings::{CLIENT_KEYS, NODE_PRINCIPALS, Properties};
 
 /// A TLS setting, or a file that it names, cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

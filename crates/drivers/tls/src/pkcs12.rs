@@ -15,7 +15,7 @@ impl Archive {
             if matches!(error, Error::MacError(_) | Error::UnpadError | Error::Pkcs5Error(_)) {
                 format!("cannot decrypt the PKCS#12 file; check {password_key}")
             } else {
-                format!("the content is neither PEM nor a complete, supported PKCS#12 file ({error})")
+                format!("the content is neither PEM, JKS nor a complete, supported PKCS#12 file ({error})")
             }
         })
     }

@@ -3,20 +3,21 @@
 use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
+use rustls::pki_types::CertificateDer;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoClientAuth, NoServerSessionStorage};
 use rustls::sign::SingleCertAndKey;
-use rustls::{ServerConfig, ServerConnection};
+use rustls::{ClientConnection, Connection, ServerConfig, ServerConnection};
 
 use crate::protocols::{self, Side};
 use crate::reload::Reloadable;
 use crate::settings::{
-    CLIENT_AUTH, KEYSTORE_CHAIN, KEYSTORE_KEY, KEYSTORE_LOCATION, MAPPING_RULES, Properties, TRUSTSTORE_CERTIFICATES,
-    TRUSTSTORE_LOCATION, get,
+    CLIENT_AUTH, KEYSTORE_CHAIN, KEYSTORE_KEY, KEYSTORE_LOCATION, MAPPING_RULES, NODE_PRINCIPALS, Properties,
+    TRUSTSTORE_CERTIFICATES, TRUSTSTORE_LOCATION, get,
 };
 use crate::stores::Stores;
-use crate::trust::ClientVerifier;
-use crate::{MappingRules, TlsError, subject_name};
+use crate::trust::{ClientVerifier, Nodes};
+use crate::{ClientTls, MappingRules, TlsError, certificate, explain, server_name, subject_name};
 
 /// The TLS configuration of a listener. Sessions are never resumed, so every connection is verified in full.
 #[derive(Debug)]
@@ -28,6 +29,7 @@ pub struct ServerTls {
 #[derive(Clone)]
 struct Loaded {
     config: Arc<ServerConfig>,
+    leaf: CertificateDer<'static>,
     expires_at_seconds: i64,
 }
 
@@ -38,8 +40,7 @@ impl ServerTls {
     /// If a setting is missing, invalid or unsupported, a file is unusable, the key does not match its certificate, or
     /// the certificate is not valid now.
     pub fn from_properties(properties: &Properties) -> Result<Self, TlsError> {
-        let rules = MappingRules::parse(get(properties, MAPPING_RULES).unwrap_or("DEFAULT"))?;
-        Ok(Self { loaded: Reloadable::new(properties, load)?, rules })
+        Ok(Self { rules: rules(properties)?, loaded: Reloadable::new(properties, load)? })
     }
 
     /// Returns the current configuration. Call this for each connection, so that a reload takes effect.
@@ -61,6 +62,44 @@ impl ServerTls {
         self.loaded.current().expires_at_seconds
     }
 
+    /// Returns whether this certificate has the subject of the one in `old`, and whether it has all its alternative
+    /// names.
+    pub fn keeps_names_of(&self, old: &Self) -> (bool, bool) {
+        let leaves = [self, old].map(|it| it.loaded.current().leaf);
+        let [new, old] =
+            leaves.each_ref().map(|der| certificate::parse(der).expect("it was parsed when it was loaded"));
+        let names = certificate::alternative_names(&new);
+        let has_all = certificate::alternative_names(&old).iter().all(|name| names.contains(name));
+        (subject_name(&leaves[0]) == subject_name(&leaves[1]), has_all)
+    }
+
+    /// Performs a handshake in memory with `client`, which connects to `host`.
+    ///
+    /// # Errors
+    /// Describes why either side has rejected the other.
+    pub fn check_handshake(&self, client: &ClientTls, host: &str) -> Result<(), String> {
+        let name = server_name(host).map_err(|error| error.message)?;
+        let result = ClientConnection::new(client.config(), name).and_then(|client| self.handshake(client));
+        result.map(drop).map_err(|error| explain::describe(&error))
+    }
+
+    pub(crate) fn handshake(&self, client: ClientConnection) -> Result<ServerConnection, rustls::Error> {
+        let (mut from, mut to) = (Connection::from(client), Connection::from(ServerConnection::new(self.config())?));
+        // Three round trips cover a HelloRetryRequest.
+        for _ in 0..6 {
+            let mut flight = Vec::new();
+            while from.wants_write() && from.write_tls(&mut flight).is_ok() {}
+            let mut unread = flight.as_slice();
+            while !unread.is_empty() {
+                to.read_tls(&mut unread).map_err(|error| rustls::Error::General(error.to_string()))?;
+                to.process_new_packets()?;
+            }
+            (from, to) = (to, from);
+        }
+        let Connection::Server(connection) = to else { unreachable!("the sides swapped an even number of times") };
+        if connection.is_handshaking() { Err(rustls::Error::HandshakeNotComplete) } else { Ok(connection) }
+    }
+
     /// Maps the subject of the client's certificate to a principal name with `ssl.principal.mapping.rules`. Returns
     /// `None` if the client presented no certificate. The handshake must be complete.
     ///
@@ -70,6 +109,10 @@ impl ServerTls {
         let Some(leaf) = connection.peer_certificates().and_then(<[_]>::first) else { return Ok(None) };
         self.rules.apply(&subject_name(leaf)?).map(Some)
     }
+}
+
+fn rules(properties: &Properties) -> Result<MappingRules, TlsError> {
+    MappingRules::parse(get(properties, MAPPING_RULES).unwrap_or("DEFAULT"))
 }
 
 fn load(properties: &Properties, stores: &Stores) -> Result<Loaded, TlsError> {
@@ -84,7 +127,8 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Loaded, TlsError> {
     if !suites.any(|suite| versions.contains(&suite.version()) && suite.usable_for_signature_algorithm(algorithm)) {
         return Err(protocols::no_usable_suite());
     }
-    let verifier = client_verifier(properties, stores, &provider)?;
+    let leaf = identity.key.cert[0].clone();
+    let verifier = client_verifier(properties, stores, &provider, &leaf)?;
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(&versions)
         .map_err(|_| protocols::no_usable_suite())?
@@ -94,13 +138,14 @@ fn load(properties: &Properties, stores: &Stores) -> Result<Loaded, TlsError> {
     // Disable session resumption. It skips verification, so it could admit a client whose certificate has expired.
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
-    Ok(Loaded { config: Arc::new(config), expires_at_seconds: identity.expires_at_seconds })
+    Ok(Loaded { config: Arc::new(config), leaf, expires_at_seconds: identity.expires_at_seconds })
 }
 
 fn client_verifier(
     properties: &Properties,
     stores: &Stores,
     provider: &Arc<CryptoProvider>,
+    own: &CertificateDer<'_>,
 ) -> Result<Arc<dyn ClientCertVerifier>, TlsError> {
     let trust = stores.trust(properties, provider)?;
     let required = match get(properties, CLIENT_AUTH).unwrap_or("none").to_ascii_lowercase().as_str() {
@@ -115,5 +160,9 @@ fn client_verifier(
         let message = format!("verifying clients needs {TRUSTSTORE_LOCATION} or {TRUSTSTORE_CERTIFICATES}");
         TlsError::new(CLIENT_AUTH, message)
     })?;
-    Ok(Arc::new(ClientVerifier::new(trust, Arc::clone(provider), required)))
+    let nodes = properties.get(NODE_PRINCIPALS).map(|list| {
+        let principals = list.split(';').map(|principal| principal.trim().to_owned()).collect();
+        Ok::<_, TlsError>(Nodes { own_subject: subject_name(own)?, rules: rules(properties)?, principals })
+    });
+    Ok(Arc::new(ClientVerifier::new(trust, Arc::clone(provider), required, nodes.transpose()?)))
 }

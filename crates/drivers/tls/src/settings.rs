@@ -23,6 +23,8 @@ pub(crate) const TRUSTSTORE_CERTIFICATES: &str = "ssl.truststore.certificates";
 pub(crate) const TRUSTSTORE_LOCATION: &str = "ssl.truststore.location";
 pub(crate) const TRUSTSTORE_PASSWORD: &str = "ssl.truststore.password";
 pub(crate) const TRUSTSTORE_TYPE: &str = "ssl.truststore.type";
+/// Marks a listener to which other nodes connect. The value lists their principals, in the syntax of `super.users`.
+pub const NODE_PRINCIPALS: &str = "super.users";
 // The property names that librdkafka uses.
 pub(crate) const CA_LOCATION: &str = "ssl.ca.location";
 pub(crate) const CA_PEM: &str = "ssl.ca.pem";
@@ -78,7 +80,7 @@ pub(crate) fn check_supported(properties: &Properties) -> Result<(), TlsError> {
         if let Some(name) = get(properties, key)
             && !["PEM", "PKCS12", "JKS", "JCEKS"].iter().any(|known| known.eq_ignore_ascii_case(name))
         {
-            return Err(TlsError::new(key, format!("the type {name} is not supported; use PEM or PKCS12")));
+            return Err(TlsError::new(key, format!("the type {name} is not supported; use PEM, PKCS12 or JKS")));
         }
     }
     Ok(())

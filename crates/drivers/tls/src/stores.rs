@@ -14,9 +14,8 @@ use crate::settings::{
     TRUSTSTORE_PASSWORD, get,
 };
 use crate::trust::Trust;
-use crate::{TlsError, certificate, key, pem};
+use crate::{TlsError, certificate, jks, key, pem};
 
-const JKS_MAGIC: &[u8] = b"\xfe\xed\xfe\xed";
 const JCEKS_MAGIC: &[u8] = b"\xce\xce\xce\xce";
 
 /// The unparsed content of the stores at one moment.
@@ -45,6 +44,7 @@ struct Source {
 enum Content {
     Pem(String),
     Pkcs12(Archive),
+    Jks(jks::Store),
 }
 
 impl Stores {
@@ -75,8 +75,11 @@ impl Stores {
                 let chain = pem::certificates(&String::from_utf8_lossy(&chain_source.bytes));
                 (chain.map_err(|error| chain_source.error(&error))?, key)
             }
-            Content::Pkcs12(_) if self.chain.is_some() => {
-                return Err(chain_source.error("a PKCS#12 key store has its own certificates; remove this setting"));
+            Content::Pkcs12(_) | Content::Jks(_) if self.chain.is_some() => {
+                return Err(chain_source.error("the key store has its own certificates; remove this setting"));
+            }
+            Content::Jks(store) => {
+                store.identity(key_password.or(store_password)).map_err(|error| key_source.error(&error))?
             }
             Content::Pkcs12(archive) => archive.identity().map_err(|error| key_source.error(&error))?,
         };
@@ -92,6 +95,7 @@ impl Stores {
             match source.open(get(properties, TRUSTSTORE_PASSWORD), TRUSTSTORE_PASSWORD)? {
                 Content::Pem(text) => pem::certificates(&text),
                 Content::Pkcs12(archive) => archive.trusted(),
+                Content::Jks(store) => store.trusted(),
             };
         let trust = certificates.and_then(|certificates| Trust::new(certificates, provider));
         trust.map(Some).map_err(|error| source.error(&error))
@@ -122,14 +126,15 @@ impl Source {
         let Some(path) = &self.path else {
             return Ok(Content::Pem(String::from_utf8_lossy(&self.bytes).into_owned()));
         };
-        for (magic, format) in [(JKS_MAGIC, "JKS"), (JCEKS_MAGIC, "JCEKS")] {
-            if self.bytes.starts_with(magic) {
-                return Err(self.error(&format!(
-                    "the {format} format is not supported; convert the file and use the result: keytool \
-                     -importkeystore -srckeystore {path} -srcstoretype {format} -destkeystore {path}.p12 \
-                     -deststoretype PKCS12"
-                )));
-            }
+        if self.bytes.starts_with(jks::MAGIC) {
+            let store = jks::Store::open(&self.bytes, password, password_key);
+            return store.map(Content::Jks).map_err(|error| self.error(&error));
+        }
+        if self.bytes.starts_with(JCEKS_MAGIC) {
+            return Err(self.error(&format!(
+                "the JCEKS format is not supported; convert the file and use the result: keytool -importkeystore \
+                 -srckeystore {path} -srcstoretype JCEKS -destkeystore {path}.p12 -deststoretype PKCS12"
+            )));
         }
         if self.bytes.is_empty() {
             return Err(self.error("the file is empty"));

@@ -7,12 +7,12 @@ use std::{env, fs, process};
 use rustls::pki_types::UnixTime;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::{CipherSuite, ClientConfig, ClientConnection, Connection, HandshakeKind, ServerConnection};
+use rustls::{CipherSuite, ClientConfig, ClientConnection, HandshakeKind, ServerConnection};
 
 use crate::generate::{Authority, Issued};
 use crate::settings::*;
 use crate::trust::{ClientVerifier, Trust};
-use crate::{ClientTls, ServerTls, pem, server_name};
+use crate::{ClientTls, ServerTls, explain, jks, pem, server_name};
 
 type Pairs<'a> = &'a [(&'a str, &'a str)];
 
@@ -48,23 +48,7 @@ fn client(parts: &[Pairs<'_>]) -> Arc<ClientConfig> {
 }
 
 fn handshake(client: Arc<ClientConfig>, server: &ServerTls, host: &str) -> Result<ServerConnection, rustls::Error> {
-    let mut from = Connection::from(ClientConnection::new(client, server_name(host).unwrap())?);
-    let mut to = Connection::from(ServerConnection::new(server.config())?);
-    for _ in 0..6 {
-        let mut flight = Vec::new();
-        while from.wants_write() {
-            from.write_tls(&mut flight).unwrap();
-        }
-        let mut unread = flight.as_slice();
-        while !unread.is_empty() {
-            to.read_tls(&mut unread).unwrap();
-            to.process_new_packets()?;
-        }
-        (from, to) = (to, from);
-    }
-    assert!(!from.is_handshaking() && !to.is_handshaking());
-    let Connection::Server(connection) = to else { unreachable!("the sides swapped an even number of times") };
-    Ok(connection)
+    server.handshake(ClientConnection::new(client, server_name(host).unwrap())?)
 }
 
 fn principal(client: Arc<ClientConfig>, server: &ServerTls) -> Result<Option<String>, rustls::Error> {
@@ -92,7 +76,8 @@ fn inline(issued: &Issued) -> [(&str, &str); 2] {
 #[test]
 fn handshake_succeeds_with_every_key_store_format() {
     let (key, chain) = (text("ec.key").replace('\n', ""), (text("ec.pem") + &text("ca.pem")).replace('\n', " "));
-    let stores: [Pairs<'_>; 8] = [
+    let stores: [Pairs<'_>; 9] = [
+        &[(KEYSTORE_LOCATION, "ec.jks")],
         RSA,
         &[(KEY_LOCATION, "rsa-pkcs1.key"), (CERTIFICATE_LOCATION, "rsa.pem")],
         &[(KEY_LOCATION, "ec-sec1.key"), (CERTIFICATE_LOCATION, "ec.pem")],
@@ -131,17 +116,19 @@ fn a_key_from_java_must_match_the_certificate() {
 #[test]
 fn errors_name_the_property_and_the_next_step() {
     let p12: Pairs<'_> = &[(KEYSTORE_LOCATION, "openssl.p12")];
-    let cases: [(&[Pairs<'_>], &str, &str); 17] = [
+    let jks: Pairs<'_> = &[(KEYSTORE_LOCATION, "ec.jks"), (KEYSTORE_PASSWORD, "changeit")];
+    let cases: [(&[Pairs<'_>], &str, &str); 18] = [
         (&[], KEYSTORE_LOCATION, "needs a certificate"),
         (&[p12, &[(KEYSTORE_PASSWORD, "hunter2")]], KEYSTORE_LOCATION, "check ssl.keystore.password"),
         (&[p12, EC], KEY_LOCATION, "remove one"),
-        (&[EC, &[(TRUSTSTORE_LOCATION, "trust.jks")]], TRUSTSTORE_LOCATION, "keytool -importkeystore -srckeystore"),
+        (&[jks, &[(KEYSTORE_PASSWORD, "hunter2")]], KEYSTORE_LOCATION, "check ssl.keystore.password"),
+        (&[jks, &[(KEY_PASSWORD, "hunter2")]], KEYSTORE_LOCATION, "check ssl.key.password"),
+        (&[jks, &[(KEYSTORE_LOCATION, "trust.jks")]], KEYSTORE_LOCATION, "no private key"),
         (&[EC, &[(KEY_LOCATION, "rsa.key")]], KEY_LOCATION, "does not match"),
         (&[EC, &[(KEY_LOCATION, "missing.key")]], KEY_LOCATION, "cannot read"),
         (&[EC, &[(KEY_LOCATION, "ec-pbes2.key")]], KEY_LOCATION, "set ssl.key.password"),
         (&[EC, &[(KEY_LOCATION, "ec-pbes1.key"), (KEY_PASSWORD, "hunter2")]], KEY_LOCATION, "cannot decrypt"),
         (&[EC, &[(KEY_LOCATION, "ec-traditional-encrypted.key")]], KEY_LOCATION, "openssl pkcs8"),
-        (&[EC, &[(CERTIFICATE_LOCATION, "v1.pem")]], CERTIFICATE_LOCATION, "X.509 version 1"),
         (&[EC, REQUIRED], CLIENT_AUTH, TRUSTSTORE_LOCATION),
         (&[EC, &[(CLIENT_AUTH, "true")]], CLIENT_AUTH, "expected required"),
         (&[EC, &[(KEYSTORE_TYPE, "PKCS11")]], KEYSTORE_TYPE, "use PEM"),
@@ -166,8 +153,87 @@ fn client_certificates_become_principals() {
     assert_eq!(principal(client(&[TRUST_CA]), &requested), Ok(None));
     assert!(principal(client(&[TRUST_CA]), &required).is_err());
     assert!(principal(client(&[TRUST_CA, SELF_SIGNED]), &requested).is_err());
-    let old = principal(unchecked_client(&text("v1.pem"), &text("ec.key"), &[TRUST_CA]), &required);
-    assert!(old.unwrap_err().to_string().contains("X.509 version 1"));
+}
+
+#[test]
+fn jks_trust_stores_behave_as_in_java() {
+    let trusting = |file| client(&[&[(TRUSTSTORE_LOCATION, file)]]);
+    assert_eq!(principal(trusting("trust.jks"), &server(&[RSA])), Ok(None));
+    assert_eq!(principal(trusting("ec.jks"), &server(&[EC])), Ok(None));
+    assert!(principal(trusting("ec.jks"), &server(&[RSA])).is_err());
+}
+
+#[test]
+fn a_damaged_jks_file_is_rejected() {
+    let bytes = fs::read(fixture("ec.jks")).unwrap();
+    for at in 0..bytes.len() {
+        let mut flipped = bytes.clone();
+        flipped[at] ^= 0x80;
+        for damaged in [&bytes[..at], &flipped] {
+            assert!(jks::Store::open(damaged, Some("changeit"), "").is_err(), "{at}");
+            drop(jks::Store::open(damaged, None, "").and_then(|store| store.identity(Some("changeit"))));
+        }
+    }
+}
+
+#[test]
+fn version_1_certificates_are_verified_on_both_sides() {
+    let v1: Pairs<'_> = &[(KEY_LOCATION, "ec.key"), (CERTIFICATE_LOCATION, "v1.pem")];
+    let (old, new) = (server(&[v1]), server(&[EC, TRUST_CA, REQUIRED]));
+    let other_ca = Authority::new("ca").unwrap();
+    let distrusting = server(&[EC, REQUIRED, &[(CA_PEM, other_ca.certificate_pem())]]);
+    for version in ["TLSv1.2", "TLSv1.3"] {
+        let version: Pairs<'_> = &[(PROTOCOL, version)];
+        assert!(handshake(client(&[TRUST_CA, version]), &old, "v1").is_ok());
+        assert!(handshake(client(&[TRUST_CA, version]), &old, "localhost").is_err());
+        assert_eq!(principal(client(&[TRUST_CA, v1, version]), &new), Ok(Some("CN=v1".to_owned())));
+        let thief = unchecked_client(&text("v1.pem"), &text("self-signed.key"), &[TRUST_CA, version]);
+        assert!(principal(thief, &new).is_err());
+        let error = principal(client(&[TRUST_CA, v1, version]), &distrusting).unwrap_err();
+        assert!(explain::describe(&error).contains("-extfile"), "{error}");
+    }
+}
+
+#[test]
+fn only_nodes_may_use_a_server_certificate_as_clients() {
+    let key = rcgen::KeyPair::generate().unwrap();
+    let mut parameters = rcgen::CertificateParams::default();
+    parameters.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
+    let authority = rcgen::CertifiedIssuer::self_signed(parameters, key).unwrap();
+    let [own, node, web] = ["own", "node", "web"].map(|name| {
+        let (key, mut parameters) =
+            (rcgen::KeyPair::generate().unwrap(), rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap());
+        parameters.distinguished_name.push(rcgen::DnType::CommonName, name);
+        parameters.extended_key_usages = vec![rcgen::ExtendedKeyUsagePurpose::ServerAuth];
+        Issued { certificate_pem: parameters.signed_by(&key, &authority).unwrap().pem(), key_pem: key.serialize_pem() }
+    });
+    let trust: Pairs<'_> = &[(CA_PEM, &authority.pem())];
+    let admitted = |settings: Pairs<'_>| {
+        let server = server(&[&inline(&own), trust, REQUIRED, settings]);
+        [&own, &node, &web].map(|it| principal(client(&[trust, &inline(it)]), &server).is_ok())
+    };
+    assert_eq!(admitted(&[]), [false; 3]);
+    assert_eq!(admitted(&[(NODE_PRINCIPALS, "")]), [true, false, false]);
+    assert_eq!(admitted(&[(NODE_PRINCIPALS, "User:admin; User:CN=node")]), [true, true, false]);
+    let forged = issue(&Authority::new("other").unwrap(), "own");
+    let server = server(&[&inline(&own), trust, REQUIRED, &[(NODE_PRINCIPALS, "")]]);
+    assert!(principal(client(&[trust, &inline(&forged)]), &server).is_err());
+}
+
+#[test]
+fn rejections_are_explained_in_words() {
+    let (plain, mutual) = (server(&[EC]), server(&[EC, TRUST_CA, REQUIRED]));
+    let unnamed: Pairs<'_> = &[(ENDPOINT_IDENTIFICATION, "")];
+    let cases: [(&[Pairs<'_>], _, _, _); 4] = [
+        (&[&[(CA_LOCATION, "self-signed.pem")]], &plain, "localhost", "was not issued by a trusted CA"),
+        (&[TRUST_CA], &plain, "other", "is not valid for other, but for [localhost]"),
+        (&[TRUST_CA], &mutual, "localhost", "presented no certificate"),
+        (&[TRUST_CA, unnamed, SELF_SIGNED], &mutual, "localhost", "is not acceptable (ca used as end entity)"),
+    ];
+    for (parts, server, host, expected) in cases {
+        let error = server.check_handshake(&ClientTls::from_properties(&properties(parts)).unwrap(), host).unwrap_err();
+        assert!(error.ends_with(expected), "{error}");
+    }
 }
 
 #[test]
@@ -199,7 +265,7 @@ fn a_trusted_leaf_expires_and_cannot_issue_certificates() {
     let forged = issue(&Authority::from_pem(&leaf.certificate_pem, &leaf.key_pem).unwrap(), "admin");
     let provider = crate::protocols::provider(&Properties::new()).unwrap();
     let trust = Trust::new(pem::certificates(&leaf.certificate_pem).unwrap(), &provider).unwrap();
-    let verifier = ClientVerifier::new(trust, provider, true);
+    let verifier = ClientVerifier::new(trust, provider, true, None);
     let accepts = |issued: &Issued, time: SystemTime| {
         let time = UnixTime::since_unix_epoch(time.duration_since(UNIX_EPOCH).unwrap());
         verifier.verify_client_cert(&pem::certificates(&issued.certificate_pem).unwrap()[0], &[], time).is_ok()

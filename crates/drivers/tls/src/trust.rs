@@ -5,18 +5,18 @@ use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
+use rustls::crypto::{
+    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature_with_raw_key,
+};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{
-    CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, RootCertStore, SignatureScheme,
-};
+use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::GeneralName;
 use x509_parser::x509::X509Version;
 
-use crate::certificate;
+use crate::{MappingRules, certificate, subject_name, version1};
 
 /// The content of a trust store.
 #[derive(Debug)]
@@ -81,16 +81,25 @@ impl Trust {
         verify_chain: impl FnOnce() -> Result<(), Error>,
     ) -> Result<X509Certificate<'a>, Error> {
         let parsed = certificate::parse(leaf).map_err(|_| CertificateError::BadEncoding)?;
-        certificate::check_version(&parsed).map_err(|message| OtherError(Arc::from(Box::from(message))))?;
-        let now_seconds = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
-        if !self.certificates.iter().any(|trusted| trusted == leaf) {
+        if self.certificates.iter().any(|trusted| trusted == leaf) {
+            certificate::check_validity(&parsed, now)?;
+        } else if parsed.version() == X509Version::V3 {
             verify_chain()?;
-        } else if now_seconds > parsed.validity().not_after.timestamp() {
-            return Err(CertificateError::Expired.into());
-        } else if now_seconds < parsed.validity().not_before.timestamp() {
-            return Err(CertificateError::NotValidYet.into());
+        } else {
+            version1::verify_issuer(&parsed, if self.is_public { &[] } else { &self.authorities.roots })?;
+            certificate::check_validity(&parsed, now)?;
         }
         Ok(parsed)
+    }
+
+    fn verify_server_chain(
+        &self,
+        leaf: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let leaf = ParsedCertificate::try_from(leaf)?;
+        verify_server_cert_signed_by_trust_anchor(&leaf, &self.authorities, intermediates, now, self.algorithms.all)
     }
 }
 
@@ -103,7 +112,11 @@ macro_rules! verify_handshake_signatures {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            verify_tls12_signature(message, certificate, signature, &self.trust.algorithms)
+            let algorithms = &self.trust.algorithms;
+            match version1::parse(certificate) {
+                Some(leaf) => version1::verify_tls12_signature(message, &leaf, signature, algorithms),
+                None => verify_tls12_signature(message, certificate, signature, algorithms),
+            }
         }
 
         fn verify_tls13_signature(
@@ -112,7 +125,9 @@ macro_rules! verify_handshake_signatures {
             certificate: &CertificateDer<'_>,
             signature: &DigitallySignedStruct,
         ) -> Result<HandshakeSignatureValid, Error> {
-            verify_tls13_signature(message, certificate, signature, &self.trust.algorithms)
+            let leaf = certificate::parse(certificate).map_err(|_| CertificateError::BadEncoding)?;
+            let key = leaf.public_key().raw.into();
+            verify_tls13_signature_with_raw_key(message, &key, signature, &self.trust.algorithms)
         }
 
         fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -137,14 +152,15 @@ impl ServerCertVerifier for ServerVerifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let Trust { authorities, algorithms, .. } = &self.trust;
-        let parsed = self.trust.verify(leaf, now, || {
-            let leaf = ParsedCertificate::try_from(leaf)?;
-            verify_server_cert_signed_by_trust_anchor(&leaf, authorities, intermediates, now, algorithms.all)
-        })?;
+        let parsed = self.trust.verify(leaf, now, || self.trust.verify_server_chain(leaf, intermediates, now))?;
         if self.checks_host_name
             && !(common_name_matches(&parsed, name) && self.trust.accepts_common_name(intermediates))
         {
+            if parsed.version() != X509Version::V3 {
+                let presented = parsed.subject().iter_common_name().filter_map(|it| Some(it.as_str().ok()?.into()));
+                let (expected, presented) = (name.to_owned(), presented.collect());
+                return Err(CertificateError::NotValidForNameContext { expected, presented }.into());
+            }
             verify_server_name(&ParsedCertificate::try_from(leaf)?, name)?;
         }
         Ok(ServerCertVerified::assertion())
@@ -179,12 +195,31 @@ pub(crate) struct ClientVerifier {
     /// Verifies certificate chains. `None` if the trust store contains no CA certificate.
     chains: Option<Arc<dyn ClientCertVerifier>>,
     required: bool,
+    /// `None` on a listener to which nodes do not connect.
+    nodes: Option<Nodes>,
+}
+
+/// Recognizes the certificates of nodes. A node presents the same certificate as a server and as a client, and many CAs
+/// issue certificates only for servers.
+#[derive(Debug)]
+pub(crate) struct Nodes {
+    pub(crate) own_subject: String,
+    pub(crate) rules: MappingRules,
+    /// Names such as `User:broker`.
+    pub(crate) principals: Vec<String>,
+}
+
+impl Nodes {
+    fn includes(&self, leaf: &CertificateDer<'_>) -> bool {
+        let is_listed = |name: String| self.principals.contains(&format!("User:{name}"));
+        subject_name(leaf).is_ok_and(|it| it == self.own_subject || self.rules.apply(&it).is_ok_and(is_listed))
+    }
 }
 
 impl ClientVerifier {
-    pub(crate) fn new(trust: Trust, provider: Arc<CryptoProvider>, required: bool) -> Self {
+    pub(crate) fn new(trust: Trust, provider: Arc<CryptoProvider>, required: bool, nodes: Option<Nodes>) -> Self {
         let chains = WebPkiClientVerifier::builder_with_provider(Arc::clone(&trust.authorities), provider).build().ok();
-        Self { trust, chains, required }
+        Self { trust, chains, required, nodes }
     }
 }
 
@@ -205,7 +240,10 @@ impl ClientCertVerifier for ClientVerifier {
     ) -> Result<ClientCertVerified, Error> {
         self.trust.verify(leaf, now, || {
             let chains = self.chains.as_ref().ok_or(CertificateError::UnknownIssuer)?;
-            chains.verify_client_cert(leaf, intermediates, now).map(drop)
+            chains.verify_client_cert(leaf, intermediates, now).map(drop).or_else(|error| {
+                let is_node = self.nodes.as_ref().is_some_and(|nodes| nodes.includes(leaf));
+                if is_node { self.trust.verify_server_chain(leaf, intermediates, now) } else { Err(error) }
+            })
         })?;
         Ok(ClientCertVerified::assertion())
     }

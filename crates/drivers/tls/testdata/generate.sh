@@ -30,6 +30,7 @@ openssl pkcs12 -export -nokeys -in ca.pem -passout $pass -out openssl-trust.p12
 store -genkeypair -keystore keytool.p12 -keyalg EC -dname CN=keytool -ext san=dns:localhost -validity $days
 store -importcert -keystore keytool.p12 -alias ca -file ca.pem
 store -importcert -keystore trust.jks -storetype JKS -file ca.pem
+store -importkeystore -srckeystore openssl.p12 -srcstorepass changeit -destkeystore ec.jks -deststoretype JKS
 
 # names.txt is how Java prints the subject of names.der.
 certificate names "${ec[@]}" -utf8 -multivalue-rdn -subj \

@@ -89,7 +89,7 @@ fn connector(node: &NodeView, listener: &Listener) -> Result<Connector> {
     if !listener.protocol.uses_tls() {
         return Ok(Connector::default());
     }
-    let mut properties = node.config.listener_properties(&[&listener.name]);
+    let mut properties = node.listener_properties(listener);
     if properties.get("ssl.client.auth").is_some_and(|it| it.trim().eq_ignore_ascii_case("required")) {
         return Err(unusable(listener, "requires a client certificate, whose key only you have"));
     }
@@ -99,18 +99,23 @@ fn connector(node: &NodeView, listener: &Listener) -> Result<Connector> {
 }
 
 fn mechanism(node: &NodeView, listener: &Listener, login: &Login) -> Result<Mechanism> {
-    let fits = |mechanism: &Mechanism| match (mechanism, login) {
-        (Mechanism::OAuthBearer, Login::Token(_)) | (Mechanism::Plain, Login::Password { .. }) => true,
+    // A user's credentials may have different passwords, and HTTP Basic has verified the newest.
+    let recency = |mechanism: &Mechanism| match (mechanism, login) {
+        (Mechanism::OAuthBearer, Login::Token(_)) | (Mechanism::Plain, Login::Password { .. }) => Some(0),
         (Mechanism::Scram(scram), Login::Password { username, .. }) => {
-            node.with_image(|image| image.security.credential(username, *scram).is_some())
+            node.with_image(|image| image.security.credentials(username).iter().position(|it| it.mechanism == *scram))
         }
-        _ => false,
+        _ => None,
     };
     // With TLS, prefer PLAIN, which accepts every password that HTTP Basic accepts. Without TLS, prefer any other
     // mechanism, because PLAIN would send the password in clear text.
     let is_preferred = |mechanism: &Mechanism| (*mechanism == Mechanism::Plain) == listener.protocol.uses_tls();
-    let best = node.sasl_mechanisms(listener).into_iter().filter(fits).max_by_key(is_preferred);
-    best.ok_or_else(|| unusable(listener, "has no SASL mechanism for your credentials"))
+    let fitting =
+        node.sasl_mechanisms(listener).into_iter().filter_map(|it| Some((is_preferred(&it), recency(&it)?, it)));
+    fitting
+        .max()
+        .map(|(.., mechanism)| mechanism)
+        .ok_or_else(|| unusable(listener, "has no SASL mechanism for your credentials"))
 }
 
 fn unusable(listener: &Listener, predicate: &str) -> ApiError {

@@ -34,7 +34,7 @@ mod users;
 use std::sync::Arc;
 
 use axum::Router;
-use tokio::sync::Semaphore;
+use ottla_server::FairSemaphore;
 
 pub(crate) use self::backend::Backend;
 pub use self::backend::{Clients, Remote, Settings};
@@ -54,9 +54,9 @@ pub(crate) struct Api {
     runtime: runtime::HandlerRuntime,
     sessions: Arc<Sessions>,
     /// One permit per POST request whose body has arrived.
-    posts: Semaphore,
+    posts: FairSemaphore,
     /// One permit per large body that is being read.
-    large_bodies: Semaphore,
+    large_bodies: FairSemaphore,
     groups: Arc<groups::GroupMonitor>,
     scans: records::ScanPool,
 }
@@ -71,8 +71,8 @@ impl Api {
             backend,
             settings,
             sessions: Sessions::start(),
-            posts: Semaphore::new(routes::MAX_POSTS),
-            large_bodies: Semaphore::new(routes::MAX_POSTS),
+            posts: FairSemaphore::new(2 * routes::MAX_POSTS, routes::MAX_POSTS),
+            large_bodies: FairSemaphore::new(2 * routes::MAX_POSTS, routes::MAX_POSTS),
         })
     }
 

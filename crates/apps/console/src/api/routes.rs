@@ -15,10 +15,10 @@ use axum::{Json, Router};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use ottla_server::http::CONSOLE_API;
+use ottla_server::{FairPermit, FairSemaphore};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 use tracing::Instrument as _;
 
@@ -26,7 +26,8 @@ use super::change::{self, Options, Outcome};
 use super::openapi::{self, JSON, Operation};
 use super::{Api, ApiError, Change, Code, NoQuery, Result, User, policy};
 
-/// Maximum number of concurrent POST requests. The same limit applies separately to concurrent reads of large bodies.
+/// Maximum number of concurrent POST requests of one user, and half the number for all users. The same limits apply
+/// separately to concurrent reads of large bodies.
 pub(super) const MAX_POSTS: usize = 8;
 /// Twice the default `max.request.size`, to allow for the JSON escapes in a record. The limit is kept low because a
 /// body is parsed before any ACL is checked, and the parsed form can use many times more memory.
@@ -153,19 +154,19 @@ async fn handle(api: Arc<Api>, handler: Handler, request: Request) -> Result<Res
         return handler(user, &query, &[])?.await;
     }
     policy::check_csrf_header(&head.headers)?;
-    let body = read(body, &api.large_bodies).await?;
-    let _permit = admit(&api.posts)?;
+    let body = read(body, &api.large_bodies, &user).await?;
+    let _permit = admit(&api.posts, &user)?;
     handler(user, &query, &body)?.await
 }
 
-fn admit(permits: &Semaphore) -> Result<SemaphorePermit<'_>> {
-    let busy = |_| ApiError::new(Code::Busy, "the console is handling too many requests").hint("try again");
-    permits.try_acquire().map_err(busy)
+fn admit(permits: &FairSemaphore, user: &User) -> Result<FairPermit> {
+    let busy = || ApiError::new(Code::Busy, "the console is handling too many requests").hint("try again");
+    permits.try_acquire(&user.owner()).ok_or_else(busy)
 }
 
-async fn read(body: Body, large_bodies: &Semaphore) -> Result<Bytes> {
+async fn read(body: Body, large_bodies: &FairSemaphore, user: &User) -> Result<Bytes> {
     let is_large = body.size_hint().upper().is_none_or(|size_bytes| size_bytes > SMALL_BODY_BYTES);
-    let _permit = is_large.then(|| admit(large_bodies)).transpose()?;
+    let _permit = is_large.then(|| admit(large_bodies, user)).transpose()?;
     tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, MAX_BODY_BYTES))
         .await
         .map_err(|_| ApiError::invalid("the request body did not arrive in time"))?

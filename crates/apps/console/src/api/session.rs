@@ -23,8 +23,9 @@ const MAX_SESSIONS: usize = 32;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Identifies a session. It includes the credentials, so that a new password or token gets new connections.
-pub(super) type Key = (Principal, Option<Login>);
+/// Identifies a session. It includes the credentials and the generation of the node's security settings, so that a
+/// new password, token or truststore gets new connections.
+pub(super) type Key = (Principal, Option<Login>, u64);
 
 pub(super) struct Session {
     pub(super) clients: Clients,
@@ -112,7 +113,9 @@ mod tests {
         let (admin, producer) = (Builder::new(address), Builder::new(address));
         let clients = Clients { admin, producer, bootstrap: String::new(), flags: String::new() };
         let open = |user: usize| {
-            Arc::downgrade(&sessions.get((Principal::user(&user.to_string()), None), || Ok(clients.clone())).unwrap())
+            Arc::downgrade(
+                &sessions.get((Principal::user(&user.to_string()), None, 0), || Ok(clients.clone())).unwrap(),
+            )
         };
         let opened: Vec<_> = (0..MAX_SESSIONS).chain([0, MAX_SESSIONS]).map(open).collect();
         assert_eq!([0, 1, 2].map(|user| opened[user].strong_count()), [1, 0, 1]);

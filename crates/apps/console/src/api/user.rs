@@ -12,6 +12,7 @@ use ottla_access::Principal;
 use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
 use ottla_client::{Admin, AdminBuilder, ProducerBuilder};
 use ottla_operations::registry::{InProcess, Registry};
+use ottla_server::Owner;
 use ottla_server::http::{Client, NodeView};
 
 use super::session::CALL_TIMEOUT;
@@ -36,13 +37,13 @@ impl User {
                 let sender: &Client = request.extensions.get().expect("the node authenticates the console's routes");
                 delegation::check_host(node, sender)?;
                 let login = sender.login(&request.headers);
-                let key = (sender.principal().clone(), login.clone());
+                let key = (sender.principal().clone(), login.clone(), node.security_generation());
                 let session = api.sessions.get(key, || delegation::clients(node, sender, login.as_ref()))?;
                 (Some(sender.clone()), sender.address(), session)
             }
             Backend::Remote(remote) => {
                 let peer: &ConnectInfo<SocketAddr> = request.extensions.get().expect("`serve` adds the peer's address");
-                (None, peer.ip(), api.sessions.get((Principal::anonymous(), None), || Ok(remote.clients.clone()))?)
+                (None, peer.ip(), api.sessions.get((Principal::anonymous(), None, 0), || Ok(remote.clients.clone()))?)
             }
         };
         let access = if sender.as_ref().is_none_or(Client::is_anonymous) {
@@ -56,6 +57,18 @@ impl User {
     /// Returns `None` unless the user has authenticated.
     pub(super) fn principal(&self) -> Option<&Principal> {
         self.sender.as_ref().filter(|it| !it.is_anonymous()).map(Client::principal)
+    }
+
+    /// Returns who is accountable for the resources that the request uses.
+    pub(super) fn owner(&self) -> Owner {
+        self.sender.as_ref().map_or_else(|| Owner::at(self.address), Client::owner)
+    }
+
+    /// Repeats the check of host-based ACLs, which the brokers cannot make. A response that continues for long must
+    /// pass it before each part.
+    pub(super) fn check_again(&self) -> Result<()> {
+        let node_and_sender = self.node().zip(self.sender.clone());
+        node_and_sender.map_or(Ok(()), |(node, sender)| delegation::check_host(node, &sender.with_current_acls()))
     }
 
     /// Returns the session's admin client. A slow request delays the user's other requests to the same broker.

@@ -52,7 +52,7 @@ impl ClusterSnapshot {
         let endpoints =
             metadata.brokers.iter().filter_map(|(&id, broker)| Some((id, node.endpoints.for_broker(id, broker)?)));
         let brokers: JoinSet<_> = endpoints
-            .map(|(id, to)| query_broker(id, node.endpoints.connector(&to).clone(), to, Arc::clone(&metadata)))
+            .map(|(id, to)| query_broker(id, node.endpoints.connector(&to), to, Arc::clone(&metadata)))
             .collect();
         let (quorum, lag) = tokio::join!(query_quorum(node), node.lag.measure());
         let quorum = quorum.unwrap_or_else(|| {
@@ -98,8 +98,8 @@ async fn query_broker(
 /// controller-only node therefore queries all controllers.
 async fn query_quorum(node: &NodeView) -> Option<Quorum> {
     let others = node.config.quorum.endpoints().filter(|_| !node.config.is_broker).cloned();
-    let others = others.map(|to| describe_quorum(node.endpoints.controller_connector().clone(), to));
-    let own = node.endpoints.own().map(|to| describe_quorum(node.endpoints.connector(&to).clone(), to));
+    let others = others.map(|to| describe_quorum(node.endpoints.controller_connector(), to));
+    let own = node.endpoints.own().map(|to| describe_quorum(node.endpoints.connector(&to), to));
     let mut queries: JoinSet<_> = own.into_iter().chain(others).collect();
     loop {
         if let Ok(Some(quorum)) = queries.join_next().await? {

@@ -12,10 +12,13 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Extension;
 use axum::extract::State;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, WebSocketUpgrade, close_code};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
+use ottla_server::Owner;
+use ottla_server::http::Client;
 use tokio::time::timeout;
 
 use super::pool::{PooledSimulation, SimulationPool};
@@ -35,6 +38,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Handles `GET api/v1/sim`.
 pub(crate) async fn upgrade(
     State(pool): State<Arc<SimulationPool>>,
+    client: Option<Extension<Client>>,
     headers: HeaderMap,
     request: WebSocketUpgrade,
 ) -> Response {
@@ -43,16 +47,17 @@ pub(crate) async fn upgrade(
             "Only this node's own page may open a simulation. A proxy must preserve Host or set X-Forwarded-Host.\n";
         return (StatusCode::FORBIDDEN, message).into_response();
     }
+    let owner = client.map(|client| client.owner());
     request.max_message_size(MAX_REQUEST_BYTES).max_frame_size(MAX_REQUEST_BYTES).on_upgrade(async move |mut socket| {
-        let frame = serve(&mut socket, &pool).await;
+        let frame = serve(&mut socket, &pool, owner).await;
         // A timeout means that the client is gone, so there is nothing left to do.
         let _ = timeout(CLOSE_TIMEOUT, close(socket, frame)).await;
     })
 }
 
 /// Runs one simulation until it ends, and returns the close frame to send.
-async fn serve(socket: &mut WebSocket, pool: &SimulationPool) -> CloseFrame {
-    let Some(sim) = pool.open().await else {
+async fn serve(socket: &mut WebSocket, pool: &SimulationPool, owner: Option<Owner>) -> CloseFrame {
+    let Some(sim) = pool.open(owner).await else {
         return close_frame(
             close_code::AGAIN,
             "The node cannot start another simulation: all are busy or have failed. Try again, or check the node's \

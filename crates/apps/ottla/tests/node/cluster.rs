@@ -106,8 +106,12 @@ fn follower_connects_to_a_leader_that_is_at_its_connection_limit() {
     let _second = join(&first, &dir, "2");
     let mut client = Client::connect(first.kafka);
     client.metadata().unwrap();
-    let _idle: Vec<Client> = (0..16).map(|_| Client::connect(first.kafka)).collect();
-    assert!(Client::connect(first.kafka).metadata().is_err(), "a new client is disconnected");
+    let connect = |_| {
+        let mut other = Client::connect(first.kafka);
+        other.metadata().is_ok().then_some(other)
+    };
+    let others: Vec<Client> = (0..16).map_while(connect).collect();
+    assert!(others.len() < 16, "a client beyond the limit is disconnected");
     // The follower opens its first connection for this topic. Without it, the write would be rejected or time out.
     create_topic(&mut client, "orders", &[1, 2]);
     assert_eq!(client.produce("orders", batch(&["a"])).unwrap(), Ok(0));

@@ -1,18 +1,13 @@
 //! A node under a low open file limit.
 
-use std::process::{Command, Stdio};
-
 use rustix::process::{Resource, Rlimit, prlimit};
 
-use crate::testkit::{Client, Node, TempDir, batch, node_command};
+use crate::testkit::{Client, Node, TempDir, batch, node_command, with_open_file_limit};
 
 const LIMIT: u64 = 256;
 
 fn start(data: &TempDir) -> Node {
-    let mut command = Command::new("sh");
-    command.args(["-c", &format!("ulimit -n {LIMIT} && exec \"$0\" \"$@\""), env!("CARGO_BIN_EXE_ottla")]);
-    command.args(node_command(&["--data", &data.join("data")]).get_args());
-    Node::spawn(command.stdin(Stdio::null()).stdout(Stdio::null()))
+    Node::spawn(&mut with_open_file_limit(LIMIT, &node_command(&["--data", &data.join("data")])))
 }
 
 #[test]

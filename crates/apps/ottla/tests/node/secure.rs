@@ -90,6 +90,8 @@ fn second_node_joins_with_the_bundle_and_restarts_without_it() {
     let first = home.start("1", &["--secure", "--controller-port", "0", "--set=log.retention.hours=-1"]);
     let (address, bundle) = (first.join_address(), home.0.join("1/security/join.bundle"));
     home.assert_rejected("2", &["--secure", "--join", &address], "--join-bundle");
+    let without_tls = Process::spawn(&mut home.command("plain", &["--join", &address]));
+    without_tls.lines.expect("requires TLS; start this node with --secure");
     let second = home.start("2", &["--secure", "--join", &address, "--join-bundle", &bundle]);
     assert!(!home.0.0.join("2/security/admin.password").exists());
     assert!(second.lines.find("Using the cluster's default log.retention.ms=-1").is_some());

@@ -56,6 +56,14 @@ pub(crate) fn node_command(args: &[&str]) -> Command {
     start_command(&[&["--port", "0", "--http-port", "0"], args].concat())
 }
 
+/// Wraps a node's command so that the node cannot raise its open file limit above `limit`.
+pub(crate) fn with_open_file_limit(limit: u64, node: &Command) -> Command {
+    let mut command = Command::new("sh");
+    command.args(["-c", &format!("ulimit -n {limit} && exec \"$0\" \"$@\"")]).arg(node.get_program());
+    command.args(node.get_args()).stdin(Stdio::null()).stdout(Stdio::null());
+    command
+}
+
 /// Opens a pseudo-terminal. Returns the master side for the test, and the terminal device for a child process.
 pub(crate) fn open_terminal() -> (File, File) {
     let terminal = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY).unwrap();

@@ -1,8 +1,20 @@
 //! Broker properties that can be reconfigured at runtime (KIP-226), other than topic defaults.
 
-use super::layers::Layers;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::connections::is_connection_property;
+use super::error::ConfigError;
+use super::layers::{ConfigMap, Layers};
 use super::node::NodeConfig;
 use super::reader::Reader;
+use super::security::SecurityConfig;
+use super::security_keys;
+
+/// The property that sets whether a node applies the dynamic overrides of its connection properties.
+pub const DYNAMIC_SECURITY: &str = "ottla.dynamic.security.enable";
+/// The properties with which Apache Kafka can close a listener, or secure it, at runtime. Ottla cannot.
+const LISTENERS: [&str; 2] = ["listeners", "listener.security.protocol.map"];
 
 /// The property that sets whether the controller adds replicas to `__consumer_offsets` as brokers join.
 pub(crate) const OFFSETS_AUTO_REPLICATION: &str = "ottla.offsets.topic.auto.replication.enable";
@@ -32,7 +44,7 @@ const RECONFIGURABLE: [&str; 15] = [
 /// Returns whether this property can change without a restart. Returns `false` for topic defaults even though they are
 /// dynamic, so callers must check for those separately.
 pub(crate) fn is_reconfigurable(name: &str) -> bool {
-    RECONFIGURABLE.contains(&name)
+    RECONFIGURABLE.contains(&name) || is_connection_property(name)
 }
 
 impl NodeConfig {
@@ -53,5 +65,47 @@ impl NodeConfig {
         changed.replication.follower_throttled_rate = reader.integer("follower.replication.throttled.rate");
         changed.transactions.is_verification_enabled = reader.transactions().is_verification_enabled;
         changed
+    }
+
+    /// Returns the dynamic overrides that the driver must pass to [`Self::with_connection_overrides`].
+    ///
+    /// They include the overrides that only an Apache Kafka controller can have written, and that must not be ignored.
+    /// Those for a listener that this node does not know are left out, as in Kafka.
+    pub(crate) fn connection_overrides(&self, layers: Layers<'_>) -> ConfigMap {
+        let applies = |(name, value): &(&String, &String)| {
+            (is_connection_property(name) || LISTENERS.contains(&name.as_str()) || value.contains("${"))
+                && self.check_listener_prefix(name).is_ok()
+        };
+        let overrides = layers.cluster.iter().chain(layers.broker).filter(applies);
+        overrides.map(|(name, value)| (name.clone(), value.clone())).collect()
+    }
+
+    /// Checks the listener prefix of the property `name`, if it has one.
+    ///
+    /// # Errors
+    /// This node does not know the listener.
+    pub fn check_listener_prefix(&self, name: &str) -> Result<(), ConfigError> {
+        security_keys::check_listener_name(name, &self.properties, &self.listeners)
+    }
+
+    /// Returns a copy of this configuration with other TLS, SASL and connection limit properties. The HTTP ports keep
+    /// their protocols.
+    ///
+    /// # Errors
+    /// An override is invalid, or changes another kind of property.
+    pub fn with_connection_overrides(&self, overrides: &ConfigMap) -> Result<Self, Vec<ConfigError>> {
+        let is_fixed = |(name, value): &(&String, &String)| {
+            !is_connection_property(name) && self.properties.get(*name) != Some(*value)
+        };
+        if let Some((name, _)) = overrides.iter().find(is_fixed) {
+            let message = "Ottla cannot apply this value as a dynamic config; move it to server.properties";
+            return Err(Vec::from([ConfigError::new(name, message.into())]));
+        }
+        let mut properties = self.properties.clone();
+        properties.extend(overrides.clone());
+        let Self { properties, connection_limits, security, .. } = Self::from_properties(properties)?;
+        let SecurityConfig { to_brokers, to_controllers, .. } = security;
+        let security = SecurityConfig { to_brokers, to_controllers, ..self.security.clone() };
+        Ok(Self { properties, connection_limits, security, ..self.clone() })
     }
 }

@@ -12,7 +12,9 @@ pub struct ConfigError {
 }
 
 impl ConfigError {
-    pub(super) fn new(key: &str, message: String) -> Self {
+    /// Creates an error for the property `key`.
+    #[must_use]
+    pub fn new(key: &str, message: String) -> Self {
         Self { key: key.into(), message }
     }
 }

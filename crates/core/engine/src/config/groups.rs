@@ -33,6 +33,8 @@ impl GroupsConfig {
 /// Group coordinator settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupsConfig {
+    /// Whether `group.coordinator.rebalance.protocols` includes `consumer`.
+    pub is_consumer_protocol_enabled: bool,
     /// Settings for classic groups.
     pub classic: classic_group::Settings,
     /// Settings for consumer groups (KIP-848).

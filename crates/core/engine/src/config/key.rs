@@ -140,4 +140,10 @@ impl ConfigKey {
     pub const fn is_sensitive(&self) -> bool {
         matches!(self.kind, ConfigType::Password)
     }
+
+    /// Returns whether the value is a URL, in which credentials may be embedded.
+    #[must_use]
+    pub fn is_url(&self) -> bool {
+        self.name.rsplit('.').next() == Some("url")
+    }
 }

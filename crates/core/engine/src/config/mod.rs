@@ -9,6 +9,7 @@ pub(crate) mod classic_group;
 mod client_metrics;
 mod cluster;
 pub mod cluster_defaults;
+mod connections;
 pub(crate) mod consumer_group;
 mod dynamic;
 mod error;
@@ -31,6 +32,8 @@ mod value;
 
 pub use client_metrics::CLIENT_METRICS;
 pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
+pub use connections::{Capacity, ConnectionLimits, is_connection_property};
+pub use dynamic::DYNAMIC_SECURITY;
 pub(crate) use dynamic::{
     OFFSETS_AUTO_REPLICATION, SCHEMAS_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION, is_reconfigurable,
 };
@@ -43,7 +46,7 @@ pub use listener::Listener;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use registry::RegistryConfig;
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
-pub use security_keys::is_security_property;
+pub use security_keys::{is_security_property, prefixed, unprefixed};
 pub use throttled_replicas::ThrottledReplicas;
 pub use transactions::TransactionsConfig;
 pub use value::ConfigValue;

@@ -11,6 +11,7 @@ use ottla_protocol::ids::NodeId;
 
 use super::classic_group;
 use super::cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
+use super::connections::ConnectionLimits;
 use super::consumer_group::{self, Assignor, Migration};
 use super::error::ConfigError;
 use super::groups::{GroupsConfig, codec};
@@ -45,7 +46,7 @@ pub fn check_properties(properties: &Properties) -> PropertyReport {
             if is_security_property(name) && !broker::is_not_applicable(unprefixed) {
                 let message = "is not a security property that Ottla supports, and ignoring it could be unsafe";
                 report.errors.push(error(format!("{name} {message}; correct or remove it")));
-            } else {
+            } else if !name.starts_with("config.providers.") {
                 report.warnings.push(error(unknown(name)));
             }
             continue;
@@ -150,10 +151,8 @@ pub struct NodeConfig {
     pub socket_receive_buffer_bytes: Option<u32>,
     /// `socket.listen.backlog.size`.
     pub socket_listen_backlog_size: u32,
-    /// `max.connections`.
-    pub max_connections: u32,
-    /// `max.connections.per.ip`.
-    pub max_connections_per_ip: u32,
+    /// The limits on Kafka connections.
+    pub connection_limits: ConnectionLimits,
     /// `connections.max.idle.ms`. `None` means no limit.
     pub connections_max_idle_ms: Option<u64>,
     /// `ottla.request.memory.max.bytes`, or `queued.max.request.bytes` if that is smaller and positive.
@@ -250,6 +249,7 @@ impl NodeConfig {
             return Err(errors);
         }
         let security = reader.security(&listeners, &quorum).map_err(|error| Vec::from([error]))?;
+        let connection_limits = reader.connection_limits(&listeners).map_err(|error| Vec::from([error]))?;
         let log_dirs = reader.log_dirs();
         Ok(Self {
             node_id,
@@ -278,8 +278,7 @@ impl NodeConfig {
             socket_send_buffer_bytes: u32::try_from(reader.integer("socket.send.buffer.bytes")).ok(),
             socket_receive_buffer_bytes: u32::try_from(reader.integer("socket.receive.buffer.bytes")).ok(),
             socket_listen_backlog_size: reader.unsigned("socket.listen.backlog.size"),
-            max_connections: reader.unsigned("max.connections"),
-            max_connections_per_ip: reader.unsigned("max.connections.per.ip"),
+            connection_limits,
             connections_max_idle_ms: u64::try_from(reader.integer("connections.max.idle.ms")).ok(),
             request_memory_max_bytes: reader.request_memory_max_bytes(),
             http_listener,
@@ -379,8 +378,10 @@ impl Reader<'_> {
             initial_rebalance_delay_ms: int("group.initial.rebalance.delay.ms"),
             max_size: self.unsigned("group.max.size") as usize,
         };
+        let protocols = self.list("group.coordinator.rebalance.protocols");
         GroupsConfig {
             classic,
+            is_consumer_protocol_enabled: protocols.iter().any(|protocol| protocol == "consumer"),
             consumer: consumer_group::Settings {
                 session_timeout_ms: int("group.consumer.session.timeout.ms"),
                 heartbeat_interval_ms: int("group.consumer.heartbeat.interval.ms"),

@@ -135,7 +135,7 @@ pub(super) fn check_mechanisms(properties: &Properties, listener: &Listener) -> 
         None if enabled.is_empty() => format!("the listener {name} uses {protocol} but enables no mechanism"),
         None => return Ok(()),
     };
-    let own = format!("listener.name.{}.{ENABLED_MECHANISMS}", name.to_lowercase());
+    let own = security_keys::prefixed(name, ENABLED_MECHANISMS);
     let key = if properties.contains_key(&own) { &own } else { ENABLED_MECHANISMS };
     Err(ConfigError::new(key, format!("{problem}; choose from {}", MECHANISMS.join(", "))))
 }

@@ -28,8 +28,12 @@ pub struct SecurityConfig {
     pub quota_burst_seconds: u32,
     /// The same for the controller mutation quota. Derived from `controller.quota.window.*`.
     pub controller_quota_burst_seconds: u32,
-    /// `max.connection.creation.rate`, per second. `None` means no limit.
-    pub max_connection_creation_rate: Option<u32>,
+    /// `ottla.dynamic.security.enable`.
+    pub is_dynamic: bool,
+    /// `ssl.allow.dn.changes`.
+    pub allows_dn_changes: bool,
+    /// `ssl.allow.san.changes`.
+    pub allows_san_changes: bool,
     /// `ottla.authentication.timeout.ms`: the limit for the TLS and SASL handshakes together.
     pub authentication_timeout_ms: u32,
     /// `connection.failed.authentication.delay.ms`.
@@ -74,7 +78,6 @@ impl Reader<'_> {
         listeners.iter().try_for_each(|listener| outbound::check_mechanisms(properties, listener))?;
         self.check_early_start(listeners)?;
         let window = |samples: u32, size| samples.max(1).saturating_mul(self.unsigned(size));
-        let rate = self.unsigned("max.connection.creation.rate");
         Ok(SecurityConfig {
             authorizer: self.authorizer()?,
             quota_burst_seconds: window(self.unsigned("quota.window.num") - 1, "quota.window.size.seconds"),
@@ -82,7 +85,9 @@ impl Reader<'_> {
                 self.unsigned("controller.quota.window.num"),
                 "controller.quota.window.size.seconds",
             ),
-            max_connection_creation_rate: (rate != i32::MAX.unsigned_abs()).then_some(rate),
+            is_dynamic: self.boolean("ottla.dynamic.security.enable"),
+            allows_dn_changes: self.boolean("ssl.allow.dn.changes"),
+            allows_san_changes: self.boolean("ssl.allow.san.changes"),
             authentication_timeout_ms: self.unsigned("ottla.authentication.timeout.ms"),
             failed_authentication_delay_ms: self.unsigned("connection.failed.authentication.delay.ms"),
             sasl_max_receive_bytes: self.unsigned("sasl.server.max.receive.size"),

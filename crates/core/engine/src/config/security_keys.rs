@@ -2,6 +2,7 @@
 //! `listener.name.<listener>.[<mechanism>.]<key>`.
 
 use alloc::borrow::ToOwned as _;
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -11,6 +12,8 @@ use ottla_access::SecurityProtocol;
 use super::{ConfigError, Listener, Properties, broker, listener};
 
 pub(super) const CLIENT_AUTH: &str = "ssl.client.auth";
+pub(super) const MAX_CONNECTIONS: &str = "max.connections";
+pub(super) const CREATION_RATE: &str = "max.connection.creation.rate";
 /// The SASL mechanisms that Ottla implements.
 pub(super) const MECHANISMS: [&str; 4] = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"];
 const LISTENER_PREFIX: &str = "listener.name.";
@@ -33,31 +36,52 @@ pub fn is_security_property(name: &str) -> bool {
         || key.ends_with("principal.builder.class")
 }
 
-/// Returns the name under which to look up the definition of the property `name`. If `name` is a security property that
-/// allows listener and mechanism prefixes, those prefixes are removed. Any other name is returned unchanged.
-pub(super) fn unprefixed(name: &str) -> &str {
-    let Some((_, rest)) = split_listener(name).filter(|_| is_security_property(name)) else { return name };
+/// Returns the name under which to look up the definition of the property `name`. If `name` allows listener and
+/// mechanism prefixes, those prefixes are removed. Any other name is returned unchanged.
+#[must_use]
+pub fn unprefixed(name: &str) -> &str {
+    let Some((_, rest)) = split_listener(name) else { return name };
+    if [MAX_CONNECTIONS, CREATION_RATE].contains(&rest) {
+        return rest;
+    }
     let key = without_mechanism(rest);
     let allows_prefixes = !NODE_WIDE.contains(&key) && (key == rest || !key.starts_with("ssl."));
     if allows_prefixes && is_security_property(key) { key } else { name }
 }
 
-/// Checks that the listener prefix of each security property refers to a known listener. Otherwise a typo would leave
-/// the intended listener without that setting.
+/// Returns the name of the property that overrides `key` for one listener.
+#[must_use]
+pub fn prefixed(listener: &str, key: &str) -> String {
+    format!("{LISTENER_PREFIX}{}.{key}", listener.to_lowercase())
+}
+
+/// Checks that each listener prefix refers to a known listener. Otherwise a typo would leave the intended listener
+/// without that setting. An empty value restricts nothing, and is often left over from an example.
 pub(super) fn check_listener_names(properties: &Properties, listeners: &[Listener]) -> Result<(), ConfigError> {
+    let mut set = properties.iter().filter(|(_, value)| !value.trim().is_empty());
+    set.try_for_each(|(key, _)| check_listener_name(key, properties, listeners))
+}
+
+/// Like [`check_listener_names`], for the one property `key`.
+pub(super) fn check_listener_name(
+    key: &str,
+    properties: &Properties,
+    listeners: &[Listener],
+) -> Result<(), ConfigError> {
+    let is_security = is_security_property(key);
+    let Some((name, _)) = split_listener(key).filter(|_| is_security || unprefixed(key) != key) else { return Ok(()) };
     let own = listeners.iter().map(|listener| listener.name.clone());
     let mapped = listener::protocol_map(properties).into_iter().map(|(name, _)| name);
     let names = own.chain(mapped).chain(listener::controller_names(properties)).map(|name| name.to_lowercase());
-    let mut known: Vec<String> = names.chain(["http".to_owned(), "registry".to_owned()]).collect();
-    known.sort_unstable();
-    known.dedup();
-    for key in properties.keys().filter(|key| is_security_property(key)) {
-        if let Some((name, _)) = split_listener(key).filter(|(name, _)| !known.iter().any(|it| it == name)) {
-            let message = format!("there is no listener '{name}'; use one of {}", known.join(", "));
-            return Err(ConfigError::new(key, message));
-        }
+    let http = ["http", "registry"].into_iter().filter(|_| is_security).map(str::to_owned);
+    let known: BTreeSet<String> = names.chain(http).collect();
+    if known.contains(name) {
+        return Ok(());
     }
-    Ok(())
+    Err(ConfigError::new(
+        key,
+        format!("there is no listener '{name}'; use one of {}", Vec::from_iter(known).join(", ")),
+    ))
 }
 
 /// Returns the TLS and SASL properties of a listener. See [`super::NodeConfig::listener_properties`].
@@ -75,7 +99,7 @@ pub(super) fn for_listener(properties: &Properties, names: &[&str], protocol: Se
         found.remove(CLIENT_AUTH);
     }
     for name in names {
-        let prefix = format!("{LISTENER_PREFIX}{}.", name.to_lowercase());
+        let prefix = prefixed(name, "");
         let own = properties.iter().filter_map(|(key, value)| Some((key.strip_prefix(&prefix)?, value)));
         found.extend(own.filter(|(key, _)| applies(key)).map(|(key, value)| (key.to_owned(), value.clone())));
     }

@@ -1,3 +1,4 @@
+mod restrictions;
 mod security;
 
 use alloc::borrow::ToOwned as _;

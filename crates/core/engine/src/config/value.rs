@@ -151,6 +151,12 @@ impl ConfigKey {
     fn unsupported(&self, text: &str) -> String {
         let default = self.default.unwrap_or("");
         let text = if self.is_sensitive() { "[hidden]" } else { text };
+        if self.status == Status::UnsupportedFatal {
+            return format!(
+                "{}={text} is not supported by Ottla, and ignoring it could be unsafe; remove it",
+                self.name
+            );
+        }
         format!("{}={text} is not supported by Ottla yet; only the default ('{default}') is supported", self.name)
     }
 }

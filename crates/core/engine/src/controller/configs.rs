@@ -7,20 +7,20 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::ConfigRecord;
 use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;
 use ottla_protocol::messages::alter_configs_response::{self, AlterConfigsResponse};
 use ottla_protocol::messages::incremental_alter_configs_request::IncrementalAlterConfigsRequest;
 use ottla_protocol::messages::incremental_alter_configs_response::{self, IncrementalAlterConfigsResponse};
+use ottla_protocol::messages::{ConfigRecord, RequestBody};
 
 use super::Controller;
 use super::features::MIN_INSYNC_REPLICAS;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::{
-    CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, Source, Status,
-    UpdateMode, broker, check_consistency, is_reconfigurable, is_security_property, topic,
+    CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, NodeConfig, Source,
+    Status, UpdateMode, broker, check_consistency, is_reconfigurable, is_security_property, topic, unprefixed,
 };
-use crate::metadata::{ConfigResource, ResourceType, names};
+use crate::metadata::{self, ConfigResource, Image, ResourceType, names};
 
 /// An operation on one config key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,6 +56,62 @@ struct ResourceUpdate<'a> {
 
 type Outcome = Result<(), ApiError>;
 
+/// What a request would do to the configs of one broker, or to the cluster-wide defaults.
+pub(crate) struct BrokerUpdate {
+    pub(crate) resource: ConfigResource,
+    /// All overrides of the resource afterwards.
+    pub(crate) overrides: ConfigMap,
+    /// The configs that the request names or removes, even if their values stay the same.
+    pub(crate) touched: Vec<String>,
+}
+
+/// Predicts the effect of a request on broker configs. Leaves out the invalid updates, which the controller rejects.
+pub(crate) fn broker_updates(body: &RequestBody, image: &Image, config: &NodeConfig) -> Vec<BrokerUpdate> {
+    let updates = if let RequestBody::IncrementalAlterConfigs(request) = body {
+        incremental_updates(request)
+    } else if let RequestBody::AlterConfigs(request) = body {
+        full_updates(request)
+    } else {
+        Vec::new()
+    };
+    let predict = |update: ResourceUpdate<'_>| {
+        let resource = ConfigResource { kind: ResourceType::Broker, name: update.resource_name.to_string() };
+        let removed = image.configs.get(&resource).keys().filter(|_| update.replaces_all);
+        let touched = update.changes.iter().flatten().map(|(name, _)| name).chain(removed).cloned().collect();
+        let overrides = Editor { image, config }.apply(&resource, update).ok()?;
+        Some(BrokerUpdate { resource, overrides, touched })
+    };
+    updates.into_iter().filter(|it| it.resource_type == ResourceType::Broker.code()).filter_map(predict).collect()
+}
+
+fn incremental_updates(request: &IncrementalAlterConfigsRequest) -> Vec<ResourceUpdate<'_>> {
+    let updates = request.resources.iter().map(|resource| ResourceUpdate {
+        resource_type: resource.resource_type,
+        resource_name: &resource.resource_name,
+        changes: resource
+            .configs
+            .iter()
+            .map(|c| Ok((c.name.clone(), Change::read(c.config_operation, &c.name, c.value.as_ref())?)))
+            .collect(),
+        replaces_all: false,
+    });
+    updates.collect()
+}
+
+fn full_updates(request: &AlterConfigsRequest) -> Vec<ResourceUpdate<'_>> {
+    let updates = request.resources.iter().map(|resource| ResourceUpdate {
+        resource_type: resource.resource_type,
+        resource_name: &resource.resource_name,
+        changes: resource
+            .configs
+            .iter()
+            .map(|c| Ok((c.name.clone(), Change::read(0, &c.name, c.value.as_ref())?)))
+            .collect(),
+        replaces_all: true,
+    });
+    updates.collect()
+}
+
 impl Controller {
     /// Handles IncrementalAlterConfigs. Resources succeed or fail independently; the changes to one resource are
     /// atomic.
@@ -63,17 +119,7 @@ impl Controller {
         &mut self,
         request: &IncrementalAlterConfigsRequest,
     ) -> IncrementalAlterConfigsResponse {
-        let updates = request.resources.iter().map(|resource| ResourceUpdate {
-            resource_type: resource.resource_type,
-            resource_name: &resource.resource_name,
-            changes: resource
-                .configs
-                .iter()
-                .map(|c| Ok((c.name.clone(), Change::read(c.config_operation, &c.name, c.value.as_ref())?)))
-                .collect(),
-            replaces_all: false,
-        });
-        let outcomes = self.alter_all(updates.collect(), request.validate_only);
+        let outcomes = self.alter_all(incremental_updates(request), request.validate_only);
         let responses = request.resources.iter().zip(outcomes).map(|(resource, outcome)| {
             let (error_code, error_message) = outcome_to_wire(outcome);
             incremental_alter_configs_response::AlterConfigsResourceResponse {
@@ -90,17 +136,7 @@ impl Controller {
     /// Handles AlterConfigs, which replaces all overrides of each resource. Kafka has deprecated this API, but old
     /// tools still use it.
     pub(crate) fn alter_configs(&mut self, request: &AlterConfigsRequest) -> AlterConfigsResponse {
-        let updates = request.resources.iter().map(|resource| ResourceUpdate {
-            resource_type: resource.resource_type,
-            resource_name: &resource.resource_name,
-            changes: resource
-                .configs
-                .iter()
-                .map(|c| Ok((c.name.clone(), Change::read(0, &c.name, c.value.as_ref())?)))
-                .collect(),
-            replaces_all: true,
-        });
-        let outcomes = self.alter_all(updates.collect(), request.validate_only);
+        let outcomes = self.alter_all(full_updates(request), request.validate_only);
         let responses = request.resources.iter().zip(outcomes).map(|(resource, outcome)| {
             let (error_code, error_message) = outcome_to_wire(outcome);
             alter_configs_response::AlterConfigsResourceResponse {
@@ -136,22 +172,8 @@ impl Controller {
 
     fn alter(&mut self, update: ResourceUpdate<'_>, validate_only: bool, budget: &mut usize) -> Outcome {
         let resource = self.check_resource(update.resource_type, update.resource_name)?;
-        let changes = update.changes?;
-        let mut seen = BTreeSet::new();
-        if let Some((name, _)) = changes.iter().find(|(name, _)| !seen.insert(name.as_str())) {
-            return Err(ApiError::new(
-                ErrorCode::InvalidRequest,
-                format!("Error due to duplicate config keys: {name}"),
-            ));
-        }
         let current = self.image.configs.get(&resource);
-        let mut result = if update.replaces_all { ConfigMap::new() } else { current.clone() };
-        for (name, change) in changes {
-            match self.new_value(&resource, &name, change)? {
-                Some(value) => result.insert(name, value),
-                None => result.remove(&name),
-            };
-        }
+        let result = Editor { image: &self.image, config: &self.config }.apply(&resource, update)?;
         self.check_combination(&resource, &result)?;
         if resource.kind == ResourceType::Topic {
             self.protect_registry_records(&resource.name, &result)?;
@@ -245,6 +267,75 @@ impl Controller {
         Ok(ConfigResource { kind, name: name.to_string() })
     }
 
+    /// Validates the combination of all overrides of a resource.
+    fn check_combination(&self, resource: &ConfigResource, overrides: &ConfigMap) -> Outcome {
+        let layers = self.layers();
+        let none = ConfigMap::new();
+        let config = match resource.kind {
+            ResourceType::Topic => layers.topic_config(overrides),
+            ResourceType::Broker if resource.name.is_empty() => {
+                Layers { cluster: overrides, ..layers }.topic_config(&none)
+            }
+            ResourceType::Broker => Layers { broker: overrides, ..layers }.topic_config(&none),
+            ResourceType::BrokerLogger | ResourceType::ClientMetrics | ResourceType::Group => return Ok(()),
+        };
+        check_consistency(&config).map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
+    }
+}
+
+fn find(kind: ResourceType, name: &str) -> Option<&'static ConfigKey> {
+    match kind {
+        ResourceType::Topic => topic::find(name),
+        ResourceType::Broker => broker::find(unprefixed(name)),
+        ResourceType::ClientMetrics => CLIENT_METRICS.iter().find(|key| key.name == name),
+        ResourceType::Group => GROUP.iter().find(|key| key.name == name),
+        ResourceType::BrokerLogger => None,
+    }
+}
+
+/// Checks that the key can be updated dynamically on this resource.
+fn check_changeable(resource: &ConfigResource, name: &str) -> Outcome {
+    if resource.kind != ResourceType::Broker {
+        return Ok(());
+    }
+    let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
+    let key = unprefixed(name);
+    // Every listener's property is dynamic, except that a client must not choose the URLs that a node reads OAuth keys
+    // and tokens from (CVE-2025-27817).
+    let is_for_listener = key != name && is_security_property(key) && !key.starts_with("sasl.oauthbearer.");
+    match if is_for_listener { Some(UpdateMode::PerBroker) } else { find(resource.kind, name).map(|key| key.update) } {
+        Some(UpdateMode::ReadOnly) => reject(format!("Cannot update these configs dynamically: [{name}]")),
+        Some(UpdateMode::PerBroker) if resource.name.is_empty() => reject(format!(
+            "Cannot update these configs at default cluster level, broker id must be specified: [{name}]"
+        )),
+        Some(UpdateMode::PerBroker | UpdateMode::ClusterWide) | None => Ok(()),
+    }
+}
+
+/// Computes the overrides that result from an update.
+struct Editor<'a> {
+    image: &'a Image,
+    config: &'a NodeConfig,
+}
+
+impl Editor<'_> {
+    fn apply(&self, resource: &ConfigResource, update: ResourceUpdate<'_>) -> Result<ConfigMap, ApiError> {
+        let changes = update.changes?;
+        let mut seen = BTreeSet::new();
+        if let Some((name, _)) = changes.iter().find(|(name, _)| !seen.insert(name.as_str())) {
+            let message = format!("Error due to duplicate config keys: {name}");
+            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+        }
+        let mut result = if update.replaces_all { ConfigMap::new() } else { self.image.configs.get(resource).clone() };
+        for (name, change) in changes {
+            match self.new_value(resource, &name, change)? {
+                Some(value) => result.insert(name, value),
+                None => result.remove(&name),
+            };
+        }
+        Ok(result)
+    }
+
     /// Returns the override after applying `change`, or `None` if the change deletes it.
     fn new_value(&self, resource: &ConfigResource, name: &str, change: Change) -> Result<Option<String>, ApiError> {
         let value = match change {
@@ -286,7 +377,9 @@ impl Controller {
         let current = self.image.configs.get(resource).get(name);
         let mut items = match current {
             Some(text) => split(text),
-            None => match self.layers().effective(key, Some((&ConfigMap::new(), Source::DynamicTopic))) {
+            None => match metadata::layers(self.image, self.config)
+                .effective(key, Some((&ConfigMap::new(), Source::DynamicTopic)))
+            {
                 Some((ConfigValue::List(items), _)) => items,
                 _ => Vec::new(),
             },
@@ -295,48 +388,6 @@ impl Controller {
         Ok(items.join(","))
     }
 
-    /// Validates the combination of all overrides of a resource.
-    fn check_combination(&self, resource: &ConfigResource, overrides: &ConfigMap) -> Outcome {
-        let layers = self.layers();
-        let none = ConfigMap::new();
-        let config = match resource.kind {
-            ResourceType::Topic => layers.topic_config(overrides),
-            ResourceType::Broker if resource.name.is_empty() => {
-                Layers { cluster: overrides, ..layers }.topic_config(&none)
-            }
-            ResourceType::Broker => Layers { broker: overrides, ..layers }.topic_config(&none),
-            ResourceType::BrokerLogger | ResourceType::ClientMetrics | ResourceType::Group => return Ok(()),
-        };
-        check_consistency(&config).map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
-    }
-}
-
-fn find(kind: ResourceType, name: &str) -> Option<&'static ConfigKey> {
-    match kind {
-        ResourceType::Topic => topic::find(name),
-        ResourceType::Broker => broker::find(name),
-        ResourceType::ClientMetrics => CLIENT_METRICS.iter().find(|key| key.name == name),
-        ResourceType::Group => GROUP.iter().find(|key| key.name == name),
-        ResourceType::BrokerLogger => None,
-    }
-}
-
-/// Checks that the key can be updated dynamically on this resource.
-fn check_changeable(resource: &ConfigResource, name: &str) -> Outcome {
-    if resource.kind != ResourceType::Broker {
-        return Ok(());
-    }
-    let reject = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
-    match find(resource.kind, name).map(|key| key.update) {
-        Some(UpdateMode::ReadOnly) => reject(format!("Cannot update these configs dynamically: [{name}]")),
-        Some(UpdateMode::PerBroker) if resource.name.is_empty() => reject(format!(
-            "Cannot update these configs at default cluster level, broker id must be specified: [{name}]"
-        )),
-        Some(UpdateMode::PerBroker | UpdateMode::ClusterWide) | None => Ok(()),
-    }
-}
-
-impl Controller {
     /// Checks that a group override is within this node's configured minimum and maximum (KIP-848).
     fn check_group_bounds(&self, name: &str, value: &str) -> Outcome {
         let bounds = self.config.groups.bounds(name);
@@ -385,22 +436,23 @@ fn check_client_metrics(name: &str, value: &str) -> Outcome {
 /// group configs use `INVALID_CONFIG` for both.
 fn check_broker_value(name: &str, value: &str) -> Outcome {
     let reject = |message| ApiError::new(ErrorCode::InvalidConfig, message);
-    if is_security_property(name) {
-        return Err(reject(format!(
-            "{name} cannot be updated dynamically: set it in server.properties and restart the node. To rotate a \
-             certificate, replace its file, which the node reloads by itself."
-        )));
+    // Apache Kafka would ignore such a value if it took over.
+    if ["ssl.key", "ssl.truststore."].iter().any(|prefix| name.starts_with(prefix)) {
+        let message = format!(
+            "These security configs can be dynamically updated only per-listener using the listener prefix: [{name}]"
+        );
+        return Err(ApiError::new(ErrorCode::InvalidRequest, message));
     }
     // Kafka stores unknown names for plugins to read. Ottla has no plugins, so it rejects them to catch typos.
     let unknown = || {
-        let is_kafka_only = broker::is_not_applicable(name);
+        let is_kafka_only = broker::is_not_applicable(unprefixed(name));
         reject(if is_kafka_only {
             format!("{name} is not supported by Ottla.")
         } else {
             format!("Unknown broker config name: {name}")
         })
     };
-    let key = broker::find(name).ok_or_else(unknown)?;
+    let key = broker::find(unprefixed(name)).ok_or_else(unknown)?;
     key.check(value).map_err(|message| ApiError::new(ErrorCode::InvalidRequest, message))?;
     key.check_supported(value).map_err(reject)?;
     let is_topic_default = topic::KEYS.iter().any(|topic| topic.synonyms.iter().any(|synonym| synonym.name == name));

@@ -54,6 +54,7 @@ use crate::raft::Raft;
 use crate::raft::batches::VersionedRecord;
 use crate::time::Mono;
 
+pub(crate) use configs::{BrokerUpdate, broker_updates};
 pub(crate) use recovery::LogRequest;
 pub(crate) use requests::{ControllerRequest, ControllerResponse, Forwarded, Requester};
 

@@ -1,5 +1,7 @@
 //! Builds the config entries returned by DescribeConfigs and CreateTopics.
 
+use alloc::borrow::Cow;
+use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
@@ -8,7 +10,7 @@ use crate::config::{ConfigKey, ConfigMap, ConfigType, LayerValue, Layers, Source
 /// One config of a resource, with its effective value.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct ConfigEntry {
-    pub(crate) name: &'static str,
+    pub(crate) name: Cow<'static, str>,
     /// `None` if the value is null or sensitive.
     pub(crate) value: Option<String>,
     pub(crate) source: Source,
@@ -24,16 +26,40 @@ pub(crate) struct ConfigEntry {
 pub(super) fn entry(key: &'static ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Source)>) -> ConfigEntry {
     let effective = layers.effective(key, own);
     let source = effective.as_ref().map_or(Source::Default, |(_, source)| *source);
-    let value = effective.map(|(value, _)| format_value(key, &value)).filter(|_| !key.is_sensitive());
-    ConfigEntry {
-        name: key.name,
-        value,
-        source,
-        is_sensitive: key.is_sensitive(),
-        synonyms: synonyms(key, layers, own),
-        kind: key.kind,
-        doc: key.doc,
+    let mut value = effective.map(|(value, _)| format_value(key, &value)).filter(|_| !key.is_sensitive());
+    let mut synonyms = synonyms(key, layers, own);
+    if key.is_url() {
+        for url in value.iter_mut().chain(synonyms.iter_mut().map(|layer| &mut layer.value)) {
+            *url = without_credentials(url);
+        }
     }
+    let (name, is_sensitive) = (key.name.into(), key.is_sensitive());
+    ConfigEntry { name, value, source, is_sensitive, synonyms, kind: key.kind, doc: key.doc }
+}
+
+/// Builds the entry for `name`, which overrides `key` for one listener.
+pub(super) fn listener_entry(name: &str, key: &'static ConfigKey, layers: &Layers<'_>) -> ConfigEntry {
+    let [broker, cluster, properties] = [layers.broker, layers.cluster, layers.properties]
+        .map(|layer| layer.get(name).map(|value| (key.name.to_string(), value.clone())).into_iter().collect());
+    let mut entry = entry(key, &Layers { broker: &broker, cluster: &cluster, properties: &properties }, None);
+    entry.synonyms.iter_mut().filter(|it| it.source != Source::Default).for_each(|it| it.name = name.to_string());
+    ConfigEntry { name: name.to_string().into(), ..entry }
+}
+
+/// Hides the user information and the query of a URL.
+fn without_credentials(url: &str) -> String {
+    // A password may contain any character, so hide everything up to the last `@`.
+    let is_scheme = |text: &str| text.chars().all(|it| it.is_ascii_alphabetic());
+    let start = url.split_once("://").filter(|(scheme, _)| is_scheme(scheme)).map_or(0, |(scheme, _)| scheme.len() + 3);
+    let (scheme, rest) = url.split_at(start);
+    let (user, rest) = match rest.rsplit_once('@') {
+        // The `@` may instead be a part of the query.
+        Some((before, _)) if before.contains('?') => return format!("{scheme}[hidden]"),
+        Some((_, rest)) => ("[hidden]@", rest),
+        None => ("", rest),
+    };
+    let (location, query) = rest.split_once('?').map_or((rest, ""), |(location, _)| (location, "?[hidden]"));
+    format!("{scheme}{user}{location}{query}")
 }
 
 /// Returns the config's value in every layer. For a topic or group config, the default is listed under the name of the
@@ -84,4 +110,21 @@ pub(crate) fn topic_entries<'a>(
     overrides: &'a ConfigMap,
 ) -> impl Iterator<Item = ConfigEntry> + 'a {
     topic::described(overrides).map(move |key| entry(key, layers, Some((overrides, Source::DynamicTopic))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn urls_are_described_without_credentials() {
+        for (url, expected) in [
+            ("https://a.example/keys", "https://a.example/keys"),
+            ("https://id:p/@ss@a.example/keys?key=secret", "https://[hidden]@a.example/keys?[hidden]"),
+            ("https://a.example/keys?user=a@b&key=secret", "https://[hidden]"),
+            ("id:se://cret@a.example", "[hidden]@a.example"),
+        ] {
+            assert_eq!(without_credentials(url), expected);
+        }
+    }
 }

@@ -16,9 +16,11 @@ use ottla_protocol::messages::list_config_resources_response::{
 };
 
 use super::View;
-use super::config_entries::{ConfigEntry, entry, topic_entries};
+use super::config_entries::{ConfigEntry, entry, listener_entry, topic_entries};
 use crate::api::{ApiError, MAX_DESCRIBED_CONFIGS, too_many_configs};
-use crate::config::{CLIENT_METRICS, ConfigKey, ConfigMap, GROUP, Source, UpdateMode, broker, topic};
+use crate::config::{
+    CLIENT_METRICS, ConfigKey, ConfigMap, GROUP, Layers, Source, UpdateMode, broker, topic, unprefixed,
+};
 use crate::metadata::image::{ConfigResource, ResourceType};
 use crate::metadata::{layers, names};
 
@@ -61,7 +63,8 @@ fn entries(
     // An empty list selects all keys, as a null list does.
     let keys = requested.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
     let names: Option<BTreeSet<&str>> = keys.map(|keys| keys.iter().map(String::as_str).collect());
-    let is_requested = |key: &ConfigKey| names.as_ref().is_none_or(|names| names.contains(key.name));
+    let is_named = |name: &str| names.as_ref().is_none_or(|names| names.contains(name));
+    let is_requested = |key: &ConfigKey| is_named(key.name);
     let own = |source| Some((overrides, source));
     let of = |keys: &'static [ConfigKey], source| -> Vec<_> {
         keys.iter().filter(|key| is_requested(key)).map(|key| (entry(key, &below, own(source)), false)).collect()
@@ -77,20 +80,33 @@ fn entries(
         ResourceType::Broker if resource.name.is_empty() => {
             // The cluster default resource lists only the configs that were set explicitly.
             let none = ConfigMap::new();
-            let only = crate::config::Layers { broker: &none, cluster: overrides, properties: &none };
+            let only = Layers { broker: &none, cluster: overrides, properties: &none };
             let set = broker::keys().filter(|key| overrides.contains_key(key.name) && is_requested(key));
-            let own_only = |mut entry: ConfigEntry| {
+            let own_only = |(mut entry, is_read_only): (ConfigEntry, bool)| {
                 entry.synonyms.retain(|layer| layer.source != Source::Default);
-                entry
+                (entry, is_read_only)
             };
-            set.map(|key| (own_only(entry(key, &only, None)), key.update == UpdateMode::ReadOnly)).collect()
+            let entries = set.map(|key| (entry(key, &only, None), key.update == UpdateMode::ReadOnly));
+            entries.chain(listener_entries(&only, is_named)).map(own_only).collect()
         }
         ResourceType::Broker => broker::keys()
             .filter(|key| is_requested(key))
             .filter(|key| broker::is_always_described(key.name) || below.properties.contains_key(key.name))
             .map(|key| (entry(key, &below, None), key.update == UpdateMode::ReadOnly))
+            .chain(listener_entries(&below, is_named))
             .collect(),
     })
+}
+
+/// Returns the entries of the properties that are set for one listener, each with its read-only flag.
+fn listener_entries(layers: &Layers<'_>, is_named: impl Fn(&str) -> bool) -> Vec<(ConfigEntry, bool)> {
+    let names = [layers.broker, layers.cluster, layers.properties].into_iter().flat_map(ConfigMap::keys);
+    let names: BTreeSet<&String> = names.filter(|name| unprefixed(name) != *name && is_named(name)).collect();
+    let describe = |name: &String| {
+        let key = broker::find(unprefixed(name))?;
+        Some((listener_entry(name, key, layers), key.name.starts_with("sasl.oauthbearer.")))
+    };
+    names.into_iter().filter_map(describe).collect()
 }
 
 fn check(view: View<'_>, requested: &DescribeConfigsResource) -> Result<ConfigResource, ApiError> {
@@ -133,7 +149,7 @@ fn result(entry: ConfigEntry, read_only: bool, request: &DescribeConfigsRequest)
         ..Default::default()
     });
     DescribeConfigsResourceResult {
-        name: entry.name.to_string(),
+        name: entry.name.into_owned(),
         value: entry.value,
         read_only,
         config_source: entry.source as i8,

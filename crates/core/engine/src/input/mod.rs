@@ -72,6 +72,8 @@ pub enum Input {
     PeerDisconnected(ConnectionId),
     /// The result of [`Effect::CheckRecords`](crate::Effect::CheckRecords): one entry per job, in order.
     RecordsChecked(Ticket, Vec<Result<CheckedBatch, ValidationError>>),
+    /// The result of [`Effect::CheckConfigs`](crate::Effect::CheckConfigs). An error is a message for the client.
+    ConfigsChecked(RequestId, Result<(), String>),
     /// The result of [`Effect::EncodeSnapshot`](crate::Effect::EncodeSnapshot): the snapshot's batches.
     SnapshotEncoded(SnapshotId, Result<Bytes, EncodeError>),
     /// The result of [`Effect::Disk`](crate::Effect::Disk). Results for one log arrive in the order of their jobs,

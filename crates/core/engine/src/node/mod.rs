@@ -19,6 +19,7 @@ mod authorize;
 mod broker_connections;
 mod catch_up;
 mod cluster_listeners;
+mod connection_configs;
 mod envelope;
 mod health;
 mod leaderless;
@@ -55,6 +56,7 @@ use crate::time::{Mono, Now};
 
 use crate::publisher::Publisher;
 use broker_connections::BrokerConnections;
+use connection_configs::ConnectionConfigs;
 use leaderless::Leaderless;
 use remote_controller::RemoteController;
 
@@ -101,6 +103,7 @@ pub struct Node {
     remote_controller: RemoteController,
     broker_connections: BrokerConnections,
     leaderless: Leaderless,
+    connection_configs: ConnectionConfigs,
     /// The quorum epoch in which this standby controller last checked its registration.
     registration_checked_epoch: Option<i32>,
     broker: Broker,
@@ -143,6 +146,7 @@ impl Node {
             remote_controller: RemoteController::default(),
             broker_connections: BrokerConnections::default(),
             leaderless: Leaderless::default(),
+            connection_configs: ConnectionConfigs::default(),
             registration_checked_epoch: None,
             broker: Broker::new(config.clone(), incarnation_id, seed),
             requests: Requests::default(),
@@ -235,6 +239,11 @@ impl Node {
                         let (broker, mut cx) = self.broker(io);
                         broker.forget(id, &mut cx);
                     }
+                }
+            }
+            Input::ConfigsChecked(id, result) => {
+                if let Some((request, from)) = self.on_configs_checked(id, result, io) {
+                    self.route(request, from, io)?;
                 }
             }
             Input::RecordsChecked(ticket, results) => {

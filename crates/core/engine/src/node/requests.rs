@@ -55,11 +55,8 @@ impl Node {
     /// Passes a request to the component named in its API's descriptor. Every request passes through this function, so
     /// checks that apply to all APIs belong here.
     fn dispatch(&mut self, mut request: Box<Request>, from: Requester, io: &mut Io<'_>) -> Result<(), Fatal> {
-        let api = request.body.api_key();
-        // A forwarded request arrives on the controller listener, but is routed as if it had arrived on a broker
-        // listener, because that is where the client sent it.
-        let listener = if matches!(from, Requester::Peer(_)) { ListenerType::Controller } else { ListenerType::Broker };
-        let route = Route::of(listener, api);
+        let listener = listener_of(from);
+        let route = Route::of(listener, request.body.api_key());
         let is_forwardable = route == Some(Route::Controller) || !matches!(from, Requester::Forwarded(_));
         if route.is_some()
             && is_forwardable
@@ -72,7 +69,16 @@ impl Node {
             self.broker(io).1.complete(request.id, response);
             return Ok(());
         }
-        match (from, route) {
+        if matches!(from, Requester::Client(_) | Requester::Peer(_)) && route == Some(Route::Controller) {
+            return self.check_configs(request, from, io).map_or(Ok(()), |request| self.route(request, from, io));
+        }
+        self.route(request, from, io)
+    }
+
+    /// Passes on a request that has been authorized.
+    pub(super) fn route(&mut self, request: Box<Request>, from: Requester, io: &mut Io<'_>) -> Result<(), Fatal> {
+        let api = request.body.api_key();
+        match (from, Route::of(listener_of(from), api)) {
             (Requester::Client(_) | Requester::Peer(_), Some(Route::Authentication)) => {
                 let response = api::illegal_sasl_state(&request.body, request.version);
                 self.broker(io).1.respond(request.id, response.expect("an API with a route has a descriptor"));
@@ -139,4 +145,10 @@ impl Node {
             self.broker_connections.on_heartbeat(broker, request.origin.connection);
         }
     }
+}
+
+/// Returns the type of listener that the client sent its request to. For a forwarded request that is a broker listener,
+/// although the request has arrived on the controller listener.
+const fn listener_of(from: Requester) -> ListenerType {
+    if matches!(from, Requester::Peer(_)) { ListenerType::Controller } else { ListenerType::Broker }
 }

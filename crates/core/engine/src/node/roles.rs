@@ -38,6 +38,7 @@ impl Node {
             Input::Start(_)
             | Input::PeerDisconnected(_)
             | Input::SnapshotEncoded(..)
+            | Input::ConfigsChecked(..)
             | Input::ConnectionRefused(_)
             | Input::Tick
             | Input::Stop
@@ -192,7 +193,7 @@ impl Node {
             RaftEvent::Committed(batch) => self.on_committed(batch, io)?,
             RaftEvent::CaughtUp => {
                 self.metadata.catch_up()?;
-                self.read_config();
+                self.read_config(io);
                 self.publish(io);
                 self.check_cluster_listeners(io)?;
                 self.check_cluster_defaults()?;
@@ -279,7 +280,7 @@ impl Node {
         }
         let changes = self.metadata.take_changes();
         if changes.contains(&Change::BrokerConfigChanged) {
-            self.read_config();
+            self.read_config(io);
         }
         let (broker, mut cx) = self.broker(io);
         for change in changes {
@@ -357,9 +358,10 @@ impl Node {
     }
 
     /// Recomputes the effective configuration from the static properties and the dynamic overrides.
-    fn read_config(&mut self) {
+    fn read_config(&mut self, io: &mut Io<'_>) {
         let layers = metadata::layers(self.metadata.image(), &self.static_config);
         self.config = Arc::new(self.static_config.with_dynamic_config(layers));
+        self.connection_configs.announce(self.static_config.connection_overrides(layers), io.effects);
         self.broker.configure_replication(&self.config.replication);
     }
 

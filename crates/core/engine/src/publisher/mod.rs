@@ -21,7 +21,7 @@ use ottla_protocol::messages::{BrokerRegistrationChangeRecord, ConfigRecord, Met
 use self::security_events::security_event;
 use self::snapshot_changes::changes_between;
 pub use self::takeover::check_takeover;
-use crate::config::{NodeConfig, broker};
+use crate::config::{NodeConfig, broker, unprefixed};
 use crate::metadata::image::{ConfigResource, Image, METADATA_VERSION, ResourceType, Topic, type_name};
 use crate::metadata::{Change, HostedPartition, MetadataCause, MetadataEvent, MetadataEventKind, PartitionChanges};
 use crate::raft::Fatal;
@@ -401,8 +401,8 @@ impl Publisher {
         delta: &mut BatchDelta,
     ) {
         let resource = resource_of(r).expect("the image has accepted the record");
-        let is_sensitive =
-            resource.kind == ResourceType::Broker && broker::find(&r.name).is_none_or(|key| key.is_sensitive());
+        let is_sensitive = resource.kind == ResourceType::Broker
+            && broker::find(unprefixed(&r.name)).is_none_or(|key| key.is_sensitive() || key.is_url());
         let mask = |value: Option<String>| value.map(|v| if is_sensitive { "[hidden]".to_string() } else { v });
         let name = if resource.name.is_empty() { "default" } else { &resource.name };
         self.report(

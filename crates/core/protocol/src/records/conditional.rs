@@ -11,6 +11,8 @@ use crate::ids::Offset;
 
 /// The client id of the schema registry. Only its batches can be conditional.
 pub const REGISTRY_CLIENT_ID: &str = "ottla-registry";
+/// The protocol type of the groups with which Confluent's registry and Karapace elect their writer.
+pub const REGISTRY_PROTOCOL_TYPE: &str = "sr";
 
 /// Returns the base offset for a batch that must be appended at `expected`.
 #[must_use]

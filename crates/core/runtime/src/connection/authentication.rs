@@ -63,7 +63,7 @@ pub struct Outcome {
 pub enum Failure {
     /// The client has broken the protocol. The driver must write this to the audit log.
     Violation(String),
-    /// The credentials were wrong, or the session has expired.
+    /// The credentials were wrong or could not be verified, or the session has expired.
     Rejected(String),
 }
 
@@ -218,6 +218,7 @@ impl Authentication {
                 Outcome { authenticated: self.first.clone(), ..respond(message, lifetime_ms.unwrap_or(0)) }
             }
             Step::Failure(_) => rejection(header.as_ref(), mechanism).and_reject("invalid credentials"),
+            Step::Unverified(error) => Outcome::default().and_reject(error.reason),
         }
     }
 

@@ -119,6 +119,12 @@ impl<T> Pipeline<T> {
         self.slots.len()
     }
 
+    /// Returns the request in flight, unless it is an append. A client can make such a request wait as long as it likes.
+    #[must_use]
+    pub fn parked(&self) -> Option<&Slot<T>> {
+        self.slots.front().filter(|slot| slot.head.pipelined_api.is_none())
+    }
+
     /// Ends the pipeline of a closed connection. Returns the requests that have not completed.
     #[must_use]
     pub fn into_pending(self) -> Vec<RequestId> {

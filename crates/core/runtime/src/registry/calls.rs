@@ -12,7 +12,7 @@ use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProdu
 use ottla_protocol::messages::{
     CreateTopicsRequest, FetchRequest, ListGroupsRequest, ListOffsetsRequest, ProduceRequest, RequestBody, ResponseBody,
 };
-use ottla_protocol::records::{BatchBuilder, NewRecord, RecordHeader, conditional_base_offset};
+use ottla_protocol::records::{BatchBuilder, NewRecord, REGISTRY_PROTOCOL_TYPE, RecordHeader, conditional_base_offset};
 use ottla_registry::LogRecord;
 
 use super::metadata::{Metadata, Topic};
@@ -24,8 +24,6 @@ pub const CALL_TIMEOUT_MS: u32 = 5_000;
 const BROKER_TIMEOUT_MS: i32 = 2_000;
 /// Limits the size of a Fetch response, and thus how long applying it holds the replica's write lock.
 const FETCH_MAX_BYTES: i32 = 256 * 1024;
-/// The protocol type of the groups with which Confluent's registry and Karapace elect their writer.
-const REGISTRY_PROTOCOL_TYPE: &str = "sr";
 const UNEXPECTED: &str = "a broker's response does not match the request";
 
 /// Losing an acknowledged record would let an id be issued twice, so every write is flushed and replicated.

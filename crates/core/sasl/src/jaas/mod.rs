@@ -1,17 +1,19 @@
-//! The syntax of `sasl.jaas.config` and of `ottla.sasl.scram.bootstrap.credentials`.
+//! The syntax of `sasl.jaas.config`, of JAAS files and of `ottla.sasl.scram.bootstrap.credentials`.
 //!
-//! Both contain passwords, so a syntax error never quotes the text.
+//! All contain passwords, so a syntax error never quotes the text.
 
 mod bootstrap;
+mod file;
 mod scanner;
 
 use std::collections::BTreeMap;
 
 pub use bootstrap::bootstrap_credentials;
+pub use file::JaasFile;
 use scanner::Scanner;
 
-use crate::SaslConfigError;
 use crate::properties::{Property, is_class};
+use crate::{Mechanism, SaslConfigError};
 
 pub(crate) const KEY: &str = "sasl.jaas.config";
 
@@ -29,11 +31,47 @@ pub fn quote(value: &str) -> String {
     format!("\"{escaped}\"")
 }
 
+/// Returns the `sasl.jaas.config` that passes `options`, as names and values, to the login module of `mechanism`.
+pub fn config<'a>(mechanism: Mechanism, options: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+    let (class, _) = MODULES[Module::of(mechanism) as usize];
+    let options = options.into_iter().map(|(name, value)| format!(" {}={}", quote(name), quote(value)));
+    format!("{class} required{};", options.collect::<String>())
+}
+
+/// A login module, in the order of [`MODULES`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Module {
     Plain,
     Scram,
     OAuthBearer,
+}
+
+impl Module {
+    const fn of(mechanism: Mechanism) -> Self {
+        match mechanism {
+            Mechanism::Plain => Self::Plain,
+            Mechanism::Scram(_) => Self::Scram,
+            Mechanism::OAuthBearer => Self::OAuthBearer,
+        }
+    }
+}
+
+/// The class of any login module, and its options.
+type RawEntry = (String, BTreeMap<String, String>);
+
+fn scan_entry(scanner: &mut Scanner<'_>) -> Result<RawEntry, String> {
+    let class = scanner.word("the class of a login module")?;
+    let flag = scanner.word("`required` after the login module")?;
+    if !CONTROL_FLAGS.contains(&flag.to_ascii_lowercase().as_str()) {
+        return Err("the login module must be followed by required, requisite, sufficient or optional".into());
+    }
+    let mut options = BTreeMap::new();
+    while !scanner.accept(';') {
+        let name = scanner.word("an option or the final `;`")?;
+        scanner.expect('=')?;
+        options.insert(name, scanner.word("a value")?);
+    }
+    Ok((class, options))
 }
 
 /// The one login module in a `sasl.jaas.config`: `CLASS FLAG NAME=VALUE ...;`.
@@ -54,20 +92,14 @@ impl Entry {
 
     fn parse(text: &str) -> Result<Self, String> {
         let mut scanner = Scanner::new(text);
-        let class = scanner.word("the class of a login module")?;
-        let flag = scanner.word("`required` after the login module")?;
-        if !CONTROL_FLAGS.contains(&flag.to_ascii_lowercase().as_str()) {
-            return Err("the login module must be followed by required, requisite, sufficient or optional".into());
-        }
-        let mut options = BTreeMap::new();
-        while !scanner.accept(';') {
-            let name = scanner.word("an option or the final `;`")?;
-            scanner.expect('=')?;
-            options.insert(name, scanner.word("a value")?);
-        }
+        let entry = scan_entry(&mut scanner)?;
         if !scanner.is_at_end() {
             return Err(scanner.expected("nothing after `;` (only one login module is allowed)"));
         }
+        Self::new(entry)
+    }
+
+    fn new((class, options): RawEntry) -> Result<Self, String> {
         let entry = Self { module: module(&class)?, options };
         entry.check_options()?;
         Ok(entry)
@@ -144,6 +176,7 @@ mod tests {
         #[test]
         fn parsing_arbitrary_text_never_panics(text in "[a07é \n=;,/*\"'\\\\\\[\\]]{0,24}") {
             let _ = Entry::parse(&format!("{PLAIN} required {text}"));
+            let _ = JaasFile::parse(&format!("a {{ {PLAIN} required {text}"));
             let _ = bootstrap_credentials(&format!("SCRAM-SHA-256=[{text}"));
         }
     }

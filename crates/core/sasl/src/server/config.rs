@@ -106,7 +106,8 @@ fn passwords(properties: &Properties, mechanisms: &[Mechanism]) -> Result<Passwo
         Property::of_mechanism(properties, Mechanism::Plain, jaas::KEY).map(Entry::from_property).transpose()?;
     let plain = entry.iter().filter(|entry| entry.module == Module::Plain);
     let users: Vec<_> = plain.flat_map(|entry| entry.options_with_prefix("user_")).collect();
-    Ok(Passwords::new(&users, mechanisms.iter().any(|mechanism| matches!(mechanism, Mechanism::Scram(_)))))
+    let scram = mechanisms.iter().filter_map(|it| if let Mechanism::Scram(scram) = it { Some(*scram) } else { None });
+    Ok(Passwords::new(&users, &scram.collect::<Vec<_>>()))
 }
 
 fn max_session_ms(properties: &Properties) -> Result<BTreeMap<Mechanism, i64>, SaslConfigError> {

@@ -15,7 +15,7 @@ use std::{fmt, mem};
 pub use config::{JwksSource, ServerConfig};
 pub use key_set::KeySet;
 use ottla_access::Principal;
-use ottla_access::scram::{ScramCredential, ScramMechanism};
+use ottla_access::scram::ScramCredential;
 pub use password::{inspect_password, verify_password};
 pub use token::{inspect_token, verify_token};
 
@@ -39,8 +39,8 @@ pub struct Environment<'a> {
     /// to unauthenticated clients. It must not depend on a password, because the salts would let anyone test guesses
     /// offline.
     pub decoy_secret: &'a [u8],
-    /// Looks up a user's current credential for a mechanism.
-    pub credential: &'a dyn Fn(&str, ScramMechanism) -> Option<ScramCredential>,
+    /// Looks up a user's current credentials, oldest first.
+    pub credentials: &'a dyn Fn(&str) -> Vec<ScramCredential>,
 }
 
 /// An authenticated client.
@@ -71,6 +71,9 @@ pub enum Step {
     Success(Vec<u8>, Identity),
     /// Send a generic error and close the connection.
     Failure(AuthError),
+    /// The credentials may be correct, so close the connection without a response. Clients retry after that, whereas
+    /// they treat an error as fatal.
+    Unverified(AuthError),
 }
 
 /// What the caller must prepare before it runs an authentication check.
@@ -78,6 +81,8 @@ pub enum Step {
 pub struct Inspection {
     /// The name that the client claims, as [`AuthError::user`] would report it.
     pub user: Option<String>,
+    /// The outcome depends on the stored SCRAM credentials.
+    pub needs_credentials: bool,
     /// The check would run PBKDF2, which takes milliseconds.
     pub needs_hashing: bool,
     /// The key set has no key for the token, so the provider may have rotated its keys.
@@ -105,15 +110,16 @@ impl ServerSession {
     #[must_use]
     pub fn inspect(&self, message: &[u8], environment: Environment<'_>) -> Inspection {
         let of_user = |user: &str| Inspection { user: Some(reported_name(user)), ..Inspection::default() };
+        let of_scram_user = |user: &str| Inspection { needs_credentials: true, ..of_user(user) };
         match &self.0 {
             State::Start(Mechanism::Plain) => {
                 password::Message::parse(message).map(|it| inspect_password(it.user, it.password, environment))
             }
-            State::Start(Mechanism::Scram(_)) => scram::ClientFirst::parse(message).map(|it| of_user(&it.user)),
+            State::Start(Mechanism::Scram(_)) => scram::ClientFirst::parse(message).map(|it| of_scram_user(&it.user)),
             State::Start(Mechanism::OAuthBearer) => {
                 token::Message::parse(message).map(|it| inspect_token(it.token, environment))
             }
-            State::ScramChallenged(exchange) => Some(of_user(&exchange.user)),
+            State::ScramChallenged(exchange) => Some(of_scram_user(&exchange.user)),
             State::TokenRejected(error) => error.user.as_deref().map(of_user),
             State::Ended => None,
         }
@@ -153,6 +159,9 @@ impl ServerSession {
                         Ok(Step::Challenge(INVALID_TOKEN.to_vec()))
                     }
                 }
+            }
+            State::ScramChallenged(exchange) if exchange.is_outdated(environment) => {
+                Ok(Step::Unverified(AuthError::new(Some(&exchange.user), "the credential changed during the login")))
             }
             State::ScramChallenged(exchange) => {
                 Ok(Step::Success(exchange.verify(message, environment)?, Identity::of_user(&exchange.user)))

@@ -14,34 +14,40 @@ const MAX_CACHED_CHECKS: usize = 10_000;
 #[must_use]
 pub fn inspect_password(user: &str, password: &str, environment: Environment<'_>) -> Inspection {
     let passwords = &environment.config.passwords;
-    let credentials = passwords.credentials(user, environment);
-    let needs_hashing = passwords.accepts_scram_users && !passwords.is_known(user, password, &credentials);
-    Inspection { user: Some(reported_name(user)), needs_hashing, needs_new_keys: false }
+    let is_known = passwords.is_known(user, password, passwords.credential(user, environment).as_ref());
+    Inspection {
+        user: Some(reported_name(user)),
+        needs_credentials: passwords.uses_credentials(user),
+        needs_hashing: !passwords.scram_mechanisms.is_empty() && !is_known,
+        needs_new_keys: false,
+    }
 }
 
-/// Checks a password against the listener's static users, and then against the user's SCRAM credentials. The second
-/// check is skipped if the listener has static users and enables no SCRAM mechanism.
+/// Checks the password of one of the listener's static users, or else of a SCRAM user. SCRAM users are rejected if the
+/// listener has static users and enables no SCRAM mechanism.
+///
+/// A user has one password here. Tools often change the credential of only one mechanism, so the newest credential
+/// counts, among those of the mechanisms that the listener enables.
 ///
 /// # Errors
 /// If the user is unknown or the password is wrong. Both take the same time at the default iteration count.
 pub fn verify_password(user: &str, password: &str, environment: Environment<'_>) -> Result<Identity, AuthError> {
     let passwords = &environment.config.passwords;
-    let credentials = passwords.credentials(user, environment);
-    if passwords.is_known(user, password, &credentials) {
+    let credential = passwords.credential(user, environment);
+    if passwords.is_known(user, password, credential.as_ref()) {
         return Ok(Identity::of_user(user));
     }
-    if let Some(credential) = credentials.iter().find(|credential| credential.matches_password(password.as_bytes())) {
+    if let Some(credential) = credential.as_ref().filter(|it| it.matches_password(password.as_bytes())) {
         passwords.remember(cache_key(password, credential));
         return Ok(Identity::of_user(user));
     }
-    if passwords.accepts_scram_users {
-        // Hash a decoy for each mechanism that the user lacks, so that timing does not reveal which credentials exist.
-        for mechanism in ScramMechanism::ALL.iter().filter(|it| credentials.iter().all(|has| has.mechanism != **it)) {
-            let decoy = decoy(user, *mechanism, environment.decoy_secret);
-            std::hint::black_box(decoy.matches_password(password.as_bytes()));
-        }
+    // Hash a decoy for every other mechanism, so that timing does not reveal which credentials exist.
+    let checked = credential.as_ref().map(|it| it.mechanism);
+    for mechanism in passwords.scram_mechanisms.iter().filter(|it| Some(**it) != checked) {
+        let decoy = decoy(user, *mechanism, environment.decoy_secret);
+        std::hint::black_box(decoy.matches_password(password.as_bytes()));
     }
-    let exists = !credentials.is_empty() || passwords.static_users.contains(user);
+    let exists = credential.is_some() || passwords.static_users.contains(user);
     Err(AuthError::new(Some(user), if exists { "wrong password" } else { "unknown user" }))
 }
 
@@ -49,30 +55,35 @@ pub fn verify_password(user: &str, password: &str, environment: Environment<'_>)
 pub(super) struct Passwords {
     static_users: BTreeSet<String>,
     static_logins: BTreeSet<Vec<u8>>,
-    accepts_scram_users: bool,
+    /// The mechanisms whose credentials can verify a password.
+    scram_mechanisms: Vec<ScramMechanism>,
     /// The [`cache_key`] of each recent successful check.
     verified: Mutex<BTreeSet<Vec<u8>>>,
 }
 
 impl Passwords {
-    /// `users` holds the name and password of each static user.
-    pub(super) fn new(users: &[(&str, &str)], enables_scram: bool) -> Self {
+    /// `users` holds the name and password of each static user. `enabled` lists the listener's SCRAM mechanisms.
+    pub(super) fn new(users: &[(&str, &str)], enabled: &[ScramMechanism]) -> Self {
         Self {
             static_users: users.iter().map(|(user, _)| (*user).to_owned()).collect(),
             static_logins: users.iter().map(|(user, password)| static_key(user, password)).collect(),
-            accepts_scram_users: users.is_empty() || enables_scram,
+            scram_mechanisms: if users.is_empty() && enabled.is_empty() { ScramMechanism::ALL } else { enabled }.into(),
             verified: Mutex::default(),
         }
     }
 
-    fn credentials(&self, user: &str, environment: Environment<'_>) -> Vec<ScramCredential> {
-        let mechanisms = if self.accepts_scram_users { ScramMechanism::ALL } else { &[] };
-        mechanisms.iter().filter_map(|mechanism| (environment.credential)(user, *mechanism)).collect()
+    fn credential(&self, user: &str, environment: Environment<'_>) -> Option<ScramCredential> {
+        let credentials = self.uses_credentials(user).then(|| (environment.credentials)(user))?;
+        credentials.into_iter().rfind(|it| self.scram_mechanisms.contains(&it.mechanism))
     }
 
-    fn is_known(&self, user: &str, password: &str, credentials: &[ScramCredential]) -> bool {
+    fn uses_credentials(&self, user: &str) -> bool {
+        !self.scram_mechanisms.is_empty() && !self.static_users.contains(user)
+    }
+
+    fn is_known(&self, user: &str, password: &str, credential: Option<&ScramCredential>) -> bool {
         let is_static = !password.is_empty() && self.static_logins.contains(&static_key(user, password));
-        is_static || credentials.iter().map(|it| cache_key(password, it)).any(|key| self.verified.lock().contains(&key))
+        is_static || credential.is_some_and(|it| self.verified.lock().contains(&cache_key(password, it)))
     }
 
     fn remember(&self, key: Vec<u8>) {
@@ -125,7 +136,7 @@ mod tests {
 
     #[test]
     fn the_cache_is_bounded() {
-        let passwords = Passwords::new(&[], true);
+        let passwords = Passwords::new(&[], &[]);
         for index in 0..=MAX_CACHED_CHECKS {
             passwords.remember(index.to_be_bytes().to_vec());
         }

@@ -25,6 +25,8 @@ pub(super) struct Exchange {
     pub(super) user: String,
     header_base64: String,
     nonce: String,
+    /// The salt in the challenge.
+    salt: Vec<u8>,
     /// The first two messages, as `AuthMessage` includes them.
     transcript: String,
 }
@@ -60,11 +62,18 @@ impl<'a> ClientFirst<'a> {
         let challenge = format!("r={nonce},s={},i={}", STANDARD.encode(&credential.salt), credential.iterations);
         let transcript = format!("{},{challenge}", message.body);
         let header_base64 = STANDARD.encode(message.header);
-        Ok((Exchange { mechanism, user, header_base64, nonce, transcript }, challenge.into_bytes()))
+        let salt = credential.salt.to_vec();
+        Ok((Exchange { mechanism, user, header_base64, nonce, salt, transcript }, challenge.into_bytes()))
     }
 }
 
 impl Exchange {
+    /// Returns whether the user has got a new credential since the challenge, which not even the right password proves.
+    pub(super) fn is_outdated(&self, environment: Environment<'_>) -> bool {
+        let (credential, exists) = credential_or_decoy(&self.user, self.mechanism, environment);
+        exists && credential.salt != self.salt
+    }
+
     /// Checks the client's final message, and returns the server's.
     pub(super) fn verify(&self, message: &[u8], environment: Environment<'_>) -> Result<Vec<u8>, AuthError> {
         let error = |reason| AuthError::new(Some(&self.user), reason);
@@ -96,7 +105,8 @@ impl Exchange {
 /// both cases take the same time.
 fn credential_or_decoy(user: &str, mechanism: ScramMechanism, environment: Environment<'_>) -> (ScramCredential, bool) {
     let decoy = decoy(user, mechanism, environment.decoy_secret);
-    (environment.credential)(user, mechanism).map_or((decoy, false), |credential| (credential, true))
+    let stored = (environment.credentials)(user).into_iter().find(|credential| credential.mechanism == mechanism);
+    stored.map_or((decoy, false), |credential| (credential, true))
 }
 
 struct ClientFinal<'a> {
@@ -132,7 +142,7 @@ mod tests {
             keys: &KeySet::default(),
             now_ms: 0,
             decoy_secret: b"",
-            credential: &|_, _| Some(stored.clone()),
+            credentials: &|_| vec![stored.clone()],
         };
 
         let first = ClientFirst::parse(b"n,,n=user,r=rOprNGfwEbeRWgbNEkqO").unwrap();

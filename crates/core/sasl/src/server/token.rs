@@ -14,7 +14,7 @@ pub fn inspect_token(token: &str, environment: Environment<'_>) -> Inspection {
         return Inspection::default();
     };
     let needs_new_keys = environment.keys.lacks_key_for(&jwt);
-    Inspection { user: rules.subject(&jwt).map(reported_name), needs_hashing: false, needs_new_keys }
+    Inspection { user: rules.subject(&jwt).map(reported_name), needs_new_keys, ..Inspection::default() }
 }
 
 /// Checks the signature, period of validity, issuer and audience of a JSON Web Token.

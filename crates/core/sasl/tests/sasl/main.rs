@@ -35,7 +35,7 @@ fn client(mechanism: Mechanism, user: &str, password: &str) -> ClientConfig {
 struct Server {
     config: ServerConfig,
     keys: KeySet,
-    credentials: BTreeMap<(String, ScramMechanism), ScramCredential>,
+    credentials: BTreeMap<String, Vec<ScramCredential>>,
 }
 
 impl Server {
@@ -49,13 +49,15 @@ impl Server {
         let salt = random_salt();
         let salted = mechanism.salted_password(password.as_bytes(), &salt, 4096);
         let credential = ScramCredential::from_salted_password(mechanism, &salted, salt.into(), 4096);
-        self.credentials.insert((user.to_owned(), mechanism), credential);
+        let stored = self.credentials.entry(user.to_owned()).or_default();
+        stored.retain(|it| it.mechanism != mechanism);
+        stored.push(credential);
         salted
     }
 
     fn with<T>(&self, check: impl FnOnce(Environment<'_>) -> T) -> T {
-        let credential = &|user: &str, mechanism| self.credentials.get(&(user.to_owned(), mechanism)).cloned();
-        check(Environment { config: &self.config, keys: &self.keys, now_ms: NOW_MS, decoy_secret: b"", credential })
+        let credentials = &|user: &str| self.credentials.get(user).cloned().unwrap_or_default();
+        check(Environment { config: &self.config, keys: &self.keys, now_ms: NOW_MS, decoy_secret: b"", credentials })
     }
 
     fn step(&self, session: &mut ServerSession, message: impl AsRef<[u8]>) -> Step {
@@ -74,7 +76,7 @@ impl Server {
                     assert!(matches!(self.step(&mut session, &message), Step::Failure(_)));
                     return (Ok(identity), count);
                 }
-                Step::Failure(error) => return (Err(error), count),
+                Step::Failure(error) | Step::Unverified(error) => return (Err(error), count),
             }
         }
         panic!("no mechanism needs more than two messages");

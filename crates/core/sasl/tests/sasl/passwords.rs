@@ -44,17 +44,40 @@ fn a_cached_password_stops_working_when_the_credential_changes() {
 }
 
 #[test]
+fn plain_accepts_only_the_newest_credential_of_an_enabled_mechanism() {
+    for (mechanisms, order, expected) in [
+        ("PLAIN", [Sha256, Sha512], "second"),
+        ("PLAIN", [Sha512, Sha256], "second"),
+        ("PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", [Sha256, Sha512], "second"),
+        ("PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", [Sha512, Sha256], "second"),
+        ("PLAIN,SCRAM-SHA-512", [Sha256, Sha512], "second"),
+        ("PLAIN,SCRAM-SHA-512", [Sha512, Sha256], "first"),
+    ] {
+        let mut server = Server::new(&format!("sasl.enabled.mechanisms={mechanisms}"));
+        server.set_password("a", order[0], "first");
+        // This fills the cache of verified passwords.
+        drop(server.with(|it| verify_password("a", "first", it)));
+        server.set_password("a", order[1], "second");
+        for password in ["first", "second"] {
+            let is_accepted = server.with(|it| verify_password("a", password, it)).is_ok();
+            assert_eq!(is_accepted, password == expected, "{mechanisms} {order:?} {password}");
+        }
+    }
+}
+
+#[test]
 fn plain_with_static_users_accepts_scram_users_only_if_scram_is_enabled() {
     for (mechanisms, has_scram) in [("PLAIN", false), ("PLAIN,SCRAM-SHA-512", true)] {
         let jaas = format!("plain.sasl.jaas.config={PLAIN_MODULE} user_a=one user_empty=\"\";");
         let mut server = Server::new(&format!("sasl.enabled.mechanisms={mechanisms}\n{jaas}"));
-        server.set_password("b", Sha256, "two");
+        server.set_password("b", Sha512, "two");
+        server.set_password("a", Sha512, "an older one");
         let hashes = |user, password| server.with(|it| inspect_password(user, password, it).needs_hashing);
         assert_eq!([hashes("a", "one"), hashes("a", "x"), hashes("stranger", "x")], [false, has_scram, has_scram]);
         let accepts = |text| matches!(server.step(&mut ServerSession::new(Mechanism::Plain), text), Step::Success(..));
         assert!(accepts("\0a\0one") && accepts("a\0a\0one"));
         assert!(!accepts("admin\0a\0one") && !accepts("\0ao\0ne") && !accepts("\0a\0one\0"));
-        assert_eq!(accepts("\0b\0two"), has_scram);
+        assert_eq!([accepts("\0b\0two"), accepts("\0a\0an older one")], [has_scram, false]);
         assert!(server.with(|it| verify_password("empty", "", it)).is_err());
     }
 }

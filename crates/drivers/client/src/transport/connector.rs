@@ -108,6 +108,12 @@ impl Connector {
         }
     }
 
+    /// Returns the SASL settings, if the protocol uses SASL.
+    #[must_use]
+    pub fn sasl(&self) -> Option<&ClientConfig> {
+        self.login.as_ref().map(|login| &login.config)
+    }
+
     /// Returns the TLS settings, if the protocol uses TLS.
     #[must_use]
     pub const fn tls(&self) -> Option<&Arc<ClientTls>> {
@@ -168,7 +174,7 @@ impl Connector {
     /// Checks whether missing SASL authentication is the reason why a broker closed a connection after ApiVersions. The
     /// protocol has no error for that case, so this method probes the broker with a SaslHandshake for an unknown
     /// mechanism. A SASL listener responds with the mechanisms that it supports.
-    pub(crate) async fn explain_early_close(&self, error: ConnectionError) -> ConnectionError {
+    pub async fn explain_early_close(&self, error: ConnectionError) -> ConnectionError {
         let address = &error.address;
         let probe = async {
             let mut stream = self.open(address).await?;

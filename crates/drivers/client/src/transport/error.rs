@@ -42,7 +42,9 @@ pub enum ConnectionFailure {
 }
 
 impl ConnectionError {
-    pub(crate) const fn new(address: Address, failure: ConnectionFailure) -> Self {
+    /// Creates an error without a cause.
+    #[must_use]
+    pub const fn new(address: Address, failure: ConnectionFailure) -> Self {
         Self { address, failure, cause: None, hint: None, is_rejection: false }
     }
 
@@ -112,7 +114,7 @@ impl fmt::Display for ConnectionError {
             ConnectionFailure::Tls => write!(f, "the TLS handshake with {address} failed"),
             ConnectionFailure::Authentication => write!(f, "cannot authenticate to {address}"),
         }?;
-        self.io_error().map_or(Ok(()), |cause| write!(f, ": {cause}"))?;
+        self.io_error().map_or(Ok(()), |cause| write!(f, ": {}", ottla_tls::explain(cause)))?;
         self.hint.map_or(Ok(()), |hint| write!(f, "; {hint}"))
     }
 }

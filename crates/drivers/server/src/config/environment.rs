@@ -1,20 +1,20 @@
 //! Settings from environment variables: `OTTLA_*`, plus `KAFKA_*` and `CLUSTER_ID` following the rules of the
-//! `apache/kafka` image (KIP-975).
+//! `apache/kafka` image (KIP-975), and `KAFKA_CFG_*` following those of Bitnami's image.
 //!
 //! Client applications, the JVM launch scripts and Kubernetes also use the `KAFKA_` prefix, so a `KAFKA_*` variable is
 //! applied only if it names a broker property or looks like a TLS or SASL property.
 //!
 //! Some properties exist for both brokers and clients, so all `KAFKA_*` variables are ignored unless at least one names
-//! a broker-only property. Values may be secrets, so `EnvironmentReport` contains no values, and the values of ignored
-//! variables are discarded.
+//! a broker-only property. Values may be secrets, so `EnvironmentReport` contains no values.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use ottla_engine::config::{broker, is_security_property};
+use ottla_engine::config::{broker, is_security_property, unprefixed};
 use ottla_protocol::ids::Uuid;
 
-use super::{Origin, Sources, nearest};
+use super::sources::Secrets;
+use super::{Origin, SourcedValue, Sources, bitnami, jaas, nearest};
 
 const OTTLA_PREFIX: &str = "OTTLA_";
 const KAFKA_PREFIX: &str = "KAFKA_";
@@ -43,9 +43,26 @@ const SECRET_FILES: [(&str, &str); 5] = [
     ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
     ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
 ];
-const JAAS_FILE_ERROR: &str = "environment variable KAFKA_OPTS: Ottla does not read JAAS files; remove \
-    -Djava.security.auth.login.config, and set listener.name.<listener>.<mechanism>.sasl.jaas.config to the content of \
-    the file's KafkaServer section";
+/// The variables other than `KAFKA_*_OPTS` from which Kafka's JVM takes its options.
+const JVM_OPTIONS: [&str; 4] = ["EXTRA_ARGS", "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"];
+const JAAS_FILE_OPTION: &str = "java.security.auth.login.config";
+/// The system properties with which a JVM restricts TLS, each with what to do instead.
+const TLS_RESTRICTIONS: [(&str, &str); 4] = [
+    ("com.sun.net.ssl.checkRevocation", "deny revoked principals with ACLs"),
+    ("java.security.properties", "set ssl.enabled.protocols and ssl.cipher.suites"),
+    ("jdk.tls.server.cipherSuites", "set ssl.cipher.suites"),
+    ("jdk.tls.server.protocols", "set ssl.enabled.protocols"),
+];
+/// Prefixes of the properties under [`SHARED_WITH_CLIENTS`] that only a broker has.
+const BROKER_ONLY: [&str; 7] = [
+    "sasl.enabled.mechanisms",
+    "sasl.mechanism.",
+    "sasl.oauthbearer.expected.",
+    "sasl.oauthbearer.jwks.",
+    "sasl.server.",
+    "ssl.client.auth",
+    "ssl.principal.",
+];
 /// Prefixes of broker properties that also exist in the Java client or librdkafka.
 const SHARED_WITH_CLIENTS: [&str; 13] = [
     "compression.",
@@ -80,14 +97,30 @@ impl Sources {
         let variables: BTreeMap<String, String> = variables.into_iter().collect();
         let mut report = EnvironmentReport::default();
         // A node started in a client application's environment must not pick up that application's settings.
-        let is_for_broker = variables
-            .keys()
-            .filter_map(|name| property_name(name, KAFKA_PREFIX))
-            .any(|key| broker::find(&key).is_some() && !is_shared_with_clients(&key));
+        let is_for_broker = variables.keys().any(|name| {
+            name.starts_with(bitnami::PREFIX) || property_name(name, KAFKA_PREFIX).is_some_and(|it| is_broker_only(&it))
+        });
+        // Files for other images often set `KAFKA_CLUSTER_ID` too, although those images ignore it.
+        let is_for_bitnami = |name: &String| {
+            name.starts_with(bitnami::PREFIX) || (bitnami::is_variable(name) && !name.ends_with("_CLUSTER_ID"))
+        };
+        if is_for_broker && variables.keys().any(is_for_bitnami) {
+            let own = variables.iter().filter(|(name, _)| bitnami::is_variable(name));
+            self.bitnami = Some(Secrets(own.map(|(name, value)| (name.clone(), value.clone())).collect()));
+            // Keep the data on the image's volume, if one is mounted.
+            if Path::new(bitnami::DATA_DIR).ancestors().nth(2).is_some_and(Path::is_dir)
+                && self.get("log.dirs").or(self.get("log.dir")).is_none()
+            {
+                self.put("log.dir", bitnami::DATA_DIR, Origin::Environment("KAFKA_CFG_*".to_owned()));
+            }
+        }
         // Later variables override earlier ones. In alphabetical order, `OTTLA_*` comes last, so it takes precedence.
         for (name, value) in variables {
-            if name == "KAFKA_OPTS" && is_for_broker && value.contains("-Djava.security.auth.login.config") {
-                self.sasl_errors.push(JAAS_FILE_ERROR.to_owned());
+            let has_jvm_options =
+                (name.starts_with(KAFKA_PREFIX) && name.ends_with("_OPTS")) || JVM_OPTIONS.contains(&&*name);
+            if has_jvm_options && self.put_jvm_options(&name, &value) {
+                report.applied.push(name);
+                continue;
             }
             match classify(&name, &value, is_for_broker) {
                 Variable::Unrelated => {}
@@ -100,8 +133,10 @@ impl Sources {
                 }
                 Variable::Property(key) => {
                     report.applied.push(name.clone());
-                    self.put(&key, value, Origin::Environment(name));
+                    self.put_variable(&key, value, name);
                 }
+                Variable::Bitnami if self.bitnami.is_some() => report.applied.push(name),
+                Variable::Bitnami => report.ignored.push(name),
                 Variable::SecretFile(key) => {
                     report.applied.push(name.clone());
                     self.put_secret_file(key, &Path::new(SECRETS_DIR).join(value), Origin::Environment(name));
@@ -109,6 +144,40 @@ impl Sources {
             }
         }
         report
+    }
+
+    /// Sets a property. Bitnami's image prefers `KAFKA_X` to `KAFKA_CFG_X` for some properties and ignores it for all
+    /// others, so the two must agree.
+    fn put_variable(&mut self, key: &str, value: String, name: String) {
+        if let Some(SourcedValue { origin: Origin::Environment(other), value: earlier }) = self.get(key)
+            && [other, &name].iter().all(|it| it.starts_with(KAFKA_PREFIX) && !it.ends_with('*'))
+            && [other, &name].iter().any(|it| it.starts_with(bitnami::PREFIX))
+            && *earlier != value
+        {
+            self.errors.push(format!("{other} and {name} set {key} to different values; remove one of them"));
+        }
+        self.put(key, value, Origin::Environment(name));
+    }
+
+    /// Reads the system properties in `options`. Returns whether one of them names a JAAS file.
+    fn put_jvm_options(&mut self, variable: &str, options: &str) -> bool {
+        let mut has_jaas_file = false;
+        let options = options.split_whitespace().map(|option| option.replace(['"', '\''], ""));
+        for option in options {
+            let Some((name, value)) = option.strip_prefix("-D").and_then(|it| it.split_once('=')) else { continue };
+            if name == JAAS_FILE_OPTION {
+                let path = value.trim_start_matches('=');
+                let path = path.strip_prefix("file://").or_else(|| path.strip_prefix("file:")).unwrap_or(path);
+                self.put(jaas::FILE_KEY, path, Origin::Environment(variable.to_owned()));
+                has_jaas_file = true;
+            } else if let Some((_, remedy)) = TLS_RESTRICTIONS.iter().find(|it| it.0 == name && value != "false") {
+                let error =
+                    format!("environment variable {variable}: Ottla cannot apply -D{name}; remove it, and {remedy}");
+                self.tls_errors.push(error);
+            }
+            self.system_properties.0.insert(name.to_owned(), value.to_owned());
+        }
+        has_jaas_file
     }
 
     fn put_secret_file(&mut self, key: &str, path: &Path, origin: Origin) {
@@ -124,7 +193,7 @@ impl Sources {
         }
     }
 
-    /// Adds the defaults that the `apache/kafka` image derives from its variables. Call after all other sources.
+    /// Adds the defaults that the images derive from their variables. Call after all other sources.
     pub fn image_defaults(&mut self) {
         const VOTERS: &str = "KAFKA_CONTROLLER_QUORUM_VOTERS";
         const ADVERTISED: &str = "KAFKA_ADVERTISED_LISTENERS";
@@ -134,6 +203,10 @@ impl Sources {
         if let Some(advertised) = self.effective_value(ADVERTISED).filter(|_| self.get("listeners").is_none()) {
             let listeners = advertised.split(',').map(with_wildcard_host).collect::<Vec<_>>().join(",");
             self.put("listeners", listeners, Origin::Environment(ADVERTISED.to_owned()));
+        }
+        if let Some(variables) = self.bitnami.take() {
+            let error = bitnami::apply_defaults(self, &variables.0).err();
+            self.errors.extend(error);
         }
     }
 
@@ -150,6 +223,8 @@ enum Variable {
     Ignored,
     Unknown(String),
     Property(String),
+    /// [`bitnami`] interprets the variable.
+    Bitnami,
     /// The variable names a file that supplies this property.
     SecretFile(&'static str),
 }
@@ -171,14 +246,20 @@ fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
             Variable::Property(if broker::find(&own).is_some() { own } else { key })
         };
     }
-    let Some(key) = property_name(name, KAFKA_PREFIX) else { return Variable::Unrelated };
+    let bitnami_key = property_name(name, bitnami::PREFIX).map(|key| bitnami::property_name(&key));
+    let Some(key) = bitnami_key.or_else(|| property_name(name, KAFKA_PREFIX)) else { return Variable::Unrelated };
     // The image treats `KAFKA_LISTENERS` and `KAFKA_ADVERTISED_LISTENERS` as unset when they are empty.
     let is_unset = value.is_empty() && matches!(key.as_str(), "listeners" | "advertised.listeners");
     if !is_for_broker || is_unset || is_service_link(name, value) || is_for_jvm(name) {
         Variable::Ignored
     } else if let Some((_, key)) = SECRET_FILES.iter().find(|(variable, _)| *variable == name) {
         Variable::SecretFile(key)
-    } else if broker::find(&key).is_some() || (is_security_property(&key) && !broker::is_not_applicable(&key)) {
+    } else if bitnami::is_variable(name) {
+        Variable::Bitnami
+    } else if broker::find(unprefixed(&key)).is_some()
+        || key.starts_with("config.providers.")
+        || (is_security_property(&key) && !broker::is_not_applicable(&key))
+    {
         // Keep unknown security properties, so that validation rejects them instead of silently ignoring them.
         Variable::Property(key)
     } else if broker::is_not_applicable(&key) || key.starts_with("listener.name.") {
@@ -194,8 +275,10 @@ fn property_name(variable: &str, prefix: &str) -> Option<String> {
     Some(dotted.replace("...", "-").replace("..", "_"))
 }
 
-fn is_shared_with_clients(key: &str) -> bool {
-    SHARED_WITH_CLIENTS.iter().any(|prefix| key.starts_with(prefix))
+fn is_broker_only(key: &str) -> bool {
+    let starts_with_any = |prefixes: &[&str]| prefixes.iter().any(|prefix| key.starts_with(prefix));
+    key.starts_with("listener.name.")
+        || (broker::find(key).is_some() && (starts_with_any(&BROKER_ONLY) || !starts_with_any(&SHARED_WITH_CLIENTS)))
 }
 
 /// Whether the variable is read by Kafka's launch scripts. Also true for the variables that the `apache/kafka` image

@@ -1,7 +1,11 @@
 //! Loads a node's configuration from files, the environment and flags.
 
+mod bitnami;
 mod environment;
+mod jaas;
 mod listeners;
+pub(crate) mod overrides;
+mod providers;
 mod settings;
 mod sources;
 
@@ -10,5 +14,6 @@ pub use listeners::{advertised, controller_listener};
 pub use ottla_engine::config::{
     Listener, NodeConfig, Properties, STANDARD_AUTHORIZER, cluster_defaults, host_with_port,
 };
+pub use overrides::with_saved_overrides;
 pub use settings::{Settings, resolve};
 pub use sources::{Origin, SourceError, SourcedValue, Sources, nearest};

@@ -1,9 +1,10 @@
 //! Resolves the merged configuration sources into a node's settings.
 
-use ottla_access::SecurityProtocol;
-use ottla_engine::config::{ConfigError, NodeConfig, Properties, broker, broker_synonym, check_properties, names};
+use ottla_engine::config::{
+    ConfigError, NodeConfig, Properties, broker, broker_synonym, check_properties, names, unprefixed,
+};
 
-use super::{Sources, nearest};
+use super::{Sources, jaas, nearest, providers};
 
 /// A node's validated configuration, with warnings for the operator.
 #[derive(Debug, Clone)]
@@ -14,21 +15,33 @@ pub struct Settings {
     pub warnings: Vec<String>,
 }
 
-/// Validates the merged sources.
+/// Validates the merged sources, after it has resolved their placeholders and read the JAAS file with blocking I/O.
 ///
 /// # Errors
 /// One message per invalid value, including where it was set.
 pub fn resolve(sources: &Sources) -> Result<Settings, Vec<String>> {
-    let properties: Properties = sources.iter().map(|(key, entry)| (key.to_owned(), entry.value.clone())).collect();
-    let mut warnings = sources.duplicate_warnings().to_vec();
-    warnings.extend(check_properties(&properties).warnings.iter().map(|warning| format_error(sources, warning)));
-    let node = NodeConfig::from_properties(properties)
-        .map_err(|errors| errors.iter().map(|error| format_error(sources, error)).collect::<Vec<_>>())?;
-    let protocols = || node.listeners.iter().map(|listener| listener.protocol);
-    let tls_errors = sources.tls_errors.iter().filter(|_| protocols().any(SecurityProtocol::uses_tls));
-    let sasl_errors = sources.sasl_errors.iter().filter(|_| protocols().any(SecurityProtocol::uses_sasl));
-    let errors: Vec<String> = tls_errors.chain(sasl_errors).cloned().collect();
-    if errors.is_empty() { Ok(Settings { node, warnings }) } else { Err(errors) }
+    let raw: Properties = sources.iter().map(|(key, entry)| (key.to_owned(), entry.value.clone())).collect();
+    let (mut properties, mut errors) = (Properties::new(), sources.errors.clone());
+    for (key, value) in &raw {
+        match providers::resolve(key, value, &raw) {
+            Ok(value) => drop(properties.insert(key.clone(), value)),
+            Err(error) => errors.push(format_error(sources, &error)),
+        }
+    }
+    if !errors.is_empty() {
+        return Err(errors);
+    }
+    let redact = |ConfigError { key, message }: &ConfigError| {
+        format_error(sources, &ConfigError::new(key, providers::redact(key, message, &raw, &properties)))
+    };
+    let describe = |errors: &[ConfigError]| errors.iter().map(redact).collect::<Vec<_>>();
+    let mut warnings = [sources.duplicate_warnings(), &describe(&check_properties(&properties).warnings)].concat();
+    let mut node = NodeConfig::from_properties(properties.clone()).map_err(|errors| describe(&errors))?;
+    if !sources.tls_errors.is_empty() && node.listeners.iter().any(|listener| listener.protocol.uses_tls()) {
+        return Err(sources.tls_errors.clone());
+    }
+    warnings.extend(jaas::apply_file(&mut node, &sources.system_properties.0).map_err(|error| describe(&[error]))?);
+    Ok(Settings { node, warnings })
 }
 
 /// Formats an error as `server.properties line 3: log.retention.ms: 'soon' is not a number`, with a suggestion if the
@@ -37,7 +50,7 @@ fn format_error(sources: &Sources, error: &ConfigError) -> String {
     let ConfigError { key, message } = error;
     let location = sources.get(key).map(|entry| format!("{}: ", entry.origin)).unwrap_or_default();
     let name = if message.starts_with(key.as_str()) { String::new() } else { format!("{key}: ") };
-    let is_known = names().any(|known| known == key) || broker::is_not_applicable(key);
+    let is_known = names().any(|known| known == unprefixed(key)) || broker::is_not_applicable(key);
     let suggestion =
         if is_known { None } else { nearest(key, names()).map(|known| broker_synonym(known).unwrap_or(known)) };
     let hint = suggestion.map(|suggestion| format!(" (did you mean {suggestion}?)")).unwrap_or_default();

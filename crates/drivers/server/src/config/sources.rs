@@ -16,7 +16,7 @@ pub enum Origin {
     Environment(String),
     /// `--set KEY=VALUE`.
     Set,
-    /// A dedicated flag, such as `--port`.
+    /// A dedicated flag, such as `--port`, or a default that follows from other settings.
     Flag(&'static str),
 }
 
@@ -75,8 +75,22 @@ pub struct Sources {
     duplicate_warnings: Vec<String>,
     /// Problems that are errors only if a listener uses TLS.
     pub(super) tls_errors: Vec<String>,
-    /// Problems that are errors only if a listener uses SASL.
-    pub(super) sasl_errors: Vec<String>,
+    /// Problems that are always errors.
+    pub(super) errors: Vec<String>,
+    /// The `-Dname=value` options that were meant for Kafka's JVM.
+    pub(super) system_properties: Secrets,
+    /// The variables of Bitnami's image that name no property. `None` if the environment is not meant for that image.
+    pub(super) bitnami: Option<Secrets>,
+}
+
+/// Names and values. `Debug` omits the values.
+#[derive(Clone, Default)]
+pub(super) struct Secrets(pub(super) BTreeMap<String, String>);
+
+impl fmt::Debug for Secrets {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.keys().fmt(f)
+    }
 }
 
 impl Sources {

@@ -18,6 +18,8 @@ const MAX_RESERVE: usize = 1024;
 /// The cap on the number of cached log files, and separately on the number of retained ones. Keeping more files open
 /// costs kernel memory without any benefit.
 const MAX_LOG_FILES: usize = 65_536;
+/// The cap on the connections of each HTTP port, which bounds the memory of their buffers.
+const MAX_HTTP_CONNECTIONS: usize = 4096;
 
 /// The number of descriptors that one node may use for each purpose. What is left of `total` is the reserve, which
 /// covers listeners, connections to other nodes, directory locks, and the files that running disk jobs open.
@@ -37,7 +39,8 @@ impl Shares {
     fn from_total(total: usize) -> Self {
         let part = |divisor: usize| (total / divisor).max(1);
         let files = FileLimits { cached: part(4).min(MAX_LOG_FILES), retained: part(16).min(MAX_LOG_FILES) };
-        let (http_connections, registry_connections, node_connections) = (part(32), part(32), part(32));
+        let (http_connections, node_connections) = (part(32).min(MAX_HTTP_CONNECTIONS), part(32));
+        let registry_connections = http_connections;
         let reserve = part(4).min(MAX_RESERVE);
         let others =
             reserve + files.cached + files.retained + http_connections + registry_connections + node_connections;

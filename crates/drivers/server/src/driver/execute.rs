@@ -11,7 +11,7 @@ use ottla_runtime::disk::LogQueue;
 use ottla_runtime::validation::{PendingChecks, Tier};
 
 use super::work::Work;
-use super::{Driver, InboxEntry, Responder};
+use super::{Driver, InboxEntry, NodeState, Responder};
 
 /// The number of responses that one task delivers. Each delivery usually writes to a socket, and one step can complete
 /// thousands of requests, so the rest go to tasks that other network threads can run.
@@ -22,7 +22,7 @@ impl Driver {
     /// thread still owns remain in `work`.
     pub(super) fn execute(self: &Arc<Self>, work: &mut Work, reports: &mut Vec<InboxEntry>) {
         work.calls.drain(..).for_each(|queue| queue.wake());
-        work.denials.drain(..).for_each(|denial| self.with_security_sink(|sink| sink.on_denied(&denial)));
+        work.denials.drain(..).for_each(|denial| _ = self.with_security_sink(|sink| sink.on_denied(&denial)));
         self.respond(work);
         for job in work.snapshots.drain(..) {
             let driver = Arc::clone(self);
@@ -34,9 +34,23 @@ impl Driver {
         if !work.log_queues.is_empty() || !work.jobs.is_empty() {
             self.execute_disk_jobs(work, reports);
         }
-        if let Some(state) = work.state.take() {
-            self.state.send_replace(state);
+        match work.state.take() {
+            Some(NodeState::Ready) => self.become_ready(),
+            Some(state) => drop(self.state.send_replace(state)),
+            None => {}
         }
+    }
+
+    fn become_ready(&self) {
+        let error = self.with_security_sink(|sink| sink.before_ready().err()).flatten();
+        // The core may have stopped or failed in the meantime.
+        self.state.send_if_modified(|state| {
+            let is_starting = *state == NodeState::Starting;
+            if is_starting {
+                *state = error.map_or(NodeState::Ready, NodeState::Failed);
+            }
+            is_starting
+        });
     }
 
     fn respond(&self, work: &mut Work) {

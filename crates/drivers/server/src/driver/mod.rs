@@ -214,10 +214,9 @@ impl Driver {
         self.security_sink.get_or_init(|| sink);
     }
 
-    fn with_security_sink(&self, call: impl FnOnce(&dyn SecuritySink)) {
-        if let Some(sink) = self.security_sink.get().and_then(Weak::upgrade) {
-            call(&*sink);
-        }
+    /// Returns `None` without a sink, which happens only while the node is being dropped.
+    fn with_security_sink<T>(&self, call: impl FnOnce(&dyn SecuritySink) -> T) -> Option<T> {
+        Some(call(&*self.security_sink.get()?.upgrade()?))
     }
 
     /// Drops all pending work, because it refers to the driver and would keep the log directories locked. Call this
@@ -509,7 +508,16 @@ fn route_effect(
             return work.calls.push(driver.peers.enqueue(*call, on_response));
         }
         Effect::Denied(denial) => return work.denials.push(*denial),
-        Effect::SecurityChanged(change) => return driver.with_security_sink(|sink| sink.on_changed(change)),
+        Effect::SecurityChanged(change) => {
+            return driver.with_security_sink(|sink| sink.on_changed(change)).unwrap_or_default();
+        }
+        Effect::CheckConfigs(request, overrides) => {
+            let checker = Arc::clone(driver);
+            return drop(driver.runtime.spawn_blocking(move || {
+                let result = checker.with_security_sink(|sink| sink.check_configs(&overrides));
+                checker.step(result.map(|result| Input::ConfigsChecked(request, result)));
+            }));
+        }
         Effect::Ready => return work.state = Some(NodeState::Ready),
         Effect::Stopped { broker_epoch } => return work.state = Some(NodeState::Stopped(broker_epoch)),
         Effect::Fatal(reason) => return work.state = Some(NodeState::Failed(reason)),

@@ -67,7 +67,7 @@ fn drive(
     let (seen, inputs) = channel();
     let machine = Script { seen, deadline: None, handler };
     let clock = Clock::start();
-    let peers = Peers::new("ottla-1", crate::peers::Connectors::default(), Handle::current());
+    let peers = Peers::new("ottla-1", watch::channel(crate::peers::Connectors::default()).1, Handle::current());
     let driver = Driver::new(Box::new(machine), Box::new(NoopObserver), storage, clock, peers, 2, &Handle::current());
     (driver, inputs)
 }

@@ -68,7 +68,7 @@ pub enum FrameError {
     /// The stream starts with an HTTP request.
     #[error("received an HTTP request on a Kafka listener; use the node's HTTP port instead")]
     Http,
-    /// The stream starts with a TLS handshake.
+    /// The stream starts with a TLS handshake or alert.
     #[error("received a TLS handshake on a listener without TLS; check the client's security.protocol")]
     Tls,
 }
@@ -218,8 +218,8 @@ impl FrameReader {
             Some(b"GET " | b"PUT " | b"POST" | b"HEAD" | b"DELE" | b"OPTI" | b"PATC" | b"CONN" | b"PRI ") => {
                 Err(FrameError::Http)
             }
-            // A TLS record: handshake (0x16), version 3.x.
-            Some([0x16, 0x03, 0..=4, _]) => Err(FrameError::Tls),
+            // A TLS record: alert (0x15) or handshake (0x16), version 3.x.
+            Some([0x15 | 0x16, 0x03, 0..=4, _]) => Err(FrameError::Tls),
             _ => Ok(()),
         }
     }

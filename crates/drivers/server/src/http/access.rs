@@ -53,7 +53,7 @@ pub(super) async fn check(Extension(peer): Extension<Arc<Peer>>, mut request: Re
     let is_open = match rule {
         Rule::Probe => true,
         Rule::Metrics => port.is_open("metrics"),
-        Rule::Explorer => port.is_open("explorer") || !port.is_node_secured,
+        Rule::Explorer => port.is_open("explorer") || !port.is_node_secured(),
         Rule::Filtered | Rule::Cluster => false,
     };
     if is_open {

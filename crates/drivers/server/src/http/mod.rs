@@ -37,7 +37,7 @@ pub use metrics::{METRICS, Metric, MetricType};
 use readiness::Readiness;
 pub use view::NodeView;
 
-/// How long a connection to a secured port may be idle. The value is longer than the usual scrape intervals.
+/// How long a connection may be idle. The value is longer than the usual scrape intervals.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(150);
 
 /// The state shared by the HTTP handlers.
@@ -65,7 +65,7 @@ impl HttpState {
     ) -> Self {
         let max_connections = descriptors.shares.http_connections;
         let (driver, lag) = (Arc::clone(&node.driver), Arc::clone(&node.lag));
-        let hides_reasons = security.http.as_ref().is_some_and(|port| port.is_node_secured);
+        let hides_reasons = security.http.as_ref().is_some_and(|port| port.is_node_secured());
         let metrics = Exporter::new(Sources {
             config: node.config.clone(),
             started_at: SystemTime::now(),
@@ -91,8 +91,7 @@ pub(crate) fn serve(
     extra_routes: Router,
     allowed_hosts: AllowedHosts,
 ) {
-    let idle_timeout = security.is_secured().then_some(IDLE_TIMEOUT);
-    let limits = ConnectionLimits { max_connections: http_state.max_connections, idle_timeout };
+    let limits = ConnectionLimits { max_connections: http_state.max_connections, idle_timeout: IDLE_TIMEOUT };
     let router = Router::new()
         .route("/metrics", get(get_metrics))
         .route("/api/v1/groups", get(groups::list))

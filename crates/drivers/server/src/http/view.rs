@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::http::Request;
 use bytes::Bytes;
-use ottla_engine::config::{Listener, NodeConfig};
+use ottla_engine::config::{Listener, NodeConfig, Properties};
 use ottla_engine::metadata::Image;
 use ottla_sasl::Mechanism;
 
@@ -42,6 +42,18 @@ impl NodeView {
     #[must_use]
     pub fn sasl_mechanisms(&self, listener: &Listener) -> Vec<Mechanism> {
         self.security.listener(&listener.name).sasl().map(|sasl| sasl.mechanisms().to_vec()).unwrap_or_default()
+    }
+
+    /// Returns the current TLS and SASL properties of `listener`, which include its dynamic configs.
+    #[must_use]
+    pub fn listener_properties(&self, listener: &Listener) -> Properties {
+        self.security.settings().config.listener_properties(&[&listener.name])
+    }
+
+    /// Returns a number that changes whenever those properties may have changed.
+    #[must_use]
+    pub fn security_generation(&self) -> u64 {
+        self.security.settings().generation
     }
 
     /// Sends a request to this node's schema registry, which checks the ACLs of `client`.

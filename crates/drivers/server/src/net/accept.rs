@@ -1,5 +1,6 @@
 //! Accepts connections.
 
+use std::collections::HashMap;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -8,73 +9,79 @@ use std::time::{Duration, Instant};
 
 use ottla_access::Principal;
 use ottla_access::quota::TokenBucket;
+use ottla_engine::Mono;
 use ottla_engine::api::ListenerType;
-use ottla_engine::config::NodeConfig;
+use ottla_engine::config::{ConnectionLimits, NodeConfig};
 use ottla_engine::input::Origin;
 use parking_lot::Mutex;
 use tokio::net::{TcpListener, TcpStream};
 
 use super::Net;
 use super::connection::Connection;
-use super::open_connections::{AdmitError, Registration};
+use super::open_connections::{AcceptError, Registration};
 use super::transport::Transport;
+use crate::fairness::accept_batch;
+use crate::security::Settings;
 
 /// The delay after a persistent accept error, such as running out of file descriptors.
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 /// The minimum interval between warnings about the connection limit.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Enforces `max.connection.creation.rate` across the client listeners (KIP-612).
+/// Enforces `max.connection.creation.rate`, for each listener and across the client listeners (KIP-612).
 #[derive(Debug)]
 pub(super) struct AcceptRate {
-    per_second: f64,
     burst_seconds: f64,
-    bucket: Mutex<TokenBucket>,
-    /// The listener that is exempt from the rate limit: the inter-broker listener, unless it is the only broker
+    /// By listener. `None` is the bucket that the client listeners share.
+    buckets: Mutex<HashMap<Option<Arc<str>>, TokenBucket>>,
+    /// The listener that is exempt from the shared limit: the inter-broker listener, unless it is the only broker
     /// listener.
     exempt: Option<String>,
 }
 
 impl AcceptRate {
-    /// Returns `None` if the rate is unlimited.
-    pub(super) fn of(config: &NodeConfig) -> Option<Self> {
+    pub(super) fn of(config: &NodeConfig) -> Self {
         let has_several = config.listeners.iter().filter(|listener| !listener.is_controller).count() > 1;
-        Some(Self {
-            per_second: config.security.max_connection_creation_rate?.max(1).into(),
+        Self {
             burst_seconds: config.security.quota_burst_seconds.into(),
-            bucket: Mutex::default(),
+            buckets: Mutex::default(),
             exempt: has_several.then(|| config.replication.listener.clone()),
-        })
+        }
     }
 
-    /// Counts a connection, and waits until the listener may accept another.
-    async fn pace(&self, net: &Net, listener: &str) {
-        if self.exempt.as_deref() == Some(listener) {
-            return;
-        }
-        let tokens = self.bucket.lock().take(1.0, self.per_second, self.burst_seconds, net.clock.mono().as_micros());
-        if let delay_ms @ 1.. = TokenBucket::delay_ms(tokens, self.per_second) {
-            net.admission.quotas.throttled_connections.fetch_add(1, Ordering::Relaxed);
-            tokio::time::sleep(Duration::from_millis(delay_ms.into())).await;
-        }
+    /// Counts a connection, and returns how long the listener must wait before it accepts another, in ms.
+    fn count(&self, limits: &ConnectionLimits, listener_type: ListenerType, listener: &Arc<str>, now: Mono) -> u32 {
+        let is_shared = listener_type == ListenerType::Broker && self.exempt.as_deref() != Some(listener);
+        let own_rate = limits.listeners.get(&**listener).and_then(|it| it.max_creation_rate);
+        let rates =
+            [(Some(Arc::clone(listener)), own_rate), (None, limits.node.max_creation_rate.filter(|_| is_shared))];
+        let delay_ms = |(key, rate): (_, Option<u32>)| {
+            let per_second = rate?.max(1).into();
+            let tokens =
+                self.buckets.lock().entry(key).or_default().take(1.0, per_second, self.burst_seconds, now.as_micros());
+            Some(TokenBucket::delay_ms(tokens, per_second))
+        };
+        rates.into_iter().filter_map(delay_ms).max().unwrap_or(0)
     }
 }
 
 /// Accepts connections until the node stops.
 pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener: Arc<str>, socket: TcpListener) {
-    let mut warned_at: Option<Instant> = None;
+    let (mut warned_at, mut accepted) = (None::<Instant>, 0_u64);
     loop {
         let closed = net.connections.closed.notified();
-        if net.connections.is_full_for_clients() && warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+        if net.connections.open() >= net.max_connections()
+            && warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL)
+        {
             warned_at = Some(Instant::now());
             tracing::warn!(
                 listener = &*listener,
                 connections = net.connections.open(),
-                "the connection limit is reached, so new clients are not served; raise max.connections or the open \
-                 file limit (ulimit -n), and restart the node"
+                "the connection limit is reached, so the clients with the most connections lose some; raise \
+                 max.connections or the open file limit (ulimit -n)"
             );
         }
-        if net.connections.is_full(listener_type, &listener) {
+        if net.connections.is_full(listener_type) {
             closed.await;
             continue;
         }
@@ -88,11 +95,20 @@ pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener:
                 continue;
             }
         };
-        if let Err(AdmitError::Stopping) = spawn_connection(&net, listener_type, &listener, stream, address) {
+        let settings = net.security.settings();
+        if let Err(AcceptError::Stopping) = spawn_connection(&net, &settings, listener_type, &listener, stream, address)
+        {
             return;
         }
-        if let Some(rate) = net.accept_rate.as_ref().filter(|_| listener_type == ListenerType::Broker) {
-            rate.pace(&net, &listener).await;
+        let limits = &settings.config.connection_limits;
+        if let delay_ms @ 1.. = net.accept_rate.count(limits, listener_type, &listener, net.clock.mono()) {
+            net.admission.quotas.throttled_connections.fetch_add(1, Ordering::Relaxed);
+            tokio::time::sleep(Duration::from_millis(delay_ms.into())).await;
+        }
+        // A displaced connection frees its descriptor only when its task runs.
+        accepted += 1;
+        if accepted.is_multiple_of(accept_batch(net.limits.node_descriptors)) {
+            tokio::task::yield_now().await;
         }
     }
 }
@@ -107,11 +123,12 @@ fn is_per_connection_error(error: &io::Error) -> bool {
 
 fn spawn_connection(
     net: &Arc<Net>,
+    settings: &Settings,
     listener_type: ListenerType,
     listener: &Arc<str>,
     stream: TcpStream,
     address: SocketAddr,
-) -> Result<(), AdmitError> {
+) -> Result<(), AcceptError> {
     let Ok(local_address) = prepare(net, &stream) else {
         // The client has already closed the connection.
         return Ok(());
@@ -125,10 +142,12 @@ fn spawn_connection(
         address: address.ip(),
         principal: Principal::anonymous(),
     };
-    let registration = match net.connections.admit(address.ip(), listener_type, listener, origin) {
+    let (ip, limits) = (address.ip().to_canonical(), &settings.config.connection_limits);
+    let max_per_ip = settings.max_per_ip.get(&ip).copied().unwrap_or(limits.max_per_ip);
+    let registration = match net.connections.accept((ip, max_per_ip), listener_type, limits, origin) {
         Ok(registration) => registration,
         Err(error) => {
-            if error == AdmitError::PerIpLimitReached {
+            if error == AcceptError::PerIpLimitReached {
                 net.closed_connections.record(net.clock.mono(), &name, "max.connections.per.ip is reached");
             }
             return Err(error);
@@ -152,7 +171,7 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
         && let Err(delay) = net.admission.quotas.admit_connection(address, net.clock.mono())
     {
         net.closed_connections.record(net.clock.mono(), &peer.origin.peer, "the connection rate quota is exceeded");
-        tokio::time::sleep(delay).await;
+        drop(tokio::time::timeout(delay, peer.finished()).await);
         return None;
     }
     let deadline = net.clock.mono().plus_ms(net.limits.authentication_timeout_ms.into());
@@ -163,19 +182,19 @@ async fn establish(net: Arc<Net>, socket: TcpStream, registration: Registration)
             () = peer.finished() => return None,
         };
         let Ok(accepted) = handshake else {
-            net.security.audit().authentication_failed(&security.name, address, None, "the TLS handshake timed out");
+            net.security.audit().authentication_failed(security.name(), address, None, "the TLS handshake timed out");
             return None;
         };
-        accepted.map(|(stream, principal)| (Transport::tls(stream), Some(principal))).ok()?
+        accepted.map(|(stream, principal)| (Transport::tls(stream), principal)).ok()?
     } else {
         let (transport, write_half) = Transport::plaintext(socket);
         peer.outbox.open(write_half);
-        (transport, None)
+        (transport, Principal::anonymous())
     };
     let mut connection = Box::new(Connection::new(net, transport, registration));
     if security.sasl().is_some() {
         connection.require_authentication(deadline);
-    } else if let Some(principal) = principal {
+    } else {
         connection.set_principal(principal);
     }
     Some(connection)

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use super::peer::Abort;
 use crate::frame::FrameError;
 
 /// The reason a connection was closed.
@@ -11,7 +12,7 @@ pub(super) enum CloseReason {
     #[error("closed by the peer or by a network error")]
     Disconnected,
     /// The node closed the connection after sending its last response.
-    #[error("closed for shutdown, at the connection limit, or because its user was deleted")]
+    #[error("closed for shutdown, or because its user was deleted")]
     Finished,
     /// SASL authentication failed or expired. Failures are already in the audit log.
     #[error("{0}")]
@@ -28,9 +29,9 @@ pub(super) enum CloseReason {
     /// No byte was sent or received for too long.
     #[error("idle for longer than connections.max.idle.ms")]
     Idle,
-    /// The connection held memory without making progress while the node was under memory pressure.
-    #[error("the client stalled while sending a request or reading a response, and request memory is low")]
-    Stalled,
+    /// The node needed the connection's resources for other clients.
+    #[error("{0}")]
+    Aborted(Abort),
 }
 
 impl From<io::Error> for CloseReason {

@@ -103,7 +103,7 @@ impl Connection {
             CloseReason::Idle | CloseReason::Unauthenticated(_) => {
                 tracing::debug!(peer = &*self.registration.peer.origin.peer, "connection closed: {reason}")
             }
-            CloseReason::Io(_) | CloseReason::Frame(_) | CloseReason::Rejected(_) | CloseReason::Stalled => {
+            CloseReason::Io(_) | CloseReason::Frame(_) | CloseReason::Rejected(_) | CloseReason::Aborted(_) => {
                 self.net.closed_connections.record(now, &self.registration.peer.origin.peer, &reason.to_string());
             }
         }
@@ -147,10 +147,10 @@ impl Connection {
     /// Does all the work that is possible without blocking. Returns whether another round could make progress
     /// immediately.
     fn round(&mut self) -> Result<bool, CloseReason> {
-        if self.registration.peer.must_abort() {
-            return Err(CloseReason::Stalled);
-        }
         if self.registration.peer.must_finish() {
+            if let Some(reason) = self.registration.peer.must_abort() {
+                return Err(CloseReason::Aborted(reason));
+            }
             self.drain(CloseReason::Finished);
         }
         self.check_authentication_deadline()?;

@@ -8,6 +8,7 @@ mod diagnostics;
 mod memory_pressure;
 mod open_connections;
 mod outbox;
+mod peer;
 mod request;
 mod request_stats;
 mod split_request;
@@ -20,13 +21,14 @@ use std::time::Duration;
 
 use ottla_access::Principal;
 use ottla_engine::api::ListenerType;
-use ottla_engine::config::NodeConfig;
+use ottla_engine::config::{ConfigMap, NodeConfig};
 use ottla_engine::effect::{Denial, SecurityChange};
 use ottla_runtime::connection::Admission;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
 use crate::driver::{Clock, Driver, SecuritySink};
+use crate::fairness::FairSemaphore;
 use crate::frame::budget::Budget;
 use crate::security::Security;
 use accept::AcceptRate;
@@ -50,13 +52,10 @@ pub struct Limits {
     pub max_idle: Duration,
     /// `max.request.partition.size.limit`.
     pub max_page_partitions: u32,
-    /// `max.connections`, or less if the open file limit does not allow that many.
-    pub max_connections: u32,
-    /// The number of open connections, counted across all listeners, at which controller listeners stop accepting.
-    /// The connections beyond `max_connections` are reserved for other nodes.
-    pub max_total_connections: u32,
-    /// `max.connections.per.ip`.
-    pub max_connections_per_ip: u32,
+    /// The number of client connections that the open file limit allows.
+    pub client_descriptors: usize,
+    /// The number of further connections that are reserved for other nodes.
+    pub node_descriptors: usize,
     /// `SO_SNDBUF`, or `None` for the OS default.
     pub send_buffer_bytes: Option<u32>,
     /// `SO_RCVBUF`, or `None` for the OS default.
@@ -76,19 +75,20 @@ pub struct Net {
     request_stats: Arc<RequestStats>,
     semaphores: Semaphores,
     security: Arc<Security>,
-    accept_rate: Option<AcceptRate>,
+    accept_rate: AcceptRate,
     /// The number of users deleted since startup.
     deleted_users: AtomicU64,
 }
 
-/// Single-permit semaphores that serialize costly operations across all connections.
+/// Single-permit semaphores that serialize costly operations across all connections. Clients take the two that can be
+/// held for long in turns.
 #[derive(Debug)]
 struct Semaphores {
     /// Held while decoding an expensive request (see [`request`]). A request that is split into parts holds it until it
     /// completes.
-    expensive: Arc<Semaphore>,
+    expensive: FairSemaphore,
     /// Held instead of `expensive` by an expensive request that is also very large.
-    huge: Arc<Semaphore>,
+    huge: FairSemaphore,
     /// Held while the core processes parts of a request that was split into smaller requests.
     part: Arc<Semaphore>,
     /// Held for one socket read of a frame above `MMAP_THRESHOLD`.
@@ -98,7 +98,7 @@ struct Semaphores {
 impl Default for Semaphores {
     fn default() -> Self {
         let one = || Arc::new(Semaphore::new(1));
-        Self { expensive: one(), huge: one(), part: one(), large_read: one() }
+        Self { expensive: FairSemaphore::new(1, 1), huge: FairSemaphore::new(1, 1), part: one(), large_read: one() }
     }
 }
 
@@ -108,11 +108,11 @@ pub struct NetStats {
     /// Open connections.
     pub connections: usize,
     /// The number of open connections at which new clients are no longer served.
-    pub connections_max: u32,
+    pub connections_max: usize,
     /// Connections accepted since startup.
     pub connections_accepted: u64,
-    /// Connections that the node closed because of an invalid request, an I/O error, a stall, `max.connections.per.ip`
-    /// or a connection rate quota.
+    /// Connections that the node closed because of an invalid request, an I/O error, a stall, a connection limit or a
+    /// connection rate quota.
     pub connections_rejected: u64,
     /// Requests received since startup.
     pub requests: u64,
@@ -145,12 +145,7 @@ impl Net {
             clock,
             limits,
             budget: Budget::new(limits.max_memory_bytes),
-            connections: OpenConnections::new(
-                limits.max_connections,
-                limits.max_total_connections,
-                limits.max_connections_per_ip,
-                &config.replication.listener,
-            ),
+            connections: OpenConnections::new(limits.client_descriptors, limits.node_descriptors),
             closed_connections: ClosedConnections::default(),
             admission: Admission::new(config.security.quota_burst_seconds, limits.max_page_partitions),
             request_stats: Arc::default(),
@@ -160,7 +155,7 @@ impl Net {
             deleted_users: AtomicU64::new(0),
         });
         net.driver.set_security_sink(Arc::<Self>::downgrade(&net));
-        tokio::spawn(memory_pressure::close_stalled(Arc::clone(&net)));
+        tokio::spawn(memory_pressure::relieve(Arc::clone(&net)));
         net
     }
 
@@ -194,6 +189,11 @@ impl Net {
         }
     }
 
+    /// Returns `max.connections`, or less if the open file limit does not allow that many.
+    fn max_connections(&self) -> usize {
+        self.connections.max(&self.security.settings().config.connection_limits)
+    }
+
     /// Returns the statistics of requests by API.
     pub(crate) fn request_stats(&self) -> &RequestStats {
         &self.request_stats
@@ -204,7 +204,7 @@ impl Net {
     pub fn stats(&self) -> NetStats {
         NetStats {
             connections: self.connections.open(),
-            connections_max: self.limits.max_connections,
+            connections_max: self.max_connections(),
             connections_accepted: self.connections.opened(),
             connections_rejected: self.closed_connections.total(),
             requests: self.admission.requests(),
@@ -233,6 +233,15 @@ impl SecuritySink for Net {
                 self.deleted_users.fetch_add(1, Ordering::SeqCst);
                 self.connections.finish_logins_of(&Principal::user(&name));
             }
+            SecurityChange::Configs(overrides) => self.security.on_overrides(overrides),
         }
+    }
+
+    fn check_configs(&self, overrides: &ConfigMap) -> Result<(), String> {
+        self.security.check_overrides(overrides)
+    }
+
+    fn before_ready(&self) -> Result<(), String> {
+        self.security.apply_overrides().map_err(|error| error.to_string())
     }
 }

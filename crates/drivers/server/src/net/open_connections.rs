@@ -1,100 +1,34 @@
-//! Tracks the open connections: enforces connection limits, finds stalled connections and signals connections to close.
+//! Tracks the open connections, and divides the connection limit between their owners.
 //!
-//! Beyond the clients' limit, some connections are reserved for other nodes. Clients may share the inter-broker
-//! listener with them, and only a connection's requests show who opened it. So that listener keeps accepting. A
-//! connection *over the limit* is closed at its first client request, or when it has sent no request and newer ones
-//! need its place.
+//! Only a connection's login and requests show who has opened it, so the listeners keep accepting at the limit.
+//!
+//! | a connection that | counts against | at that limit |
+//! |---|---|---|
+//! | has sent no request yet | what clients leave unused, and a small spare | the busiest address loses its oldest |
+//! | comes from a client | `max.connections` | replaces one of an owner that has more, or is closed |
+//! | comes from a node | `max.connections`, and then the nodes' reserve | waits in the listen queue |
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use ottla_access::Principal;
-use ottla_engine::api::{ListenerType, is_node_request};
-use ottla_engine::input::{ConnectionId, Origin, Request};
-use ottla_protocol::messages::ApiKey;
-use ottla_runtime::connection::Throttle;
+use ottla_engine::api::ListenerType;
+use ottla_engine::config::ConnectionLimits;
+use ottla_engine::input::{ConnectionId, Origin};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use super::outbox::Outbox;
+use super::peer::{Abort, Peer};
+use crate::fairness::{Holdings, Owner};
 
-/// The maximum number of connections over the limit that have not sent a node's request yet.
-const MAX_UNIDENTIFIED: usize = 256;
+/// The most connections beyond the clients' limit that may wait for their first request.
+const MAX_SPARE: usize = 256;
 
-/// The connection state that is shared with other tasks.
-#[derive(Debug)]
-pub(super) struct Peer {
-    /// The connection as it was accepted, with the anonymous principal.
-    pub(super) origin: Arc<Origin>,
-    /// The type of the listener that accepted the connection.
-    pub(super) listener_type: ListenerType,
-    pub(super) outbox: Outbox,
-    pub(super) throttle: Throttle,
-    /// The principal, if the client has authenticated with a password.
-    pub(super) password_login: OnceLock<Principal>,
-    /// When the connection stalled, in microseconds since startup, or 0 if it is not stalled.
-    stalled_since: AtomicU64,
-    /// Whether any request has had trailing bytes after its body.
-    has_sent_extra_bytes: AtomicBool,
-    /// Whether the connection was accepted on the inter-broker listener beyond the clients' limit.
-    is_over_limit: AtomicBool,
-    signals: CloseSignals,
-}
-
-/// Signals that tell a connection to close.
-#[derive(Debug, Default)]
-struct CloseSignals {
-    /// Stop reading requests, send the outstanding responses, then close.
-    finish: AtomicBool,
-    /// Close immediately.
-    abort: AtomicBool,
-}
-
-impl Peer {
-    /// Marks the connection as stalled, meaning that it holds memory while waiting for its client. `since_micros` is
-    /// the time of its last read or write, or `None` if it is not stalled.
-    pub(super) fn set_stalled_since(&self, since_micros: Option<u64>) {
-        self.stalled_since.store(since_micros.map_or(0, |since| since.max(1)), Ordering::Relaxed);
-    }
-
-    /// Records that a request had trailing bytes. Returns true the first time on this connection.
-    pub(super) fn record_extra_bytes(&self) -> bool {
-        !self.has_sent_extra_bytes.swap(true, Ordering::Relaxed)
-    }
-
-    pub(super) fn is_over_limit(&self) -> bool {
-        self.is_over_limit.load(Ordering::Relaxed)
-    }
-
-    /// Waits until the connection must close. Only for a connection that is not being served yet.
-    pub(super) async fn finished(&self) {
-        while !self.must_finish() {
-            self.outbox.due(false).await;
-        }
-    }
-
-    /// Signals the connection to drain and close.
-    pub(super) fn finish(&self) {
-        self.signals.finish.store(true, Ordering::Release);
-        self.outbox.notify();
-    }
-
-    pub(super) fn must_finish(&self) -> bool {
-        self.signals.finish.load(Ordering::Acquire)
-    }
-
-    pub(super) fn must_abort(&self) -> bool {
-        self.signals.abort.load(Ordering::Acquire)
-    }
-}
-
-/// The reason a connection was not admitted.
+/// The reason a connection was not accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum AdmitError {
-    /// The connection limit for this type of listener has been reached.
-    Full,
+pub(super) enum AcceptError {
     /// `max.connections.per.ip` has been reached.
     PerIpLimitReached,
     /// The node is stopping.
@@ -104,12 +38,9 @@ pub(super) enum AdmitError {
 /// All open connections.
 #[derive(Debug)]
 pub(super) struct OpenConnections {
-    max: usize,
-    /// The number of connections beyond `max` that are reserved for other nodes. The inter-broker listener may use
-    /// three quarters of them, and controller listeners all.
-    reserved: usize,
-    max_per_ip: u32,
-    inter_broker_listener: String,
+    client_descriptors: usize,
+    /// Broker listeners may use three quarters of these, and controller listeners all.
+    node_descriptors: usize,
     state: Mutex<State>,
     /// Notified when a connection has closed.
     pub(super) closed: Notify,
@@ -118,101 +49,113 @@ pub(super) struct OpenConnections {
 
 #[derive(Debug, Default)]
 struct State {
-    peers: HashMap<ConnectionId, Arc<Peer>>,
+    peers: HashMap<u64, Arc<Peer>>,
     per_ip: HashMap<IpAddr, u32>,
-    /// The connections over the limit that have not sent a node's request yet, oldest first.
-    unidentified: BTreeSet<ConnectionId>,
+    /// The connections that have sent no request other than ApiVersions, by listener and address.
+    unidentified: Holdings<(Arc<str>, Owner)>,
+    admitted: Admitted,
+    by_listener: HashMap<Arc<str>, Admitted>,
     is_finishing: bool,
 }
 
+/// The connections that count against one limit.
+#[derive(Debug, Default)]
+struct Admitted {
+    count: usize,
+    /// Those that do not come from nodes.
+    clients: Holdings<Owner>,
+}
+
 impl OpenConnections {
-    pub(super) fn new(max: u32, max_total: u32, max_per_ip: u32, inter_broker_listener: &str) -> Arc<Self> {
-        Arc::new(Self {
-            max: max as usize,
-            reserved: max_total.saturating_sub(max) as usize,
-            max_per_ip,
-            inter_broker_listener: inter_broker_listener.to_owned(),
-            state: Mutex::default(),
-            closed: Notify::new(),
-            opened: AtomicU64::new(0),
-        })
+    pub(super) fn new(client_descriptors: usize, node_descriptors: usize) -> Arc<Self> {
+        let (state, closed, opened) = Default::default();
+        Arc::new(Self { client_descriptors, node_descriptors, state, closed, opened })
     }
 
-    /// Registers a connection until the returned registration is dropped. Controller listeners have a higher total
-    /// limit and no per-IP limit, so that clients cannot lock other nodes out of the controller.
-    pub(super) fn admit(
+    /// Returns the limit for clients.
+    pub(super) fn max(&self, limits: &ConnectionLimits) -> usize {
+        self.client_descriptors.min(limits.node.max_connections as usize)
+    }
+
+    /// Registers a new connection from `ip` until the returned registration is dropped. `max_per_ip` does not apply to
+    /// controller listeners.
+    pub(super) fn accept(
         self: &Arc<Self>,
-        ip: IpAddr,
+        (ip, max_per_ip): (IpAddr, u32),
         listener_type: ListenerType,
-        listener: &str,
+        limits: &ConnectionLimits,
         origin: impl FnOnce(ConnectionId) -> Origin,
-    ) -> Result<Registration, AdmitError> {
+    ) -> Result<Registration, AcceptError> {
         let mut state = self.state.lock();
         if state.is_finishing {
-            return Err(AdmitError::Stopping);
+            return Err(AcceptError::Stopping);
         }
-        let is_limited = listener_type == ListenerType::Broker;
-        let is_over_limit = is_limited && state.peers.len() >= self.max;
-        if state.peers.len() >= self.max_for(listener_type, listener) {
-            return Err(AdmitError::Full);
+        if listener_type == ListenerType::Broker && state.per_ip.get(&ip).copied().unwrap_or(0) >= max_per_ip {
+            return Err(AcceptError::PerIpLimitReached);
         }
-        let ip_count = state.per_ip.entry(ip).or_default();
-        if is_limited && *ip_count >= self.max_per_ip {
-            return Err(AdmitError::PerIpLimitReached);
-        }
-        *ip_count += 1;
-        let id = ConnectionId(self.opened.fetch_add(1, Ordering::Relaxed) + 1);
-        let peer = Arc::new(Peer {
-            origin: Arc::new(origin(id)),
-            listener_type,
-            outbox: Outbox::default(),
-            throttle: Throttle::default(),
-            password_login: OnceLock::new(),
-            stalled_since: AtomicU64::new(0),
-            has_sent_extra_bytes: AtomicBool::new(false),
-            is_over_limit: AtomicBool::new(is_over_limit),
-            signals: CloseSignals::default(),
-        });
+        *state.per_ip.entry(ip).or_default() += 1;
+        let id = self.opened.fetch_add(1, Ordering::Relaxed) + 1;
+        let peer = Arc::new(Peer::new(origin(ConnectionId(id)), listener_type));
         state.peers.insert(id, Arc::clone(&peer));
-        if is_over_limit {
-            state.unidentified.insert(id);
-            if state.unidentified.len() > (self.reserved / 2).clamp(1, MAX_UNIDENTIFIED)
-                && let Some(oldest) = state.unidentified.pop_first().and_then(|id| state.peers.get(&id))
-            {
-                oldest.finish();
-            }
+
+        let max = self.max(limits);
+        let spare = ((self.client_descriptors - max + self.node_descriptors) / 2).clamp(1, MAX_SPARE);
+        // Keep a descriptor free on every listener, so that the listen queues keep moving.
+        let is_crowded = state.unidentified.len() >= max.saturating_sub(state.admitted.count) + spare
+            || state.peers.len() >= self.descriptors_for(ListenerType::Broker);
+        if let Some((oldest, _)) = state.unidentified.oldest_of_largest().filter(|_| is_crowded) {
+            state.displace(oldest);
         }
+        state.unidentified.insert(id, (Arc::clone(&peer.origin.listener), Owner::at(ip)));
         Ok(Registration { connections: Arc::clone(self), peer, ip })
     }
 
-    /// Returns whether a connection over the limit may send `request`. Once other connections have closed, it may send
-    /// any request from then on.
-    pub(super) fn allows(&self, peer: &Peer, request: &Request) -> bool {
-        let mut state = self.state.lock();
-        let is_within_limit = state.peers.len() <= self.max;
-        peer.is_over_limit.store(!is_within_limit, Ordering::Relaxed);
-        if is_within_limit || is_node_request(request) {
-            state.unidentified.remove(&peer.origin.connection);
-            return true;
+    /// Decides whether a connection that [is not admitted](Peer::is_admitted) may send a request. `is_node` is set for
+    /// a node's request, and `owner` is accountable for any other.
+    pub(super) fn admit(&self, peer: &Peer, owner: Owner, is_node: bool, limits: &ConnectionLimits) -> bool {
+        let (mut guard, id, listener) = (self.state.lock(), peer.origin.connection.0, &peer.origin.listener);
+        let state = &mut *guard;
+        // An expensive request is decoded on another thread, so its connection may already be gone.
+        if peer.must_abort().is_some() || !state.peers.contains_key(&id) {
+            return false;
         }
-        request.body.api_key() == ApiKey::ApiVersions
+        let listener_max = limits.listeners.get(&**listener).map_or(usize::MAX, |it| it.max_connections as usize);
+        let of_listener = state.by_listener.entry(Arc::clone(listener)).or_default();
+        let limits = [(&*of_listener, listener_max), (&state.admitted, self.max(limits))];
+        if let Some((full, _)) = limits.iter().find(|(admitted, max)| admitted.count >= *max) {
+            let has_more = |(_, count): &(u64, usize)| *count > full.clients.count_of(&owner) + 1;
+            let victim = full.clients.oldest_of_largest().filter(has_more);
+            match victim {
+                _ if is_node => {
+                    state.unidentified.remove(id);
+                    peer.is_node.store(true, Ordering::Relaxed);
+                    return true;
+                }
+                Some((victim, _)) => state.displace(victim),
+                None => return false,
+            }
+        }
+        state.unidentified.remove(id);
+        peer.is_node.store(is_node, Ordering::Relaxed);
+        peer.is_admitted.store(true, Ordering::Relaxed);
+        for admitted in [&mut state.admitted, state.by_listener.entry(Arc::clone(listener)).or_default()] {
+            admitted.count += 1;
+            if !is_node {
+                admitted.clients.insert(id, owner.clone());
+            }
+        }
+        true
     }
 
     /// Whether a listener must stop accepting.
-    pub(super) fn is_full(&self, listener_type: ListenerType, listener: &str) -> bool {
-        self.open() >= self.max_for(listener_type, listener)
+    pub(super) fn is_full(&self, listener_type: ListenerType) -> bool {
+        self.open() >= self.descriptors_for(listener_type)
     }
 
-    /// Whether new clients are not served.
-    pub(super) fn is_full_for_clients(&self) -> bool {
-        self.open() >= self.max
-    }
-
-    fn max_for(&self, listener_type: ListenerType, listener: &str) -> usize {
+    const fn descriptors_for(&self, listener_type: ListenerType) -> usize {
         match listener_type {
-            ListenerType::Controller => self.max + self.reserved,
-            ListenerType::Broker if listener == self.inter_broker_listener => self.max + self.reserved / 4 * 3,
-            ListenerType::Broker => self.max,
+            ListenerType::Controller => self.client_descriptors + self.node_descriptors,
+            ListenerType::Broker => self.client_descriptors + self.node_descriptors - self.node_descriptors / 4,
         }
     }
 
@@ -226,7 +169,11 @@ impl OpenConnections {
         self.opened.load(Ordering::Relaxed)
     }
 
-    /// Signals all connections to drain and close, and stops admitting new ones.
+    pub(super) fn peers(&self) -> Vec<Arc<Peer>> {
+        self.state.lock().peers.values().cloned().collect()
+    }
+
+    /// Signals all connections to drain and close, and stops accepting new ones.
     pub(super) fn finish_all(&self) {
         let mut state = self.state.lock();
         state.is_finishing = true;
@@ -243,20 +190,25 @@ impl OpenConnections {
     pub(super) fn unmute_all(&self) {
         self.state.lock().peers.values().filter(|peer| peer.throttle.reset()).for_each(|peer| peer.outbox.notify());
     }
+}
 
-    /// Aborts the connections that have been stalled since before `before_micros`. Returns their addresses.
-    pub(super) fn abort_stalled(&self, before_micros: u64) -> Vec<Arc<str>> {
-        let state = self.state.lock();
-        let stalled = state.peers.values().filter(|peer| {
-            let since = peer.stalled_since.load(Ordering::Relaxed);
-            since != 0 && since < before_micros && !peer.must_abort()
-        });
-        let aborted = stalled.map(|peer| {
-            peer.signals.abort.store(true, Ordering::Release);
-            peer.outbox.notify();
-            Arc::clone(&peer.origin.peer)
-        });
-        aborted.collect()
+impl State {
+    /// Closes a connection, and gives its place to another at once.
+    fn displace(&mut self, id: u64) {
+        let peer = Arc::clone(&self.peers[&id]);
+        self.release(&peer);
+        peer.abort(Abort::Displaced);
+    }
+
+    fn release(&mut self, peer: &Peer) {
+        let id = peer.origin.connection.0;
+        self.unidentified.remove(id);
+        if peer.is_admitted.swap(false, Ordering::Relaxed) {
+            for admitted in [&mut self.admitted].into_iter().chain(self.by_listener.get_mut(&peer.origin.listener)) {
+                admitted.count -= 1;
+                admitted.clients.remove(id);
+            }
+        }
     }
 }
 
@@ -271,8 +223,8 @@ pub(super) struct Registration {
 impl Drop for Registration {
     fn drop(&mut self) {
         let mut state = self.connections.state.lock();
-        state.peers.remove(&self.peer.origin.connection);
-        state.unidentified.remove(&self.peer.origin.connection);
+        state.peers.remove(&self.peer.origin.connection.0);
+        state.release(&self.peer);
         if let Some(count) = state.per_ip.get_mut(&self.ip) {
             *count -= 1;
             if *count == 0 {
@@ -286,72 +238,102 @@ impl Drop for Registration {
 
 #[cfg(test)]
 mod tests {
+    use ottla_engine::config::NodeConfig;
+
     use super::*;
 
-    fn origin(name: &str) -> impl FnOnce(ConnectionId) -> Origin {
-        move |connection| Origin {
-            connection,
-            listener: Arc::from("PLAINTEXT"),
-            dialled: (Arc::from("localhost"), 9092),
-            peer: Arc::from(name),
-            address: [127, 0, 0, 1].into(),
-            principal: Principal::anonymous(),
+    struct Fixture(Arc<OpenConnections>, ConnectionLimits);
+
+    impl Fixture {
+        /// Four clients fit, two more connections may wait for their first request, and the listener `B` takes two.
+        fn new() -> Self {
+            let properties = [
+                ("listeners", "A://:1,B://:2"),
+                ("listener.security.protocol.map", "A:PLAINTEXT,B:PLAINTEXT"),
+                ("listener.name.b.max.connections", "2"),
+            ];
+            let config = NodeConfig::from_properties(properties.map(|(key, value)| (key.into(), value.into())).into());
+            Self(OpenConnections::new(4, 5), config.unwrap().connection_limits)
+        }
+
+        fn accept(&self, listener: &str, host: u8) -> Result<Registration, AcceptError> {
+            let address = [10, 0, 0, host].into();
+            let listener_type = if listener == "CONTROLLER" { ListenerType::Controller } else { ListenerType::Broker };
+            self.0.accept((address, 7), listener_type, &self.1, |connection| Origin {
+                connection,
+                listener: listener.into(),
+                dialled: ("localhost".into(), 9092),
+                peer: "peer".into(),
+                address,
+                principal: Principal::anonymous(),
+            })
+        }
+
+        /// Opens a connection on which `user` sends a request. Returns `None` if that request is rejected.
+        fn request(&self, listener: &str, user: &str) -> Option<Registration> {
+            let registration = self.accept(listener, 1).unwrap();
+            let is_admitted =
+                self.0.admit(&registration.peer, Owner::User(Principal::user(user)), user == "node", &self.1);
+            is_admitted.then_some(registration)
         }
     }
 
-    #[test]
-    fn connections_are_limited_per_ip_and_in_total() {
-        let connections = OpenConnections::new(3, 4, 2, "INTERNAL");
-        let (a, b) = (IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
-        let admit = |ip| connections.admit(ip, ListenerType::Broker, "CLIENTS", origin("peer"));
-        let first = admit(a).unwrap();
-        let second = admit(a).unwrap();
-        assert_eq!(admit(a).unwrap_err(), AdmitError::PerIpLimitReached);
-        let third = admit(b).unwrap();
-        assert_eq!(admit(b).unwrap_err(), AdmitError::Full);
-        assert!(
-            connections.is_full(ListenerType::Broker, "CLIENTS")
-                && !connections.is_full(ListenerType::Controller, "CONTROLLER")
-        );
-        let node = connections
-            .admit(a, ListenerType::Controller, "CONTROLLER", origin("another node"))
-            .expect("controller listeners have spare capacity");
-        assert_eq!(
-            connections.admit(a, ListenerType::Controller, "CONTROLLER", origin("a third node")).unwrap_err(),
-            AdmitError::Full
-        );
-        drop(node);
-        drop(first);
-        let fourth = admit(a).unwrap();
-        assert_eq!((connections.open(), connections.opened()), (3, 5));
-        drop((second, third, fourth));
-        assert_eq!(connections.open(), 0);
-        assert!(connections.state.lock().per_ip.is_empty());
+    /// Drops the connections that must close, and returns the others as `o` and those as `-`.
+    fn close_displaced(connections: &mut [Option<Registration>]) -> String {
+        connections.iter_mut().for_each(|it| drop(it.take_if(|it| it.peer.must_finish())));
+        connections.iter().map(|it| if it.is_some() { 'o' } else { '-' }).collect()
     }
 
     #[test]
-    fn silent_connections_over_the_limit_make_room_for_newer_ones() {
-        let connections = OpenConnections::new(1, 5, 9, "INTERNAL");
-        let admit = |listener| connections.admit([10, 0, 0, 1].into(), ListenerType::Broker, listener, origin("peer"));
-        let admitted = ["INTERNAL"; 4].map(|listener| admit(listener).unwrap());
-        assert_eq!(admitted.each_ref().map(|it| it.peer.must_finish()), [false, true, false, false]);
-        assert_eq!(["INTERNAL", "CLIENTS"].map(|listener| admit(listener).err()), [Some(AdmitError::Full); 2]);
-        assert!(!connections.is_full(ListenerType::Controller, "CONTROLLER"));
+    fn at_the_limit_a_client_replaces_only_an_owner_with_more_connections() {
+        let (fixture, mut connections) = (Fixture::new(), Vec::new());
+        for (user, expected) in [
+            ("node", "o"),
+            ("a", "oo"),
+            ("a", "ooo"),
+            ("a", "oooo"),
+            ("a", "oooo-"),
+            ("b", "o-oo-o"),
+            ("b", "o-oo-o-"),
+            ("c", "o--o-o-o"),
+            ("d", "o--o-o-o-"),
+            ("node", "o--o-o-o-o"),
+        ] {
+            connections.push(fixture.request("A", user));
+            assert_eq!(close_displaced(&mut connections), expected);
+        }
+        drop(connections);
+        let state = fixture.0.state.lock();
+        assert_eq!((state.admitted.count, state.admitted.clients.len(), state.per_ip.len()), (0, 0, 0));
     }
 
     #[test]
-    fn only_connections_stalled_past_the_cutoff_are_aborted() {
-        let connections = OpenConnections::new(9, 9, 9, "INTERNAL");
-        let ip = IpAddr::from([10, 0, 0, 1]);
-        let registrations: Vec<Registration> = ["busy", "new", "old"]
-            .map(|name| connections.admit(ip, ListenerType::Broker, "CLIENTS", origin(name)).unwrap())
-            .into();
-        registrations[1].peer.set_stalled_since(Some(90));
-        registrations[2].peer.set_stalled_since(Some(10));
-        assert_eq!(connections.abort_stalled(50), [Arc::from("old")]);
-        assert!(registrations[2].peer.must_abort() && !registrations[1].peer.must_abort());
-        assert!(connections.abort_stalled(50).is_empty(), "a connection is aborted only once");
-        registrations[1].peer.set_stalled_since(None);
-        assert!(connections.abort_stalled(100).is_empty());
+    fn a_listener_has_its_own_limit() {
+        let fixture = Fixture::new();
+        let mut connections =
+            [("A", "a"), ("B", "a"), ("B", "a"), ("B", "a"), ("B", "b")].map(|it| fixture.request(it.0, it.1));
+        assert_eq!(close_displaced(&mut connections), "o-o-o");
+    }
+
+    #[test]
+    fn silent_connections_make_room_only_at_the_expense_of_the_busiest_address() {
+        let (fixture, mut connections) = (Fixture::new(), Vec::new());
+        for (listener, host) in [("A", 2), ("CONTROLLER", 1)].into_iter().chain([("A", 1); 7]) {
+            connections.push(fixture.accept(listener, host).ok());
+            close_displaced(&mut connections);
+        }
+        assert_eq!(close_displaced(&mut connections), "oo---oooo");
+        assert!(fixture.request("A", "a").is_some(), "silent connections do not count against the limit");
+    }
+
+    #[test]
+    fn descriptors_and_addresses_are_limited() {
+        let fixture = Fixture::new();
+        let mut nodes: Vec<_> = (0..7).map(|_| fixture.request("A", "node").unwrap()).collect();
+        assert_eq!(fixture.accept("A", 1).err(), Some(AcceptError::PerIpLimitReached));
+        nodes.push(fixture.request("CONTROLLER", "node").unwrap());
+        assert!(fixture.0.is_full(ListenerType::Broker) && !fixture.0.is_full(ListenerType::Controller));
+        nodes.push(fixture.request("CONTROLLER", "node").unwrap());
+        assert!(fixture.0.is_full(ListenerType::Controller));
     }
 }

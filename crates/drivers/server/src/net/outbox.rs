@@ -21,13 +21,13 @@ use ottla_protocol::wire::Chunk;
 use ottla_runtime::connection::{Outcome, Pipeline, RequestHead};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::net::tcp::OwnedWriteHalf;
-use tokio::sync::OwnedSemaphorePermit;
 
+use crate::fairness::FairPermit;
 use crate::frame::budget::Charge;
 
 /// What a request holds until it completes: the memory charge for its frame, and the permit of an expensive request
 /// that was split into parts.
-type Held = (Charge, Option<OwnedSemaphorePermit>);
+type Held = (Charge, Option<FairPermit>);
 
 /// The in-flight requests of one connection.
 #[derive(Debug, Default)]
@@ -68,6 +68,11 @@ impl Outbox {
     /// Returns the number of requests in the outbox, including completed ones whose response has not been taken yet.
     pub(super) fn in_flight(&self) -> usize {
         self.state.lock().pipeline.in_flight()
+    }
+
+    /// Returns the memory that a [parked](Pipeline::parked) request uses.
+    pub(super) fn parked_bytes(&self) -> u64 {
+        self.state.lock().pipeline.parked().map_or(0, |slot| slot.held.0.bytes())
     }
 
     /// Whether the request in `frame` may be submitted before the in-flight requests complete.

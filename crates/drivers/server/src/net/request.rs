@@ -4,19 +4,22 @@
 //! request that is split into parts keeps the permit until it completes.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use ottla_engine::api::{Split, is_inter_node_denial};
+use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
+use ottla_engine::api::{ListenerType, Split, is_node_request};
 use ottla_engine::effect::{Deferred, Response};
 use ottla_engine::input::{ConnectionId, Origin, Request};
+use ottla_protocol::messages::ApiKey;
 use ottla_runtime::connection::{Admitted, Cost, Decoded, Meter, Outcome};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::open_connections::Peer;
+use super::peer::Peer;
 use super::request_stats::RequestTimer;
 use super::split_request::SplitRequest;
 use super::{Net, diagnostics};
 use crate::driver::{Clock, Responder};
+use crate::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::frame::Frame;
 
 /// A decoded frame.
@@ -32,11 +35,11 @@ pub(super) enum Incoming {
 }
 
 /// Returns the semaphore that a request must acquire, or `None` if it is cheap.
-pub(super) fn semaphore(net: &Net, frame: &Frame) -> Option<Arc<Semaphore>> {
+pub(super) fn semaphore<'a>(net: &'a Net, frame: &Frame) -> Option<&'a FairSemaphore> {
     match frame.cost() {
         Cost::Cheap => None,
-        Cost::Expensive => Some(Arc::clone(&net.semaphores.expensive)),
-        Cost::Huge => Some(Arc::clone(&net.semaphores.huge)),
+        Cost::Expensive => Some(&net.semaphores.expensive),
+        Cost::Huge => Some(&net.semaphores.huge),
     }
 }
 
@@ -50,7 +53,7 @@ pub(super) fn decode(
     peer: &Arc<Peer>,
     origin: &Arc<Origin>,
     frame: Frame,
-    permit: Option<OwnedSemaphorePermit>,
+    permit: Option<FairPermit>,
 ) -> Result<Incoming, String> {
     let received = match net.admission.decode(peer.listener_type, origin, &frame.bytes, frame.cost())? {
         Decoded::Request(received) => received,
@@ -66,7 +69,7 @@ pub(super) fn decode(
         let version = request.version;
         tracing::debug!(peer, client_id, api, version, extra_bytes, "ignoring trailing bytes after a request body");
     }
-    if peer.is_over_limit() && !net.connections.allows(peer, request) {
+    if !peer.is_admitted.load(Ordering::Relaxed) && !admit(net, peer, request) {
         return Err("the connection limit is reached, and the remaining connections are reserved for nodes".to_owned());
     }
     let timer = net.request_stats.begin(request, peer.listener_type);
@@ -90,6 +93,21 @@ pub(super) fn decode(
     })
 }
 
+/// Applies the connection limits to a connection that has not been admitted yet.
+#[cold]
+fn admit(net: &Net, peer: &Peer, request: &Request) -> bool {
+    if request.body.api_key() == ApiKey::ApiVersions {
+        return true;
+    }
+    let (settings, Origin { principal, address, listener, .. }) = (net.security.settings(), &*request.origin);
+    let is_for_nodes = peer.listener_type == ListenerType::Controller
+        || (**listener == *settings.config.replication.listener && is_node_request(request));
+    let (operation, resource_type) = (Operation::ClusterAction, ResourceType::Cluster);
+    let action = Action { principal, host: *address, operation, resource_type, resource_name: CLUSTER_NAME };
+    let is_node = is_for_nodes && (peer.is_node.load(Ordering::Relaxed) || net.security.allows(&action));
+    net.connections.admit(peer, Owner::of(principal, *address), is_node, &settings.config.connection_limits)
+}
+
 /// Delivers a response to its connection's outbox.
 #[derive(Debug)]
 struct OutboxResponder {
@@ -108,10 +126,6 @@ impl Responder for OutboxResponder {
     fn respond(self: Box<Self>, mut response: Response, more_follow: bool) {
         if let Some(meter) = self.meter {
             meter.finish(&self.peer.throttle, &mut response, self.clock.mono());
-        }
-        // A client that only claims to be a node must not keep a reserved connection.
-        if self.peer.is_over_limit() && matches!(&response, Response::Body(body) if is_inter_node_denial(body)) {
-            self.peer.finish();
         }
         self.timer.finish(&response);
         self.peer.outbox.complete_batched(self.number, Outcome::Response(response), more_follow);

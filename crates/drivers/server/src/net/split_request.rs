@@ -15,7 +15,7 @@ use ottla_runtime::connection::{Meter, RequestHead};
 use tokio::sync::oneshot;
 
 use super::Net;
-use super::open_connections::Peer;
+use super::peer::Peer;
 use super::request_stats::RequestTimer;
 use crate::driver::Responder;
 

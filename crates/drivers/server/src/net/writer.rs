@@ -65,6 +65,11 @@ impl Writer {
         }
     }
 
+    /// Returns the memory that the unsent responses use.
+    pub(super) const fn held_bytes(&self) -> u64 {
+        self.charge.bytes()
+    }
+
     /// Queues a response.
     ///
     /// # Errors

@@ -3,15 +3,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_client::transport::Connector;
 use ottla_engine::api::is_inter_node_denial;
 use ottla_engine::peer::{Endpoint, Link};
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
+use tokio::sync::watch;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Peers;
 use super::backoff::Backoff;
 use super::connection::{Connection, PeerError};
+use super::connectors::Connectors;
 use super::queue::Queue;
 
 /// An idle connection is closed after this time. The value is below Kafka's default `connections.max.idle.ms` of 10
@@ -24,7 +25,7 @@ const CONNECTION_SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The connection to one node for one kind of traffic (a `Link`).
 #[derive(Debug)]
 pub(super) struct Channel {
-    connector: Connector,
+    connectors: watch::Receiver<Connectors>,
     to: Endpoint,
     link: Link,
     client_id: Arc<str>,
@@ -42,10 +43,10 @@ pub(super) struct Channel {
 }
 
 impl Channel {
-    pub(super) fn new(connector: Connector, to: Endpoint, link: Link, client_id: Arc<str>) -> Self {
+    pub(super) fn new(connectors: watch::Receiver<Connectors>, to: Endpoint, link: Link, client_id: Arc<str>) -> Self {
         let backoff = Backoff::default();
         Self {
-            connector,
+            connectors,
             to,
             link,
             client_id,
@@ -116,7 +117,8 @@ impl Channel {
 
     async fn open(&mut self) -> Result<Connection, PeerError> {
         self.backoff.wait().await;
-        let open = Connection::open(&self.connector, &self.to, Arc::clone(&self.client_id));
+        let connector = self.connectors.borrow().for_link(self.link).clone();
+        let open = Connection::open(&connector, &self.to, Arc::clone(&self.client_id));
         let opened = timeout(CONNECTION_SETUP_TIMEOUT, open).await.unwrap_or(Err(PeerError::TimedOut));
         if opened.is_err() {
             self.backoff.on_connect_failed();

@@ -18,8 +18,8 @@ use ottla_runtime::discovery;
 use ottla_runtime::versions::PeerVersions;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use crate::frame::FrameReader;
 use crate::frame::budget::Budget;
+use crate::frame::{FrameError, FrameReader};
 
 /// The maximum response size. Expected responses are much smaller.
 const MAX_RESPONSE_BYTES: usize = 256 * 1024 * 1024;
@@ -32,7 +32,7 @@ pub enum PeerError {
     #[error("{0}")]
     Unreachable(ConnectionError),
     /// The connection broke, or the node closed it.
-    #[error("connection lost: {0}")]
+    #[error("connection lost: {}", ottla_tls::explain(.0))]
     Broken(#[from] io::Error),
     /// The response did not arrive in time.
     #[error("the request timed out")]
@@ -40,6 +40,11 @@ pub enum PeerError {
     /// The response is not a valid Kafka frame.
     #[error("the peer does not speak the Kafka protocol")]
     NotKafka,
+    /// The peer has responded to a plaintext request with a TLS alert.
+    #[error(
+        "the peer requires TLS; start this node with --secure and --join-bundle, or with the peer's security settings"
+    )]
+    RequiresTls,
     /// The response cannot be decoded.
     #[error("cannot decode the response: {0}")]
     Decode(#[from] DecodeError),
@@ -179,8 +184,9 @@ impl Connection {
         self.stream.write_all(&frame.to_bytes()).await?;
         self.stream.flush().await?;
         let Self { stream, reader, .. } = self;
+        let unexpected = |error| if error == FrameError::Tls { PeerError::RequiresTls } else { PeerError::NotKafka };
         loop {
-            if let Some(frame) = reader.next_frame().map_err(|_| PeerError::NotKafka)? {
+            if let Some(frame) = reader.next_frame().map_err(unexpected)? {
                 return if reader.is_between_frames() { Ok(frame.bytes) } else { Err(PeerError::UnexpectedResponse) };
             }
             match poll_fn(|cx| reader.fill(|mut buffer| pin!(stream.read_buf(&mut buffer)).poll(cx))).await? {

@@ -34,6 +34,7 @@ use ottla_engine::peer::{Call, Endpoint, Link};
 use ottla_protocol::messages::ResponseBody;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use tracing::{Instrument as _, Span};
 
@@ -52,7 +53,7 @@ pub(crate) use reconnecting::Reconnecting;
 pub struct Peers {
     /// The client id that this node sends in its requests.
     client_id: Arc<str>,
-    connectors: Arc<Connectors>,
+    connectors: watch::Receiver<Connectors>,
     runtime: Handle,
     /// Identifies this node in log lines when several nodes share a process.
     span: Span,
@@ -64,14 +65,8 @@ type Queues = HashMap<(Endpoint, Link), Arc<Queue>>;
 impl Peers {
     /// Creates an empty set of channels. A channel's task is spawned on `runtime` when the channel gets its first call.
     #[must_use]
-    pub fn new(client_id: &str, connectors: Connectors, runtime: Handle) -> Self {
-        Self {
-            client_id: Arc::from(client_id),
-            connectors: Arc::new(connectors),
-            runtime,
-            span: Span::current(),
-            queues: Arc::default(),
-        }
+    pub fn new(client_id: &str, connectors: watch::Receiver<Connectors>, runtime: Handle) -> Self {
+        Self { client_id: Arc::from(client_id), connectors, runtime, span: Span::current(), queues: Arc::default() }
     }
 
     /// Enqueues a call. The caller must then [wake](Queue::wake) the returned queue, or the call may never be sent.
@@ -87,8 +82,7 @@ impl Peers {
         let mut queues = self.queues.lock();
         let queue = queues.entry((to, id.link)).or_insert_with_key(|(to, link)| {
             let queue = Arc::<Queue>::default();
-            let connector = self.connectors.for_link(*link).clone();
-            let channel = Channel::new(connector, to.clone(), *link, Arc::clone(&self.client_id));
+            let channel = Channel::new(self.connectors.clone(), to.clone(), *link, Arc::clone(&self.client_id));
             self.runtime.spawn(channel.serve(self.clone(), Arc::clone(&queue)).instrument(self.span.clone()));
             queue
         });

@@ -33,7 +33,7 @@ impl Reconnecting {
         let exchange = async {
             let (endpoint, mut connection) = match open {
                 Some(open) => open,
-                None => (to.clone(), Connection::open(self.endpoints.connector(to), to, self.client_id.into()).await?),
+                None => (to.clone(), Connection::open(&self.endpoints.connector(to), to, self.client_id.into()).await?),
             };
             let response = connection.send_versioned(request).await?;
             self.open = Some((endpoint, connection));

@@ -33,7 +33,12 @@ impl Requester {
     fn new(address: SocketAddr) -> Self {
         let (sender, responses) = unbounded_channel();
         let to = Endpoint { host: address.ip().to_string(), port: address.port() };
-        Self { peers: Peers::new("ottla-7", Connectors::default(), Handle::current()), to, sender, responses }
+        Self {
+            peers: Peers::new("ottla-7", watch::channel(Connectors::default()).1, Handle::current()),
+            to,
+            sender,
+            responses,
+        }
     }
 
     fn call(&self, number: u64, timeout_ms: i64, body: RequestBody) {

@@ -15,16 +15,16 @@ use futures_util::StreamExt as _;
 use ottla_registry::{HttpRequest, MAX_BODY_BYTES, Request, Response};
 use ottla_runtime::registry::overloaded;
 use tokio::net::TcpListener;
-use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout_at};
 
 use super::{REQUEST_TIMEOUT, Registry, access};
+use crate::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::http_listener::{AllowedHosts, ConnectionLimits, serve_router};
 use crate::security::http::{Client, HttpPort, Peer};
 
 /// Bodies up to this size need no permit, because the connection limit already bounds their total memory.
 const SMALL_BODY_BYTES: usize = 64 * 1024;
-/// The number of larger bodies that may be in memory at once.
+/// The number of larger bodies that may be in memory at once. One client may use half of them.
 const MAX_LARGE_BODIES: usize = 8;
 /// How long a connection may be idle before it is closed. Serializers keep their connections open, but send nothing
 /// once they have cached their schemas.
@@ -35,7 +35,7 @@ struct Port {
     security: Arc<HttpPort>,
     registry: Arc<Registry>,
     allowed_hosts: AllowedHosts,
-    large_bodies: Semaphore,
+    large_bodies: FairSemaphore,
 }
 
 /// Serves the REST API until the runtime shuts down.
@@ -50,9 +50,9 @@ pub(crate) fn serve(
         security: Arc::clone(&security),
         registry,
         allowed_hosts,
-        large_bodies: Semaphore::new(MAX_LARGE_BODIES),
+        large_bodies: FairSemaphore::new(MAX_LARGE_BODIES, MAX_LARGE_BODIES / 2),
     });
-    let limits = ConnectionLimits { max_connections, idle_timeout: Some(IDLE_TIMEOUT) };
+    let limits = ConnectionLimits { max_connections, idle_timeout: IDLE_TIMEOUT };
     serve_router(sockets, &security, &Router::new().fallback(handle).with_state(port), limits);
 }
 
@@ -93,14 +93,19 @@ impl Port {
 
     async fn respond_with_body(&self, parts: Parts, body: Body, client: Client) -> Result<Response, Response> {
         let deadline = Instant::now() + REQUEST_TIMEOUT;
-        let (body, _permit) = self.read(body, deadline).await?;
-        let request = self.registry.on_thread(deadline, move || parse(&parts, &body)).await??;
+        let (body, _permit) = self.read(body, &client.owner(), deadline).await?;
+        let request = self.registry.on_thread(&client.owner(), deadline, move || parse(&parts, &body)).await??;
         Ok(self.registry.handle(request, client, deadline).await)
     }
 
     /// Reads a request body. For a large body, also returns a permit, which is acquired only after more than
     /// `SMALL_BODY_BYTES` have arrived.
-    async fn read(&self, body: Body, deadline: Instant) -> Result<(Vec<u8>, Option<SemaphorePermit<'_>>), Response> {
+    async fn read(
+        &self,
+        body: Body,
+        owner: &Owner,
+        deadline: Instant,
+    ) -> Result<(Vec<u8>, Option<FairPermit>), Response> {
         let (mut chunks, mut bytes, mut permit) = (body.into_data_stream(), Vec::new(), None);
         let timed_out = |_| Response::error(408, "The request body did not arrive in time");
         while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(timed_out)? {
@@ -111,7 +116,8 @@ impl Port {
                 return Err(too_large());
             }
             if size_bytes > SMALL_BODY_BYTES && permit.is_none() {
-                permit = timeout_at(deadline, self.large_bodies.acquire()).await.map_err(|_| overloaded())?.ok();
+                let acquired = timeout_at(deadline, self.large_bodies.acquire(Some(owner))).await;
+                permit = Some(acquired.map_err(|_| overloaded())?);
             }
             bytes.extend_from_slice(&chunk);
         }
@@ -130,7 +136,7 @@ impl Registry {
         if body.len() > MAX_BODY_BYTES {
             return Err(too_large());
         }
-        let request = self.on_thread(deadline, move || parse(&parts, &body)).await??;
+        let request = self.on_thread(&client.owner(), deadline, move || parse(&parts, &body)).await??;
         match self.replica.respond_immediately(&request, access(&client)) {
             Some(response) => Ok(response),
             None => Ok(self.handle(request, client, deadline).await),

@@ -12,11 +12,12 @@ use ottla_engine::config::NodeConfig;
 use ottla_registry::{Access, Counts, Request, Response, State};
 use ottla_runtime::registry::{Replica, RequestId, overloaded};
 use ottla_runtime::validation::CATCH_UP_TIMEOUT_MS;
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 use tracing::Instrument as _;
 
 use crate::driver::{Clock, Driver, SchemaValidator};
+use crate::fairness::{FairSemaphore, Owner};
 use crate::peers::Endpoints;
 use crate::security::http::Client;
 
@@ -36,8 +37,8 @@ pub struct Registry {
     messages: mpsc::UnboundedSender<Message>,
     next_id: AtomicU64,
     clock: Clock,
-    /// Limits the number of blocking threads that work on requests.
-    threads: Arc<Semaphore>,
+    /// Limits the number of blocking threads that work on requests. One client may parse on half of them.
+    threads: FairSemaphore,
     counters: Counters,
 }
 
@@ -68,7 +69,8 @@ impl Registry {
         cores: usize,
     ) -> Arc<Self> {
         let ((messages, received), (replica, next_id, counters)) = (mpsc::unbounded_channel(), Default::default());
-        let threads = Arc::new(Semaphore::new((cores / 2).max(2)));
+        let threads = (cores / 2).max(2);
+        let threads = FairSemaphore::new(threads, threads / 2);
         let registry = Arc::new(Self { replica, messages, next_id, clock, threads, counters });
         driver.set_schema_validator(Arc::<Self>::downgrade(&registry));
         let task = Task::new(Arc::clone(&registry), Arc::clone(driver), config.clone(), endpoints);
@@ -109,10 +111,11 @@ impl Registry {
     /// dropped.
     async fn on_thread<T: Send + 'static>(
         &self,
+        owner: &Owner,
         deadline: Instant,
         task: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Response> {
-        let permit = timeout_at(deadline, Arc::clone(&self.threads).acquire_owned()).await.map_err(|_| overloaded())?;
+        let permit = timeout_at(deadline, self.threads.acquire(Some(owner))).await.map_err(|_| overloaded())?;
         let result = tokio::task::spawn_blocking(move || {
             let _permit = permit;
             task()

@@ -147,7 +147,7 @@ impl Task {
     fn spawn(&self, job: Job) {
         let registry = Arc::clone(&self.registry);
         tokio::spawn(async move {
-            let permit = if job.is_request() { Arc::clone(&registry.threads).acquire_owned().await.ok() } else { None };
+            let permit = if job.is_request() { Some(registry.threads.acquire(None).await) } else { None };
             tokio::task::spawn_blocking(move || {
                 registry.send(Message::Finished(job.run(&registry.replica)));
                 drop(permit);

@@ -18,8 +18,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use super::network_of;
 use crate::driver::Clock;
+use crate::fairness::Owner;
 
 const FAILURES_PER_SECOND: f64 = 1.0;
 /// The burst allowance: the first `FAILURES_PER_SECOND * BURST_SECONDS` failures cause no delay.
@@ -82,7 +82,7 @@ impl Failures {
     }
 
     fn key(&self, peer: IpAddr, user: &str) -> u64 {
-        self.hash.hash_one((network_of(peer), user))
+        self.hash.hash_one((Owner::at(peer), user))
     }
 }
 

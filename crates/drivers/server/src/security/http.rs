@@ -4,6 +4,7 @@
 //! `Authorization` header determines the principal, but the client must still present a certificate if the port
 //! requires one. Without SASL, the certificate determines the principal.
 
+use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,20 +13,19 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use ottla_access::Principal;
 use ottla_access::acl::{Acls, Action, Operation, ResourceType};
 use ottla_access::scram::ScramMechanism;
-use ottla_access::{Principal, SecurityProtocol};
-use ottla_engine::config::Properties;
 use ottla_engine::metadata::image::SecurityMetadata;
 use ottla_sasl::server::{self, Environment, Inspection, Step};
 use ottla_sasl::{Mechanism, client};
 use parking_lot::Mutex;
+use tokio::sync::watch;
 
-use super::listener::{CLIENT_AUTH, requires_certificate};
 use super::login::{Attempt, Logins};
-use super::{ListenerSecurity, Shared};
+use super::{ListenerSecurity, Settings, Shared};
 use crate::driver::{NodeState, wall};
-use crate::security_error::SecurityError;
+use crate::fairness::Owner;
 
 /// How long a connection caches an accepted `Authorization` header, to avoid verifying it on every request.
 const LOGIN_REUSE_MS: i64 = 5_000;
@@ -35,11 +35,17 @@ const BEARER_CHALLENGE: &str = r#"Bearer realm="Ottla""#;
 /// The security settings of the HTTP port or the schema registry's port.
 #[derive(Debug)]
 pub(crate) struct HttpPort {
-    pub(crate) listener: Arc<ListenerSecurity>,
-    requires_certificate: bool,
-    /// Whether the node has an authorizer, or authenticates clients on this port or on a broker listener.
-    pub(crate) is_node_secured: bool,
+    settings: watch::Receiver<Arc<Settings>>,
+    select: Select,
     shared: Arc<Shared>,
+}
+
+/// Finds a port in the node's settings.
+type Select = fn(&Settings) -> Option<&Arc<ListenerSecurity>>;
+
+/// Is notified of each admitted request of one connection.
+pub(crate) trait Admissions: fmt::Debug + Send + Sync {
+    fn on_admitted(&self, owner: Owner);
 }
 
 /// One connection to an [`HttpPort`].
@@ -50,6 +56,7 @@ pub(crate) struct Peer {
     /// The principal of the client certificate, or the anonymous one.
     certified: Principal,
     has_authenticated: AtomicBool,
+    admissions: Box<dyn Admissions>,
     last_login: Mutex<Option<Login>>,
 }
 
@@ -78,37 +85,33 @@ pub(crate) enum Rejection {
     NoCertificate,
     /// The credentials are missing or wrong.
     NoLogin,
+    /// The credentials were not verified, because of earlier failures or too many waiting logins.
+    Unverified,
 }
 
 impl HttpPort {
+    /// Returns `None` if the node has no such port.
     pub(super) fn new(
-        name: &str,
-        protocol: SecurityProtocol,
-        mut properties: Properties,
-        is_node_secured: bool,
+        settings: watch::Receiver<Arc<Settings>>,
+        select: Select,
         shared: &Arc<Shared>,
-    ) -> Result<Self, SecurityError> {
-        let requires_certificate = requires_certificate(protocol, &properties);
-        if requires_certificate {
-            // Health probes have no client certificate, so make it optional in the handshake and enforce it per
-            // request.
-            properties.insert(CLIENT_AUTH.to_owned(), "requested".to_owned());
-        }
-        Ok(Self {
-            listener: Arc::new(ListenerSecurity::new(name, protocol, &properties, shared)?),
-            requires_certificate,
-            is_node_secured: is_node_secured || requires_certificate || protocol.uses_sasl(),
-            shared: Arc::clone(shared),
-        })
+    ) -> Option<Arc<Self>> {
+        let exists = select(&settings.borrow()).is_some();
+        exists.then(|| Arc::new(Self { settings, select, shared: Arc::clone(shared) }))
+    }
+
+    /// Returns the port's current TLS and SASL settings.
+    pub(crate) fn listener(&self) -> Arc<ListenerSecurity> {
+        Arc::clone((self.select)(&self.settings.borrow()).expect("a dynamic config cannot remove a port"))
     }
 
     pub(crate) fn requires_authentication(&self) -> bool {
-        self.requires_certificate || self.listener.protocol.uses_sasl()
+        self.listener().requires_authentication()
     }
 
-    /// Returns whether this port uses TLS or requires authentication.
-    pub(crate) fn is_secured(&self) -> bool {
-        self.listener.protocol != SecurityProtocol::Plaintext
+    /// Returns whether the node has an authorizer, or authenticates clients on this port or on a broker listener.
+    pub(crate) fn is_node_secured(&self) -> bool {
+        self.requires_authentication() || self.settings.borrow().is_secured()
     }
 
     /// Returns how long a connection may stay open without authenticating.
@@ -123,7 +126,7 @@ impl HttpPort {
 
     /// Adds the `WWW-Authenticate` headers of a 401 response.
     pub(crate) fn add_challenges(&self, headers: &mut HeaderMap) {
-        let Some(logins) = &self.listener.logins else { return };
+        let Some(logins) = &self.listener().logins else { return };
         headers.append(header::WWW_AUTHENTICATE, HeaderValue::from_static(BASIC_CHALLENGE));
         if accepts_tokens(logins) {
             headers.append(header::WWW_AUTHENTICATE, HeaderValue::from_static(BEARER_CHALLENGE));
@@ -137,8 +140,19 @@ impl HttpPort {
 }
 
 impl Peer {
-    pub(crate) fn new(port: Arc<HttpPort>, address: IpAddr, certified: Principal) -> Arc<Self> {
-        Arc::new(Self { port, address, certified, has_authenticated: false.into(), last_login: Mutex::default() })
+    pub(crate) fn new(
+        port: Arc<HttpPort>,
+        address: IpAddr,
+        certified: Principal,
+        admissions: Box<dyn Admissions>,
+    ) -> Arc<Self> {
+        let (has_authenticated, last_login) = Default::default();
+        Arc::new(Self { port, address, certified, has_authenticated, admissions, last_login })
+    }
+
+    /// Runs the connection's task in turns with those of other addresses.
+    pub(crate) async fn run_in_turns(&self, task: impl Future<Output = ()>) {
+        self.port.shared.turns.run_in_turns(&Owner::at(self.address), task).await;
     }
 
     pub(crate) fn port(&self) -> &HttpPort {
@@ -155,40 +169,45 @@ impl Peer {
     /// # Errors
     /// [`Rejection`].
     pub(crate) async fn authenticate(self: Arc<Self>, headers: &HeaderMap) -> Result<Client, Rejection> {
-        let port = &self.port;
-        if (port.requires_authentication() || port.shared.config.authorizer.is_some()) && !port.is_metadata_loaded() {
+        let (port, listener) = (&self.port, self.port.listener());
+        if (listener.requires_authentication() || port.shared.config.authorizer.is_some()) && !port.is_metadata_loaded()
+        {
             return Err(Rejection::NotReady);
         }
-        if port.requires_certificate && self.certified == Principal::anonymous() {
-            port.shared.audit.authentication_failed(&port.listener.name, self.address, None, "no client certificate");
+        if listener.spec.requires_certificate() && self.certified == Principal::anonymous() {
+            port.shared.audit.authentication_failed(listener.name(), self.address, None, "no client certificate");
             return Err(Rejection::NoCertificate);
         }
-        let principal = match &port.listener.logins {
-            Some(logins) => Box::pin(self.log_in(logins, headers)).await.ok_or(Rejection::NoLogin)?,
+        let principal = match &listener.logins {
+            Some(logins) => Box::pin(self.log_in(logins, headers)).await?,
             None => self.certified.clone(),
         };
         self.has_authenticated.store(true, Ordering::Relaxed);
-        let metadata = port.shared.config.authorizer.as_ref().and_then(|_| port.shared.metadata());
-        Ok(Client { principal, peer: self, metadata })
+        self.admissions.on_admitted(Owner::of(&principal, self.address));
+        Ok(Client { principal, peer: self, metadata: None }.with_current_acls())
     }
 
-    async fn log_in(&self, logins: &Arc<Logins>, headers: &HeaderMap) -> Option<Principal> {
+    async fn log_in(&self, logins: &Arc<Logins>, headers: &HeaderMap) -> Result<Principal, Rejection> {
         // A missing header is not audited, because browsers send credentials only after a challenge.
-        let value = headers.get(header::AUTHORIZATION)?.as_bytes();
+        let value = headers.get(header::AUTHORIZATION).ok_or(Rejection::NoLogin)?.as_bytes();
         let (digest, now_ms) = (ScramMechanism::Sha256.hash(value), wall().get());
         if let Some(principal) = self.reuse_login(&digest, now_ms) {
-            return Some(principal);
+            return Ok(principal);
         }
         let is_enabled = |it: &Credentials| matches!(it, Credentials::Basic { .. }) || accepts_tokens(logins);
         let Some(credentials) = Credentials::parse(value).filter(is_enabled) else {
             let reason = "the Authorization header is malformed, or its scheme is not enabled";
             logins.shared.audit.authentication_failed(&logins.listener, self.address, None, reason);
-            return None;
+            return Err(Rejection::NoLogin);
         };
-        let (_, Step::Success(_, identity)) = logins.check(credentials, self.address).await else { return None };
+        let identity = match logins.check(credentials, self.address).await.1 {
+            Step::Success(_, identity) => identity,
+            Step::Unverified(_) => return Err(Rejection::Unverified),
+            Step::Challenge(_) | Step::Failure(_) => return Err(Rejection::NoLogin),
+        };
         let valid_until_ms = identity.expires_at_ms.unwrap_or(i64::MAX).min(now_ms.saturating_add(LOGIN_REUSE_MS));
         *self.last_login.lock() = Some(Login { digest, principal: identity.principal.clone(), valid_until_ms });
-        Some(identity.principal)
+        Ok(identity.principal)
     }
 
     /// A different `Authorization` header discards the cached login. Otherwise clients that share a proxy's connection
@@ -213,6 +232,19 @@ impl Client {
         self.peer.address
     }
 
+    /// Returns who is accountable for the resources that the request uses.
+    #[must_use]
+    pub fn owner(&self) -> Owner {
+        Owner::of(&self.principal, self.peer.address)
+    }
+
+    /// Replaces the ACLs with those in effect now. A request that runs for long must do this repeatedly.
+    #[must_use]
+    pub fn with_current_acls(self) -> Self {
+        let shared = &self.peer.port.shared;
+        Self { metadata: shared.config.authorizer.as_ref().and_then(|_| shared.metadata()), ..self }
+    }
+
     /// Returns the ACLs at the time of the request. `None` without an authorizer, or if the node had stopped.
     #[must_use]
     pub fn acls(&self) -> Option<&Acls> {
@@ -223,7 +255,7 @@ impl Client {
     /// Returns `None` if the port has no SASL, because such a port does not verify the `Authorization` header.
     #[must_use]
     pub fn login(&self, headers: &HeaderMap) -> Option<client::Login> {
-        self.peer.port.listener.logins.as_ref()?;
+        self.peer.port.listener().logins.as_ref()?;
         Some(match Credentials::parse(headers.get(header::AUTHORIZATION)?.as_bytes())? {
             Credentials::Basic { user, password } => client::Login::Password { username: user, password },
             Credentials::Bearer(token) => client::Login::Token(client::TokenSource::Fixed(token)),
@@ -252,7 +284,7 @@ impl Client {
     pub fn authorize(&self, operation: Operation, resource_type: ResourceType, resource_name: &str) -> bool {
         let (action, port) = (self.action(operation, resource_type, resource_name), &self.peer.port);
         let Some(rule) = self.denying_rule(&action) else { return true };
-        port.shared.audit.action_denied(&port.listener.name, &action, &rule);
+        port.shared.audit.action_denied(port.listener().name(), &action, &rule);
         false
     }
 
@@ -273,6 +305,7 @@ impl Rejection {
         match self {
             Self::NotReady => StatusCode::SERVICE_UNAVAILABLE,
             Self::NoCertificate | Self::NoLogin => StatusCode::UNAUTHORIZED,
+            Self::Unverified => StatusCode::TOO_MANY_REQUESTS,
         }
     }
 
@@ -281,6 +314,7 @@ impl Rejection {
             Self::NotReady => "The node is not ready",
             Self::NoCertificate => "This request needs a client certificate",
             Self::NoLogin => "This request needs valid credentials",
+            Self::Unverified => "Too many logins from this address are failing or waiting; try again",
         }
     }
 }

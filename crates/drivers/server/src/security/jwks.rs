@@ -8,7 +8,9 @@ use std::time::Duration;
 use ottla_client::transport::http;
 use ottla_sasl::server::{JwksSource, KeySet};
 use tokio::sync::{Notify, watch};
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
+use tracing::Instrument as _;
 
 use super::Shared;
 
@@ -18,42 +20,51 @@ const MAX_BACKOFF: Duration = Duration::from_secs(30);
 /// How long a login with an unknown key id waits for new keys.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// The keys of one listener. Only [`Self::run`] fetches them, so at most one fetch is in flight.
+/// The keys of one listener. One task fetches them, so at most one fetch is in flight.
 pub(super) struct Jwks {
+    fetcher: Arc<Fetcher>,
+    /// Dropping this stops the task.
+    _task: JoinSet<()>,
+}
+
+struct Fetcher {
     listener: Arc<str>,
-    url: String,
-    interval: Duration,
+    source: JwksSource,
     /// Notifies after every fetch, including a failed one.
     keys: watch::Sender<Arc<KeySet>>,
     is_wanted: Notify,
 }
 
 impl Jwks {
-    pub(super) fn new(listener: &Arc<str>, source: &JwksSource) -> Self {
-        Self {
-            listener: Arc::clone(listener),
-            url: source.url.clone(),
-            interval: Duration::from_millis(source.refresh_ms),
-            keys: watch::Sender::default(),
-            is_wanted: Notify::new(),
-        }
+    pub(super) fn start(listener: &Arc<str>, source: &JwksSource, shared: &Arc<Shared>) -> Self {
+        let (listener, source) = (Arc::clone(listener), source.clone());
+        let fetcher = Arc::new(Fetcher { listener, source, keys: watch::Sender::default(), is_wanted: Notify::new() });
+        let mut task = JoinSet::new();
+        task.spawn_on(Arc::clone(&fetcher).run(Arc::clone(shared)).instrument(shared.span.clone()), &shared.runtime);
+        Self { fetcher, _task: task }
+    }
+
+    pub(super) fn source(&self) -> &JwksSource {
+        &self.fetcher.source
     }
 
     /// Returns the keys from the last successful fetch. There are none before the first.
     pub(super) fn keys(&self) -> Arc<KeySet> {
-        Arc::clone(&self.keys.borrow())
+        Arc::clone(&self.fetcher.keys.borrow())
     }
 
     /// Requests a fetch, and waits for a limited time until one has ended.
     pub(super) async fn refresh(&self) {
-        let mut fetches = self.keys.subscribe();
-        self.is_wanted.notify_one();
+        let mut fetches = self.fetcher.keys.subscribe();
+        self.fetcher.is_wanted.notify_one();
         // After a timeout, the login is checked against the old keys.
         let _ = timeout(REFRESH_TIMEOUT, fetches.changed()).await;
     }
+}
 
+impl Fetcher {
     /// Fetches the keys at once, then periodically and on request.
-    pub(super) async fn run(self: Arc<Self>, shared: Arc<Shared>) {
+    async fn run(self: Arc<Self>, shared: Arc<Shared>) {
         let (listener, mut backoff, mut last_error) = (&*self.listener, MIN_INTERVAL, None);
         loop {
             let wait = match Box::pin(self.fetch()).await {
@@ -63,7 +74,7 @@ impl Jwks {
                         tracing::info!(listener, "Fetched the OAuth provider's keys");
                     }
                     backoff = MIN_INTERVAL;
-                    self.interval
+                    Duration::from_millis(self.source.refresh_ms)
                 }
                 Err(error) => {
                     self.keys.send_modify(|_| {});
@@ -88,12 +99,12 @@ impl Jwks {
     /// Fetches the keys, trusting only the system's root certificates. The listener's truststore is not used, because
     /// the CAs that issue client certificates must not be able to vouch for the provider.
     async fn fetch(&self) -> Result<KeySet, String> {
-        KeySet::parse(&Box::pin(http::get(&self.url, None)).await?)
+        KeySet::parse(&Box::pin(http::get(&self.source.url, None)).await?)
     }
 }
 
 impl fmt::Debug for Jwks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Jwks").field("listener", &self.listener).finish_non_exhaustive()
+        f.debug_struct("Jwks").field("listener", &self.fetcher.listener).finish_non_exhaustive()
     }
 }

@@ -1,5 +1,6 @@
 //! The TLS and SASL settings of one port.
 
+use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -11,44 +12,66 @@ use ottla_sasl::server::{AuthError, Environment, Inspection, ServerConfig, Serve
 
 use super::Shared;
 use super::jwks::Jwks;
-use super::login::{Attempt, Logins};
+use super::login::{Attempt, Logins, OwnLogin};
 use super::tls::ListenerTls;
 use crate::security_error::SecurityError;
 
-pub(super) const CLIENT_AUTH: &str = "ssl.client.auth";
+const CLIENT_AUTH: &str = "ssl.client.auth";
+
+/// What determines the security of one port. It contains secrets.
+#[derive(PartialEq, Eq)]
+pub(super) struct ListenerSpec {
+    pub(super) name: Arc<str>,
+    pub(super) protocol: SecurityProtocol,
+    pub(super) properties: Properties,
+    pub(super) is_http: bool,
+    /// On a controller listener, the name and password with which this node logs in to other controllers.
+    pub(super) own_login: Option<(String, String)>,
+}
 
 /// Authenticates the clients of one listener.
-#[derive(Debug)]
 pub(crate) struct ListenerSecurity {
-    pub(crate) name: Arc<str>,
-    pub(crate) protocol: SecurityProtocol,
-    requires_certificate: bool,
+    pub(super) spec: ListenerSpec,
     tls: Option<ListenerTls>,
     /// `None` on a listener without SASL.
     pub(super) logins: Option<Arc<Logins>>,
 }
 
 impl ListenerSecurity {
+    /// Reads the files that `spec` names. Takes over the OAuth keys of `previous`, the settings that these replace.
     pub(super) fn new(
-        name: &str,
-        protocol: SecurityProtocol,
-        properties: &Properties,
+        spec: ListenerSpec,
+        previous: Option<&Self>,
         shared: &Arc<Shared>,
     ) -> Result<Self, SecurityError> {
-        let name: Arc<str> = name.into();
+        let (name, protocol, mut properties) = (&spec.name, spec.protocol, spec.properties.clone());
         let failed = |key, message| SecurityError { what: format!("listener {name}"), key, message };
-        let tls = protocol.uses_tls().then(|| ListenerTls::new(&name, protocol, properties, shared));
+        if spec.is_http && spec.requires_certificate() {
+            // Health probes have no client certificate, so make it optional in the handshake and enforce it per
+            // request.
+            properties.insert(CLIENT_AUTH.to_owned(), "requested".to_owned());
+        }
+        let tls = protocol.uses_tls().then(|| ListenerTls::new(name, protocol, &properties, shared));
         let tls = tls.transpose().map_err(|error| failed(error.key, error.message))?;
         if protocol != SecurityProtocol::Plaintext {
-            shared.audit.add_listener(&name);
+            shared.audit.add_listener(name);
         }
         let mut logins = None;
         if protocol.uses_sasl() {
-            let config = ServerConfig::from_properties(properties).map_err(|error| failed(error.key, error.message))?;
-            let jwks = config.jwks().map(|source| Arc::new(Jwks::new(&name, source)));
-            logins = Some(Arc::new(Logins { listener: Arc::clone(&name), config, jwks, shared: Arc::clone(shared) }));
+            let config =
+                ServerConfig::from_properties(&properties).map_err(|error| failed(error.key, error.message))?;
+            let jwks = config.jwks().map(|source| {
+                let known = previous.and_then(|it| it.logins.as_ref()?.jwks.clone()).filter(|it| it.source() == source);
+                known.unwrap_or_else(|| Arc::new(Jwks::start(name, source, shared)))
+            });
+            let (listener, own_login) = (Arc::clone(name), spec.own_login.clone().map(OwnLogin::new));
+            logins = Some(Arc::new(Logins { listener, config, jwks, own_login, shared: Arc::clone(shared) }));
         }
-        Ok(Self { name, protocol, requires_certificate: requires_certificate(protocol, properties), tls, logins })
+        Ok(Self { spec, tls, logins })
+    }
+
+    pub(crate) const fn name(&self) -> &Arc<str> {
+        &self.spec.name
     }
 
     /// Returns `None` on a listener without TLS.
@@ -74,17 +97,22 @@ impl ListenerSecurity {
         (attempt.map_or_else(|| ServerSession::new(mechanism), |attempt| attempt.session), step)
     }
 
-    pub(super) const fn requires_authentication(&self) -> bool {
-        self.protocol.uses_sasl() || self.requires_certificate
-    }
-
-    pub(super) fn jwks(&self) -> Option<&Arc<Jwks>> {
-        self.logins.as_ref()?.jwks.as_ref()
+    pub(super) fn requires_authentication(&self) -> bool {
+        self.spec.protocol.uses_sasl() || self.spec.requires_certificate()
     }
 }
 
-pub(super) fn requires_certificate(protocol: SecurityProtocol, properties: &Properties) -> bool {
-    protocol.uses_tls() && properties.get(CLIENT_AUTH).is_some_and(|it| it.trim().eq_ignore_ascii_case("required"))
+impl ListenerSpec {
+    pub(super) fn requires_certificate(&self) -> bool {
+        let client_auth = self.properties.get(CLIENT_AUTH);
+        self.protocol.uses_tls() && client_auth.is_some_and(|it| it.trim().eq_ignore_ascii_case("required"))
+    }
+}
+
+impl fmt::Debug for ListenerSecurity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("ListenerSecurity").field("name", self.name()).finish_non_exhaustive()
+    }
 }
 
 struct SaslMessage {

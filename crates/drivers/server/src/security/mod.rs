@@ -2,11 +2,13 @@
 //!
 //! | module | responsibility |
 //! |---|---|
+//! | [`settings`] | the settings of all ports at one time |
+//! | [`reconfigure`] | replaces those settings when dynamic configs change |
 //! | [`listener`] | the TLS and SASL settings of one port |
 //! | [`tls`] | the TLS handshake |
-//! | [`login`] | checks passwords and tokens, within the limits of [`hasher`] and [`failures`] |
+//! | [`login`] | checks passwords and tokens, within the limits of [`failures`] |
 //! | [`jwks`] | keeps the keys of an OAuth provider current |
-//! | [`reload`] | applies replaced certificates |
+//! | [`reload`] | polls for replaced certificates and dynamic configs |
 //! | [`http`] | authenticates and authorizes HTTP requests; the engine authorizes Kafka requests |
 //! | [`audit`] | logs and counts denials and authentications |
 //! | [`denials`] | remembers the latest denials for the web console |
@@ -14,51 +16,55 @@
 mod audit;
 pub(crate) mod denials;
 mod failures;
-mod hasher;
 pub(crate) mod http;
 mod jwks;
 mod listener;
 mod login;
+mod reconfigure;
 mod reload;
+mod settings;
 mod tls;
 
-use std::net::{IpAddr, Ipv6Addr};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use ottla_access::acl::Action;
-use ottla_engine::config::{HttpSecurity, NodeConfig, SecurityConfig};
+use ottla_engine::config::{ConfigMap, NodeConfig, SecurityConfig};
 use ottla_engine::metadata::image::SecurityMetadata;
+use tokio::runtime::Handle;
+use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinSet;
-use tracing::Instrument as _;
+use tracing::{Instrument as _, Span};
 
+use crate::config::overrides;
 use crate::driver::{Clock, Driver};
+use crate::fairness::FairSemaphore;
 use crate::peers::Connectors;
-
 use crate::security_error::SecurityError;
 use failures::Failures;
-use hasher::Hasher;
 use http::HttpPort;
+use reconfigure::DynamicSettings;
 use reload::Reloader;
 
 pub(crate) use audit::Audit;
 pub(crate) use listener::ListenerSecurity;
+pub(crate) use settings::Settings;
 
 const BOOTSTRAP_CREDENTIALS: &str = "ottla.sasl.scram.bootstrap.credentials";
+/// How many handshakes and HTTP connections of one address can make progress in each round of the scheduler.
+const TURNS_PER_ADDRESS: usize = 4;
 
 /// The security settings and state of one node.
 #[derive(Debug)]
 pub struct Security {
     shared: Arc<Shared>,
-    /// The Kafka listeners, followed by the HTTP ports.
-    listeners: Vec<Arc<ListenerSecurity>>,
+    settings: Arc<DynamicSettings>,
     /// `None` if the node has no such port.
     pub(crate) http: Option<Arc<HttpPort>>,
     pub(crate) registry: Option<Arc<HttpPort>>,
-    pub(crate) connectors: Connectors,
-    /// Dropping this stops the background tasks.
-    _tasks: JoinSet<()>,
+    /// Dropping this stops the background task.
+    _task: JoinSet<()>,
 }
 
 /// What all listeners of a node share.
@@ -66,6 +72,11 @@ pub struct Security {
 struct Shared {
     config: SecurityConfig,
     clock: Clock,
+    runtime: Handle,
+    /// Identifies this node in log lines when several nodes share a process.
+    span: Span,
+    /// Whether the node has caught up with the metadata log, and therefore knows its users.
+    has_users: watch::Sender<bool>,
     /// Weak to avoid a reference cycle: the driver reports denials to the audit log. A strong reference would also keep
     /// the log directories locked.
     driver: OnceLock<Weak<Driver>>,
@@ -73,7 +84,10 @@ struct Shared {
     /// share it, it never changes, and clients learn it only after a login.
     cluster_id: OnceLock<String>,
     audit: Audit,
-    hasher: Hasher,
+    /// Limits password hashing to one thread, which client addresses take in turns.
+    hasher: FairSemaphore,
+    /// Client addresses take turns on the network threads, for TLS handshakes and HTTP connections.
+    turns: FairSemaphore,
     failures: Failures,
     reload_failures: AtomicU64,
     jwks_failures: AtomicU64,
@@ -100,34 +114,53 @@ impl Security {
                 SecurityError { what: "the node".to_owned(), key: error.key, message: error.message }
             })?;
         }
-        let (config, shared) = (&*config, Arc::new(Shared::new(config.security.clone(), clock)));
-        let (mut listeners, mut is_secured) = (Vec::new(), config.security.authorizer.is_some());
-        for listener in &config.listeners {
-            let properties = config.listener_properties(&[&listener.name]);
-            let security = ListenerSecurity::new(&listener.name, listener.protocol, &properties, &shared)?;
-            is_secured |= !listener.is_controller && security.requires_authentication();
-            listeners.push(Arc::new(security));
-        }
-        let mut http_port = |name: &str, settings: &HttpSecurity, prefixes: &[&str]| {
-            let names: Vec<_> = settings.mirrored_listener.as_deref().into_iter().chain(prefixes.to_vec()).collect();
-            let port = HttpPort::new(name, settings.protocol, config.listener_properties(&names), is_secured, &shared)?;
-            listeners.push(Arc::clone(&port.listener));
-            Ok::<_, SecurityError>(Arc::new(port))
-        };
-        let SecurityConfig { http, registry, .. } = &config.security;
-        let http = config.http_listener.as_ref().map(|_| http_port("HTTP", http, &["http"])).transpose()?;
-        let registry =
-            config.registry.listener.as_ref().map(|_| http_port("REGISTRY", registry, &["http", "registry"]));
-        let (registry, connectors) = (registry.transpose()?, Connectors::new(config)?);
+        let shared = Arc::new(Shared::new(config.security.clone(), clock));
+        let settings = Arc::new(DynamicSettings::load(config.clone(), &shared)?);
+        let http = HttpPort::new(settings.current.subscribe(), |it| it.http.as_ref(), &shared);
+        let registry = HttpPort::new(settings.current.subscribe(), |it| it.registry.as_ref(), &shared);
+        let mut task = JoinSet::new();
+        task.spawn(Reloader::new(Arc::clone(&settings), Arc::clone(&shared)).run().in_current_span());
+        Ok(Arc::new(Self { shared, settings, http, registry, _task: task }))
+    }
 
-        let mut tasks = JoinSet::new();
-        for jwks in listeners.iter().filter_map(|listener| listener.jwks()) {
-            tasks.spawn(Arc::clone(jwks).run(Arc::clone(&shared)).in_current_span());
+    /// Warns if the node would reject its own certificate. `config` must have the addresses that the node advertises.
+    pub(crate) fn check_own_connections(&self, config: &NodeConfig) {
+        let settings = self.settings();
+        for (index, listener) in config.listeners.iter().enumerate().filter(|(_, listener)| !listener.is_controller) {
+            if let Err(reason) = settings.check_handshake(&settings, index, listener) {
+                tracing::warn!(
+                    "This node cannot connect to its own listener {}, so its schema registry and lag monitor will not \
+                     work: {reason}. Check the listener's truststore, its certificate and advertised.listeners",
+                    listener.name
+                );
+            }
         }
-        if let Some(reloader) = Reloader::new(&listeners, &connectors) {
-            tasks.spawn(reloader.run(Arc::clone(&shared)).in_current_span());
-        }
-        Ok(Arc::new(Self { shared, listeners, http, registry, connectors, _tasks: tasks }))
+    }
+
+    /// Returns the settings in effect.
+    pub(crate) fn settings(&self) -> Arc<Settings> {
+        self.settings.current()
+    }
+
+    /// Follows the settings for connections to other nodes.
+    pub(crate) fn connectors(&self) -> watch::Receiver<Connectors> {
+        self.settings.connectors.subscribe()
+    }
+
+    /// Starts applying the dynamic overrides in the metadata log, with which the node has caught up. Does not block.
+    pub(crate) fn on_overrides(&self, overrides: ConfigMap) {
+        self.settings.commit(overrides);
+        self.shared.has_users.send_replace(true);
+    }
+
+    /// Applies the dynamic overrides now, with blocking I/O unless that has been done.
+    pub(crate) fn apply_overrides(&self) -> Result<(), SecurityError> {
+        self.settings.apply().map(drop).map_err(overrides::with_remedy)
+    }
+
+    /// Checks with blocking I/O that dynamic overrides could be applied. An error is a message for the client.
+    pub(crate) fn check_overrides(&self, overrides: &ConfigMap) -> Result<(), String> {
+        self.settings.check(overrides)
     }
 
     /// Makes the users and ACLs in the metadata of `driver` available. Call this before any port is served.
@@ -138,7 +171,8 @@ impl Security {
 
     /// Returns the settings of a configured Kafka listener.
     pub(crate) fn listener(&self, name: &str) -> Arc<ListenerSecurity> {
-        let listener = self.listeners.iter().find(|listener| &*listener.name == name);
+        let settings = self.settings.current.borrow();
+        let listener = settings.listeners.iter().find(|listener| &**listener.name() == name);
         Arc::clone(listener.expect("sockets are bound only for the configured listeners"))
     }
 
@@ -164,9 +198,9 @@ impl Security {
     }
 
     pub(crate) fn stats(&self) -> Stats {
-        let expiry = |it: &Arc<ListenerSecurity>| Some((Arc::clone(&it.name), it.tls()?.server.expires_at_seconds()));
+        let expiry = |it: &Arc<ListenerSecurity>| Some((Arc::clone(it.name()), it.tls()?.server.expires_at_seconds()));
         Stats {
-            expires_at_seconds: self.listeners.iter().filter_map(expiry).collect(),
+            expires_at_seconds: self.settings().ports().filter_map(expiry).collect(),
             reload_failures: self.shared.reload_failures.load(Ordering::Relaxed),
             jwks_failures: self.shared.jwks_failures.load(Ordering::Relaxed),
         }
@@ -178,10 +212,14 @@ impl Shared {
         Self {
             config,
             clock,
+            runtime: Handle::current(),
+            span: Span::current(),
+            has_users: watch::Sender::new(false),
             driver: OnceLock::new(),
             cluster_id: OnceLock::new(),
             audit: Audit::new(clock),
-            hasher: Hasher::default(),
+            hasher: FairSemaphore::new(1, 1),
+            turns: FairSemaphore::new(Semaphore::MAX_PERMITS, TURNS_PER_ADDRESS),
             failures: Failures::default(),
             reload_failures: AtomicU64::new(0),
             jwks_failures: AtomicU64::new(0),
@@ -202,24 +240,10 @@ impl Shared {
     fn metadata(&self) -> Option<SecurityMetadata> {
         Some(self.driver()?.with_image(|image| image.security.clone()))
     }
-}
 
-/// Returns the key for a client's per-address limits. An IPv6 host can use any address of its /64 network.
-pub(crate) fn network_of(peer: IpAddr) -> IpAddr {
-    match peer.to_canonical() {
-        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),
-        address @ IpAddr::V4(_) => address,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_ipv6_addresses_are_grouped_by_prefix() {
-        let network = |address: &str| network_of(address.parse().unwrap()).to_string();
-        assert_eq!(network("2001:db8:0:1:ffff::7"), "2001:db8:0:1::");
-        assert_eq!(network("::ffff:10.0.0.1"), "10.0.0.1");
+    /// Like [`Self::metadata`], but returns `None` until the node has caught up with the metadata log.
+    fn users(&self) -> Option<SecurityMetadata> {
+        let has_users = *self.has_users.borrow();
+        has_users.then(|| self.metadata())?
     }
 }

@@ -7,11 +7,12 @@ use std::sync::Arc;
 use ottla_access::{Principal, SecurityProtocol};
 use ottla_engine::config::Properties;
 use ottla_tls::{ServerTls, TlsError};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
 use super::Shared;
+use crate::fairness::Owner;
 
 /// The TLS settings of one listener.
 #[derive(Debug)]
@@ -43,20 +44,24 @@ impl ListenerTls {
     ///
     /// # Errors
     /// Fails if the handshake or the principal mapping fails. Audits the failure, unless the client disconnected.
-    pub(crate) async fn accept(
+    pub(crate) async fn accept<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
-        socket: TcpStream,
+        socket: S,
         peer: IpAddr,
-    ) -> Result<(TlsStream<TcpStream>, Principal), String> {
+    ) -> Result<(TlsStream<S>, Principal), String> {
         let audit = &self.shared.audit;
         let failed = |reason: String| {
             audit.authentication_failed(&self.listener, peer, None, &reason);
             reason
         };
-        let stream = Box::pin(TlsAcceptor::from(self.server.config()).accept(socket)).await.map_err(|error| {
-            let reason = format!("the TLS handshake failed: {error}");
+        let (owner, handshake) = (Owner::at(peer), Box::pin(TlsAcceptor::from(self.server.config()).accept(socket)));
+        let stream = self.shared.turns.run_in_turns(&owner, handshake).await.map_err(|error| {
+            let reason = format!("the TLS handshake failed: {}", ottla_tls::explain(&error));
             // Do not audit disconnects, because TCP health checks cause them constantly.
-            let has_left = matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset);
+            let has_left = matches!(
+                error.kind(),
+                ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::ConnectionAborted
+            );
             if has_left { reason } else { failed(reason) }
         })?;
         let name = self.server.principal_name(stream.get_ref().1).map_err(|error| failed(error.to_string()))?;

@@ -81,7 +81,8 @@ enum ScanEnd {
 pub(super) async fn scan(user: User, request: ScanRequest) -> Result<Response> {
     let (mode, limit) = (request.mode, request.limit()?);
     let (sender, mut receiver) = mpsc::channel(1);
-    let work = move |scan| Streamer::new(scan, mode, limit, sender).run();
+    let reader = user.clone();
+    let work = move |scan| Streamer::new(reader, scan, mode, limit, sender).run();
     let task = user.api.scans.spawn(&user, request.into_query()?, work).await?;
     // Wait for the first update, so that a denial or an unknown topic gets its HTTP status.
     let Some(first) = receiver.recv().await else { return task.join().await.map(|()| ().into_response()) };
@@ -94,6 +95,7 @@ pub(super) async fn scan(user: User, request: ScanRequest) -> Result<Response> {
 }
 
 struct Streamer {
+    user: User,
     scan: Scan,
     mode: ScanMode,
     limit: u32,
@@ -107,8 +109,9 @@ struct Streamer {
 }
 
 impl Streamer {
-    fn new(scan: Scan, mode: ScanMode, limit: u32, sender: mpsc::Sender<Vec<u8>>) -> Self {
+    fn new(user: User, scan: Scan, mode: ScanMode, limit: u32, sender: mpsc::Sender<Vec<u8>>) -> Self {
         Self {
+            user,
             scan,
             mode,
             limit,
@@ -127,8 +130,12 @@ impl Streamer {
             ScanMode::Search | ScanMode::Export => self.search(Instant::now() + SCAN_TIME_MAX).await,
             ScanMode::Tail => self.tail(Instant::now() + TAIL_TIME_MAX).await,
         };
-        match result {
+        let result = match result {
             Ok(end) => self.send(Some(end)).await,
+            Err(error) => Err(error),
+        };
+        match result {
+            Ok(()) => Ok(()),
             Err(error) if self.sent_bytes == 0 => Err(error),
             Err(error) => {
                 self.error = Some(error.to_string());
@@ -194,6 +201,13 @@ impl Streamer {
         let Ok(Ok(slot)) = timeout(SEND_TIMEOUT, self.sender.reserve()).await else {
             return Err(ApiError::new(Code::TimedOut, "the client did not read the results in time"));
         };
+        if let Err(error) = self.user.check_again() {
+            // Withhold the records. The last update still reports the error.
+            (self.records, self.lines) = (Vec::new(), Vec::new());
+            if self.error.is_none() {
+                return Err(error);
+            }
+        }
         let (coverage, omissions) = (self.scan.coverage(), self.scan.omissions());
         let failure =
             |it: &Coverage| Some(PartitionFailure { partition: it.partition, reason: it.error.as_ref()?.to_string() });

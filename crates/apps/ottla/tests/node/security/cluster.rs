@@ -9,6 +9,7 @@ use ottla_access::acl::Operation;
 use ottla_engine::config::STANDARD_AUTHORIZER;
 use ottla_protocol::messages::ApiVersionsRequest;
 use ottla_tls::generate::{Authority, Issued};
+use ottla_tls::rustls::pki_types::CertificateDer;
 use ottla_tls::rustls::{ClientConnection, StreamOwned};
 use serde_json::Value;
 
@@ -16,6 +17,7 @@ use super::credentials::{AUDIENCE, ISSUER, SigningKey, basic, issue, key_store, 
 use super::login::SCRAM;
 use crate::testkit::{
     Client, Process, TempDir, batch, eventually, free_port, http, socket_address, start_command, wait_until,
+    with_open_file_limit,
 };
 
 /// The SASL_SSL listener, whose security settings also apply to the HTTP port and the registry.
@@ -60,7 +62,7 @@ impl Secured {
         let mut args = flags.map(str::to_owned).to_vec();
         args.extend(properties(&dir).iter().map(|property| format!("--set={property}")));
         args.extend(extra_args.iter().map(|arg| (*arg).to_owned()));
-        let process = Process::spawn(&mut start_command(&Vec::from_iter(args.iter().map(String::as_str))));
+        let process = spawn(&Vec::from_iter(args.iter().map(String::as_str)));
         Self { process, authority, nodes: Vec::new(), args, dir }
     }
 
@@ -74,8 +76,10 @@ impl Secured {
     /// Restarts the process cleanly, without waiting until it is ready. The Kafka listeners keep their ports.
     pub(super) fn respawn(&mut self, extra_args: &[&str]) {
         let args: Vec<&str> = self.args.iter().map(String::as_str).chain(extra_args.iter().copied()).collect();
-        assert_eq!(self.process.stop().code(), Some(0));
-        self.process = Process::spawn(&mut start_command(&args));
+        if self.process.is_running() {
+            assert_eq!(self.process.stop().code(), Some(0));
+        }
+        self.process = spawn(&args);
     }
 
     /// Replaces a file atomically.
@@ -99,6 +103,13 @@ impl Secured {
     /// Connects to the first node's SASL_SSL listener, without logging in.
     pub(super) fn connect(&self) -> TlsClient {
         self.try_connect(self.address(0, CLIENT), None).unwrap()
+    }
+
+    /// Returns the certificate that the first node presents on its SASL_SSL listener.
+    pub(super) fn served_certificate(&self) -> CertificateDer<'static> {
+        let mut stream = self.connect().stream;
+        stream.conn.complete_io(&mut stream.sock).unwrap();
+        stream.conn.peer_certificates().unwrap()[0].clone()
     }
 
     /// Connects to the first node without TLS, and without logging in.
@@ -173,6 +184,11 @@ impl Secured {
     pub(super) fn wait_for_lines(&self, count: usize, text: &str) {
         wait_until(|| self.process.lines.count(text) >= count);
     }
+}
+
+/// The open file limit determines the connection limits, so it is the same on every machine.
+fn spawn(args: &[&str]) -> Process {
+    Process::spawn(&mut with_open_file_limit(4096, &start_command(args)))
 }
 
 fn properties(dir: &TempDir) -> Vec<String> {

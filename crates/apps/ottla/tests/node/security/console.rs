@@ -1,5 +1,7 @@
 //! The web console has the permissions of its user, and never those of the node, which is a super user.
 
+use std::io::Read as _;
+
 use ottla_access::acl::Operation;
 use ottla_client::admin::Diagnostic;
 use ottla_protocol::ErrorCode;
@@ -99,6 +101,31 @@ fn user_is_rejected_if_the_console_could_bypass_their_host_acls() {
         assert_eq!(alice.get("topics").0, status, "{acl}");
         assert_eq!(admin.post(&format!("acls/delete?confirm={principal}"), &acl).0, 200);
     }
+}
+
+#[test]
+fn live_tail_ends_when_a_host_acl_revokes_its_access() {
+    let cluster = Secured::start(&["--set=ottla.http.security.protocol=SASL_PLAINTEXT"]);
+    cluster.create_user("alice");
+    cluster.create_topic("orders", &[1]);
+    cluster.allow("alice", Operation::Read, "orders");
+    let console = Console(socket_address(&cluster.nodes[0]["http"]));
+    let [admin, alice] = ["admin", "alice"].map(|user| format!("Authorization: {}", basic(user, &password(user))));
+    let body = json!({ "topic": "orders", "mode": "tail" }).to_string();
+    let (status, mut tail) =
+        http::open(console.0, "POST /api/v1/console/records/scan HTTP/1.0", &[CSRF, &alice], &body);
+    assert_eq!(status, 200);
+    // This ACL does not apply to the console's own connections, which come from this machine.
+    let acl = json!({
+        "principal": "User:alice", "host": "10.0.0.1", "permission": "ALLOW", "operation": "READ",
+        "resource_type": "TOPIC", "pattern_type": "LITERAL", "resource_name": "orders",
+    });
+    for (path, body) in [("acls/create", acl), ("records/produce", json!({ "topic": "orders", "value": "s3cret" }))] {
+        assert_eq!(console.send(path, &[CSRF, &admin], Some(&body)).0, 200);
+    }
+    let mut updates = String::new();
+    tail.read_to_string(&mut updates).unwrap();
+    assert!(updates.contains("host") && !updates.contains("s3cret"), "{updates}");
 }
 
 #[test]

@@ -128,6 +128,11 @@ fn login_flood(cluster: &Secured) {
             let guess = move || cluster.connect_in_clear(CLEAR).log_in(PLAIN, &user, &format!("guess-{number}"));
             scope.spawn(move || assert!(guess().is_err()));
         }
+        // Clients give up after SASL_AUTHENTICATION_FAILED, so only a wrong password may get that error.
+        for _ in 0..8 {
+            let attempt = || cluster.connect_in_clear(CLEAR).log_in(PLAIN, "victim", &password("victim"));
+            scope.spawn(move || assert_ne!(attempt().err(), Some(REJECTED)));
+        }
         cluster.log_in(0, "healthy");
     });
     // Most guesses were not even checked, and the flood does not lock the user out.

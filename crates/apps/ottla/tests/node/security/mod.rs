@@ -5,6 +5,8 @@ mod admin;
 mod cluster;
 mod console;
 mod credentials;
+mod dynamic;
+mod exhaustion;
 mod handshakes;
 mod http;
 mod impersonation;

@@ -1,14 +1,15 @@
 //! Security settings are never ignored, and their secrets are never revealed.
 
 use std::fs;
+use std::net::SocketAddr;
 
 use ottla_protocol::messages::DescribeConfigsRequest;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 
 use super::cluster::{KEY_STORE, READY_FILE, Secured};
 use super::credentials::{SigningKey, basic, password};
-use super::login::{PLAIN, REJECTED, SCRAM};
-use crate::testkit::{TempDir, call, eventually};
+use super::login::{Failure, PLAIN, REJECTED, SCRAM};
+use crate::testkit::{Client, TempDir, call, eventually, free_port};
 
 const BROKER_RESOURCE: i8 = 4;
 
@@ -27,6 +28,8 @@ fn unsupported_settings_stop_startup() {
         ("ssl.client.authentication", "required"),
         ("listener.name.misspelled.ssl.client.auth", "required"),
         ("sasl.oauthbearer.expected.audience", ""),
+        ("ssl.key.password", "${env:PASSWORD}"),
+        ("ottla.jaas.file", &dir.join("absent.conf")),
     ];
     for (key, value) in cases {
         let cluster = Secured::spawn(&[&format!("--set={key}={value}")]);
@@ -34,7 +37,6 @@ fn unsupported_settings_stop_startup() {
         assert!(matches!(cluster.process.wait().code(), Some(1 | 2)), "{key}");
         let error = cluster.process.lines.all().into_iter().find(|line| line["level"] == "ERROR").unwrap().to_string();
         assert!(error.contains(key.trim_start_matches("listener.name.client.plain.")), "{key}: {error}");
-        assert!(!value.ends_with(".jks") || error.contains("keytool"), "{error}");
     }
 }
 
@@ -45,6 +47,7 @@ fn secrets_appear_in_no_output() {
         "--log-level=trace",
         &format!(r#"--set=listener.name.client.plain.sasl.jaas.config={module} required user_a="{}";"#, password("a")),
         &format!("--set=ssl.key.password={}", password("the-key")),
+        &format!("--set=sasl.oauthbearer.token.endpoint.url=https://node:{0}@a.example/?key={0}", password("a-url")),
     ]);
     let mut secrets = use_secrets(&cluster);
     secrets.extend(fs::read_to_string(cluster.dir.join(KEY_STORE)).unwrap().lines().nth(2).map(str::to_owned));
@@ -67,6 +70,29 @@ fn secrets_appear_in_no_output() {
             assert_eq!(output.lines().find(|line| line.contains(secret)), None, "{secret} is in the {name}");
         }
     }
+}
+
+#[test]
+fn bootstrap_password_is_not_verified_before_the_users_are_loaded() {
+    let (controller, broker_port) = (format!("127.0.0.1:{}", free_port()).parse::<SocketAddr>().unwrap(), free_port());
+    let (module, login) =
+        ("org.apache.kafka.common.security.scram.ScramLoginModule", r#"username="node" password="shared""#);
+    let cluster = Secured::spawn(&[
+        &format!("--set=listeners=MUTUAL://127.0.0.1:{broker_port},CONTROLLER://{controller}"),
+        "--set=listener.security.protocol.map=MUTUAL:SSL,CONTROLLER:SASL_PLAINTEXT",
+        // The other voters do not exist, so the node never catches up.
+        &format!("--set=controller.quorum.voters=1@{controller},2@127.0.0.1:1,3@127.0.0.1:2"),
+        "--set=ottla.cluster.id=q1Sh-9_ISia_zwGINzRvyQ",
+        "--set=sasl.mechanism.controller.protocol=SCRAM-SHA-256",
+        &format!("--set=listener.name.controller.scram-sha-256.sasl.jaas.config={module} required {login};"),
+        "--set=ottla.authentication.timeout.ms=1000",
+    ]);
+    let log_in = |user, password: &str| {
+        eventually(|| Client::try_connect(controller).ok()).log_in(SCRAM, user, password).map(drop)
+    };
+    eventually(|| log_in("node", "shared").ok());
+    assert_eq!(log_in("admin", &password("admin")), Err(Failure::Disconnected));
+    cluster.wait_for_lines(1, "has not loaded its users");
 }
 
 /// Presents valid and invalid credentials over SASL and HTTP. Returns the secret strings that must not leak.

@@ -5,7 +5,6 @@ use std::thread;
 use std::time::Duration;
 
 use ottla_tls::generate::Issued;
-use ottla_tls::rustls::pki_types::CertificateDer;
 
 use super::cluster::{CLIENT, KEY_STORE, Secured};
 use super::credentials::{DAY_SECONDS, der, issue, issue_until, key_store, now_seconds};
@@ -25,7 +24,7 @@ fn only_a_usable_certificate_replaces_the_current_one(cluster: &Secured) {
     let expires_at_seconds = now_seconds() + 90 * DAY_SECONDS;
     let renewed = issue_until(&cluster.authority, "node", expires_at_seconds);
     cluster.replace(KEY_STORE, &key_store(&renewed));
-    wait_until(|| served_certificate(cluster) == der(&renewed));
+    wait_until(|| cluster.served_certificate() == der(&renewed));
     assert_eq!(cluster.metric(&expiry), expires_at_seconds as f64);
 
     let mismatched = Issued { key_pem: renewed.key_pem.clone(), ..issue(&cluster.authority, "node") };
@@ -34,16 +33,10 @@ fn only_a_usable_certificate_replaces_the_current_one(cluster: &Secured) {
     for (index, broken) in [truncated, key_store(&mismatched), key_store(&expired)].iter().enumerate() {
         cluster.replace(KEY_STORE, broken);
         cluster.wait_for_lines(index + 1, &format!("Cannot reload the TLS files for listener {CLIENT}"));
-        assert_eq!(served_certificate(cluster), der(&renewed), "{index}");
+        assert_eq!(cluster.served_certificate(), der(&renewed), "{index}");
         assert_eq!(cluster.metric(&expiry), expires_at_seconds as f64, "{index}");
     }
     assert!(cluster.metric("ottla_tls_reload_failures_total") > 0.0);
-}
-
-fn served_certificate(cluster: &Secured) -> CertificateDer<'static> {
-    let mut stream = cluster.connect().stream;
-    stream.conn.complete_io(&mut stream.sock).unwrap();
-    stream.conn.peer_certificates().unwrap()[0].clone()
 }
 
 /// The responses are larger than the socket buffers, so the node must resume in the middle of a TLS record.

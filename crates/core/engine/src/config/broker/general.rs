@@ -2,7 +2,7 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Class, Int, List, Long, String};
-use crate::config::Status::{NoEffect, Supported, Unsupported};
+use crate::config::Status::{NoEffect, Supported, UnsupportedFatal};
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, ListOf};
 
@@ -85,7 +85,7 @@ pub(super) const KEYS: &[Row] = &[
         None,
         Any,
         ReadOnly,
-        Unsupported,
+        UnsupportedFatal,
         "Java plugin class that approves or rejects topic creation requests.",
     ),
     key(
@@ -94,7 +94,7 @@ pub(super) const KEYS: &[Row] = &[
         None,
         Any,
         ReadOnly,
-        Unsupported,
+        UnsupportedFatal,
         "Java plugin class that approves or rejects configuration changes.",
     ),
     key(
@@ -168,9 +168,10 @@ pub(super) const KEYS: &[Row] = &[
         List,
         Some(""),
         Any,
-        ClusterWide,
-        Unsupported,
-        "Aliases of the providers that resolve config values from external sources, such as files or secret stores.",
+        ReadOnly,
+        Supported,
+        "Aliases of the providers that resolve placeholders such as ${env:NAME} in other values. Each needs \
+         config.providers.ALIAS.class. Ottla implements the file, directory and environment providers.",
     ),
     key(
         "initial.broker.registration.timeout.ms",

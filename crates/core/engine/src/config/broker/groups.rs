@@ -13,8 +13,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("classic,consumer,streams"),
         ListOf(&["consumer", "classic", "share", "streams"]),
         ReadOnly,
-        Unsupported,
-        "Rebalance protocols that the group coordinator enables.",
+        Supported,
+        "Rebalance protocols that the group coordinator enables. The classic protocol is always enabled, and share and \
+         streams have no effect.",
     ),
     key(
         "group.coordinator.threads",

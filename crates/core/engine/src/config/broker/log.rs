@@ -2,7 +2,7 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Double, Int, List, Long, String};
-use crate::config::Status::{NoEffect, Supported, Unsupported};
+use crate::config::Status::{NoEffect, Supported, Unsupported, UnsupportedFatal};
 use crate::config::UpdateMode::{ClusterWide, PerBroker, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, Between, BetweenOr, Fraction, ListOf, OneOf};
 
@@ -32,7 +32,7 @@ pub(super) const KEYS: &[Row] = &[
         Some(""),
         Any,
         PerBroker,
-        Unsupported,
+        UnsupportedFatal,
         "Log directories in which no new partitions are placed.",
     ),
     key(

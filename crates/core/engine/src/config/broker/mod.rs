@@ -46,7 +46,7 @@ const TABLES: &[&[ConfigKey]] = &[
 
 /// Kafka properties that do not apply to Ottla: Java classes, metrics reporters, and the tuning of tiered storage,
 /// Kerberos and SASL logins. They are safe to ignore, and are listed so that they are not reported as typos.
-const NOT_APPLICABLE: &[&str] = &[
+pub(super) const NOT_APPLICABLE: &[&str] = &[
     "group.streams.topology.description.plugin.class",
     "kafka.metrics.polling.interval.secs",
     "kafka.metrics.reporters",

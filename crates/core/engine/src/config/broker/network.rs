@@ -123,7 +123,7 @@ pub(super) const KEYS: &[Row] = &[
         ClusterWide,
         Supported,
         "Maximum number of concurrent client connections to this node. The open file limit can impose a lower \
-         maximum.",
+         maximum. With the prefix listener.name.NAME., an additional limit for one listener.",
     ),
     key(
         "max.connections.per.ip",
@@ -140,7 +140,7 @@ pub(super) const KEYS: &[Row] = &[
         Some(""),
         Any,
         ClusterWide,
-        Unsupported,
+        Supported,
         "Per-host exceptions to max.connections.per.ip, as a comma-separated list of host:count.",
     ),
     key(
@@ -150,7 +150,8 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(0),
         ClusterWide,
         Supported,
-        "Maximum number of new connections accepted per second.",
+        "Maximum number of new connections accepted per second. With the prefix listener.name.NAME., an additional \
+         limit for one listener.",
     ),
     key(
         "connections.max.idle.ms",

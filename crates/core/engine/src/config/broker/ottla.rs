@@ -221,6 +221,26 @@ pub(super) const KEYS: &[Row] = &[
         "Time within which a new connection must complete its TLS and SASL handshakes.",
     ),
     key(
+        "ottla.jaas.file",
+        String,
+        None,
+        Any,
+        ReadOnly,
+        Supported,
+        "Path of a JAAS file, whose KafkaServer sections apply where sasl.jaas.config is not set for a listener and \
+         mechanism. -Djava.security.auth.login.config in KAFKA_OPTS sets this property too.",
+    ),
+    key(
+        "ottla.dynamic.security.enable",
+        Boolean,
+        Some("true"),
+        Any,
+        ReadOnly,
+        Supported,
+        "Whether dynamic configs can override this node's ssl.* and sasl.* properties and its connection limits. If \
+         false, the node ignores the stored overrides and rejects new ones.",
+    ),
+    key(
         "ottla.ssl.reload.interval.ms",
         Int,
         Some("10000"),

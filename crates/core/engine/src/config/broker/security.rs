@@ -70,7 +70,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("false"),
         Any,
         ReadOnly,
-        NoEffect,
+        Supported,
         "Whether a dynamic keystore update may change the certificate's distinguished name.",
     ),
     key(
@@ -79,8 +79,8 @@ pub(super) const KEYS: &[Row] = &[
         Some("false"),
         Any,
         ReadOnly,
-        NoEffect,
-        "Whether a dynamic keystore update may change the certificate's subject alternative names.",
+        Supported,
+        "Whether a dynamic keystore update may remove subject alternative names from the certificate.",
     ),
     key("ssl.protocol", String, Some("TLSv1.3"), Any, PerBroker, Supported, "Preferred TLS protocol version."),
     key(
@@ -108,7 +108,7 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         PerBroker,
         Supported,
-        "File format of the TLS keystore. Ottla reads PEM and PKCS12 files; a JKS file must be converted.",
+        "File format of the TLS keystore. Ottla detects PEM, PKCS12 and JKS files by their content.",
     ),
     key(
         "ssl.keystore.location",
@@ -146,7 +146,7 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         PerBroker,
         Supported,
-        "File format of the TLS truststore. Ottla reads PEM and PKCS12 files; a JKS file must be converted.",
+        "File format of the TLS truststore. Ottla detects PEM, PKCS12 and JKS files by their content.",
     ),
     key(
         "ssl.truststore.location",

@@ -53,6 +53,11 @@ fn inter_broker_settings_default_to_the_sole_listener_and_mechanism() {
 }
 
 #[test]
+fn an_empty_value_may_name_an_unknown_listener() {
+    node("listener.name.internal.ssl.endpoint.identification.algorithm=");
+}
+
+#[test]
 fn security_settings_that_would_not_take_effect_prevent_startup() {
     let broker = "process.roles=broker controller.quorum.voters=2@a:1 listeners=SSL://:1";
     let sasl = "listeners=SASL_SSL://:1 sasl.enabled.mechanisms";
@@ -70,6 +75,8 @@ fn security_settings_that_would_not_take_effect_prevent_startup() {
         "listener.name.plaintext.plian.sasl.jaas.config=hunter2",
         "listener.name.plaintext.plain.ssl.client.auth=required",
         "listener.name.plaintxet.ssl.client.auth=required",
+        "listener.name.plaintxet.max.connections=1",
+        "max.connections.per.ip.overrides=localhost",
         "security.inter.broker.protocol=SSL",
         "inter.broker.listener.name=PLAINTEXT security.inter.broker.protocol=PLAINTEXT",
         "listeners=SSL://:1 inter.broker.listener.name=OTHER",

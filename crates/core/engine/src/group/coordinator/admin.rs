@@ -53,6 +53,7 @@ impl GroupCoordinator {
             |filter: &[String], name: &str| filter.is_empty() || filter.iter().any(|it| it.eq_ignore_ascii_case(name));
         let all = self.shards().flat_map(|(_, shard)| &shard.groups);
         let groups = all
+            .filter(|(_, group)| !group.is_hidden_from(request, cx))
             .filter_map(|(id, group)| Some((id, group.listing()?)))
             .filter(|(_, it)| {
                 is_selected(&body.states_filter, it.state) && is_selected(&body.types_filter, it.group_type)
@@ -64,7 +65,8 @@ impl GroupCoordinator {
                 group_type: listing.group_type.to_string(),
                 ..Default::default()
             });
-        cx.respond(request.id, ListGroupsResponse { groups: groups.collect(), ..Default::default() }.into());
+        let groups = groups.collect();
+        cx.respond(request.id, ListGroupsResponse { groups, ..Default::default() }.into());
     }
 
     pub(super) fn delete_groups(&mut self, request: &Request, body: &DeleteGroupsRequest, cx: &mut Context<'_>) {

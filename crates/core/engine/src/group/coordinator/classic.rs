@@ -47,6 +47,7 @@ pub(super) fn join(
         return Err(ErrorCode::CoordinatorNotAvailable);
     }
     let (id, group) = groups.state.get_or_create(&body.group_id, cx.now);
+    group.note_sender(Some(&body.protocol_type), request, cx);
     let mut new_uuid = || groups.shared.new_member_uuid();
     let (caller, cause) = (caller(request), Cause::Request(request.id));
     let mut consumer_out = consumer::Outcome::default();
@@ -110,6 +111,9 @@ impl GroupCoordinator {
     pub(super) fn heartbeat(&mut self, request: &Request, body: &HeartbeatRequest, cx: &mut Context<'_>) {
         let result = check_group_id(&body.group_id).and_then(|()| {
             self.execute(&body.group_id, cx, |groups, cx| {
+                if let Some(group) = groups.state.groups.get_mut(body.group_id.as_str()) {
+                    group.note_sender(None, request, cx);
+                }
                 groups.with_group(
                     request,
                     &body.group_id,

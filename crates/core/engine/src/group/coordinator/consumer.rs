@@ -19,13 +19,18 @@ use super::group::Group;
 use super::members::{Members, group_context, settings};
 use super::memory::MemberRequest;
 use super::{GroupCoordinator, Groups, check_group_id};
-use crate::api::{Api as _, ApiError, truncate_message};
+use crate::api::{Api, ApiError, truncate_message};
 use crate::authorization::Access;
 use crate::context::Context;
 use crate::event::{Cause, EventKind, GroupChange};
 use crate::group::classic::{ClassicGroup, Outcome as ClassicOutcome};
 use crate::group::consumer::{ConsumerGroup, Outcome, VisibleTopics};
 use crate::input::Request;
+
+fn protocol_disabled(request: &Request, body: &impl Api) -> ResponseBody {
+    let message = "group.coordinator.rebalance.protocols does not enable the consumer protocol.";
+    body.error_response(request.version, &ApiError::new(ErrorCode::UnsupportedVersion, message)).into()
+}
 
 impl GroupCoordinator {
     pub(super) fn consumer_heartbeat(
@@ -34,6 +39,9 @@ impl GroupCoordinator {
         body: &ConsumerGroupHeartbeatRequest,
         cx: &mut Context<'_>,
     ) {
+        if !cx.config.groups.is_consumer_protocol_enabled {
+            return cx.respond(request.id, protocol_disabled(request, body));
+        }
         if body.group_id.is_empty() {
             // An empty group id maps to no shard, so use a throwaway group to produce the validation error.
             let (settings, mut out) = (settings(cx, ""), Outcome::default());
@@ -55,6 +63,9 @@ impl GroupCoordinator {
         body: &ConsumerGroupDescribeRequest,
         cx: &mut Context<'_>,
     ) {
+        if !cx.config.groups.is_consumer_protocol_enabled {
+            return cx.respond(request.id, protocol_disabled(request, body));
+        }
         let authorized_operations =
             if body.include_authorized_operations { ALL_OPERATIONS } else { AUTHORIZED_OPERATIONS_OMITTED };
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {

@@ -3,7 +3,7 @@
 use super::members::{Listing, Members};
 use crate::group::history::{History, Owners};
 use crate::group::offsets::Offsets;
-use crate::time::Now;
+use crate::time::{Mono, Now};
 
 /// A group's members and committed offsets.
 #[derive(Debug)]
@@ -23,6 +23,8 @@ pub(super) struct Group {
     pub(super) history: History,
     /// The bytes charged to the coordinator's [`memory`](super::memory) budget for this group.
     pub(super) held_bytes: usize,
+    /// When a member last showed that it [may be a schema registry](super::registries).
+    pub(super) registry_seen_at: Option<Mono>,
 }
 
 impl Group {
@@ -36,6 +38,7 @@ impl Group {
             owners: Owners::new(),
             history: History::default(),
             held_bytes: 0,
+            registry_seen_at: Some(now.mono),
         }
     }
 

@@ -16,6 +16,7 @@ mod memory;
 mod offsets;
 mod outcome;
 mod reads;
+mod registries;
 mod replay;
 pub(super) mod report;
 mod shard;

@@ -14,8 +14,8 @@ use ottla_protocol::messages::{
     AccessControlEntryRecord, ClientQuotaRecord, DelegationTokenRecord, MetadataRecord, UserScramCredentialRecord,
 };
 
-/// A user's credentials. Never empty.
-type Credentials = BTreeMap<ScramMechanism, ScramCredential>;
+/// A user's credentials in the order in which they were set, at most one per mechanism. Never empty.
+type Credentials = Vec<ScramCredential>;
 
 /// The cluster's ACLs, credentials and quotas. Each part is copy-on-write: clones share it until a clone modifies it.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -43,7 +43,13 @@ impl SecurityMetadata {
     /// Returns a user's credential for one mechanism.
     #[must_use]
     pub fn credential(&self, user: &str, mechanism: ScramMechanism) -> Option<&ScramCredential> {
-        self.users.get(user)?.get(&mechanism)
+        self.credentials(user).iter().find(|credential| credential.mechanism == mechanism)
+    }
+
+    /// Returns a user's credentials, oldest first. A snapshot that Apache Kafka wrote does not preserve this order.
+    #[must_use]
+    pub fn credentials(&self, user: &str) -> &[ScramCredential] {
+        self.users.get(user).map_or(&[], Vec::as_slice)
     }
 
     /// Returns whether any user has a SCRAM credential.
@@ -79,7 +85,8 @@ impl SecurityMetadata {
             R::UserScramCredentialRecord(r) => {
                 let credential = credential_of(r).ok_or("unknown mechanism or negative iteration count")?;
                 let credentials = Arc::make_mut(&mut self.users).entry(r.name.clone()).or_default();
-                credentials.insert(credential.mechanism, credential);
+                credentials.retain(|stored| stored.mechanism != credential.mechanism);
+                credentials.push(credential);
             }
             R::RemoveUserScramCredentialRecord(r) => self.remove_credential(&r.name, r.mechanism),
             R::ClientQuotaRecord(r) => {
@@ -100,7 +107,7 @@ impl SecurityMetadata {
     fn remove_credential(&mut self, user: &str, mechanism: i8) {
         let users = Arc::make_mut(&mut self.users);
         let Some(credentials) = users.get_mut(user) else { return };
-        credentials.retain(|stored, _| stored.code() != mechanism);
+        credentials.retain(|stored| stored.mechanism.code() != mechanism);
         if credentials.is_empty() {
             users.remove(user);
         }
@@ -113,7 +120,7 @@ impl SecurityMetadata {
         }
         records.extend(self.acls.iter().map(|(id, acl)| acl_record(id, acl).into()));
         for (user, credentials) in self.users.iter() {
-            records.extend(credentials.values().map(|credential| credential_record(user, credential).into()));
+            records.extend(credentials.iter().map(|credential| credential_record(user, credential).into()));
         }
         records.extend(self.tokens.values().cloned().map(MetadataRecord::from));
     }

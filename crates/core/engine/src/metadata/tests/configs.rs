@@ -116,7 +116,12 @@ fn incremental_alter_rejects_invalid_requests_like_kafka() {
         (BROKER, "1", vec![(SET, "num.partitions", Some("3"))], 42),
         (BROKER, "", vec![(SET, "listeners", Some("A://:1"))], 42),
         (BROKER, "", vec![(SET, "no.such.key", Some("1"))], 40),
-        (BROKER, "", vec![(SET, "max.connections", Some("1"))], 40),
+        (BROKER, "", vec![(SET, "listener.name.plaintext.ssl.keystore.location", Some("a"))], 42),
+        (BROKER, "1", vec![(SET, "ssl.keystore.location", Some("a"))], 42),
+        (BROKER, "1", vec![(SET, "listener.name.other.ssl.keystore.location", Some("a"))], 42),
+        (BROKER, "1", vec![(SET, "listener.name.plaintext.ssl.keystore.location", Some("unusable"))], 42),
+        (BROKER, "1", vec![(SET, "listener.name.plaintext.sasl.oauthbearer.jwks.endpoint.url", Some("file:/a"))], 42),
+        (BROKER, "1", vec![(SET, "config.providers", Some("file"))], 42),
         (BROKER, "", vec![(SET, "log.cleaner.threads", Some("two"))], 42),
         (BROKER, "1", vec![(SET, "leader.replication.throttled.rate", Some("-1"))], 42),
         (BROKER, "1", vec![(SET, "min.insync.replicas", Some("1"))], 40),
@@ -421,4 +426,31 @@ fn describe_configs_response_size_is_bounded() {
     assert_eq!(response.results.len(), 2000);
     assert!(response.results.iter().map(|result| result.configs.len()).sum::<usize>() < 101_000);
     assert_eq!((response.results[0].error_code, response.results[1999].error_code), (0, 44));
+}
+
+#[test]
+fn driver_gets_the_connection_overrides_after_each_change_and_restart() {
+    const PASSWORD: &str = "listener.name.plaintext.ssl.keystore.password";
+    let announced = |node: &Node| node.connection_overrides.clone().map(Vec::from_iter);
+    let mut node = Node::new();
+    assert_eq!(announced(&node), Some(Vec::new()));
+    let defaults = [(SET, "max.connections", Some("9")), (SET, "log.retention.ms", Some("1"))];
+    assert_eq!(alter(&mut node, BROKER, "", &defaults), 0);
+    assert_eq!(
+        alter(&mut node, BROKER, "1", &[(SET, "max.connections", Some("7")), (SET, PASSWORD, Some("hunter2"))]),
+        0
+    );
+    let expected = Some(vec![(PASSWORD.into(), "hunter2".into()), ("max.connections".into(), "7".into())]);
+    assert_eq!(announced(&node), expected);
+    let described = describe_key(&mut node, BROKER, "1", PASSWORD);
+    assert!(described.is_sensitive && !alloc::format!("{described:?} {:?}", node.events).contains("hunter2"));
+
+    node.connection_overrides = None;
+    node.crash(false);
+    assert_eq!(announced(&node), expected);
+    assert_eq!(alter(&mut node, BROKER, "1", &[(DELETE, "max.connections", None), (DELETE, PASSWORD, None)]), 0);
+    assert_eq!(announced(&node), Some(vec![("max.connections".into(), "9".into())]));
+
+    let mut node = Node::with(&[("ottla.dynamic.security.enable", "false")]);
+    assert_eq!(alter(&mut node, BROKER, "", &defaults), 42);
 }

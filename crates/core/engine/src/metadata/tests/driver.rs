@@ -47,6 +47,7 @@ pub(crate) struct Node {
     pub(crate) events: Vec<MetadataEvent>,
     pub(crate) responses: Vec<(RequestId, Response)>,
     pub(crate) security_changes: Vec<SecurityChange>,
+    pub(crate) connection_overrides: Option<crate::config::ConfigMap>,
     pub(crate) is_ready: bool,
     pub(crate) has_stopped: bool,
     pub(crate) fatal: Option<String>,
@@ -93,6 +94,7 @@ impl Node {
             events: Vec::new(),
             responses: Vec::new(),
             security_changes: Vec::new(),
+            connection_overrides: None,
             is_ready: false,
             has_stopped: false,
             fatal: None,
@@ -206,6 +208,11 @@ impl Node {
             Effect::IdTaken => self.fatal = Some("the id is taken".into()),
             Effect::Ready => self.is_ready = true,
             Effect::Call(call) => self.calls.push(*call),
+            Effect::CheckConfigs(id, overrides) => {
+                let is_usable = !overrides.values().any(|value| value == "unusable");
+                return Some(Input::ConfigsChecked(id, if is_usable { Ok(()) } else { Err("unusable".into()) }));
+            }
+            Effect::SecurityChanged(SecurityChange::Configs(overrides)) => self.connection_overrides = Some(overrides),
             Effect::SecurityChanged(change) => self.security_changes.push(change),
             Effect::Denied(_) => {}
             Effect::Stopped { .. } => self.has_stopped = true,

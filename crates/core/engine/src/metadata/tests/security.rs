@@ -187,6 +187,17 @@ fn credentials_are_validated_and_deleting_the_last_credential_deletes_the_user()
 }
 
 #[test]
+fn credentials_keep_the_order_in_which_they_were_set() {
+    let mut node = Node::new();
+    for (mechanism, expected) in [(2, &[2][..]), (1, &[2, 1]), (2, &[1, 2])] {
+        alter_users(&mut node, &[], vec![upsertion("a", mechanism, 4096)]);
+        node.crash(false);
+        let stored = node.image().security.credentials("a").iter().map(|it| it.mechanism.code());
+        assert_eq!(stored.collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
 fn bootstrap_credentials_are_written_only_if_the_cluster_has_none() {
     let mut node = Node::new();
     for user in ["first", "second"] {

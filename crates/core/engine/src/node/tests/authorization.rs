@@ -10,10 +10,14 @@ use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
-use ottla_protocol::messages::{CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest, ProduceRequest};
-use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch};
+use ottla_protocol::messages::{
+    CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest, FindCoordinatorRequest, JoinGroupRequest,
+    ListGroupsRequest, ProduceRequest,
+};
+use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, REGISTRY_CLIENT_ID, REGISTRY_PROTOCOL_TYPE};
 
 use super::driver::TestNode;
+use super::groups::{heartbeat, join_of, joined};
 use super::{produce, produced};
 use crate::config::STANDARD_AUTHORIZER;
 use crate::effect::Response;
@@ -23,19 +27,25 @@ fn node() -> TestNode {
     let mut m = TestNode::with(&[("authorizer.class.name", STANDARD_AUTHORIZER), ("super.users", "User:ANONYMOUS")]);
     m.create_topic("open", 1, &[]);
     m.create_topic("closed", 1, &[]);
+    allow(&mut m, Operation::Write, ResourceType::Topic, "open");
+    m
+}
+
+/// Grants a permission to the client, which then sends the next requests.
+fn allow(m: &mut TestNode, operation: Operation, resource_type: ResourceType, name: &str) {
     let acl = AclCreation {
-        resource_type: ResourceType::Topic.code(),
-        resource_name: "open".into(),
+        resource_type: resource_type.code(),
+        resource_name: name.into(),
         resource_pattern_type: PatternType::Literal.code(),
         principal: "User:ann".into(),
         host: "*".into(),
-        operation: Operation::Write.code(),
+        operation: operation.code(),
         permission_type: Permission::Allow.code(),
         ..Default::default()
     };
+    m.principal = Principal::anonymous();
     m.request(3, CreateAclsRequest { creations: vec![acl], ..Default::default() });
     m.principal = Principal::user("ann");
-    m
 }
 
 /// Builds a Produce request. Its batch is transactional if `producer` is set.
@@ -101,4 +111,26 @@ fn duplicate_and_reserved_names_change_nothing() {
     let codes: Vec<_> = response.results.iter().map(|topic| topic.error_code).collect();
     assert_eq!(codes, [InvalidRequest, TopicAuthorizationFailed].map(ErrorCode::code));
     assert_eq!(m.disk.logs.len(), logs);
+}
+
+#[test]
+fn registry_sees_a_group_as_another_registry_only_if_a_member_may_write_its_topic() {
+    let listed = |m: &mut TestNode| {
+        m.principal = Principal::anonymous();
+        [REGISTRY_CLIENT_ID, "test"].map(|client_id| {
+            m.client_id = client_id;
+            m.call(4, ListGroupsRequest::default()).groups.len()
+        })
+    };
+    let mut m = node();
+    allow(&mut m, Operation::Read, ResourceType::Group, "readers");
+    m.request(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
+    let join = |id| JoinGroupRequest { protocol_type: REGISTRY_PROTOCOL_TYPE.into(), ..join_of(id) };
+    let member_id = joined(m.request(6, join(""))).member_id;
+    m.send(6, join(&member_id));
+    m.advance(3000);
+    assert_eq!(listed(&mut m), [0, 1]);
+    allow(&mut m, Operation::Write, ResourceType::Topic, "_schemas");
+    heartbeat(&mut m, &member_id, 1);
+    assert_eq!(listed(&mut m), [1, 1]);
 }

@@ -299,3 +299,10 @@ fn uncommitted_changes_are_not_visible() {
     assert_eq!(described(m.response(waiting)), (ErrorCode::CoordinatorNotAvailable.code(), 0));
     assert_eq!(described(m.request(1, describe())), (0, 1));
 }
+
+#[test]
+fn consumer_protocol_can_be_disabled() {
+    let mut m = TestNode::with(&[("group.coordinator.rebalance.protocols", "classic")]);
+    let response = send_heartbeat(&mut m, join_heartbeat_request("a"));
+    assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
+}

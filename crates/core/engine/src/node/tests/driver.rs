@@ -50,6 +50,7 @@ pub(super) struct TestNode {
     pub(super) fatal: Option<String>,
     /// The sender of the next requests.
     pub(super) principal: Principal,
+    pub(super) client_id: &'static str,
     micros: u64,
     incarnation: u128,
     last_request: u64,
@@ -77,6 +78,7 @@ impl TestNode {
             snapshots: 0,
             fatal: None,
             principal: Principal::anonymous(),
+            client_id: "test",
             micros: 0,
             incarnation: 1,
             last_request: 0,
@@ -144,6 +146,7 @@ impl TestNode {
                 | Effect::Disk(DiskJob::Configure(..)) => {}
                 Effect::Disk(job) => self.jobs.push(Effect::Disk(job.clone())),
                 Effect::CheckRecords(ticket, jobs) => self.jobs.push(Effect::CheckRecords(*ticket, jobs.clone())),
+                Effect::CheckConfigs(..) => panic!("the metadata tests cover connection configs"),
                 Effect::Call(call) => self.jobs.push(Effect::Call(call.clone())),
             }
             self.seen.push(effect);
@@ -223,7 +226,7 @@ impl TestNode {
         let id = RequestId(self.last_request);
         self.versions.insert(id, version);
         let origin = Arc::new(Origin { connection, principal: self.principal.clone(), ..origin() });
-        let request = Request { id, origin, client_id: Some("test".into()), version, body: body.into() };
+        let request = Request { id, origin, client_id: Some(self.client_id.into()), version, body: body.into() };
         self.step(Input::Request(request.into()));
         id
     }

@@ -1,5 +1,8 @@
 use super::*;
-use crate::config::{Settings, resolve};
+use crate::TempDir;
+use crate::config::{NodeConfig, Settings, resolve};
+
+const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 
 /// Reads whitespace-separated `NAME=value` pairs.
 fn try_read(variables: &str) -> (Result<Settings, Vec<String>>, EnvironmentReport) {
@@ -123,11 +126,102 @@ fn security_variables_of_the_kafka_docker_image_apply() {
 
 #[test]
 fn unusable_security_variables_are_errors_only_if_a_listener_needs_them() {
-    let variables = "KAFKA_OPTS=-Djava.security.auth.login.config=/jaas.conf KAFKA_SSL_KEY_CREDENTIALS=no-such-file
-        KAFKA_SASL_ENABLED_MECHANISMS=PLAIN";
-    let errors =
-        |protocol| try_read(&format!("{variables} KAFKA_LISTENERS={protocol}://:1")).0.err().map(|it| it.len());
-    assert_eq!(["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"].map(errors), [None, Some(1), Some(1), Some(2)]);
+    let errors = |variable: &str| {
+        let read = |it| try_read(&format!("{variable} KAFKA_SASL_ENABLED_MECHANISMS=PLAIN KAFKA_LISTENERS={it}://:1"));
+        ["PLAINTEXT", "SSL", "SASL_PLAINTEXT"].map(|protocol| read(protocol).0.is_err())
+    };
+    assert_eq!(errors("KAFKA_OPTS=-Djava.security.auth.login.config=/no-such-file"), [false, false, true]);
+    assert_eq!(errors("KAFKA_SSL_KEY_CREDENTIALS=no-such-file"), [false, true, false]);
+    assert_eq!(errors("JAVA_TOOL_OPTIONS=-Dcom.sun.net.ssl.checkRevocation=true"), [false, true, false]);
+}
+
+#[test]
+fn a_variable_that_restricts_access_applies_on_its_own() {
+    for (variable, key, value) in [
+        ("KAFKA_SSL_CLIENT_AUTH", "ssl.client.auth", "required"),
+        ("KAFKA_SASL_ENABLED_MECHANISMS", "sasl.enabled.mechanisms", "PLAIN"),
+        ("KAFKA_LISTENER_NAME_PLAINTEXT_MAX_CONNECTIONS", "listener.name.plaintext.max.connections", "5"),
+        ("KAFKA_CFG_SSL_ENABLED_PROTOCOLS", "ssl.enabled.protocols", "TLSv1.3"),
+    ] {
+        assert_eq!(read(&format!("{variable}={value}")).0.node.properties[key], value);
+    }
+}
+
+#[test]
+fn a_jaas_file_supplies_the_login_modules_that_no_property_sets() {
+    let dir = TempDir::create().unwrap();
+    let path = dir.path.join("jaas.conf");
+    std::fs::write(&path, format!("KafkaServer {{ {PLAIN} required username=a password=b user_a=\"${{pw}}\"; }};"))
+        .unwrap();
+    let mut sources = Sources::default();
+    let options = format!("-Xmx1G -Dpw=secret '-Djava.security.auth.login.config={}'", path.display());
+    sources.environment([("KAFKA_OPTS".to_owned(), options)]);
+    for (key, value) in [
+        ("process.roles", "broker"),
+        ("controller.quorum.voters", "2@a:1"),
+        ("listeners", "A://:1,B://:2"),
+        ("listener.security.protocol.map", "A:SASL_PLAINTEXT,B:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT"),
+        ("inter.broker.listener.name", "A"),
+        ("sasl.enabled.mechanisms", "PLAIN"),
+        ("listener.name.b.plain.sasl.jaas.config", "own"),
+    ] {
+        sources.put(key, value, Origin::Set);
+    }
+    let node = resolve(&sources).unwrap().node;
+    let expected = format!(r#"{PLAIN} required "password"="b" "user_a"="secret" "username"="a";"#);
+    assert_eq!(["a", "b", "controller"].map(|listener| plain_jaas(&node, listener)), [&expected, "own", &expected]);
+}
+
+#[test]
+fn bitnami_variables_configure_users_and_certificates() {
+    let dir = TempDir::create().unwrap();
+    std::fs::create_dir(dir.path.join("certs")).unwrap();
+    for name in ["certs/kafka.keystore.jks", "passwords"] {
+        std::fs::write(dir.path.join(name), "one;two\n").unwrap();
+    }
+    let dir = dir.path.display();
+    let variables = format!(
+        "KAFKA_CFG_LISTENERS=SASL_SSL://:1,INTERNAL://:2,CONTROLLER://:3 KAFKA_CFG_INTER_BROKER_LISTENER_NAME=INTERNAL
+         KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=SASL_SSL:SASL_SSL,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT
+         KAFKA_CFG_SASL_MECHANISM_INTER_BROKER_PROTOCOL=SCRAM-SHA-512 KAFKA_CFG_SASL_MECHANISM_CONTROLLER_PROTOCOL=PLAIN
+         KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_PROTOCOL=TLSv1.2 KAFKA_TLS_SASL_SSL_CLIENT_AUTH=requested
+         KAFKA_CLIENT_USERS=a,b KAFKA_CLIENT_PASSWORDS_FILE={dir}/passwords KAFKA_MOUNTED_CONF_DIR={dir}
+         KAFKA_INTER_BROKER_USER=node KAFKA_INTER_BROKER_PASSWORD=three KAFKA_KRAFT_CLUSTER_ID=id
+         KAFKA_OPTS=-Djava.security.auth.login.config=/opt/bitnami/kafka/config/kafka_jaas.conf"
+    );
+    let (settings, report) = read(&format!("{variables} KAFKA_CONTROLLER_PASSWORD=four"));
+    assert_eq!([settings.warnings, report.warnings, report.ignored].concat(), [""; 0]);
+    let node = settings.node;
+    assert!(plain_jaas(&node, "sasl_ssl").ends_with(r#"required "user_a"="one" "user_b"="two";"#));
+    assert!(plain_jaas(&node, "internal").ends_with(r#""user_b"="two" "user_node"="three";"#));
+    assert!(plain_jaas(&node, "controller").ends_with(r#""password"="four" "user_controller_user"="four";"#));
+    let tls = node.listener_properties(&["SASL_SSL"]);
+    let values = ["ssl.client.auth", "ssl.protocol", "ssl.keystore.location"].map(|key| tls[key].as_str());
+    assert_eq!(values, ["requested", "TLSv1.2", &format!("{dir}/certs/kafka.keystore.jks")]);
+    assert_eq!((&*node.properties["ssl.client.auth"], &*node.cluster_id), ("required", "id"));
+    let users = ottla_sasl::jaas::bootstrap_credentials(&node.properties["ottla.sasl.scram.bootstrap.credentials"]);
+    assert_eq!(Vec::from_iter(users.unwrap().into_iter().map(|(name, _)| name)), ["a", "b", "a", "b", "node"]);
+
+    for (more, expected) in [
+        ("", "KAFKA_CONTROLLER_PASSWORD"),
+        ("KAFKA_CLIENT_USERS=a", "one password for each user"),
+        ("KAFKA_CONTROLLER_PASSWORD=four KAFKA_LISTENERS=PLAINTEXT://:1", "different values"),
+    ] {
+        let errors = try_read(&format!("{variables} {more}")).0.unwrap_err();
+        assert!(errors[0].contains(expected), "{errors:?}");
+    }
+    std::fs::write(format!("{dir}/server.properties"), "").unwrap();
+    assert!(try_read(&variables).0.unwrap_err()[0].contains("--config"));
+}
+
+#[test]
+fn a_cluster_id_alone_does_not_select_the_defaults_of_bitnami() {
+    let (settings, report) = read("KAFKA_LISTENERS=SSL://:1 KAFKA_CLUSTER_ID=id");
+    assert!(!settings.node.properties.contains_key("ssl.client.auth") && report.ignored == ["KAFKA_CLUSTER_ID"]);
+}
+
+fn plain_jaas<'a>(node: &'a NodeConfig, listener: &str) -> &'a str {
+    &node.properties[&format!("listener.name.{listener}.plain.sasl.jaas.config")]
 }
 
 #[test]

@@ -11,6 +11,7 @@ use ottla_sasl::Mechanism;
 
 use super::Connection;
 use super::wait::sleep_until;
+use crate::fairness::Owner;
 use crate::frame::Frame;
 use crate::net::close_reason::CloseReason;
 
@@ -22,6 +23,7 @@ impl Connection {
     }
 
     pub(in crate::net) fn set_principal(&mut self, principal: Principal) {
+        self.registration.peer.owner.get_or_init(|| Owner::of(&principal, self.origin.address));
         self.origin = Arc::new(Origin { principal, ..Origin::clone(&self.origin) });
     }
 
@@ -55,6 +57,7 @@ impl Connection {
                         authentication.on_verified(exchange, verified, config, net.clock.now())
                     }
                     () = sleep_until(net, deadline), if deadline.is_some() => return Ok(()),
+                    () = self.registration.peer.finished() => return Ok(()),
                 },
             };
         response.map(|response| self.writer.push(response)).transpose()?;
@@ -80,8 +83,7 @@ impl Connection {
     fn audit(&self, failure: Failure) -> CloseReason {
         if let Failure::Violation(reason) = &failure {
             let user = self.authentication.as_ref().and_then(|it| it.principal()).map(Principal::name);
-            let listener = self.net.security.listener(&self.origin.listener);
-            self.net.security.audit().authentication_failed(&listener.name, self.origin.address, user, reason);
+            self.net.security.audit().authentication_failed(&self.origin.listener, self.origin.address, user, reason);
         }
         let (Failure::Violation(reason) | Failure::Rejected(reason)) = failure;
         CloseReason::Unauthenticated(reason)

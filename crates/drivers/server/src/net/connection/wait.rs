@@ -3,14 +3,15 @@
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ottla_engine::Mono;
 use tokio::runtime::Handle;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Sleep;
 
 use super::Connection;
+use crate::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::frame::Frame;
 use crate::net::close_reason::CloseReason;
 use crate::net::request::{self, Incoming};
@@ -25,6 +26,7 @@ impl Connection {
         if self.deferred.as_ref().is_some_and(|frame| self.is_deferred_next() && self.is_for_authentication(frame))
             && let Some(frame) = self.deferred.take()
         {
+            self.registration.peer.held_bytes.store(frame.charge.bytes(), Ordering::Relaxed);
             return Box::pin(self.authenticate(frame)).await;
         }
         let wants_to_write = !self.writer.is_empty();
@@ -46,11 +48,12 @@ impl Connection {
             () = peer.outbox.due(may_send) => {}
             result = poll_fn(|cx| transport.poll_ready(cx, wants_to_read, wants_to_write)) => result?,
             () = net.budget.wait(self.reader.size_class()), if self.is_waiting_for_memory => {}
-            acquired = acquire(semaphore), if is_expensive => permit = acquired,
+            acquired = acquire(semaphore, peer.owner.get()), if is_expensive => permit = acquired,
             () = sleep_until(net, deadline), if deadline.is_some() => {}
             () = idle.as_mut() => self.check_idle(idle)?,
         }
-        peer.set_stalled_since(None);
+        peer.stalled_since.set(None);
+        peer.starved_since.set(None);
         if wants_to_read && self.reader.is_large() {
             self.read_permit = Arc::clone(&net.semaphores.large_read).acquire_owned().await.ok();
         }
@@ -63,7 +66,7 @@ impl Connection {
     }
 
     /// Decodes and submits an expensive request on a blocking thread, to keep it off the network threads.
-    async fn submit_expensive(&self, frame: Frame, permit: OwnedSemaphorePermit) -> Result<(), CloseReason> {
+    async fn submit_expensive(&self, frame: Frame, permit: FairPermit) -> Result<(), CloseReason> {
         let (net, peer) = (Arc::clone(&self.net), Arc::clone(&self.registration.peer));
         let (origin, runtime) = (Arc::clone(&self.origin), Handle::current());
         let served = tokio::task::spawn_blocking(move || {
@@ -84,7 +87,7 @@ impl Connection {
 
     /// Returns the semaphore to wait on, if the deferred frame is an expensive request that is waiting only for a
     /// permit.
-    fn expensive_semaphore(&self) -> Option<Arc<Semaphore>> {
+    fn expensive_semaphore(&self) -> Option<&FairSemaphore> {
         let frame = self.deferred.as_ref()?;
         let is_due = self.is_deferred_next() && self.muted_until.is_none() && !self.is_for_authentication(frame);
         request::semaphore(&self.net, frame).filter(|_| is_due)
@@ -95,13 +98,14 @@ impl Connection {
         self.registration.peer.outbox.in_flight() == 0 && self.writer.is_empty()
     }
 
-    /// Records whether the connection is stalled, meaning that it holds memory while waiting for its client. Stalled
-    /// connections are closed under memory pressure.
+    /// Records the memory that the connection holds, and whether it is waiting for its client or for memory.
     fn update_stall(&self, wants_to_write: bool, wants_to_read: bool) {
-        let holds_memory = wants_to_write || self.reader.received() > 0;
-        let waits_for_client = wants_to_write || (wants_to_read && self.reader.received() > 0);
-        let since = (holds_memory && waits_for_client).then(|| self.last_progress.as_micros());
-        self.registration.peer.set_stalled_since(since);
+        let (peer, received_bytes) = (&self.registration.peer, self.reader.received() as u64);
+        let deferred_bytes = self.deferred.as_ref().map_or(0, |frame| frame.charge.bytes());
+        peer.held_bytes.store(received_bytes + deferred_bytes + self.writer.held_bytes(), Ordering::Relaxed);
+        let waits_for_client = wants_to_write || (wants_to_read && received_bytes > 0);
+        peer.stalled_since.set(waits_for_client.then_some(self.last_progress));
+        peer.starved_since.set(self.is_waiting_for_memory.then_some(self.last_progress));
     }
 
     /// Checks the idle timeout when its timer fires. The timer is not reset on every read or write, so it may fire
@@ -125,6 +129,7 @@ pub(super) async fn sleep_until(net: &Net, deadline: Option<Mono>) {
     }
 }
 
-async fn acquire(semaphore: Option<Arc<Semaphore>>) -> Option<OwnedSemaphorePermit> {
-    semaphore?.acquire_owned().await.ok()
+async fn acquire(semaphore: Option<&FairSemaphore>, owner: Option<&Owner>) -> Option<FairPermit> {
+    // Boxed, because every connection's future would include it.
+    Some(Box::pin(semaphore?.acquire(owner)).await)
 }

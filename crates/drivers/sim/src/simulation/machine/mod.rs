@@ -530,8 +530,10 @@ impl Machine {
                 self.became_stopped = true;
             }
             Effect::SecurityChanged(SecurityChange::Quotas(quotas)) => self.set_quotas(quotas),
-            // Simulated clients have no passwords, and there is no audit log.
-            Effect::Denied(_) | Effect::SecurityChanged(SecurityChange::UserDeleted(_)) => {}
+            // Simulated connections have no passwords, certificates or limits, and there is no audit log.
+            Effect::Denied(_)
+            | Effect::SecurityChanged(SecurityChange::UserDeleted(_) | SecurityChange::Configs(_)) => {}
+            Effect::CheckConfigs(id, _) => self.schedule_report(now, Input::ConfigsChecked(id, Ok(()))),
             Effect::IdTaken => unreachable!("simulated nodes have fixed, unique ids"),
             Effect::Call(call) => {
                 self.observe(Observation::of_call(self.at, &call.body));

@@ -1,0 +1,104 @@
+//! The dynamic configs that the driver applies: TLS, SASL and the connection limits (KIP-226).
+//!
+//! Only a node's own driver can tell whether a keystore is usable. As in Kafka, a broker therefore validates a change
+//! to its own configs before it forwards the request to the controller. So does a controller that a client asks directly.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+
+use ottla_protocol::ErrorCode;
+
+use super::{Io, Node};
+use crate::api::{self, ApiError};
+use crate::config::{ConfigMap, DYNAMIC_SECURITY, Layers, is_connection_property};
+use crate::controller::{BrokerUpdate, Requester, broker_updates};
+use crate::effect::{Effect, Effects, SecurityChange};
+use crate::input::{Request, RequestId};
+use crate::metadata::{self, ConfigResource};
+
+/// What the node has sent to its driver.
+#[derive(Debug, Default)]
+pub(super) struct ConnectionConfigs {
+    announced: Option<ConfigMap>,
+    /// The requests that wait for the result of an [`Effect::CheckConfigs`].
+    checking: BTreeMap<RequestId, (Box<Request>, Requester)>,
+}
+
+impl ConnectionConfigs {
+    /// Passes the committed overrides to the driver, unless it has them already.
+    pub(super) fn announce(&mut self, overrides: ConfigMap, effects: &mut Effects) {
+        if self.announced.as_ref() != Some(&overrides) {
+            effects.push(Effect::SecurityChanged(SecurityChange::Configs(overrides.clone())));
+            self.announced = Some(overrides);
+        }
+    }
+}
+
+impl Node {
+    /// Returns a client's request if it can go to the controller at once. Otherwise parks or rejects it.
+    pub(super) fn check_configs(
+        &mut self,
+        request: Box<Request>,
+        from: Requester,
+        io: &mut Io<'_>,
+    ) -> Option<Box<Request>> {
+        match self.overrides_after(&request) {
+            Ok(None) => return Some(request),
+            Ok(Some(overrides)) => {
+                io.effects.push(Effect::CheckConfigs(request.id, overrides));
+                self.connection_configs.checking.insert(request.id, (request, from));
+            }
+            Err(message) => self.reject_configs(&request, message, io),
+        }
+        None
+    }
+
+    /// Returns the parked request if it can go to the controller. Otherwise rejects it.
+    pub(super) fn on_configs_checked(
+        &mut self,
+        id: RequestId,
+        result: Result<(), String>,
+        io: &mut Io<'_>,
+    ) -> Option<(Box<Request>, Requester)> {
+        let (request, from) = self.connection_configs.checking.remove(&id).expect("the driver reports each check once");
+        result.map_err(|message| self.reject_configs(&request, message, io)).ok().map(|()| (request, from))
+    }
+
+    /// Returns the overrides that this node would have after `request`, or `None` if there is nothing to check.
+    fn overrides_after(&self, request: &Request) -> Result<Option<ConfigMap>, String> {
+        let (config, image) = (&*self.static_config, self.metadata.image());
+        let updates = broker_updates(&request.body, image, config);
+        let (mut layers, mut is_affected) = (metadata::layers(image, config), false);
+        for BrokerUpdate { resource, overrides, touched } in &updates {
+            let mut touched = touched.iter().filter(|name| is_connection_property(name)).peekable();
+            let is_own = *resource == ConfigResource::broker(config.node_id);
+            let applies_here = is_own || *resource == ConfigResource::cluster();
+            is_affected |= applies_here && touched.peek().is_some();
+            // Any broker may delete an override, so that it can be removed while its own broker is down.
+            for name in touched.filter(|name| overrides.contains_key(*name)) {
+                if !applies_here {
+                    let (own, other) = (config.node_id, &resource.name);
+                    return Err(format!("Unexpected broker id, expected {own}, but received {other}."));
+                }
+                if !config.security.is_dynamic {
+                    return Err(format!("{name} cannot be updated dynamically, because {DYNAMIC_SECURITY} is false."));
+                }
+                config.check_listener_prefix(name).map_err(|error| format!("{name}: {}", error.message))?;
+            }
+            if is_own {
+                layers = Layers { broker: overrides, ..layers };
+            } else if applies_here {
+                layers = Layers { cluster: overrides, ..layers };
+            }
+        }
+        Ok((is_affected && config.security.is_dynamic).then(|| config.connection_overrides(layers)))
+    }
+
+    fn reject_configs(&mut self, request: &Request, message: String, io: &mut Io<'_>) {
+        let error = ApiError::new(ErrorCode::InvalidRequest, message);
+        let response = api::error_response(&request.body, request.version, &error);
+        self.broker(io).1.respond(request.id, response.expect("an API with a route has a descriptor"));
+    }
+}
