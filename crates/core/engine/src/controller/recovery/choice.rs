@@ -6,8 +6,8 @@
 //! best log among those members takes precedence. Another replica's log wins only if it contains that whole log and
 //! more.
 //!
-//! A member loses that precedence if it ends in an earlier epoch than a record that another replica knows to be
-//! committed. Its disk may be outdated, and hold records that it had truncated long ago.
+//! A log never wins if it ends in an earlier epoch than a record that another replica knows to be committed. Its disk
+//! may be outdated, and hold records that it had truncated long ago.
 
 use alloc::vec::Vec;
 use core::fmt;
@@ -94,7 +94,7 @@ pub(super) fn choose(candidates: &[Candidate]) -> Option<Choice> {
     let committed = candidates.iter().filter_map(committed_epoch).max();
     let is_outdated = |it: &Candidate| matches!(it.log, ReplicaLog::Online { end, .. } if end.epoch.is_some() && end.epoch < committed);
     let (complete, mut others): (Vec<Candidate>, Vec<Candidate>) =
-        candidates.iter().partition(|it| it.was_complete && !is_outdated(it));
+        candidates.iter().filter(|it| !is_outdated(it)).partition(|it| it.was_complete);
     let Some((fallback, base)) = best(&complete) else {
         let unreported = complete.iter().find(|it| it.log == ReplicaLog::Unreported).copied();
         return unreported.or_else(|| Some(best(&others)?.0)).map(|it| Choice::Leader(it.node));
@@ -109,12 +109,21 @@ pub(super) fn choose(candidates: &[Candidate]) -> Option<Choice> {
     Some(Choice::Leader(fallback.node))
 }
 
+/// Returns the best log and its end. If that log is empty, the end has the epoch of another log that ends there.
 fn best(candidates: &[Candidate]) -> Option<(Candidate, LogEnd)> {
     let online = candidates.iter().filter_map(|candidate| match candidate.log {
         ReplicaLog::Online { end, .. } => Some((*candidate, end)),
         ReplicaLog::Lost | ReplicaLog::Unreported => None,
     });
-    online.reduce(|best, next| if next.1.is_ahead_of(best.1) { next } else { best })
+    let better =
+        |best: (Candidate, LogEnd), next: (Candidate, LogEnd)| if next.1.is_ahead_of(best.1) { next } else { best };
+    // Compare the logs with records first. Any longer log is ahead of an empty one, even if it has diverged.
+    let with_records = online.clone().filter(|(_, end)| end.epoch.is_some()).reduce(better);
+    let is_finalist = |(it, end): &(Candidate, LogEnd)| {
+        end.epoch.is_none() || with_records.is_some_and(|best| best.0.node == it.node)
+    };
+    let (winner, end) = online.filter(is_finalist).reduce(better)?;
+    Some((winner, with_records.map(|it| it.1).filter(|it| it.offset == end.offset).unwrap_or(end)))
 }
 
 /// Returns whether `log` extends the log that ends at `base`. Returns `Err(epoch)` if the caller must first query where
@@ -197,6 +206,28 @@ mod tests {
         let logs = [(&[1, 1][..], true), (&[1, 2, 2, 2], false)];
         assert_eq!(elect_with(&logs, |log| log.get(2).copied()), 1);
         assert_eq!(elect_with(&logs, |log| log.first().copied()), 0);
+    }
+
+    #[test]
+    fn a_log_that_retention_has_emptied_does_not_let_a_diverged_log_win() {
+        let log = |epoch: Option<i32>, offset, committed_epoch: Option<i32>| ReplicaLog::Online {
+            end: LogEnd { epoch: epoch.map(LeaderEpoch::new), offset: Offset::new(offset) },
+            prefix: None,
+            committed_epoch: committed_epoch.map(LeaderEpoch::new),
+        };
+        // The evidence is a committed record of a later epoch, or a complete log that has one.
+        for (committed_epoch, is_witness_complete) in [(Some(6), false), (Some(6), true), (None, true)] {
+            for is_diverged_complete in [false, true] {
+                let logs = [
+                    (log(None, 101, None), true),
+                    (log(Some(5), 148, None), is_diverged_complete),
+                    (log(Some(6), 101, committed_epoch), is_witness_complete),
+                ];
+                let candidate = |(id, (log, was_complete))| Candidate { node: NodeId::new(id), log, was_complete };
+                let candidates = Vec::from_iter((0..).zip(logs).map(candidate));
+                assert_eq!(choose(&candidates), Some(Choice::Leader(NodeId::new(0))), "{candidates:?}");
+            }
+        }
     }
 
     #[test]
