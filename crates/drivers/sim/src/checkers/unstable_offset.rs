@@ -20,11 +20,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         };
         // If the first records of an open transaction were deleted, the last stable offset is the log start offset.
         let passes_open = |below| last_stable_offset > first_open(below).max(log_start_offset);
-        // A restarted leader can report a lower high watermark than before. A transaction whose marker lies between
-        // the new high watermark and the old one then looks open. If compaction has removed its records, the leader no
-        // longer knows about it, so the last stable offset may pass it.
+        // A restarted leader, or a follower that is catching up, can report a lower high watermark than another
+        // response has. A transaction whose marker lies between the two then looks open. If compaction has removed its
+        // first records, the replica does not know about those, so the last stable offset may pass them.
         let was_compacted = || {
-            let earlier = history.polls().filter(|(it, other, ..)| *other == tp && it.completed <= op.invoked);
+            let earlier = history.polls().filter(|(it, other, ..)| *other == tp && it.completed <= op.completed);
             log.is_compacted && earlier.map(|(.., it)| it.high_watermark).max().is_some_and(|it| !passes_open(it))
         };
         let last_read = response.records.last().filter(|_| response.is_read_committed);
