@@ -106,6 +106,7 @@ test("if Broker 2 crashes at the start, the Kafka 101 narration adapts and never
     await press(page, ".");
     await expect(narration(page)).not.toContainText(/all three|three (in-sync )?(replicas|brokers) have/i);
   }
+  await expect(narration(page)).toContainText("The scenario has ended");
   await click(page, "Start over");
   await expect(narration(page)).toHaveText(opening);
   await expect(page.locator(".rule")).not.toContainText("text is paused");
@@ -154,4 +155,29 @@ test("a rebalance storm causes the most lag with the eager protocol", async ({ p
   expect(Math.max(...others)).toBeLessThan(eager!);
   await expect(page.getByRole("img", { name: /^Lag of/ })).toHaveCount(4);
   await expectCleanLayout(page);
+});
+
+test("the step buttons go forward and back, and a comparison keeps the story", async ({ page }) => {
+  await open(page, "explore/run/broker-crash?t=0");
+  const step = (number: number) => page.getByRole("button", { name: `Step ${number} of` });
+  await step(7).click();
+  await expect(narration(page)).toContainText("has found the new leader");
+  await expect(entity(page, /^P1 on Broker 2/)).toContainText("must truncate 3");
+  await step(3).click();
+  await expect(step(3)).toHaveAttribute("aria-current", "step");
+  await press(page, "c");
+  await expect(narration(page)).toContainText("Above: Broker 2 has crashed");
+});
+
+test("a record shows its content and journey, by mouse and by keyboard", async ({ page }) => {
+  await open(page, "explore/run/kafka-101?act=committed&t=0");
+  const selection = section(page, "Selection");
+  await page.locator(".stage .records").first().click();
+  await expect(selection).toContainText(/Key\s*user-42.*Partition\s*P1.*Offset\s*0.*Value.*Journey.*appended/);
+  await expect(page.locator(".picked-record")).toHaveCount(3);
+  await expectCleanLayout(page);
+  await entity(page, /^P1 on Broker 3/).press("Enter");
+  await selection.getByRole("button", { name: "Offset 0" }).press("Enter");
+  await selection.getByRole("listitem").first().getByRole("button").click();
+  await expect(selection.getByRole("listitem")).toHaveCount(1);
 });

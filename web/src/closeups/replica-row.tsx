@@ -82,6 +82,7 @@ function ReplicaLog({ partition, replica, broker, axis, y, tracked }: RowProps) 
         hw={partition.hw}
         highlight={highlight}
         isGap={compactedOn(replica)}
+        cells={replica.tail}
       />
       {!alone && !partition.isr.includes(replica.id) && <MissingRecords {...cellRow} from={leo} to={partition.leo} />}
       {axis.offsets

@@ -74,8 +74,8 @@ export function roleOf({ leader, isr }: Partition, { id }: Replica) {
 }
 
 /** Returns how many offsets a replica is behind the leader, or 0 if its log end offset is unknown. */
-export const replicaLag = (partition: Partition, { leo }: Replica) =>
-  Math.max(0, partition.leo - (leo ?? partition.leo));
+export const replicaLag = (partition: Partition, { leo, diverges_at }: Replica) =>
+  Math.max(0, partition.leo - (diverges_at ?? leo ?? partition.leo));
 
 /** The maximum length of `Replica.tail`. */
 const TAIL_LENGTH = 12;

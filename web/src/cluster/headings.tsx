@@ -22,7 +22,7 @@ const FACTS: Record<Fact, { word: GlossaryTerm; names: string[]; values: (column
     word: "Key",
     names: ["most used key", "key"],
     values: ({ partition: { top_key } }) =>
-      top_key ? [`${top_key.key} × ${number(top_key.records)}`, top_key.key] : ["—"],
+      top_key ? [`${top_key.key} × ${number(top_key.records)}`, top_key.key, `…${top_key.key.slice(-3)}`] : ["—"],
   },
   isr: {
     word: "ISR",
@@ -45,7 +45,7 @@ export function AreaHeading({ x, y, width, names }: Point & { width: number; nam
   return (
     <>
       <text class="area" x={x} y={y + TOPIC_Y}>
-        {fit(names, width + 8, "strong")}
+        {fit(names, width, "strong")}
       </text>
       <path class="thread" d={`M${x} ${y + TOPIC_Y + 6.5}h${width}`} />
     </>

@@ -109,7 +109,10 @@ function leaderCaptions(layout: ClusterLayout, { partition: { leader, isr, epoch
 
 export function replicaCaption(layout: ClusterLayout, column: Column, replica: Replica): string {
   const role = roleOf(column.partition, replica);
-  const names = [...(role === "leader" ? leaderCaptions(layout, column) : []), role, SHORT_ROLES[role]];
+  const diverged = (replica.leo ?? 0) - (replica.diverges_at ?? Infinity);
+  const details =
+    role === "leader" ? leaderCaptions(layout, column) : diverged > 0 ? [`must truncate ${diverged}`] : [];
+  const names = [...details, role, SHORT_ROLES[role]];
   const hasEnd = layout.columnWidth >= WIDE_COLUMN && replica.leo !== null;
   return fit(hasEnd ? [`${names[0]}, LEO ${number(replica.leo)}`, ...names] : names, layout.columnWidth - 4);
 }
@@ -139,6 +142,10 @@ function ReplicaStrip({
   const lost = replica.tail.filter(
     ({ rec, offset }) => offset >= from && rec !== null && partition.lost.some((cell) => cell.rec === rec),
   );
+  const diverged = range(Math.max(from, replica.diverges_at ?? leo), leo).filter(
+    (offset) => !lost.some((cell) => cell.offset === offset),
+  );
+  const boxOf = (offset: number) => ({ x: x + (offset - from) * pitch, y: y - height / 2, width: pitch - 2, height });
   const hasGap = missing > 0 && (role !== "follower" || missing > 2);
   const word = termOf(useContext(SelectionContext)?.value);
   const inset = layout.columnWidth > 100 ? 8 : 4;
@@ -168,8 +175,11 @@ function ReplicaStrip({
         />
       </g>
       {lost.map(({ offset }) => (
-        <LostCell x={x + (offset - from) * pitch} y={y - height / 2} width={pitch - 2} height={height} />
+        <LostCell {...boxOf(offset)} />
       ))}
+      {diverged.length > 0 && (
+        <path class="orphan on-disk" d={diverged.map((offset) => `${cellPath(boxOf(offset))}z`).join("")} />
+      )}
       {hasGap && (
         <Gap
           from={x + (leo - from) * pitch + 2}

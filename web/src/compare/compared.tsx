@@ -27,8 +27,11 @@ function between({ own, other, otherShortlyAfter }: Comparison): Difference[] {
 
 const sentences = ({ own, other }: Difference): NarrationText => [`Above, ${own}.`, `Below, ${other}.`];
 
-export function narrateComparison(comparison: Comparison): NarrationText {
+/** At a scenario's step, the step's text takes precedence over a minor difference. It describes the upper run. */
+export function narrateComparison(comparison: Comparison, { event, state }: View): NarrationText {
   const [mostSevere] = between(comparison);
+  const step = event.kind === "scenario.step" && state.narration?.text;
+  if (step && (mostSevere?.isMinor ?? true)) return [`Above: ${step[0]}`, step[1]];
   return mostSevere
     ? sentences(mostSevere)
     : [

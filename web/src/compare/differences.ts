@@ -12,12 +12,15 @@ interface Claim {
   description: string;
   /** Set for counters that change with every record. */
   amount?: number;
+  isSetting?: boolean;
 }
 
 export interface Difference {
   highlight: Id;
   own: string;
   other: string;
+  /** Whether the runs differ only in a running total or in a setting. */
+  isMinor: boolean;
 }
 
 /** Counters that differ by at most this many records count as equal, because message timing alone can cause that. */
@@ -26,12 +29,12 @@ const JITTER = 3;
 /** Returns the differences, most severe first. */
 export function differences(own: State, other: State): Difference[] {
   const others = new Map(claims(other).map((claim) => [`${claim.highlight} ${claim.aspect}`, claim]));
-  return claims(own).flatMap(({ highlight, aspect, description, amount }) => {
+  return claims(own).flatMap(({ highlight, aspect, description, amount, isSetting }) => {
     const counterpart = others.get(`${highlight} ${aspect}`);
     const isNear = amount !== undefined && Math.abs(amount - (counterpart?.amount ?? 0)) <= JITTER;
     return !counterpart || counterpart.description === description || isNear
       ? []
-      : { highlight, own: description, other: counterpart.description };
+      : { highlight, own: description, other: counterpart.description, isMinor: amount !== undefined || !!isSetting };
   });
 }
 
@@ -63,7 +66,10 @@ function claims(state: State): Claim[] {
   const some = (amount: number, noun: string) => (amount === 0 ? `no ${noun}s` : count(amount, noun));
   const records = (amount: number) => some(amount, "record");
   const settings = ({ highlight, id, config }: { highlight: Id; id: string; config: Config }) =>
-    Object.entries(config).map(([key, value]) => claim(highlight, key, `${id} has ${key}=${value}`));
+    Object.entries(config).map(([key, value]) => ({
+      ...claim(highlight, key, `${id} has ${key}=${value}`),
+      isSetting: true,
+    }));
   return [
     ...partitionClaims(
       "lost",

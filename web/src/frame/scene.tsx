@@ -60,7 +60,7 @@ export function Scene(props: SceneProps) {
   const [view, failure] = [player.view.value, player.failure.value];
   const opening = useLoadingNarration(failure !== null);
   const word = termOf(player.selected.value);
-  const narrate = (view: View) => (view.comparison ? narrateComparison(view.comparison) : narration(view));
+  const narrate = (view: View) => (view.comparison ? narrateComparison(view.comparison, view) : narration(view));
   useSceneKeys(player);
   useEffect(prepareFonts, []);
   return (

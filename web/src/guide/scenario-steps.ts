@@ -30,7 +30,7 @@ export const SCENARIO_STEPS = {
   openTransaction: ["hanging-tx", "blocked", "timeout"],
   sideEffect: ["eos-boundary", "crash", "plain"],
   idempotentSystem: ["eos-boundary", "crash", "idempotent"],
-  schemaBreak: ["schema-break", "change-type", "backward"],
+  schemaBreak: ["schema-break", "remove-field", "backward"],
   poisonPill: ["poison-pill", "poison", "skip"],
 } satisfies Record<string, Place>;
 

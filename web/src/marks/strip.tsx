@@ -1,5 +1,6 @@
 import type { Cell } from "../contract";
 import { range, type Box, type Point } from "./geometry";
+import { RecordPicker } from "./record-picker";
 import { hasTxnMark, TxnCell } from "./transaction";
 
 const GAP = 2;
@@ -51,7 +52,7 @@ export interface StripProps extends Point {
   highlight?: number[];
   /** Returns whether an offset has no record, as after compaction. Its cell is drawn as a dotted gap. */
   isGap?: (offset: number) => boolean;
-  /** The replica's latest cells. Used to draw markers, and the records of open and aborted transactions. */
+  /** The replica's latest cells. Used to select records, and to draw the state of transactions. */
   cells?: Cell[];
 }
 
@@ -79,7 +80,8 @@ export function Strip({
     height,
   });
   const pathOf = (some: number[]) => some.map((offset) => cellPath(boxOf(offset), offset === end - 1)).join("");
-  const marked = cells.filter(({ offset, txn }) => offset >= from && offset < end && hasTxnMark(txn));
+  const drawn = cells.filter(({ offset }) => offset >= from && offset < end);
+  const marked = drawn.filter(({ txn }) => hasTxnMark(txn));
   const plain = offsets.filter((offset) => !isGap?.(offset) && !marked.some((cell) => cell.offset === offset));
   const gaps = offsets
     .filter((offset) => isGap?.(offset))
@@ -99,6 +101,7 @@ export function Strip({
       {marked.map(({ offset, txn }) => (
         <TxnCell box={boxOf(offset)} txn={txn} isHighlighted={highlight.includes(offset)} />
       ))}
+      <RecordPicker cells={drawn} boxOf={boxOf} />
     </>
   );
 }

@@ -125,7 +125,7 @@ function producerChanges({ id: prod, schema, faults }: Producer): CommandOption[
   });
   return [
     send,
-    { label: "Send an invalid value", cmd: { type: "send", prod, value: '{"id": "order-1"}' } },
+    { label: "Send an invalid value", cmd: { type: "send", prod, value: '{"id": 1}' } },
     { label: "Send a poison pill", cmd: { type: "send", prod, value: "not Avro", is_raw: true } },
     schema === "base" ? deploy("Deploy a compatible schema", "optional_field") : deploy("Roll back the schema", "base"),
     ...(schema === "changed_type" ? [] : [deploy("Deploy an incompatible schema", "changed_type")]),

@@ -83,7 +83,7 @@ function describePartition({ part, topic, partition }: TopicPartition, state: St
       ...replicaFacts,
       { name: "High watermark", value: partition.hw, appearance: "sum" },
       hasTransactions && { name: "Last stable offset (LSO)", value: partition.lso },
-      { name: "ISR", value: partition.isr.join(", ") || "empty" },
+      { name: "ISR", note: "brokers", value: partition.isr.toSorted((a, b) => a - b).join(", ") || "none" },
       partition.start > 0 && { name: "Log start offset", value: partition.start },
     ],
     more: `LEO is the log end offset. Consumers read up to the high watermark${hasTransactions ? ", or up to the LSO with read_committed" : ""}.`,

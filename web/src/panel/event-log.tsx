@@ -47,7 +47,10 @@ export function EventLog({ player, view }: { player: Player; view: View }) {
     player.pause();
     setText(text ?? "");
   };
-  useKeys({ w: () => (causeChain ? setRequestedChain(null) : why(events[0])), "/": find });
+  useKeys({
+    w: () => (causeChain ? setRequestedChain(null) : why(events.find(({ cause }) => cause.length > 0))),
+    "/": find,
+  });
 
   return (
     <section aria-label="Events" class="happened">

@@ -1,5 +1,6 @@
 import type { Signal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
+import { lookUp } from "../cluster/entities";
 import type { Id, State } from "../contract";
 import { Buttons } from "../controls/action";
 import { IconButton } from "../controls/icon";
@@ -10,6 +11,7 @@ import type { Player } from "../simulation/player";
 import { actionsFor, compatibilityMenu } from "./actions";
 import { describe } from "./describe";
 import { Facts } from "./facts";
+import { LatestRecords, RecordDetails } from "./record";
 
 /**
  * Shows the selected entity at the top of the panel. Without a player, as on the live page, it has no action buttons.
@@ -29,17 +31,30 @@ export function SelectionDetails({
   const header = useRef<HTMLElement>(null);
   // Scroll the details into view: the panel may be scrolled, or positioned below the stage.
   useEffect(() => {
-    if (document.activeElement?.closest(".pick")) header.current?.parentElement?.scrollIntoView({ block: "nearest" });
+    if (document.activeElement?.closest(".pick") || id?.startsWith("rec:"))
+      header.current?.parentElement?.scrollIntoView({ block: "nearest" });
   }, [id]);
   if (id === null) return <p class="hint">Select any component.</p>;
+  const { kind, name, log, broker } = lookUp(state, id);
+  const heading = (title: string) => (
+    <header ref={header}>
+      <h2>{title}</h2>
+      <IconButton name="Close" onClick={() => clearSelection(selected)} />
+    </header>
+  );
+  if (kind === "rec" && player && /^\d{1,9}$/.test(name))
+    return (
+      <section aria-label="Selection">
+        {heading("Record")}
+        <RecordDetails rec={Number(name)} state={state} player={player} />
+      </section>
+    );
+  const replica = log?.partition.replicas.find(({ id }) => id === (broker?.id ?? log.partition.leader));
   const description = describe(id, state, t_us);
   const actions = description && player ? actionsFor(id, state, player) : [];
   return (
     <section aria-label="Selection">
-      <header ref={header}>
-        <h2>{description ? (description.title ?? nameOf(id)) : "Not found"}</h2>
-        <IconButton name="Close" onClick={() => clearSelection(selected)} />
-      </header>
+      {heading(description ? (description.title ?? nameOf(id)) : "Not found")}
       <p>{description?.what ?? "The selected entity does not exist at this point in the run."}</p>
       {description && <Facts rows={description.facts} />}
       {actions.length > 0 && (
@@ -64,6 +79,7 @@ export function SelectionDetails({
         </>
       )}
       {description?.more && <p>{description.more}</p>}
+      {replica && player && <LatestRecords cells={replica.tail} selected={selected} />}
     </section>
   );
 }

@@ -23,6 +23,7 @@ export const SCHEMA_FIELDS: Record<OrderSchema, string> = {
   optional_field: "adds coupon, default null",
   required_field: "adds currency, no default",
   changed_type: "id: string, amount: string",
+  removed_field: "removes amount",
 };
 
 /** Returns an entity's display name: `Broker 2`, `C1`, `P0 on Broker 2`. */

@@ -213,7 +213,8 @@ export function ExactlyOnce() {
         A processor that appears to have crashed may only be paused, and could resume writing as a <i>zombie</i>. To
         prevent this, the coordinator increments the <i>producer epoch</i> when a new instance starts with the same{" "}
         <code>transactional.id</code>. The coordinator also aborts the open transaction, and requests with the old epoch
-        are rejected. This is called <i>fencing</i>.
+        are rejected. This is called <i>fencing</i>. Since Kafka 4.0, the epoch also rises at the end of every
+        transaction, so that a delayed write cannot become a part of the next one (KIP-890).
       </p>
       <Watch at="transactions">Watch a processor crash during a transaction</Watch>
       <h2>Open transactions block consumers</h2>

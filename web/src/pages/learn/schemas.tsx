@@ -30,13 +30,13 @@ const evolution = (compatibility: string): Script => ({
       text: "Version 2 adds the optional field coupon. The registry accepts it, and billing ignores the new field.",
     },
     {
-      do: [set("prod:checkout", "schema", "changed_type"), send(1)],
+      do: [set("prod:checkout", "schema", "removed_field"), send(1)],
       until: { kinds: ["producer.failed", "consumer.poisoned"] },
       highlight: "registry",
       text: ({ event }) =>
         event.kind === "producer.failed"
-          ? "The next schema changes amount from int to string. The registry rejects it, so the record never reaches the log."
-          : "Version 3 changes amount from int to string. The registry accepts it, and billing cannot deserialize the record.",
+          ? "The next schema removes amount, so billing could not read it. The registry rejects it, and the record never reaches the log."
+          : "Version 3 removes amount. It can read old data, so the registry accepts it. But billing was not upgraded first, and cannot deserialize the record.",
     },
   ],
 });
@@ -155,11 +155,11 @@ export function Schemas() {
         <Definition term="NONE">The registry does not check compatibility.</Definition>
       </Definitions>
       <FigureWithSetting
-        name="A compatible and an incompatible schema change"
+        name="The producer is upgraded before the consumer"
         script={evolution}
         drawing={Pipeline}
         setting="Compatibility level"
-        values={["BACKWARD", "NONE"]}
+        values={["FULL", "BACKWARD"]}
         rule={(choice) => <>The compatibility level is {choice}.</>}
       />
       <CommonBelief>
@@ -169,7 +169,7 @@ export function Schemas() {
         These levels compare a new schema only with the latest version. If consumers replay older records, use a
         transitive level such as <code>BACKWARD_TRANSITIVE</code>, which checks all versions.
       </p>
-      <Watch at="schemaBreak">Watch the registry reject an incompatible schema</Watch>
+      <Watch at="schemaBreak">Watch a backward compatible change break an old consumer</Watch>
       <h2>Poison pills and dead letter queues</h2>
       <p>
         A <i>poison pill</i> is a record that a consumer can never deserialize or process. If the consumer crashes, it

@@ -5,6 +5,7 @@ import { transactionOf } from "../../cluster/entities";
 import type { Cell, State } from "../../contract";
 import { Selectable } from "../../marks/drawing";
 import { fit, textWidth } from "../../marks/measure";
+import { RecordPicker } from "../../marks/record-picker";
 import { cellPath } from "../../marks/strip";
 import { isMarker, LsoLine, TxnCell } from "../../marks/transaction";
 import { number } from "../../text/format";
@@ -128,6 +129,7 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
       )}
       <path class="mark" data-word="High watermark" d={`M${edge(hw)} ${lineTop(hw)}V${bottom + 3}`} />
       {hasLso && lso < hw && <LsoLine x={edge(lso)} top={lineTop(lso)} bottom={bottom + 3} />}
+      <RecordPicker cells={tail} boxOf={cellBox} />
     </Selectable>
   );
 }

@@ -61,7 +61,7 @@ export default function Page() {
     { label: "Send", run: sendDraft },
     { label: "Send 10", run: () => send(player, drafted(10)) },
     {
-      label: "Send 80 keys",
+      label: "Send 80 random keys",
       run: () => send(player, { type: "send", prod: PRODUCER, value: drafted().value, count: 80 }),
     },
   ];

@@ -91,6 +91,7 @@ function Leader(props: Props & { box: Box }) {
               {...{ x, y, pitch, height, first, hw }}
               end={leo}
               highlight={trackedOffsets(props, leader)}
+              cells={leader.tail}
               isLeader
             />
             {height >= 14 &&

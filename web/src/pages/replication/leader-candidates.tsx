@@ -36,8 +36,8 @@ export function LeaderCandidates({ state, player }: { state: State; player: Play
       <Facts rows={rows} />
       <Facts
         rows={[
-          { name: "In-sync replicas (ISR)", value: brokers(isr), testId: "isr" },
-          { name: "Eligible leader replicas (ELR)", value: brokers(elr), testId: "elr" },
+          { name: "Brokers in the ISR", value: brokers(isr), testId: "isr" },
+          { name: "Brokers in the ELR (eligible leaders)", value: brokers(elr), testId: "elr" },
           { name: "Leader epoch", value: epoch, testId: "epoch" },
         ]}
       />

@@ -97,7 +97,7 @@ function SettingsSentence({ state, player, isUnsafe }: { state: State; player: P
         value={String(topic.min_isr)}
         choices={range(1, topic.rf + 1).map(String)}
       />
-      . The producer waits for{" "}
+      . The producer waits {duration(Number(producer.config["delivery.timeout.ms"]) * 1000)} for{" "}
       <Setting name="acks" value={acks} choices={ACKS} onChange={setter(player, `prod:${producer.id}`, "acks")} /> (
       <code>acks={acks}</code>). Followers may lag for {duration(topic.lag_max_us)} (
       <code>replica.lag.time.max.ms</code>). Unclean leader election is{" "}

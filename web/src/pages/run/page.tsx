@@ -9,7 +9,7 @@ import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
 import type { View } from "../../simulation/view";
 import { variantOf } from "../../simulation/simulation";
-import { Guess, NarrationHistory } from "./steps";
+import { Guess, NarrationHistory, StepButtons } from "./steps";
 import { PLAYBACK, readingTime, STAGES, narrate } from "./playback";
 import { Expectations, Next, Results } from "./ending";
 import { useOutcomes } from "./outcomes";
@@ -45,7 +45,8 @@ async function playVariant(player: Player, variant: string) {
 }
 
 /** The text below the drawing, which gives the scenario's name, current step and variant. */
-function Progress({ player, view: { state, comparison, t_us } }: { player: Player; view: View }) {
+function Progress({ player, view }: { player: Player; view: View }) {
+  const { state, comparison, t_us } = view;
   if (!player.setup) return null;
   const { name, steps = [], variants = [] } = player.setup.spec;
   const variant = variantOf(player.setup);
@@ -55,9 +56,8 @@ function Progress({ player, view: { state, comparison, t_us } }: { player: Playe
   const isDiverged = !state.narration?.text && player.setup.run.commands?.some(({ at_us }) => at_us <= t_us);
   return (
     <>
-      <b>{name}</b>,{" "}
-      {state.ending ? "finished" : reached === 0 ? `${narrated.length} steps` : `step ${reached} of ${narrated.length}`}
-      .{" "}
+      <b>{name}</b> <StepButtons player={player} view={view} steps={narrated} reached={reached} />{" "}
+      {state.ending && "Finished. "}
       {variants.length > 1 && (
         <>
           Variant:{" "}

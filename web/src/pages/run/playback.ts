@@ -1,9 +1,9 @@
 import type { ComponentType } from "preact";
 import { INCIDENTS, type Narration } from "../../cluster/incidents";
 import { clusterPlayback, narrateCluster } from "../../cluster/narrator";
-import type { Filter } from "../../contract";
+import type { Ending, Filter } from "../../contract";
 import { clamp } from "../../marks/geometry";
-import { SECOND } from "../../text/format";
+import { SECOND, type NarrationText } from "../../text/format";
 import { ofKind, type PlaybackConfig, type StageProps, type View } from "../../simulation/view";
 
 /** Each scene's drawing component and the past events that it needs. A spec's `stage` field selects the scene. */
@@ -22,7 +22,19 @@ const DERIVED = clusterPlayback();
 /** Returns the current step's narration if it still applies. Otherwise derives a narration from the frame. */
 export function narrate(view: View): Narration {
   const { text, highlight = null } = view.state.narration ?? {};
-  return text ? { text, highlight } : narrateCluster(view, "Select any component to inspect it.");
+  if (text) return { text, highlight };
+  const { ending } = view.state;
+  return ending && view.event.kind === "scenario.ended"
+    ? { text: narrateEnding(ending), highlight: null }
+    : narrateCluster(view, "Select any component to inspect it.");
+}
+
+/** Sums up a run that has left its script. */
+function narrateEnding({ expect }: Ending): NarrationText {
+  const failed = expect.find(({ holds }) => !holds);
+  return failed
+    ? ["The scenario has ended differently. This is not true in your run:", failed.description]
+    : ["The scenario has ended with its usual result.", expect.at(0)?.description ?? ""];
 }
 
 /** The time to read the narration at 260 words per minute, plus time to look at the drawing. */

@@ -38,6 +38,28 @@ export function Guess({ player, steps, now }: { player: Player; steps: Step[]; n
   );
 }
 
+/** A button for each narrated step. The timeline cannot show them, because many lie only milliseconds apart. */
+export function StepButtons(props: { player: Player; view: View; steps: Step[]; reached: number }) {
+  const { player, view, steps, reached } = props;
+  const goTo = (id: string) => {
+    const past = ofKind(view.pastEvents, "scenario.step").find(({ d }) => d.id === id);
+    return past ? player.seek(past.t_us, past.seq) : player.step([{ kinds: ["scenario.step"], d: { id } }]);
+  };
+  return (
+    <span class="step-buttons" role="group" aria-label="Steps">
+      {steps.map(({ id }, index) => (
+        <button
+          aria-label={`Step ${index + 1} of ${steps.length}`}
+          aria-current={index + 1 === reached && "step"}
+          onClick={() => goTo(id)}
+        >
+          {index + 1}
+        </button>
+      ))}
+    </span>
+  );
+}
+
 /** Lists the past steps whose narration was shown. Clicking an entry seeks to it. */
 export function NarrationHistory({ player, view }: { player: Player; view: View }) {
   return (

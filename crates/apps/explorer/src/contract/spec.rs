@@ -253,4 +253,6 @@ pub enum OrderSchema {
     RequiredField,
     /// Makes `amount` a string. Incompatible with `Base` in both directions.
     ChangedType,
+    /// Removes `amount`. Only backward compatible with `Base`.
+    RemovedField,
 }

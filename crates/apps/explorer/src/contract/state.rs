@@ -167,6 +167,9 @@ pub struct Replica {
     pub records: usize,
     /// When the leader last saw this follower fully caught up.
     pub caught_up_us: Option<u64>,
+    /// The first offset from which the records differ from the leader's, so that the replica must truncate them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub diverges_at: Option<i64>,
     /// The base offsets of the log's segments.
     pub segments: Vec<i64>,
     /// The last 12 records, oldest first. Compaction leaves gaps in the offsets. Empty for the live cluster.

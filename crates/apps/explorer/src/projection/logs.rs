@@ -40,7 +40,13 @@ pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> C
 
 fn apply_to_partition(partition: &mut Partition, event: &Event) {
     match &event.detail {
-        LeaderElected { to, epoch, .. } => (partition.leader, partition.epoch) = (Some(*to), *epoch),
+        LeaderElected { to, epoch, .. } => {
+            (partition.leader, partition.epoch) = (Some(*to), *epoch);
+            let shared_end = partition.replica_mut(*to).and_then(|leader| leader.diverges_at.take().or(leader.leo));
+            for replica in partition.replicas.iter_mut().filter(|it| it.id != *to && it.leo > shared_end) {
+                replica.diverges_at = replica.diverges_at.into_iter().chain(shared_end).min();
+            }
+        }
         PartitionOffline { epoch, .. } => (partition.leader, partition.epoch) = (None, *epoch),
         IsrShrunk { isr, .. } | IsrExpanded { isr, .. } => partition.isr.clone_from(isr),
         ElrChanged { elr, .. } => partition.elr.clone_from(elr),
@@ -94,6 +100,9 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
     }
     if matches!(event.detail, Truncated { .. } | Expired { .. } | Compacted { .. }) {
         replica.records -= event.recs.len();
+    }
+    if matches!(event.detail, Truncated { .. } | Copied { .. }) {
+        replica.diverges_at = None;
     }
     if replica.segments.first() != Some(&replica.start) {
         replica.segments.insert(0, replica.start);

@@ -26,6 +26,8 @@ fn compatibility_level_decides_whether_the_producer_or_the_consumer_fails() {
     for (level, schema, is_accepted, is_readable) in [
         ("BACKWARD", "optional_field", true, true),
         ("BACKWARD", "required_field", false, true),
+        ("BACKWARD", "removed_field", true, false),
+        ("FULL", "removed_field", false, true),
         ("FORWARD", "required_field", true, true),
         ("FULL", "changed_type", false, true),
         ("NONE", "changed_type", true, false),

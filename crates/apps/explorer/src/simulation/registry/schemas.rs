@@ -38,7 +38,8 @@ impl SerdeError {
 
 impl OrderSchema {
     /// All versions in declaration order, so that the array can be indexed by discriminant.
-    const ALL: [Self; 4] = [Self::Base, Self::OptionalField, Self::RequiredField, Self::ChangedType];
+    const ALL: [Self; 5] =
+        [Self::Base, Self::OptionalField, Self::RequiredField, Self::ChangedType, Self::RemovedField];
 
     /// Returns the version that matches `text`, a schema as stored by the registry.
     pub(in crate::simulation) fn from_text(text: &str) -> Option<Self> {
@@ -57,6 +58,7 @@ impl OrderSchema {
             Self::OptionalField => format!(r#"{{"id":"o{number}","amount":{amount},"coupon":null}}"#),
             Self::RequiredField => format!(r#"{{"id":"o{number}","amount":{amount},"currency":"EUR"}}"#),
             Self::ChangedType => format!(r#"{{"id":"o{number}","amount":"{amount}.00"}}"#),
+            Self::RemovedField => format!(r#"{{"id":"o{number}"}}"#),
         }
     }
 
@@ -78,7 +80,7 @@ impl OrderSchema {
     }
 
     fn parsed(self) -> &'static Schema {
-        static PARSED: LazyLock<[Schema; 4]> = LazyLock::new(|| {
+        static PARSED: LazyLock<[Schema; 5]> = LazyLock::new(|| {
             OrderSchema::ALL.map(|schema| {
                 let text = json!({ "type": "record", "name": "Order", "fields": schema.fields() }).to_string();
                 Schema::parse(Format::Avro, &text, &[], Strictness::New).expect("the built-in schemas are valid")
@@ -96,6 +98,7 @@ impl OrderSchema {
             }
             Self::RequiredField => json!([id, amount, { "name": "currency", "type": "string" }]),
             Self::ChangedType => json!([id, { "name": "amount", "type": "string" }]),
+            Self::RemovedField => json!([id]),
         }
     }
 }
