@@ -39,7 +39,7 @@ const FIGURES: Record<Exclude<Slug, keyof typeof CLAIMS | "glossary">, FigureCla
     ["A side effect", /read 2 invoices, but 2 emails were sent twice/],
   ],
   schemas: [
-    ["A compatible and an incompatible", /registry rejects it/, { NONE: /cannot deserialize/ }],
+    ["The producer is upgraded", /registry rejects it/, { BACKWARD: /cannot deserialize/ }],
     [
       "A poison pill",
       /failed [2-9] times.*lag is 4/,

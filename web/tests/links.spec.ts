@@ -44,7 +44,7 @@ test("links and run files restore the position, and a run can be exported as a t
   const other = await browser.newPage();
   await open(other, page.url());
   await expect.poll(() => moment(other)).toEqual(shared);
-  await expect(section(other, "Selection").getByRole("heading")).toHaveText("P1 on Broker 2");
+  await expect(section(other, "Selection").getByRole("heading", { level: 2 })).toHaveText("P1 on Broker 2");
   await other.close();
 
   const file = await exported(page, "Run file");
