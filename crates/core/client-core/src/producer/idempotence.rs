@@ -91,6 +91,11 @@ impl Sequences {
         }
     }
 
+    /// Forgets the acknowledgements. Older brokers report no topic ids, so only this shows that the topic is re-created.
+    pub(super) const fn on_topic_missing(&mut self) {
+        self.acknowledged_in = None;
+    }
+
     /// Returns whether the broker has acknowledged a batch with this producer id for this partition. Until then the
     /// broker accepts any sequence, so a second batch could overtake the first. So does a re-created topic.
     pub(super) fn is_established(&self, identity: Option<ProducerIdAndEpoch>, topic_id: TopicId) -> bool {

@@ -25,6 +25,7 @@ use alloc::collections::{BTreeMap, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, ProducerId, TopicId};
 use ottla_protocol::messages::produce_response::BatchIndexAndErrorMessage;
 
@@ -235,6 +236,14 @@ impl Producer {
         self.transactions.as_ref().map_or(self.idempotence.identity, TransactionManager::identity)
     }
 
+    fn note_missing_topics(&mut self) {
+        for topic in self.queues.topics_mut() {
+            if self.network.metadata.status(&topic.name) == Some(Err(ErrorCode::UnknownTopicOrPartition)) {
+                topic.queues.values_mut().for_each(|queue| queue.sequences.on_topic_missing());
+            }
+        }
+    }
+
     /// Returns the `number` of the oldest record that has not been acknowledged and has not failed.
     fn oldest_record(&self) -> Option<u64> {
         let waiting = self.waiting.values().filter_map(VecDeque::front).map(|record| record.admission.number);
@@ -253,6 +262,7 @@ impl Client for Producer {
                 Request::Transaction(request) => self.handle_transaction_response(request, response),
             }
         }
+        self.note_missing_topics();
         self.batch_waiting_records();
         self.expire_batches();
         if self.transactions.is_some() {

@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 
 use ottla_client_core::{Client, ConnectionId, Effect, Input, Now};
+use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{DecodedRequest, decode_request, encode_response, unsupported_api_versions};
 use ottla_protocol::ids::{Timestamp, TopicId};
 use ottla_protocol::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey};
@@ -29,6 +30,7 @@ pub(crate) struct Harness<C> {
     pub(crate) transaction_version: i16,
     /// The id of the topic "t" in Metadata responses.
     pub(crate) topic_id: TopicId,
+    pub(crate) topic_error: ErrorCode,
     pub(crate) is_down: bool,
     /// Whether Metadata requests are queued too.
     pub(crate) queues_metadata: bool,
@@ -50,6 +52,7 @@ impl<C: Client> Harness<C> {
             api_max_version: None,
             transaction_version: 0,
             topic_id: TopicId::ZERO,
+            topic_error: ErrorCode::None,
             is_down: false,
             queues_metadata: false,
             requests: VecDeque::new(),
@@ -120,7 +123,11 @@ impl<C: Client> Harness<C> {
                 let api_keys = (0..30).map(version).collect();
                 self.respond(&received, ApiVersionsResponse { api_keys, finalized_features, ..Default::default() });
             }
-            ApiKey::Metadata if !self.queues_metadata => self.respond(&received, metadata(self.topic_id)),
+            ApiKey::Metadata if !self.queues_metadata => {
+                let mut response = metadata(self.topic_id);
+                response.topics[0].error_code = self.topic_error.code();
+                self.respond(&received, response);
+            }
             ApiKey::FindCoordinator => {
                 let coordinators =
                     vec![Coordinator { node_id: 1, host: "one".into(), port: 9092, ..Default::default() }];

@@ -165,6 +165,19 @@ fn batches_are_not_pipelined_to_a_recreated_topic_before_its_first_ack() {
 }
 
 #[test]
+fn a_topic_that_was_missing_counts_as_recreated_even_without_topic_ids() {
+    let mut it = producer(&[("batch.size", "0"), ("metadata.max.age.ms", "500")]);
+    send(&mut it, 0);
+    respond(&mut it, Ok(0));
+    it.topic_error = ErrorCode::UnknownTopicOrPartition;
+    it.advance(1_000);
+    (1..4).for_each(|token| send(&mut it, token));
+    it.topic_error = ErrorCode::None;
+    it.advance(2_000);
+    assert_eq!(it.requests.len(), 1);
+}
+
+#[test]
 fn possibly_stored_batch_is_not_resequenced() {
     let mut it = producer(&[("batch.size", "0")]);
     (0..3).for_each(|token| send(&mut it, token));
