@@ -91,7 +91,8 @@ impl Sequences {
         }
     }
 
-    /// Forgets the acknowledgements. Older brokers report no topic ids, so only this shows that the topic is re-created.
+    /// Forgets the acknowledgements. Older brokers report no topic ids, so only this shows that the topic is
+    /// re-created.
     pub(super) const fn on_topic_missing(&mut self) {
         self.acknowledged_in = None;
     }

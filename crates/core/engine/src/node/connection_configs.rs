@@ -1,7 +1,8 @@
 //! The dynamic configs that the driver applies: TLS, SASL and the connection limits (KIP-226).
 //!
 //! Only a node's own driver can tell whether a keystore is usable. As in Kafka, a broker therefore validates a change
-//! to its own configs before it forwards the request to the controller. So does a controller that a client asks directly.
+//! to its own configs before it forwards the request to the controller. So does a controller that a client asks
+//! directly.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;

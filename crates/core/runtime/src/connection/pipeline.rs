@@ -119,7 +119,8 @@ impl<T> Pipeline<T> {
         self.slots.len()
     }
 
-    /// Returns the request in flight, unless it is an append. A client can make such a request wait as long as it likes.
+    /// Returns the request in flight, unless it is an append. A client can make such a request wait as long as it
+    /// likes.
     #[must_use]
     pub fn parked(&self) -> Option<&Slot<T>> {
         self.slots.front().filter(|slot| slot.head.pipelined_api.is_none())

@@ -1,6 +1,7 @@
 //! Config providers, which replace placeholders such as `${env:NAME}` and `${file:/path:key}` (KIP-421).
 //!
-//! Apache Kafka keeps a placeholder that it cannot resolve, which would make its text a password. Here that is an error.
+//! Apache Kafka keeps a placeholder that it cannot resolve, which would make its text a password. Here that is an
+//! error.
 
 use std::fs;
 use std::path::{Path, PathBuf};
