@@ -4,7 +4,7 @@
 //! because of how the resource is divided. The threat model in `docs/security.md` lists the resources.
 
 use std::any::Any;
-use std::io::{Read, Write};
+use std::io::{BufRead as _, BufReader, Read, Write};
 use std::net::SocketAddr;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -12,12 +12,15 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use ottla_access::acl::Operation;
 use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
-use ottla_protocol::messages::{ApiVersionsRequest, DescribeQuorumRequest, MetadataRequest, RequestBody};
+use ottla_protocol::messages::{
+    ApiVersionsRequest, DescribeQuorumRequest, MetadataRequest, RequestBody, SaslAuthenticateRequest,
+};
 use serde_json::json;
 
 use super::cluster::{CLEAR, CLIENT, CONTROLLER, MUTUAL, Secured};
-use super::credentials::{basic, password};
+use super::credentials::{SigningKey, basic, password};
 use super::login::{PLAIN, SCRAM};
+use crate::testkit::http::JSON;
 use crate::testkit::{
     CSRF, Client, FETCH_VERSION, batch, fetch_request, produce_request, request_frame, socket_address, wait_until,
 };
@@ -26,6 +29,8 @@ use crate::testkit::{
 const MANY: usize = 60;
 const MIB: usize = 1024 * 1024;
 const REGISTER: &str = "POST /subjects/orders-value/versions";
+const UPGRADE: &str = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
+    Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
 
 /// The sockets that an attack keeps open.
 type Held = Vec<Box<dyn Any + Send>>;
@@ -36,6 +41,7 @@ fn anonymous_peer_cannot_lock_others_out() {
     withstand(&[
         ("silent connections", silent_connections),
         ("unfinished handshakes", unfinished_handshakes),
+        ("password hashes", password_hashes),
         ("unfinished HTTP requests", |cluster| hold_http(cluster, &format!("GET / HTTP/1.1\r\nA: {:60000}", 0))),
         ("idle HTTP connections", |cluster| hold_http(cluster, "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n")),
     ]);
@@ -48,11 +54,14 @@ fn user_without_acls_cannot_lock_others_out() {
         ("fetch sessions", fetch_sessions),
         ("unfinished requests", unfinished_requests),
         ("unread responses", unread_responses),
-        ("idle HTTP connections", |cluster| hold_http(cluster, &head("GET /api/v1/console/topics", ""))),
+        ("idle HTTP connections", |cluster| hold_http(cluster, &head("mallory", "GET /api/v1/console/topics", ""))),
         ("unfinished HTTP bodies", |cluster| {
-            let head = head("POST /api/v1/console/records/produce", &format!("Content-Length: {MIB}\r\n"));
+            let head = head("mallory", "POST /api/v1/console/records/produce", &format!("Content-Length: {MIB}\r\n"));
             hold_http(cluster, &format!("{head}{:65000}{:5000}", 0, 0))
         }),
+        ("schemas to parse", schemas_to_parse),
+        ("console sessions", console_sessions),
+        ("simulations", |cluster| hold_http(cluster, &head("mallory", "GET /api/v1/sim", UPGRADE))),
         ("large waiting fetches", large_waiting_fetches),
     ]);
 }
@@ -103,6 +112,17 @@ fn assert_served(cluster: &Secured, attack: &str) {
         let (status, _, body) = cluster.https(port, line, &login("alice"), &format!("{body}{padding}"));
         assert_eq!(status, 200, "{attack}: {line}: {body}");
     }
+    assert!(simulation_replies(cluster), "{attack}");
+}
+
+/// Opens a simulation and sends it a text message. A node that has no room for it sends a close frame instead.
+fn simulation_replies(cluster: &Secured) -> bool {
+    const TEXT: u8 = 0x81;
+    let mut stream = BufReader::new(cluster.try_connect(http_addresses(cluster)[0], None).unwrap().stream);
+    stream.get_mut().write_all(head("alice", "GET /api/v1/sim", UPGRADE).as_bytes()).unwrap();
+    stream.by_ref().lines().map(Result::unwrap).find(String::is_empty);
+    stream.get_mut().write_all(&[TEXT, 0x82, 0, 0, 0, 0, b'{', b'}']).unwrap();
+    stream.fill_buf().unwrap().first() == Some(&TEXT)
 }
 
 fn silent_connections(cluster: &Secured) -> Held {
@@ -121,6 +141,31 @@ fn unfinished_handshakes(cluster: &Secured) -> Held {
         [hold(tls), hold(scram), push(large, &message)]
     };
     (0..MANY).flat_map(handshakes).collect()
+}
+
+fn password_hashes(cluster: &Secured) -> Held {
+    let guess = |number| {
+        let (mut client, auth_bytes) = (cluster.connect_in_clear(CLEAR), format!("\0user-{number}\0guess").into());
+        client.sasl_handshake(PLAIN).unwrap();
+        client.send(2, &SaslAuthenticateRequest { auth_bytes, ..Default::default() }.into()).unwrap();
+        hold(client)
+    };
+    (0..MANY).map(guess).collect()
+}
+
+fn schemas_to_parse(cluster: &Secured) -> Held {
+    let fields = Vec::from_iter((0..1000).map(|index| json!({ "name": format!("f{index}"), "type": "int" })));
+    let body = json!({ "schema": json!({ "type": "record", "name": "R", "fields": fields }).to_string() }).to_string();
+    hold_http(cluster, &(head("mallory", REGISTER, &format!("{JSON}\r\nContent-Length: {}\r\n", body.len())) + &body))
+}
+
+/// Each token gets its own session.
+fn console_sessions(cluster: &Secured) -> Held {
+    for number in 0..MANY {
+        let token = SigningKey::FIRST.token_with("mallory", "jti", number);
+        cluster.https("http", "GET /api/v1/console/subjects", &[format!("Authorization: Bearer {token}")], "");
+    }
+    Vec::new()
 }
 
 fn waiting_fetches(cluster: &Secured) -> Held {
@@ -182,8 +227,8 @@ fn http_addresses(cluster: &Secured) -> [SocketAddr; 2] {
     ["http", "registry"].map(|port| socket_address(&cluster.nodes[0][port]))
 }
 
-fn head(line: &str, headers: &str) -> String {
-    format!("{line} HTTP/1.1\r\nHost: localhost\r\n{}\r\n{headers}\r\n", login("mallory").join("\r\n"))
+fn head(user: &str, line: &str, headers: &str) -> String {
+    format!("{line} HTTP/1.1\r\nHost: localhost\r\n{}\r\n{headers}\r\n", login(user).join("\r\n"))
 }
 
 fn login(user: &str) -> [String; 2] {
