@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use crate::testkit::{Client, FETCH_VERSION, Node, Process, TempDir, batch, fetch_request, start_command};
+use crate::testkit::{
+    Client, FETCH_VERSION, Node, Process, TempDir, batch, fetch_request, node_command, start_command,
+};
 
 #[test]
 fn records_survive_a_clean_restart() {
@@ -146,23 +148,18 @@ fn invalid_value_is_an_error_and_unknown_key_is_a_warning() {
 
 #[test]
 fn an_ephemeral_node_leaves_nothing_behind() {
-    let left = |node: &Process| {
-        let pid = node.pid.as_raw_nonzero();
-        std::fs::read_dir(std::env::temp_dir())
-            .unwrap()
-            .filter(|entry| entry.as_ref().unwrap().file_name().to_string_lossy().starts_with(&format!("ottla-{pid}-")))
-            .count()
-    };
-    let node = Node::start(&["--ephemeral"]);
-    assert_eq!(left(&node), 1);
+    let dir = TempDir::new("ephemeral");
+    let left = || std::fs::read_dir(&dir.0).unwrap().count();
+    let node = Node::spawn(node_command(&["--ephemeral"]).env("TMPDIR", &dir.0));
+    assert_eq!(left(), 1);
     assert_eq!(node.stop().code(), Some(0));
-    assert_eq!(left(&node), 0);
+    assert_eq!(left(), 0);
     // Also send the signal during startup, including before the signal handlers are installed.
     for delay_ms in 0..20 {
-        let node = Process::start(&["--ephemeral"]);
+        let node = Process::spawn(node_command(&["--ephemeral"]).env("TMPDIR", &dir.0));
         std::thread::sleep(Duration::from_millis(delay_ms));
         let status = node.stop();
         assert!(status.success() || status.signal() == Some(Signal::TERM.as_raw()), "{status}");
-        assert_eq!(left(&node), 0, "after {delay_ms} ms");
+        assert_eq!(left(), 0, "after {delay_ms} ms");
     }
 }
