@@ -4,10 +4,10 @@ import json
 
 from . import wire_groups
 from .paths import HarnessError
-from .wire import batch, produce_body
+from .wire import NOT_ENOUGH_REPLICAS, batch, produce_body
 from .wire_groups import NOT_READY, topic_of, wait_for
 
-NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS = 19, 51
+CONCURRENT_TRANSACTIONS = 51
 # Errors that depend on timing. Produce returns NOT_ENOUGH_REPLICAS if the coordinator is not ready.
 TRANSIENT_ERRORS = {*NOT_READY, NOT_ENOUGH_REPLICAS, CONCURRENT_TRANSACTIONS}
 TRANSACTION_KEY_TYPE = 1

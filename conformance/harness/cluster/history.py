@@ -17,7 +17,6 @@ class History:
         self.found_violations = defaultdict(list)  # (partition, kind) -> messages
         self.counts = Counter()
         self.acked = defaultdict(set)  # partition -> acknowledged records
-        self.writers = defaultdict(set)  # partition -> the producers that have had an ack
         self.last_acked_send_ms = Counter()  # partition -> latest send time of an acknowledged record
         self.observed = defaultdict(dict)  # partition -> offset -> record, from acks and reads
         self.stored = defaultdict(list)  # partition -> [(offset, record)], from the final read
@@ -58,7 +57,6 @@ class History:
 
     def on_acked(self, partition, offset, record, sent):
         self.acked[partition].add(record)
-        self.writers[partition].add(record.split(".")[0])
         self.last_acked_send_ms[partition] = max(self.last_acked_send_ms[partition], int(sent))
         if int(offset) >= 0:  # the ack for a duplicate may have no offset
             self.observe(partition, int(offset), record)

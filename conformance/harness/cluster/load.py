@@ -131,17 +131,6 @@ class Load:
 
         return check
 
-    def check_introduced(self):
-        """A check for `Driver.wait`. It passes once each producer has had an ack from each partition.
-
-        A leader accepts any sequence from an unknown producer, as in Apache Kafka. Until then, a failover can therefore
-        let a producer's batch overtake its first one.
-        """
-        count = max(2, len(self.clients))
-        partitions = (f"{topic}-{i}" for topic, partitions in TOPICS.items() for i in range(partitions))
-        waiting = [partition for partition in partitions if len(self.history.writers[partition]) < count]
-        return waiting and f"{', '.join(waiting)}: a producer has had no ack"
-
     def check(self):
         for client, process in self.processes.items():
             if process.poll() is not None:

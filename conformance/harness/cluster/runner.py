@@ -126,7 +126,7 @@ class Runner(Driver):
 
     def start_load(self):
         self.load = self.create_load()
-        self.wait(self.load.check_introduced, "before the first fault")
+        self.wait_for_records("before the first fault")
         self.wait(self.cluster.check_balanced, "before the first fault")
         self.log(f"{', '.join(map(str, self.cluster.nodes))} are ready")
 

@@ -9,7 +9,7 @@ use ottla_protocol::log::{AppendReport, DiskJob, LogWrite, PendingBatch, Sequenc
 use ottla_protocol::records::{CheckedBatch, TimestampType, end_txn_batch};
 
 use super::Replica;
-use super::acks::{Acked, Acks, Completion, Waiter};
+use super::acks::{Acked, Acks, AppendError, Completion, Waiter};
 use super::progress::{Advance, WrittenAppend};
 use super::transactions::{Marker, TransactionCheck};
 use crate::effect::{Effect, Effects};
@@ -57,8 +57,8 @@ impl Replica {
         done: &mut impl Extend<Completion>,
         effects: &mut Effects,
     ) {
-        if let Err(code) = self.try_append(append.into(), acks, waiter, now, done, effects) {
-            done.extend([Completion { waiter, outcome: Err(code.into()) }]);
+        if let Err(error) = self.try_append(append.into(), acks, waiter, now, done, effects) {
+            done.extend([Completion { waiter, outcome: Err(error) }]);
         }
     }
 
@@ -70,28 +70,32 @@ impl Replica {
         now: Now,
         done: &mut impl Extend<Completion>,
         effects: &mut Effects,
-    ) -> Result<(), ErrorCode> {
+    ) -> Result<(), AppendError> {
         self.check_leader(None)?;
         if self.is_reopening() {
-            return Err(ErrorCode::KafkaStorageError);
+            return Err(ErrorCode::KafkaStorageError.into());
         }
         // Reject the batch while this new leader is still writing batches that it fetched as a follower. This batch may
         // duplicate one of them, which cannot be detected until they are written.
         if self.in_flight.front().is_some_and(|oldest| oldest.is_fetched) {
-            return Err(ErrorCode::NotLeaderOrFollower);
+            return Err(ErrorCode::NotLeaderOrFollower.into());
         }
         if acks == Acks::All && !self.has_min_isr() {
-            return Err(ErrorCode::NotEnoughReplicas);
+            return Err(ErrorCode::NotEnoughReplicas.into());
         }
         let summary = batch.summary;
         let base_offset = self.next_offset;
         if expected_offset.is_some_and(|expected| expected != base_offset) {
-            return Err(ErrorCode::OffsetOutOfRange);
+            return Err(ErrorCode::OffsetOutOfRange.into());
         }
         let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
-        self.check_transaction(&summary, &check)?;
+        let state = summary.producer.and_then(|producer| self.unwritten.producer(producer.id, &self.derived));
+        self.check_transaction(&summary, &check, state.as_ref())?;
+        if state.is_none() {
+            self.verifications.check_first_batch(&summary, now.mono)?;
+        }
         let marker = if let TransactionCheck::Marker(marker) = &check { Some(&marker.end) } else { None };
-        match self.unwritten.admit(&summary, marker, base_offset..end, &self.derived).map_err(|error| error.code())? {
+        match self.unwritten.admit(&summary, marker, base_offset..end, state).map_err(|error| error.code())? {
             SequenceCheck::Duplicate { base_offset, timestamp } => {
                 let acked = Acked { base_offset, log_append_time: Some(timestamp), is_duplicate: true };
                 let end = base_offset.checked_add(summary.offset_count).ok_or(ErrorCode::UnknownServerError)?;
@@ -104,7 +108,7 @@ impl Replica {
             // starts at offset 0, no earlier leader can have written the batch. The request is then a client bug, and
             // gets the same error as in Apache Kafka.
             SequenceCheck::OldDuplicate { .. } if self.leader_epoch_start == Offset::ZERO => {
-                return Err(ErrorCode::OutOfOrderSequenceNumber);
+                return Err(ErrorCode::OutOfOrderSequenceNumber.into());
             }
             // OUT_OF_ORDER_SEQUENCE_NUMBER would make the Java producer write the batch again under a new producer
             // epoch, so return DUPLICATE_SEQUENCE_NUMBER instead. Clients treat that as success, so the response must

@@ -3,15 +3,18 @@
 //! The first batch of a transaction is appended only after the coordinator has verified that the partition belongs to
 //! the transaction. The transaction may end while the coordinator's response is in flight. To detect this, the leader
 //! creates a [`Guard`] when the verification starts, and the producer's next marker invalidates that guard.
+//!
+//! An idempotent producer has no coordinator. If its first batch needs a verification, its own retry provides it.
 
 use alloc::collections::BTreeMap;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence};
 use ottla_protocol::log::{ProducerState, SequenceCheck};
-use ottla_protocol::records::{BatchSummary, EndTxn, TransactionResult};
+use ottla_protocol::records::{BatchSummary, EndTxn, ProducerBatch, TransactionResult};
 
 use super::Replica;
+use super::acks::AppendError;
 use crate::time::Mono;
 
 /// How long a verification is kept if it does not lead to an append.
@@ -68,9 +71,35 @@ impl Verifications {
         self.pending.clear();
     }
 
+    fn begin(&mut self, key: (ProducerId, ProducerEpoch), base_sequence: Option<Sequence>, now: Mono) -> Guard {
+        let verification = self.pending.entry(key).or_insert_with(|| {
+            self.last_guard += 1;
+            Verification { guard: Guard(self.last_guard), lowest_sequence: base_sequence, since: now }
+        });
+        verification.lowest_sequence = verification.lowest_sequence.min(base_sequence);
+        verification.guard
+    }
+
+    /// Checks a batch from an idempotent producer that this partition does not know.
+    ///
+    /// If the batch does not start at sequence 0, either the producer's state has expired, or the batch has overtaken
+    /// an earlier one, which could then never be appended (KAFKA-15591). Producers retry their oldest batch first, so
+    /// the batch is accepted when it arrives for the second time. The error is NOT_ENOUGH_REPLICAS, because every
+    /// client retries it, whereas OUT_OF_ORDER_SEQUENCE_NUMBER is fatal for librdkafka.
+    pub(super) fn check_first_batch(&mut self, batch: &BatchSummary, now: Mono) -> Result<(), AppendError> {
+        let is_ahead = |it: &ProducerBatch| !batch.is_transactional && it.base_sequence > Some(Sequence::new(0));
+        let Some(ProducerBatch { id, epoch, base_sequence }) = batch.producer.filter(is_ahead) else { return Ok(()) };
+        if self.pending.get(&(id, epoch)).is_some_and(|it| it.lowest_sequence == base_sequence) {
+            return Ok(());
+        }
+        self.begin((id, epoch), base_sequence, now);
+        let detail = "The partition has no earlier batch from this producer, and accepts this one on a retry";
+        Err(AppendError { code: ErrorCode::NotEnoughReplicas, detail: Some(detail.into()) })
+    }
+
     /// Drops the verifications that a newly appended batch uses or invalidates.
     pub(super) fn on_appended(&mut self, batch: &BatchSummary, check: &TransactionCheck) {
-        let Some(producer) = batch.producer.filter(|_| batch.is_transactional) else { return };
+        let Some(producer) = batch.producer.filter(|_| !self.pending.is_empty()) else { return };
         let last_epoch = match check {
             // The marker carries the epoch of the next transaction. The producer may already have begun that
             // transaction, so keep the verification for the marker's epoch.
@@ -98,13 +127,7 @@ impl Replica {
         if state.is_some_and(|state| producer.epoch < state.epoch || is_open(&state, producer.epoch)) {
             return None;
         }
-        let Verifications { pending, last_guard } = &mut self.verifications;
-        let verification = pending.entry((producer.id, producer.epoch)).or_insert_with(|| {
-            *last_guard += 1;
-            Verification { guard: Guard(*last_guard), lowest_sequence: base_sequence, since: now }
-        });
-        verification.lowest_sequence = verification.lowest_sequence.min(base_sequence);
-        Some(verification.guard)
+        Some(self.verifications.begin((producer.id, producer.epoch), base_sequence, now))
     }
 
     /// Forgets a verification that the coordinator has rejected.
@@ -124,9 +147,13 @@ impl Replica {
     }
 
     /// Fails with CONCURRENT_TRANSACTIONS if a batch's verification is outdated. A retry gets a new verification.
-    pub(super) fn check_transaction(&self, batch: &BatchSummary, check: &TransactionCheck) -> Result<(), ErrorCode> {
+    pub(super) fn check_transaction(
+        &self,
+        batch: &BatchSummary,
+        check: &TransactionCheck,
+        state: Option<&ProducerState>,
+    ) -> Result<(), ErrorCode> {
         let Some(producer) = batch.producer.filter(|_| batch.is_transactional) else { return Ok(()) };
-        let state = self.unwritten.producer(producer.id, &self.derived);
         match (*check, state) {
             (TransactionCheck::None, _) | (TransactionCheck::Marker(_), None) => Ok(()),
             (TransactionCheck::Marker(marker), Some(state)) => {
@@ -134,11 +161,11 @@ impl Replica {
                 // A marker with a bumped epoch ends a transaction of the previous epoch. If a transaction is open in
                 // the marker's own epoch, the marker is late and must not end that transaction. Epoch `i16::MAX` is
                 // exempt because it cannot be bumped, so a transaction and its marker have the same epoch.
-                let is_late = marker.has_bumped_epoch && is_open(&state, producer.epoch);
+                let is_late = marker.has_bumped_epoch && is_open(state, producer.epoch);
                 if is_late && producer.epoch.get() < i16::MAX { Err(ErrorCode::InvalidProducerEpoch) } else { Ok(()) }
             }
             (TransactionCheck::Verified { guard, starts_at_zero }, state) => {
-                let opens_transaction = state.as_ref().is_none_or(|state| {
+                let opens_transaction = state.is_none_or(|state| {
                     let is_duplicate = state.check(batch).is_ok_and(|result| result != SequenceCheck::New);
                     producer.epoch >= state.epoch && !is_open(state, producer.epoch) && !is_duplicate
                 });

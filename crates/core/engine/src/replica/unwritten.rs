@@ -32,8 +32,8 @@ impl Unwritten {
         self.producers.get(&id).map(|assigned| assigned.state.clone()).or_else(|| log.producer(id))
     }
 
-    /// Checks a batch's producer epoch and sequence. A new batch is recorded at `offsets`. For a transaction marker,
-    /// `marker` holds the batch's content.
+    /// Checks a batch's producer epoch and sequence. `state` is the result of [`Self::producer`]. A new batch is
+    /// recorded at `offsets`. For a transaction marker, `marker` holds the batch's content.
     ///
     /// # Errors
     /// See [`ProducerError`].
@@ -42,10 +42,9 @@ impl Unwritten {
         batch: &BatchSummary,
         marker: Option<&EndTxn>,
         offsets: Range<Offset>,
-        log: &DerivedState,
+        state: Option<ProducerState>,
     ) -> Result<SequenceCheck, ProducerError> {
         let Some(producer) = batch.producer else { return Ok(SequenceCheck::New) };
-        let state = self.producer(producer.id, log);
         let verdict = state.as_ref().map_or(Ok(SequenceCheck::New), |state| state.check(batch))?;
         if verdict == SequenceCheck::New {
             let mut state = state.unwrap_or_else(|| ProducerState::new(producer.epoch));
