@@ -56,25 +56,33 @@ impl Replica {
     /// empty log, returns no epoch and the log end offset.
     pub(crate) fn written_epoch_end(&self, requested: LeaderEpoch) -> (Option<LeaderEpoch>, Offset) {
         let mut epochs = self.derived.with_epochs(EpochCache::clone);
+        epochs.truncate_start(self.log_start_offset);
         epochs.truncate_end(self.log_end_offset);
         let found = epochs.latest().and_then(|last| epochs.end_offset_for(requested.min(last), self.log_end_offset));
         found.map_or((None, self.log_end_offset), |found| (Some(found.leader_epoch), found.end_offset))
     }
 
-    /// Returns the leader epoch of the last record that this replica knows to be committed.
+    /// Returns the leader epoch of the last record that this replica knows to be committed, even if it is deleted.
     pub(crate) fn committed_epoch(&self) -> Option<LeaderEpoch> {
         self.epoch_below(self.high_watermark)
     }
 
-    /// Returns the leader epoch of the record before `end`, unless that record is below the log start offset.
+    /// Returns the leader epoch of the record before `end`, if the epoch cache covers it.
     pub(super) fn epoch_below(&self, end: Offset) -> Option<LeaderEpoch> {
-        let last = Offset::from_wire(end.get() - 1).filter(|last| *last >= self.log_start_offset)?;
+        let last = Offset::from_wire(end.get() - 1)?;
         self.derived.with_epochs(|epochs| epochs.epoch_at(last))
     }
 
     fn with_leader_epochs<T>(&self, read: impl FnOnce(&EpochCache) -> T) -> T {
         // Clamp the start of the current epoch, because the log start offset may have advanced past it.
         let start = self.leader_epoch_start.max(self.log_start_offset);
-        self.derived.with_epochs(|epochs| read(&epochs.as_leader(self.leader_epoch, start, self.log_end_offset)))
+        self.derived.with_epochs(|epochs| {
+            let mut epochs = epochs.as_leader(self.leader_epoch, start, self.log_end_offset);
+            // Unlike Apache Kafka's cache, that of an emptied log also covers its last deleted record.
+            if epochs.entries().first().is_some_and(|(_, first)| *first < self.log_start_offset) {
+                epochs.to_mut().truncate_start(self.log_start_offset);
+            }
+            read(&epochs)
+        })
     }
 }

@@ -141,6 +141,12 @@ impl EpochCache {
         changed
     }
 
+    /// Like [`Self::truncate_start`], for a log with these offsets. An empty log keeps the epoch of its last deleted
+    /// record, as the only evidence that a longer log of an earlier epoch has diverged.
+    pub fn truncate_to_log(&mut self, offsets: Range<Offset>) -> bool {
+        self.truncate_start(offsets.start.min(Offset::new((offsets.end.get() - 1).max(0))))
+    }
+
     /// Removes all entries.
     pub fn clear(&mut self) {
         self.entries.clear();

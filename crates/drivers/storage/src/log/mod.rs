@@ -241,7 +241,8 @@ impl Log {
 
     /// Removes the leader epochs below a new log start offset.
     fn truncate_epochs_from_start(&self, start: Offset) {
-        if self.derived.update_epochs(|epochs| epochs.truncate_start(start)) {
+        let end = self.offsets().end;
+        if self.derived.update_epochs(|epochs| epochs.truncate_to_log(start..end)) {
             self.epochs_file.mark_dirty();
         }
     }

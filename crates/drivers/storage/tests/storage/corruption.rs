@@ -3,7 +3,7 @@
 
 use std::io::IoSlice;
 
-use ottla_protocol::ids::{Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::log::{CleanupPolicy, LogConfig, LogRead, LogState, StorageErrorKind};
 use ottla_protocol::records::{BatchBuilder, BatchError, BatchView, ProducerBatch, batches};
 use ottla_storage::{FileMode, LogManager, MemDisk};
@@ -13,6 +13,7 @@ use crate::support::*;
 on_both_disks!(
     trailing_garbage_in_a_segment_is_not_served,
     missing_leader_epoch_checkpoint_is_rebuilt,
+    emptied_log_keeps_the_epoch_of_its_last_record,
     corrupt_offset_index_skips_no_batches,
     wrong_base_offset_below_the_recovery_point_is_an_error,
     read_skips_gaps_in_a_log_that_was_compacted,
@@ -58,6 +59,19 @@ fn missing_leader_epoch_checkpoint_is_rebuilt(harness: &Harness) {
         let epochs = open(&node, config()).derived.epochs();
         let epochs: Vec<_> = epochs.entries().iter().map(|(epoch, start)| (epoch.get(), start.get())).collect();
         assert_eq!(epochs, [(0, 0), (3, 60)]);
+    }
+}
+
+fn emptied_log_keeps_the_epoch_of_its_last_record(harness: &Harness) {
+    stopped(harness);
+    for is_clean in [true, false, true] {
+        let node = harness.start();
+        let derived = open(&node, config()).derived;
+        node.advance_log_start(LOG, at(62)).unwrap();
+        assert_eq!(derived.epochs().entries(), [(LeaderEpoch::new(3), at(61))]);
+        if is_clean {
+            node.stop(1).unwrap();
+        }
     }
 }
 

@@ -208,13 +208,19 @@ mod tests {
         assert_eq!(elect_with(&logs, |log| log.first().copied()), 0);
     }
 
+    fn log(epoch: Option<i32>, offset: i64, committed_epoch: Option<i32>) -> ReplicaLog {
+        let end = LogEnd { epoch: epoch.map(LeaderEpoch::new), offset: Offset::new(offset) };
+        ReplicaLog::Online { end, prefix: None, committed_epoch: committed_epoch.map(LeaderEpoch::new) }
+    }
+
+    /// Compares logs, each with its `was_complete`. The node ids are the indexes.
+    fn choose_among(logs: impl IntoIterator<Item = (ReplicaLog, bool)>) -> Option<Choice> {
+        let candidate = |(id, (log, was_complete))| Candidate { node: NodeId::new(id), log, was_complete };
+        choose(&Vec::from_iter((0..).zip(logs).map(candidate)))
+    }
+
     #[test]
     fn a_log_that_retention_has_emptied_does_not_let_a_diverged_log_win() {
-        let log = |epoch: Option<i32>, offset, committed_epoch: Option<i32>| ReplicaLog::Online {
-            end: LogEnd { epoch: epoch.map(LeaderEpoch::new), offset: Offset::new(offset) },
-            prefix: None,
-            committed_epoch: committed_epoch.map(LeaderEpoch::new),
-        };
         // The evidence is a committed record of a later epoch, or a complete log that has one.
         for (committed_epoch, is_witness_complete) in [(Some(6), false), (Some(6), true), (None, true)] {
             for is_diverged_complete in [false, true] {
@@ -223,10 +229,16 @@ mod tests {
                     (log(Some(5), 148, None), is_diverged_complete),
                     (log(Some(6), 101, committed_epoch), is_witness_complete),
                 ];
-                let candidate = |(id, (log, was_complete))| Candidate { node: NodeId::new(id), log, was_complete };
-                let candidates = Vec::from_iter((0..).zip(logs).map(candidate));
-                assert_eq!(choose(&candidates), Some(Choice::Leader(NodeId::new(0))), "{candidates:?}");
+                assert_eq!(choose_among(logs), Some(Choice::Leader(NodeId::new(0))), "{logs:?}");
             }
+        }
+    }
+
+    #[test]
+    fn an_emptied_log_beats_a_longer_log_only_if_that_ends_in_an_earlier_epoch() {
+        for (epoch, leader) in [(5, 0), (6, 1)] {
+            let logs = [(log(None, 101, Some(6)), true), (log(Some(epoch), 148, None), false)];
+            assert_eq!(choose_among(logs), Some(Choice::Leader(NodeId::new(leader))));
         }
     }
 

@@ -106,6 +106,25 @@ fn sequence_check_is_independent_of_disk_progress() {
 }
 
 #[test]
+fn batches_of_an_unknown_producer_are_appended_in_order() {
+    let retry = Err(ErrorCode::NotEnoughReplicas);
+    let cases: [(_, &[_]); 3] = [
+        ("the first batch was overtaken", &[(2, retry), (4, retry), (0, Ok(0)), (2, Ok(2)), (4, Ok(4))]),
+        ("the producer has expired", &[(8, retry), (10, retry), (8, Ok(0)), (10, Ok(2))]),
+        ("both", &[(10, retry), (8, retry), (10, retry), (8, Ok(0)), (10, Ok(2))]),
+    ];
+    for (what, attempts) in cases {
+        let mut b = Harness::new(None, empty_log());
+        for (request, (sequence, expected)) in (0..).zip(attempts) {
+            b.append_batch(sent(0, *sequence), request);
+            b.write_and_report();
+            assert_eq!(b.acked(), [(request, *expected)], "{what}");
+        }
+        assert!(!b.replica.has_verifications(), "{what}");
+    }
+}
+
+#[test]
 fn failed_append_does_not_advance_the_producer_sequence() {
     let mut b = Harness::new(None, empty_log());
     b.append_batch(sent(0, 0), 1);
@@ -175,6 +194,17 @@ fn leader_reports_its_epoch_before_the_first_batch() {
     b.appended(base, end);
     assert_eq!(ends(&b), [Some((0, 0)), Some((1, 5)), Some((1, 5)), Some((3, 6)), Some((4, 6)), None]);
     assert_eq!([0, 4, 5, 6].map(|at| b.replica.epoch_at(Offset::new(at)).unwrap().get()), [1, 1, 3, 4]);
+}
+
+#[test]
+fn emptied_log_reports_its_last_committed_epoch_only_to_unclean_recovery() {
+    let five = Offset::new(5);
+    let state =
+        LogState { log_start_offset: five, high_watermark: five, ..log(5, ProducerTable::default(), &[(2, 4)]) };
+    let b = Harness::new(None, state);
+    assert_eq!(b.replica.committed_epoch(), Some(LeaderEpoch::new(2)));
+    assert_eq!(b.replica.written_epoch_end(LeaderEpoch::new(9)), (None, five));
+    assert_eq!([1, 2, 3].map(|epoch| b.epoch_end_offset(epoch)), [Some((1, 5)), Some((2, 5)), Some((3, 5))]);
 }
 
 #[test]

@@ -176,7 +176,7 @@ impl Recovery<'_> {
         let end = end.max(start);
         let start = start.max(segments.first().map_or(start, |first| first.base));
         self.epochs_changed |= self.epochs.truncate_end(end);
-        self.epochs_changed |= self.epochs.truncate_start(start);
+        self.epochs_changed |= self.epochs.truncate_to_log(start..end);
         let high_watermark = self.checkpointed.high_watermark.unwrap_or(Offset::ZERO).min(end).max(start);
         self.restore_unreplicated(&segments, high_watermark)?;
         self.producers.prune_completed_transactions(high_watermark);
