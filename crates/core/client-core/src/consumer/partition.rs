@@ -7,6 +7,7 @@
 //! | `Fetching` | the position is out of range | `Resetting` or `AwaitingSeek` |
 //! | `Fetching` | the log was truncated | `Fetching` at the divergent offset, or `AwaitingSeek` |
 //! | `Resetting` | the leader returns the offset | `Fetching` |
+//! | `Resetting` | the position was out of range, and the leader changes | `Fetching` at that position |
 //! | any | a seek | `Fetching` or `Resetting` |
 //! | any | the topic was re-created (unless it was assigned by id) | `Initializing` |
 //! | `Initializing` | the topic id changes back, and the coordinator accepts it | the state before the id changed |
@@ -55,6 +56,8 @@ pub(super) struct Partition {
     pub(super) leader: Option<Leader>,
     /// Whether the current leader has confirmed that its log does not diverge before the position.
     pub(super) is_validated: bool,
+    /// The position that the current leader has reported as out of range, while the partition is `Resetting`.
+    pub(super) rejected: Option<Position>,
     /// The preferred read replica and the time in µs at which the leader returned it (KIP-392).
     pub(super) read_replica: Option<(NodeId, u64)>,
     /// The id of the in-flight request. Responses to any other request are stale.
@@ -111,6 +114,9 @@ impl Partition {
         if self.leader.replace(leader) != Some(leader) {
             (self.is_validated, self.read_replica, self.request) = (false, None, None);
             (self.failures, self.retry_us, self.end_offset) = (0, 0, None);
+            // Each replica applies retention on its own, so the new leader may still have the position. A reset to its
+            // log start offset would then go backward.
+            self.state = self.rejected.take().map_or(self.state, FetchState::Fetching);
         }
     }
 

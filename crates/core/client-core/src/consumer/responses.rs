@@ -89,6 +89,7 @@ impl Consumer {
     /// Applies `auto.offset.reset`. `reason` is `None` when there is no committed offset.
     pub(super) fn reset(&mut self, slot: Slot, reason: Option<PositionReason>) {
         let (name, partition) = self.partitions.at_mut(slot);
+        let position = partition.position();
         partition.transition_to(match self.config.auto_offset_reset {
             AutoOffsetReset::Earliest => {
                 FetchState::Resetting(OffsetSpec::Earliest, reason.unwrap_or(PositionReason::Earliest))
@@ -102,6 +103,7 @@ impl Consumer {
                 FetchState::AwaitingSeek
             }
         });
+        partition.rejected = position.filter(|_| partition.state != FetchState::AwaitingSeek);
     }
 
     /// Updates the broker's fetch session, and returns the result for the partitions that the response omits.

@@ -31,6 +31,7 @@ pub(crate) struct Harness<C> {
     /// The id of the topic "t" in Metadata responses.
     pub(crate) topic_id: TopicId,
     pub(crate) topic_error: ErrorCode,
+    pub(crate) leader_epoch: i32,
     pub(crate) is_down: bool,
     /// Whether Metadata requests are queued too.
     pub(crate) queues_metadata: bool,
@@ -53,6 +54,7 @@ impl<C: Client> Harness<C> {
             transaction_version: 0,
             topic_id: TopicId::ZERO,
             topic_error: ErrorCode::None,
+            leader_epoch: 0,
             is_down: false,
             queues_metadata: false,
             requests: VecDeque::new(),
@@ -126,6 +128,7 @@ impl<C: Client> Harness<C> {
             ApiKey::Metadata if !self.queues_metadata => {
                 let mut response = metadata(self.topic_id);
                 response.topics[0].error_code = self.topic_error.code();
+                response.topics[0].partitions.iter_mut().for_each(|it| it.leader_epoch = self.leader_epoch);
                 self.respond(&received, response);
             }
             ApiKey::FindCoordinator => {

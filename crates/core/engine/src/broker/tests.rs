@@ -334,14 +334,25 @@ fn request_in_progress_does_not_report_a_reassigned_partition_as_unknown() {
     assert_eq!(response.responses[0].partition_responses[0].error_code, ErrorCode::NotLeaderOrFollower.code());
 }
 
+fn consumer_fetch_error(cluster: &mut Cluster, current_leader_epoch: i32, fetch_offset: i64) -> i16 {
+    let partition = FetchPartition { current_leader_epoch, fetch_offset, ..Default::default() };
+    let topics = vec![FetchTopic { topic: "orders".into(), partitions: vec![partition], ..Default::default() }];
+    let request = FetchRequest { session_epoch: -1, topics, ..Default::default() };
+    cluster.node.call(11, request).responses[0].partitions[0].error_code
+}
+
+#[test]
+fn follower_reports_a_deleted_offset_only_to_a_consumer_that_knows_the_leader() {
+    let mut f = Fixture::new(&[2, 1]);
+    let fetch = f.call();
+    f.respond_to_fetch(&fetch, partition_data(10, 5));
+    assert_eq!(consumer_fetch_error(&mut f.cluster, 0, 3), ErrorCode::OffsetOutOfRange.code());
+    assert_eq!(consumer_fetch_error(&mut f.cluster, -1, 3), ErrorCode::NotLeaderOrFollower.code());
+}
+
 #[test]
 fn out_of_sync_follower_does_not_make_a_consumer_reset_its_position() {
-    let fetch_beyond_end = |cluster: &mut Cluster| {
-        let partition = FetchPartition { current_leader_epoch: -1, fetch_offset: 15, ..Default::default() };
-        let topics = vec![FetchTopic { topic: "orders".into(), partitions: vec![partition], ..Default::default() }];
-        let request = FetchRequest { session_epoch: -1, topics, ..Default::default() };
-        cluster.node.call(11, request).responses[0].partitions[0].error_code
-    };
+    let fetch_beyond_end = |cluster: &mut Cluster| consumer_fetch_error(cluster, -1, 15);
     assert_eq!(fetch_beyond_end(&mut Fixture::new(&[2, 1]).cluster), ErrorCode::OffsetOutOfRange.code());
     let mut cluster = Cluster::new(&[2, 3]);
     cluster.create("orders", &[&[2, 3]]);

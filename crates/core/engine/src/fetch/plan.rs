@@ -137,10 +137,12 @@ impl FetchRequester {
         if self.is_repair && from >= replica.log_end_offset() {
             return Err(ErrorCode::OffsetOutOfRange);
         }
-        // A consumer that sends no leader epoch may mistake an out-of-sync follower for the leader, and fetch beyond
-        // the end of its log. Return NOT_LEADER_OR_FOLLOWER in that case. Apache Kafka returns OFFSET_OUT_OF_RANGE,
-        // which makes the consumer reset a valid position just because this replica is behind.
-        if from > replica.log_end_offset() && !replica.is_leader() && is_out_of_sync() {
+        // A consumer that sends no leader epoch may mistake a follower for the leader, and fetch an offset that only
+        // the leader has. Return NOT_LEADER_OR_FOLLOWER in that case. Apache Kafka returns OFFSET_OUT_OF_RANGE, which
+        // makes the consumer reset a valid position just because this replica is behind, or has applied retention
+        // first.
+        let is_deleted = from < replica.log_start_offset() && request.current_leader_epoch.is_none() && !self.is_repair;
+        if !replica.is_leader() && (is_deleted || (from > replica.log_end_offset() && is_out_of_sync())) {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         // Ignore the last fetched epoch if this request version does not support it. The fetch session may have cached

@@ -148,6 +148,18 @@ fn prefetch_that_is_out_of_range_does_not_discard_buffered_records() {
 }
 
 #[test]
+fn new_leader_is_tried_before_an_out_of_range_position_is_reset() {
+    let mut it = assigned("");
+    it.serve_fetch(vec![PartitionData { error_code: ErrorCode::OffsetOutOfRange.code(), ..Default::default() }]);
+    let (connection, _) = it.take(ApiKey::ListOffsets).unwrap();
+    assert_eq!(it.client.position(&partition(0)), None);
+    it.leader_epoch = 1;
+    it.disconnect(connection);
+    it.advance(2_000);
+    assert_eq!(it.client.position(&partition(0)), Some(Offset::ZERO));
+}
+
+#[test]
 fn malformed_batch_is_reported_after_the_records_before_it() {
     // Mark the uncompressed batch as gzip. `with_producer` is called only because it recomputes the checksum.
     let mut malformed = batch(1, 1).build().to_vec();
