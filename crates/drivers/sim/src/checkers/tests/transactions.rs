@@ -189,9 +189,10 @@ fn i29_last_stable_offset_passes_an_open_transaction() {
 #[test]
 fn i29_allows_for_compaction_below_an_earlier_high_watermark() {
     let check = |is_compacted, earlier_at| {
-        let mut history = log(&[true, true], vec![read(earlier_at, &[1, 2], 4, 4), read(30, &[1], 3, 3)]);
+        let long_poll = Operation { completed: 38, ..read(30, &[1], 3, 3) };
+        let mut history = log(&[true, true], vec![read(earlier_at, &[1, 2], 4, 4), long_poll]);
         history.final_logs[0].1.is_compacted = is_compacted;
         codes(&history).contains(&"I29")
     };
-    assert_eq!([check(true, 20), check(true, 40), check(false, 20)], [false, true, true]);
+    assert_eq!([check(true, 20), check(true, 32), check(true, 40), check(false, 20)], [false, false, true, true]);
 }
