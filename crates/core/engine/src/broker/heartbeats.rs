@@ -26,6 +26,8 @@ pub(super) struct Heartbeats {
     /// Whether the active controller is on this node.
     has_local_controller: bool,
     last_contact: Mono,
+    /// The quorum epoch of the metadata image when the last heartbeat was sent.
+    quorum_epoch: i32,
 }
 
 impl Heartbeats {
@@ -46,7 +48,7 @@ impl Heartbeats {
 
     /// Sends a heartbeat if it is due or if there is a change to report. Does nothing during a backoff or while another
     /// heartbeat is in flight.
-    pub(super) fn maybe_send(&self, log_dirs: &LogDirs, shared: &mut Shared, cx: &Context<'_>) {
+    pub(super) fn maybe_send(&mut self, log_dirs: &LogDirs, shared: &mut Shared, cx: &Context<'_>) {
         let node = cx.config.node_id;
         let Some(registered) = cx.image.brokers.get(&node).filter(|b| Some(b.epoch) == shared.epoch) else { return };
         let is_ready =
@@ -54,7 +56,9 @@ impl Heartbeats {
         let want_shut_down = shared.state == BrokerState::ControlledShutdown;
         let offline_log_dirs: Vec<Uuid> =
             registered.log_dirs.iter().filter(|log_dir| !log_dirs.online().contains(log_dir)).copied().collect();
-        let is_due = !self.has_local_controller && self.due.is_none_or(|due| due <= cx.now.mono);
+        // A new controller does not leave a partition to this broker alone until it has had a heartbeat.
+        let is_controller_new = self.quorum_epoch < cx.image.epoch;
+        let is_due = !self.has_local_controller && (is_controller_new || self.due.is_none_or(|due| due <= cx.now.mono));
         let has_update = (is_ready && registered.is_fenced) || !offline_log_dirs.is_empty() || want_shut_down;
         let is_backing_off = self.backoff_until.is_some_and(|until| cx.now.mono < until);
         // A node without any online log directory sends no heartbeat, because it is about to exit.
@@ -78,6 +82,7 @@ impl Heartbeats {
             cordoned_log_dirs: (!self.has_local_controller && is_ready).then(Vec::new),
             ..Default::default()
         };
+        self.quorum_epoch = cx.image.epoch;
         shared.channel.send(Purpose::Heartbeat, MetadataCause::Node, request);
     }
 

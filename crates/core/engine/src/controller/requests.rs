@@ -227,12 +227,7 @@ impl Controller {
             } else {
                 MetadataCause::SessionExpired(expired)
             };
-            // A session normally expires after a full session timeout. By then, any other broker that has never sent
-            // this controller a heartbeat is presumably down too. Do not presume this if the session ended early
-            // because the process died: live brokers may not have had time to reach a new controller.
-            if !self.sessions.is_dead(expired) {
-                self.remove_from_isrs_with_unconfirmed(expired, false);
-            }
+            self.remove_from_isrs_with_unconfirmed(expired, false);
             self.fence_broker(expired);
         }
         if is_rebalance_due {

@@ -149,3 +149,17 @@ fn new_controller_does_not_probe_or_fence_brokers_before_their_first_heartbeat()
     assert_eq!(take_probe(&mut cluster), None);
     assert_eq!(cluster.state("orders", 0).0, Some(2));
 }
+
+/// The other broker may have died in the same outage, and may return with a disk that lacks committed records.
+#[test]
+fn new_controller_does_not_leave_a_dead_brokers_partition_to_an_unconfirmed_one() {
+    let mut cluster = cluster();
+    cluster.node.crash(false);
+    heartbeat_over(&mut cluster, 20);
+    close(&mut cluster, 20);
+    let id = take_probe(&mut cluster).expect("a probe");
+    cluster.node.step(Input::ConnectionRefused(id));
+    assert_eq!(cluster.state("orders", 0), (None, vec![], vec![2, 3]));
+    cluster.send_heartbeat(3);
+    assert_eq!(cluster.state("orders", 0), (Some(3), vec![3], vec![2]));
+}
