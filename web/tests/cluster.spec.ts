@@ -166,7 +166,7 @@ test("stepping follows one record, and stepping back restores each view", async 
 
 test("scrubbing to the same time shows the same view until the seed changes", async ({ page }) => {
   await open(page, "explore/cluster?t=0");
-  const line = (await page.getByRole("slider").boundingBox())!;
+  const line = (await page.getByRole("slider", { name: "Time" }).boundingBox())!;
   const dragTo = async (seconds: number) => {
     await page.mouse.move(line.x + (line.width * seconds) / 60, line.y + 36, { steps: 3 });
     await expect(clock(page)).toHaveText(`${seconds}.000 s`);

@@ -32,7 +32,7 @@ async function expectOneOwnerEach(page: Page) {
 test("partitions are reassigned as consumers join and leave, and per-key order is preserved", async ({ page }) => {
   await open(page, SCENE);
   await expectOneOwnerEach(page);
-  await click(page, "Add a consumer");
+  await click(page, "Add a consumer to billing");
   await stepUntil(page, "No consumer in billing is reading");
   await expect(page.getByText("paused for the rebalance")).toHaveCount(3);
   await stepUntil(page, "C4 is idle");
@@ -40,7 +40,7 @@ test("partitions are reassigned as consumers join and leave, and per-key order i
   await expectReadouts(page, { idle: "1", "owner-orders-0": "C1", moved: "0 moved", paused: /[1-9].* paused/ });
   await expectOneOwnerEach(page);
 
-  await click(page, "Remove a consumer", "Remove a consumer");
+  await click(page, "Remove a consumer from billing", "Remove a consumer from billing");
   await advance(page, 10);
   await expect(entity(page, /assigned P\d, P\d$/)).toHaveCount(1);
   await expectOneOwnerEach(page);
@@ -60,7 +60,7 @@ test("cooperative and KIP-848 rebalances pause no consumer when no partition mov
     await choose(page, "Protocol", protocol);
     await stepUntil(page, "restarted with the new setting");
     await advance(page, 10);
-    await click(page, "Add a consumer");
+    await click(page, "Add a consumer to billing");
     await advance(page, 10);
     await expectReadouts(page, { idle: String(index + 1), paused: "0 ms paused" });
     await expectOneOwnerEach(page);

@@ -58,7 +58,7 @@ test("a ten-minute run does not grow the heap, and any seek takes at most 150 ms
   await expect.poll(() => now(page), { timeout: 500_000 }).toBeGreaterThanOrEqual(600);
   expect.soft(report("growth of the heap, MB", (await heap()) - before)).toBeLessThan(20);
 
-  const slider = page.getByRole("slider");
+  const slider = page.getByRole("slider", { name: "Time" });
   await slider.press("Home");
   await expect(clock(page)).toHaveText("0.000 s");
   const took = await clock(page).evaluateHandle((clock) => {

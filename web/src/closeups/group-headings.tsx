@@ -1,7 +1,10 @@
 // The headings of a group and of the partitions that it consumes.
 
+import { MEMBER_BUTTONS_WIDTH, MemberButtons } from "../cluster/controls";
 import type { TopicPartition } from "../cluster/entities";
 import type { Group } from "../contract";
+import { useCommands } from "../controls/commands";
+import { Controls } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
 import type { Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
@@ -12,6 +15,8 @@ import { LagBar } from "./scaled-log";
 export const HEADING_HEIGHT = 56;
 /** Columns narrower than this show only the partition number. */
 export const NARROW_COLUMN = 34;
+/** In a wide heading, the + and − buttons stay this close to its left edge. */
+const BUTTONS_RIGHT = 280;
 const LAG_PX_PER_RECORD = 6;
 
 interface HeadingProps extends Point {
@@ -27,18 +32,25 @@ export function GroupHeading({ group, x, y, width, highlight, summary }: Heading
   const groupId = `group.id=${group.id}`;
   const lag = `total lag ${number(group.lag)}`;
   const words = summary ?? [`${consumerCount(group)}, ${lag}`, lag];
+  const buttonsWidth = useCommands("members") ? MEMBER_BUTTONS_WIDTH : 0;
+  const right = buttonsWidth ? Math.min(availableWidth, BUTTONS_RIGHT) : availableWidth;
   return (
-    <Selectable id={id} label={`${group.id}, ${words[0]}`} box={{ x: x - 6, y, width, height: HEADING_HEIGHT - 2 }}>
-      <text class={highlight === id ? "name now" : "name"} x={x} y={y + 16}>
-        {title}
-      </text>
-      <text x={x} y={y + 32} data-word="Assignment strategy">
-        {fit([...(assignor ? [`${groupId}, ${assignor} assignor`] : []), groupId], availableWidth)}
-      </text>
-      <text x={x} y={y + 48}>
-        {fit(words, availableWidth)}
-      </text>
-    </Selectable>
+    <>
+      <Selectable id={id} label={`${group.id}, ${words[0]}`} box={{ x: x - 6, y, width, height: HEADING_HEIGHT - 2 }}>
+        <text class={highlight === id ? "name now" : "name"} x={x} y={y + 16}>
+          {title}
+        </text>
+        <text x={x} y={y + 32} data-word="Assignment strategy">
+          {fit([...(assignor ? [`${groupId}, ${assignor} assignor`] : []), groupId], availableWidth)}
+        </text>
+        <text x={x} y={y + 48}>
+          {fit(words, right - buttonsWidth)}
+        </text>
+      </Selectable>
+      <Controls>
+        <MemberButtons group={group} x={x + right} y={y + 44} />
+      </Controls>
+    </>
   );
 }
 

@@ -1,6 +1,9 @@
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
+import { PowerSwitch, ProcessingSlider } from "../cluster/controls";
 import { memberId, type TopicPartition } from "../cluster/entities";
 import type { Group, GroupOffset, Id, Member, PartitionMove } from "../contract";
+import { useCommands } from "../controls/commands";
+import { Controls, SLIDER_WIDTH } from "../marks/controls";
 import { Drawing, Selectable, SelectionContext, Sized } from "../marks/drawing";
 import { clamp } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
@@ -30,6 +33,9 @@ const UNLIMITED_ROWS_HEIGHT = 300;
 const RECENT_RECORDS = 30;
 /** Only the grid is drawn if less than this height is available, for example when two runs are compared. */
 const LOW_STAGE = 240;
+
+/** A consumer's power switch shares the last column with a partition, if columns are at least this wide. */
+const SWITCH_FROM_COLUMN = 72;
 
 const isSmall = (width: number) => width < 560;
 
@@ -146,6 +152,7 @@ function computeLayout(groups: Group[], props: SizedProps, pitch: number) {
 function GroupBoard(board: Board) {
   const { group, logs, highlight, width, height, top, bottom, left, column, columnX, ringX, rowY } = board;
   const lastOwners = useLastOwners(board);
+  const hasSlider = useCommands("processing") && board.hasCoordinator && !isSmall(width);
   return (
     <>
       <GroupHeading {...{ group, highlight }} x={0} y={top} width={isSmall(width) ? width : left} />
@@ -161,7 +168,20 @@ function GroupBoard(board: Board) {
         <MachineBox x={0} y={rowY(index) - height / 2} width={width} height={height} isDown={state === "dead"} />
       ))}
       {group.members.map((member, index) => (
-        <MemberRow key={member.id} {...board} member={member} y={rowY(index)} lastOwners={lastOwners} />
+        <g key={member.id}>
+          <MemberRow {...board} member={member} y={rowY(index)} lastOwners={lastOwners} />
+          {column >= SWITCH_FROM_COLUMN && (
+            <Controls>
+              <PowerSwitch
+                kind="consumerPower"
+                target={memberId(group, member)}
+                faults={member.faults}
+                x={width - 20}
+                y={rowY(index)}
+              />
+            </Controls>
+          )}
+        </g>
       ))}
       {!isSmall(width) && board.moves.map((move) => <Handover {...board} move={move} />)}
       {board.hasCoordinator && (
@@ -170,8 +190,13 @@ function GroupBoard(board: Board) {
           rings={group.members.map((_, index) => rowY(index))}
           x={ringX}
           y={bottom - 20}
-          width={width}
+          width={hasSlider ? width - SLIDER_WIDTH - 16 : width}
         />
+      )}
+      {hasSlider && (
+        <Controls>
+          <ProcessingSlider group={group} x={width - SLIDER_WIDTH - 8} y={bottom - 20} />
+        </Controls>
       )}
     </>
   );
@@ -258,10 +283,10 @@ function MemberRow({ lastOwners, ...row }: Row & { lastOwners: LastOwners }) {
 function Pause({ y, left, width, chip: { height } }: Row) {
   return (
     <g data-word="Eager rebalance">
-      <Chip appearance="highlight-open pause" x={left} y={y} width={width - left - 12} height={height} />
+      <Chip appearance="highlight-open pause" x={left} y={y} width={width - left - 36} height={height} />
       <path class="highlight-fill" d={`M${left + 12} ${y - 5}h3.5v10h-3.5zm6.5 0h3.5v10h-3.5z`} />
       <text class="now" x={left + 32} y={y + 4}>
-        {fit(["all partitions revoked, not consuming", "not consuming"], width - left - 48)}
+        {fit(["all partitions revoked, not consuming", "not consuming"], width - left - 72)}
       </text>
     </g>
   );

@@ -1,3 +1,4 @@
+import { BrokerSwitches } from "../cluster/controls";
 import { compactedOn } from "../cluster/entities";
 import { Selectable } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
@@ -27,38 +28,41 @@ export function ReplicaRow(row: RowProps & { isHighlighted: boolean }) {
     remark?.detail,
   ];
   return (
-    <Selectable id={`rep:${row.part}@${replica.id}`} label={spoken.filter(Boolean).join(", ")} box={box}>
-      <Ring
-        x={ringX}
-        y={y}
-        left={!broker || broker.is_fenced ? 0 : sessionLeft(t_us, broker.last_heartbeat_us, broker.session_us)}
-      />
-      <text class={isHighlighted ? "name now" : "name"} x={x} y={top}>
-        Broker {replica.id}
-      </text>
-      <text
-        class={fault ? "bad" : isHighlighted ? "now" : undefined}
-        x={x}
-        y={top + 16}
-        data-word="Leader and follower"
-      >
-        {fit(caption, axis.x(0) - x - 6)}
-      </text>
-      <ReplicaLog {...row} />
-      {partition.leader === replica.id && <EpochTick {...row} />}
-      {remark && <RemarkText {...row} remark={remark} />}
-      <text
-        class={isSmall ? undefined : "end"}
-        x={isSmall ? x : box.width - 14}
-        y={isSmall ? top + 33 : y + 4}
-        data-word="Log end offset (LEO)"
-      >
-        LEO{" "}
-        <tspan class="label strong" data-testid={`leo-${replica.id}`}>
-          {number(replica.leo)}
-        </tspan>
-      </text>
-    </Selectable>
+    <>
+      <Selectable id={`rep:${row.part}@${replica.id}`} label={spoken.filter(Boolean).join(", ")} box={box}>
+        <Ring
+          x={ringX}
+          y={y}
+          left={!broker || broker.is_fenced ? 0 : sessionLeft(t_us, broker.last_heartbeat_us, broker.session_us)}
+        />
+        <text class={isHighlighted ? "name now" : "name"} x={x} y={top}>
+          Broker {replica.id}
+        </text>
+        <text
+          class={fault ? "bad" : isHighlighted ? "now" : undefined}
+          x={x}
+          y={top + 16}
+          data-word="Leader and follower"
+        >
+          {fit(caption, axis.x(0) - x - 6)}
+        </text>
+        <ReplicaLog {...row} />
+        {partition.leader === replica.id && <EpochTick {...row} />}
+        {remark && <RemarkText {...row} remark={remark} />}
+        <text
+          class={isSmall ? undefined : "end"}
+          x={isSmall ? x : box.width - 14}
+          y={isSmall ? top + 33 : y + 4}
+          data-word="Log end offset (LEO)"
+        >
+          LEO{" "}
+          <tspan class="label strong" data-testid={`leo-${replica.id}`}>
+            {number(replica.leo)}
+          </tspan>
+        </text>
+      </Selectable>
+      {broker && <BrokerSwitches broker={broker} box={box} name={{ x, y: top - 4 }} />}
+    </>
   );
 }
 

@@ -1,9 +1,12 @@
 import type { Group, Member } from "../contract";
+import { useCommands } from "../controls/commands";
+import { Controls } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
 import { Ring, sessionLeft } from "../marks/shapes";
 import { count, list, number } from "../text/format";
 import { GROUP_TITLE_HEIGHT, HEADING_HEIGHT, LINE_HEIGHT, type GroupLayout, type MemberLayout } from "./client-layout";
+import { MEMBER_BUTTONS_WIDTH, MemberButtons } from "./controls";
 import { GROUP_ROLES, groupNotes, lagCaption, memberCaption, memberId, memberStatus } from "./entities";
 import { AreaHeading } from "./headings";
 import { withHighlight, type Layer } from "./layer";
@@ -61,6 +64,9 @@ function memberCaptions({ offsets, members, config, output, external }: Group, m
   return [details.filter(Boolean).join(""), caption, count(member.assigned.length, "partition"), ""];
 }
 
+/** Returns the width of a group's + and − buttons, or 0 if it has none. */
+const useButtonsWidth = ({ role }: Group) => (useCommands("members") && !role ? MEMBER_BUTTONS_WIDTH : 0);
+
 function Notes({ group, x, y, width }: { group: Group; x: number; y: number; width: number }) {
   return (
     <>
@@ -74,7 +80,8 @@ function Notes({ group, x, y, width }: { group: Group; x: number; y: number; wid
 }
 
 function GroupBeside({ place: { group, members, x, y, width, height }, ...layer }: Layer & { place: GroupLayout }) {
-  const name = fit(group.id, width - 50, "name");
+  const buttonsWidth = useButtonsWidth(group);
+  const name = fit(group.id, width - Math.max(50, buttonsWidth + 24), "name");
   const titleHeight = GROUP_TITLE_HEIGHT + groupNotes(group).length * LINE_HEIGHT;
   return (
     <>
@@ -92,10 +99,15 @@ function GroupBeside({ place: { group, members, x, y, width, height }, ...layer 
           {name}
         </text>
         <text class="end" x={x + width} y={y + 16}>
-          {fit([lagCaption(group), number(group.lag)], width - textWidth(name, "name") - 10)}
+          {fit([lagCaption(group), number(group.lag)], width - textWidth(name, "name") - (buttonsWidth || 10) - 2)}
         </text>
         <Notes group={group} x={x + 2} y={y + 16 + LINE_HEIGHT} width={width} />
       </Selectable>
+      {buttonsWidth > 0 && (
+        <Controls>
+          <MemberButtons group={group} x={x + 3 + textWidth(name, "name") + buttonsWidth} y={y + 11} />
+        </Controls>
+      )}
       {members.length === 0 && (
         <text x={x + 22} y={y + height - 5}>
           no consumers
@@ -136,6 +148,7 @@ function Consumer({ group, place, ...layer }: Layer & { group: Group; place: Mem
 
 function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: GroupLayout }) {
   const { layout } = layer;
+  const buttonsWidth = useButtonsWidth(group);
   const others = group.members.filter((member) => isBroken(member) || member.assigned.length === 0);
   const rest = others.map((member) => `${member.id} ${memberStatus(member)}`).join(", ");
   return (
@@ -152,6 +165,11 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
           {fit([lagCaption(group), number(group.lag)], layout.headWidth - 8)}
         </text>
       </Selectable>
+      {buttonsWidth > 0 && (
+        <Controls>
+          <MemberButtons group={group} x={width} y={y + 33} />
+        </Controls>
+      )}
       <Notes group={group} x={0} y={y + 35 + LINE_HEIGHT} width={width} />
       {group.offsets.map(({ id: partition, owner }, index) => {
         const x = columnOf(layout, `${group.topic}/${partition}`)?.x;
@@ -169,7 +187,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
             key={partition}
             id={memberId(group, member)}
             label={memberLabel(group, member)}
-            box={{ x: x - 4, y, width: layout.columnWidth, height: 42 }}
+            box={{ x: x - 4, y, width: layout.columnWidth, height: buttonsWidth > 0 ? 24 : 42 }}
           >
             <text class={memberAppearance(layer, group, member)} data-word="Consumer" x={x} y={y + 19}>
               {name}
@@ -185,7 +203,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
       })}
       {rest && (
         <text class={others.some(isBroken) ? "bad" : ""} x={layout.headWidth} y={y + 35}>
-          {fit([rest, `${count(others.length, "consumer")} not reading`], width - layout.headWidth)}
+          {fit([rest, `${count(others.length, "consumer")} not reading`], width - layout.headWidth - buttonsWidth)}
         </text>
       )}
     </>

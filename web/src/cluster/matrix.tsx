@@ -11,6 +11,7 @@ import { LsoLine } from "../marks/transaction";
 import { count, number } from "../text/format";
 import { termOf, type GlossaryTerm } from "../text/glossary";
 import { isShuttingDown, nameOf } from "../text/names";
+import { BrokerSwitches } from "./controls";
 import { brokerProblem, canReplicate, compactedOn, replicaLag, roleOf } from "./entities";
 import { withHighlight, type Layer } from "./layer";
 import { rowOf, WIDE_COLUMN, type ClusterLayout, type Column, type Row } from "./layout";
@@ -42,7 +43,7 @@ export function Brokers({ layout, state, t_us, highlight }: Layer) {
               {layout.ringX ? (
                 <Ring x={layout.ringX} y={y} left={left} />
               ) : (
-                problem && y - box.y > 24 && <Ring x={x + 6} y={y - 17} left={left} />
+                problem && <Ring x={box.x} y={y} left={left} />
               )}
               <text class={withHighlight("name", highlight === id)} x={x} y={y + 5}>
                 {fit([nameOf(id), String(broker.id)], availableWidth + 4, "name")}
@@ -53,6 +54,7 @@ export function Brokers({ layout, state, t_us, highlight }: Layer) {
                 </text>
               )}
             </Selectable>
+            <BrokerSwitches broker={broker} box={box} name={{ x, y }} />
             {isEmpty && (
               <text x={box.x + layout.headWidth + 4} y={y + 5}>
                 {state.src === "live" ? "no replicas of these topics" : "holds no replicas"}

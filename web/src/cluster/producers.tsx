@@ -1,4 +1,5 @@
 import type { Producer } from "../contract";
+import { Controls, SLIDER_WIDTH } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
 import { lastOf } from "../simulation/view";
@@ -6,6 +7,7 @@ import { duration, number, SECOND } from "../text/format";
 import { faultCaption, partName } from "../text/names";
 import { LINE_HEIGHT, type ProducerLayout } from "./client-layout";
 import { BUSY_RATE, writePath } from "./connections";
+import { LinkSwitch, RateSlider } from "./controls";
 import { producerCaption, SOURCE_ROLE } from "./entities";
 import { AreaHeading } from "./headings";
 import { withHighlight, type Layer } from "./layer";
@@ -25,9 +27,27 @@ export function Producers(layer: Layer) {
     <>
       <AreaHeading x={0} y={0} width={isStacked ? width : producers[0].x + producers[0].width} names={["Producers"]} />
       {producers.map((place) => (
-        <ProducerLabel key={place.producer.id} {...layer} place={place} />
+        <g key={place.producer.id}>
+          <ProducerLabel {...layer} place={place} />
+          <ProducerControls {...layer} place={place} />
+        </g>
       ))}
     </>
+  );
+}
+
+/** Draws the switch of the producer's links, and a slider for its rate if there is room. */
+function ProducerControls({ layout, place: { producer, x, y, width, lines } }: Layer & { place: ProducerLayout }) {
+  const slider = layout.isStacked
+    ? layout.producers.length === 1 && { x: layout.width - SLIDER_WIDTH, y: y + LINE_HEIGHT + 2 }
+    : lines > 3 && !producer.source && { x, y: y + 3 * LINE_HEIGHT + 3 };
+  return (
+    <Controls>
+      {slider && <RateSlider {...slider} producer={producer} />}
+      {!layout.isStacked && (
+        <LinkSwitch x={x + width + 6} y={y} fault="cut" target={`prod:${producer.id}`} faults={producer.faults} />
+      )}
+    </Controls>
   );
 }
 

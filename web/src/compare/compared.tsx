@@ -6,6 +6,7 @@ import type { HiddenPart } from "../cluster/layout";
 import { ClusterStage } from "../cluster/stage";
 import { ClusterTables } from "../cluster/tables";
 import type { Event, Frame } from "../contract";
+import { CommandContext } from "../controls/commands";
 import { Setting } from "../controls/setting";
 import { SelectionContext } from "../marks/drawing";
 import { HalfHeight } from "../marks/height";
@@ -97,8 +98,10 @@ export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
           />
           .
         </p>
-        {/* The panel and its actions apply to the upper run only. */}
-        <SelectionContext.Provider value={null}>{stage(other, other.events)}</SelectionContext.Provider>
+        {/* The panel and the controls apply to the upper run only. */}
+        <SelectionContext.Provider value={null}>
+          <CommandContext.Provider value={null}>{stage(other, other.events)}</CommandContext.Provider>
+        </SelectionContext.Provider>
       </section>
     </>
   );

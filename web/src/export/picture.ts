@@ -28,7 +28,7 @@ export function stagePicture(): string {
   return new XMLSerializer().serializeToString(picture).replace(NOT_XML, "\ufffd");
 }
 
-/** Clones an element with its computed styles as attributes, omitting animated marks. */
+/** Clones an element with its computed styles as attributes, omitting animated marks and controls. */
 function withInlineStyles(original: Element): Element {
   const style = getComputedStyle(original);
   const own = [...original.attributes].filter(
@@ -46,7 +46,7 @@ function withInlineStyles(original: Element): Element {
       ...styleNames.map((name) => [name, style.getPropertyValue(name)]),
     ]),
     ...[...original.childNodes].map((node) =>
-      node instanceof Element ? (node.matches(".flight") ? "" : withInlineStyles(node)) : node.cloneNode(),
+      node instanceof Element ? (node.matches(".flight, .controls") ? "" : withInlineStyles(node)) : node.cloneNode(),
     ),
   );
 }

@@ -1,8 +1,9 @@
 import type { ComponentChildren, ComponentType } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useEffect, useMemo, useState } from "preact/hooks";
 import { ClusterTables } from "../cluster/tables";
 import { FurtherDifferences, narrateComparison, TwoStages } from "../compare/compared";
 import type { Action } from "../controls/action";
+import { CommandContext } from "../controls/commands";
 import { Menu } from "../controls/menu";
 import { prepareFonts } from "../marks/measure";
 import { faultMenu } from "../panel/actions";
@@ -15,6 +16,7 @@ import { RunControls } from "../panel/run-controls";
 import { isTextMode } from "../shell/preferences";
 import type { NarrationText } from "../text/format";
 import { GLOSSARY, termOf } from "../text/glossary";
+import { commandsFor } from "../simulation/change";
 import type { Player } from "../simulation/player";
 import type { StageProps, View } from "../simulation/view";
 import { CopyLink } from "./copy-link";
@@ -61,36 +63,39 @@ export function Scene(props: SceneProps) {
   const opening = useLoadingNarration(failure !== null);
   const word = termOf(player.selected.value);
   const narrate = (view: View) => (view.comparison ? narrateComparison(view.comparison, view) : narration(view));
+  const sendCommands = useMemo(() => commandsFor(player), [player]);
   useSceneKeys(player);
   useEffect(prepareFonts, []);
   return (
-    <Layout
-      title={title}
-      selected={player.selected}
-      isBusy={(!view && !failure) || player.isBusy.value}
-      hasEnded={Boolean(view?.state.ending)}
-      tools={view && <CopyLink player={player} />}
-      text={word ? [`${word}.`, GLOSSARY[word].meaning] : view ? narrate(view) : opening}
-      notice={<Notice player={player} />}
-      stage={
-        !view ? (
-          <div class="empty-plates">
-            <div />
-            <div />
-            <div />
-          </div>
-        ) : view.comparison ? (
-          <TwoStages player={player} view={view} comparison={view.comparison} Stage={props.comparedStage} />
-        ) : isTextMode.value ? (
-          <ClusterTables state={view.state} />
-        ) : (
-          stage(view)
-        )
-      }
-      settings={view && settings?.(view)}
-      time={<Time {...props} />}
-      panel={view && <Panel {...props} view={view} />}
-    />
+    <CommandContext.Provider value={sendCommands}>
+      <Layout
+        title={title}
+        selected={player.selected}
+        isBusy={(!view && !failure) || player.isBusy.value}
+        hasEnded={Boolean(view?.state.ending)}
+        tools={view && <CopyLink player={player} />}
+        text={word ? [`${word}.`, GLOSSARY[word].meaning] : view ? narrate(view) : opening}
+        notice={<Notice player={player} />}
+        stage={
+          !view ? (
+            <div class="empty-plates">
+              <div />
+              <div />
+              <div />
+            </div>
+          ) : view.comparison ? (
+            <TwoStages player={player} view={view} comparison={view.comparison} Stage={props.comparedStage} />
+          ) : isTextMode.value ? (
+            <ClusterTables state={view.state} />
+          ) : (
+            stage(view)
+          )
+        }
+        settings={view && settings?.(view)}
+        time={<Time {...props} />}
+        panel={view && <Panel {...props} view={view} />}
+      />
+    </CommandContext.Provider>
   );
 }
 

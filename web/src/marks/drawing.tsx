@@ -48,7 +48,7 @@ export function Sized({ children }: { children: (width: number, height: number) 
   );
 }
 
-/** An SVG in pixel coordinates. It is a single tab stop, and the arrow keys move between its entities. */
+/** An SVG in pixel coordinates. The arrow keys move between its entities, and Tab leads to an entity's controls. */
 export function Drawing({
   width,
   height,
@@ -62,13 +62,16 @@ export function Drawing({
 }) {
   const ref = useRef<SVGSVGElement>(null);
   const entities = () => [...(ref.current?.querySelectorAll<SVGElement>(".pick") ?? [])];
-  const makeTabStop = (stop: unknown) => entities().forEach((entity) => (entity.tabIndex = entity === stop ? 0 : -1));
-  useLayoutEffect(() => {
-    if (!ref.current?.querySelector('[tabindex="0"]')) makeTabStop(entities()[0]);
-  });
+  const makeTabStop = (stop: unknown) => {
+    for (const entity of entities()) setTabStop(entity, entity === stop);
+    // If no entity can be selected, as in the guide's figures, all controls are tab stops.
+    for (const control of ref.current?.querySelectorAll(".controls :is(.drawn-button, input)") ?? [])
+      setTabStop(control, !stop || control.closest(".controls")?.previousElementSibling === stop);
+  };
+  useLayoutEffect(() => makeTabStop(ref.current?.querySelector('.pick[tabindex="0"]') ?? entities()[0]));
   const onKeyDown = (event: KeyboardEvent) => {
     const direction = DIRECTIONS[event.key];
-    if (!direction || event.altKey) return;
+    if (!direction || event.altKey || !(event.target as Element).matches(".pick")) return;
     event.preventDefault();
     const next = neighbour(event.target as Element, entities(), direction);
     if (next) makeTabStop(next);
@@ -79,6 +82,11 @@ export function Drawing({
       {children}
     </svg>
   );
+}
+
+function setTabStop(element: Element, isStop: boolean) {
+  const index = isStop ? "0" : "-1";
+  if (element.getAttribute("tabindex") !== index) element.setAttribute("tabindex", index);
 }
 
 interface SelectableProps {

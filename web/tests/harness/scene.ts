@@ -86,7 +86,8 @@ export const section = (page: Page, name: string) => page.getByRole("region", { 
 export const narration = (page: Page) => page.getByRole("heading", { level: 1 });
 
 /** Locates an entity on the stage by its accessible name. */
-export const entity = (page: Page, name: string | RegExp) => page.locator(".drawing").getByRole("button", { name });
+export const entity = (page: Page, name: string | RegExp) =>
+  page.getByRole("button", { name }).and(page.locator(".drawing .pick"));
 
 /** Clicks the named buttons in order. */
 export async function click(page: Page, ...names: string[]) {

@@ -1,7 +1,5 @@
 import { generationName, recentMoves } from "../../closeups/member-status";
-import { memberId } from "../../cluster/entities";
 import type { Event, Group, Spec } from "../../contract";
-import { Buttons } from "../../controls/action";
 import { Facts, Section, type Fact } from "../../panel/facts";
 import { Rewind } from "../../panel/rewind";
 import { capitalize, duration, spelledCount } from "../../text/format";
@@ -23,10 +21,6 @@ export function Owners({ group, t_us, player }: { group: Group; t_us: number; pl
       appearance: move && recentMoves(group, t_us).includes(move) ? "now" : undefined,
     };
   });
-  const leavers = group.members.slice(-1).map((member) => ({
-    label: "Remove a consumer",
-    run: () => change(player, { type: "remove", target: memberId(group, member) }),
-  }));
   return (
     <Section title={`Assignment of ${group.id}`}>
       <p>
@@ -45,7 +39,6 @@ export function Owners({ group, t_us, player }: { group: Group; t_us: number; pl
         ]}
       />
       <div class="row">
-        <Buttons actions={leavers} />
         <Rewind t_us={t_us} seek={(to) => change(player, { type: "seek", target: `group:${group.id}`, to })} />
       </div>
     </Section>

@@ -1,6 +1,5 @@
 import { assignorOf } from "../../closeups/member-status";
 import type { Command, Group, State } from "../../contract";
-import { Buttons } from "../../controls/action";
 import { amounts, milliseconds, partitionCounts, PROCESSING_TIMES } from "../../controls/choices";
 import { Menu } from "../../controls/menu";
 import { Setting } from "../../controls/setting";
@@ -96,15 +95,8 @@ export function Additions({ state, group, player }: { state: State; group: Group
         };
   });
   return (
-    <span class="scene-keys">
-      <Buttons
-        actions={[
-          { label: "Add a consumer", run: () => change(player, { type: "add", what: "member", group: group.id }) },
-        ]}
-      />
-      <Menu appearance="button" items={groups}>
-        Add a group
-      </Menu>
-    </span>
+    <Menu appearance="button" items={groups}>
+      Add a group
+    </Menu>
   );
 }
