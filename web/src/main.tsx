@@ -1,5 +1,5 @@
 import { render, type ComponentType } from "preact";
-import { Hatch } from "./marks/strip";
+import { Hatch } from "./marks/cell";
 import { ErrorPage, ErrorBoundary } from "./shell/error-page";
 import { route, type PageProps } from "./shell/route";
 import { IS_SITE } from "./shell/site";

@@ -172,9 +172,9 @@ test("the step buttons go forward and back, and a comparison keeps the story", a
 test("a record shows its content and journey, by mouse and by keyboard", async ({ page }) => {
   await open(page, "explore/run/kafka-101?act=committed&t=0");
   const selection = section(page, "Selection");
-  await page.locator(".stage .records").first().click();
+  await page.locator(".stage .cell").first().click();
   await expect(selection).toContainText(/Key\s*user-42.*Partition\s*P1.*Offset\s*0.*Value.*Journey.*appended/);
-  await expect(page.locator(".picked-record")).toHaveCount(3);
+  await expect(page.locator(".cell.is-selected")).toHaveCount(3);
   await expectCleanLayout(page);
   await entity(page, /^P1 on Broker 3/).press("Enter");
   await selection.getByRole("button", { name: "Offset 0" }).press("Enter");

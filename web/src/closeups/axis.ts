@@ -1,10 +1,4 @@
-import { range } from "../marks/geometry";
-
-/** A half-open range of offsets. */
-export interface Span {
-  from: number;
-  to: number;
-}
+import { range, spansOf, type Span } from "../marks/geometry";
 
 /**
  * Maps offsets to x coordinates. A long log is folded: only the cells around the marked offsets are drawn, and each
@@ -53,14 +47,4 @@ function chooseOffsets(slots: number, end: number, marks: number[]): number[] {
     if (offset >= lowest && offset < end && more.length + spansOf(more).length - 1 <= slots) chosen = more;
   }
   return chosen;
-}
-
-function spansOf(offsets: number[]): Span[] {
-  const spans: Span[] = [];
-  for (const offset of offsets) {
-    const last = spans.at(-1);
-    if (last?.to === offset) last.to++;
-    else spans.push({ from: offset, to: offset + 1 });
-  }
-  return spans;
 }

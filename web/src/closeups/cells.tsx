@@ -1,8 +1,8 @@
-import type { Box } from "../marks/geometry";
+import type { Box, Span } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { Strip, type StripProps } from "../marks/strip";
 import { number } from "../text/format";
-import type { Axis, Span } from "./axis";
+import type { Axis } from "./axis";
 
 /** A row of cells on an axis. `y` is the vertical center. */
 export interface CellRow {
@@ -28,7 +28,7 @@ export function Cells({
   from,
   to,
   ...appearance
-}: CellRow & Span & Pick<StripProps, "isLeader" | "hw" | "highlight" | "isGap" | "cells">) {
+}: CellRow & Span & Pick<StripProps, "isLeader" | "hw" | "highlight" | "isGap" | "cells" | "captionsOf">) {
   const within = (spans: Span[]) =>
     spans
       .map((span) => ({ from: Math.max(from, span.from), to: Math.min(to, span.to) }))
@@ -42,6 +42,7 @@ export function Cells({
           pitch={axis.pitch}
           height={height}
           first={span.from}
+          start={span.from === axis.offsets[0] ? from : span.from}
           end={span.to}
           {...appearance}
         />

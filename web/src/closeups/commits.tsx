@@ -1,7 +1,6 @@
 import type { Group } from "../contract";
 import type { Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
-import { TxnCell } from "../marks/transaction";
 import { number } from "../text/format";
 import { ofKind } from "../simulation/view";
 import type { CloseUpProps } from "./focus";
@@ -83,7 +82,7 @@ export function Commits({ group, partition, passed, availableWidth, x, y, sender
       </SlideIn>
       {pending !== null && (
         <g data-word="Transaction">
-          <TxnCell box={{ x: pendingX, y, width: pendingWidth - 4, height: HEIGHT + 1 }} txn="open" isHighlighted />
+          <rect class="highlight-open pause" x={pendingX} y={y + 0.5} width={pendingWidth - 4} height={HEIGHT} rx={3} />
           <text class="label strong mid" x={pendingX + pendingWidth / 2 - 2} y={y + 19} data-testid="pending">
             {pendingText}
           </text>

@@ -102,7 +102,7 @@ function Picture(props: PictureProps) {
           partition={partition}
           offsets={offsets}
           again={again}
-          showsKeys={isCompacted(topic)}
+          showsValues={isCompacted(topic)}
           showsSegments={cleanup.length > 0}
           skipped={skippedIn(partition, own)}
           subject={findCell(partition, props.highlight)?.offset}

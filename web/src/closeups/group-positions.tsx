@@ -3,7 +3,7 @@
 import { partitionsOf, type TopicPartition } from "../cluster/entities";
 import type { Event, Group, State, Topic } from "../contract";
 import { Drawing, Selectable, Sized } from "../marks/drawing";
-import { clamp, range } from "../marks/geometry";
+import { clamp } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
 import { Strip } from "../marks/strip";
 import { ofKind } from "../simulation/view";
@@ -11,6 +11,7 @@ import { count, number } from "../text/format";
 import type { CloseUpProps } from "./focus";
 import { GroupHeading, HEADING_HEIGHT } from "./group-headings";
 import { consumerCount } from "./member-status";
+import { leaderOf } from "./replica-status";
 import { capacityFor } from "./scaled-log";
 import "./closeups.css";
 
@@ -99,17 +100,13 @@ export function SharedLog(props: LogProps) {
             first={0}
             end={leo}
             {...{ pitch, start, hw }}
+            cells={leaderOf(log.partition)?.tail}
+            captionsOf={(offset) => (pitch > textWidth(String(capacity)) + 8 ? [String(offset)] : [])}
             isLeader={false}
           />
         ) : (
           <rect class="copy" x={xOf(start)} y={y + 2} width={endX - xOf(start)} height={LOG.height} />
         )}
-        {pitch >= textWidth(number(capacity), "label") + 8 &&
-          range(start, leo).map((offset) => (
-            <text class="label mid" x={xOf(offset + 0.5)} y={middle + 4.5} data-word="Offset">
-              {offset}
-            </text>
-          ))}
         <text x={endX + 12} y={middle + 4} data-word="Log end offset (LEO)">
           {fit([`log end offset ${number(leo)}`, `LEO ${number(leo)}`], width - endX - 12)}
         </text>

@@ -165,7 +165,14 @@ function GroupBoard(board: Board) {
         />
       ))}
       {group.members.map(({ state }, index) => (
-        <MachineBox x={0} y={rowY(index) - height / 2} width={width} height={height} isDown={state === "dead"} />
+        <MachineBox
+          kind="consumer"
+          x={0}
+          y={rowY(index) - height / 2}
+          width={width}
+          height={height}
+          isDown={state === "dead"}
+        />
       ))}
       {group.members.map((member, index) => (
         <g key={member.id}>

@@ -120,7 +120,7 @@ function Consumer({ group, offsets, member, t_us, width }: OffsetHoldersProps & 
   const names = [`Consumer ${member.id} of ${group.id}`, `${member.id} of ${group.id}`];
   return (
     <>
-      <MachineBox {...box} isDown={member.state === "dead"} />
+      <MachineBox kind="consumer" {...box} isDown={member.state === "dead"} />
       <Selectable id={`cons:${group.id}/${member.id}`} label={`${names[1]}, ${words[0] ?? progress}`} box={box}>
         <Ring x={RING_X} y={BOX.height / 2} left={memberRing(group, member, t_us)} />
         <text class="name" x={TEXT_X} y={26}>

@@ -180,7 +180,7 @@ function Consumer({ group, member, log, box, pitch, t_us, highlight }: Layout & 
   const indent = lag ? Math.min(lag * pitch, maxWidth) + 6 : 0;
   return (
     <>
-      {member && <MachineBox {...box} isDown={member.state === "dead"} />}
+      {member && <MachineBox kind="consumer" {...box} isDown={member.state === "dead"} />}
       <Selectable id={id} label={`${member ? `${member.id} of ` : ""}${group.id}, ${words[0]}`} box={box}>
         {member && <Ring x={box.x + 18} y={y} left={memberRing(group, member, t_us)} />}
         <text class="name" x={box.x + 32} y={y + 5}>
@@ -226,7 +226,7 @@ function BrokerLoad({ state, group, broker, box, total, highlight }: Layout & { 
         </text>
         <rect class="raised" x={x} y={box.y + 27} width={width} height={12} />
         <rect
-          class={isHighlighted ? "highlight-fill" : "lead"}
+          class={isHighlighted ? "highlight-fill" : "record"}
           x={x}
           y={box.y + 27}
           width={(width * records) / Math.max(1, total)}

@@ -1,18 +1,16 @@
 // Draws a group's progress on one partition: committed offset, position, log end offset and lag.
 
 import { compactedOn } from "../cluster/entities";
-import type { GroupOffset, Partition } from "../contract";
+import type { Cell, GroupOffset, Partition } from "../contract";
 import { clamp, type Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
-import { cellPath } from "../marks/strip";
-import { hasTxnMark, LsoLine } from "../marks/transaction";
+import { LsoLine } from "../marks/transaction";
 import { number } from "../text/format";
 import { layoutAxis } from "./axis";
 import { MissingRecords, cellBox, CellLabel, Cells, OffsetNumbers, type CellRow } from "./cells";
 import { leaderOf } from "./replica-status";
 import { SegmentEdges, SegmentLabels } from "./segments";
 import "./closeups.css";
-import "./progress.css";
 
 interface ProgressProps extends Point {
   /** The right edge. */
@@ -23,8 +21,8 @@ interface ProgressProps extends Point {
   isHighlighted: boolean;
   /** Draws larger cells, each labeled with its offset and its record's status. */
   isTall?: boolean;
-  /** Labels the cells with their keys instead of their status, which is useful for compacted logs. */
-  showsKeys?: boolean;
+  /** Labels the cells with their values instead of their status, which is useful for compacted logs. */
+  showsValues?: boolean;
   /** Labels the segments, in a row of height `SEGMENT_LABELS_HEIGHT` above `y`. */
   showsSegments?: boolean;
   /** Returns whether an offset was redelivered to the group. Default: whether it is in `offsets.redelivered`. */
@@ -33,7 +31,7 @@ interface ProgressProps extends Point {
   keepsRedelivered?: boolean;
   /** The offsets that were committed but never processed. */
   skipped?: number[];
-  /** The offset of the record that the narration is about. Its cell is outlined. */
+  /** The offset of the record that the narration is about. If set, only its cell is highlighted. */
   subject?: number;
 }
 
@@ -66,7 +64,7 @@ export function Progress(props: ProgressProps) {
   // If the group has not committed, lag is measured from its starting offset. If no consumer owns the partition, there
   // is no position, so `delivered_to` is used instead.
   const [base, reached] = [offsets.committed ?? leo - (offsets.lag ?? 0), offsets.position ?? offsets.delivered_to];
-  const isDense = !isTall || (showsSegments && !props.showsKeys);
+  const isDense = !isTall || (showsSegments && !props.showsValues);
   const minPitch = isDense ? (right < NARROW_BELOW ? 24 : isTall ? 50 : 46) : labeledPitch(right);
   const marks = [
     base,
@@ -86,6 +84,19 @@ export function Progress(props: ProgressProps) {
   const cellRow = { axis, y: y + (isTall ? 69 : 45), height: isTall ? 34 : 28 };
   const [under, endX] = [cellRow.y + cellRow.height / 2, axis.x(leo) - 1];
   const filled = clamp(offsets.position ?? Math.max(base, reached), start, leo);
+  const captionsOf = (offset: number, cell?: Cell) => {
+    if (!isTall || (cell?.txn && cell.txn !== "committed")) return [];
+    if (isGap(offset)) return ["removed"];
+    if (props.showsValues) return [];
+    if (props.skipped?.includes(offset)) return ["skipped", "skip"];
+    if (again(offset) && offset < reached) return ["redelivered", "again"];
+    if (!highlighted.includes(offset) || offset >= offsets.delivered_to) return [];
+    if (offset >= reached) return ["will repeat", "repeat"];
+    return offset <= (offsets.last_processed ?? -1) ? ["processed", "done"] : ["polled"];
+  };
+  const delivered = highlighted.filter((offset) => offset < Math.max(filled, offsets.delivered_to));
+  const subjects = props.subject === undefined ? delivered : [props.subject];
+  const records = { ...cellRow, isGap, cells, captionsOf };
   const pointer = (offset: number | null, fallback: number) => ({
     offset,
     x: axis.x(offset ?? fallback) - 1,
@@ -100,24 +111,15 @@ export function Progress(props: ProgressProps) {
       {isTall && <SegmentEdges {...cellRow} partition={partition} />}
       {isTall && <Unwritten {...cellRow} from={endX + 140} to={right} isEmpty={leo === 0} />}
       <MissingRecords {...cellRow} from={0} to={start} />
-      <Cells {...cellRow} from={start} to={filled} isLeader isGap={isGap} cells={cells} highlight={highlighted} />
-      <Cells {...cellRow} from={filled} to={hw} isLeader={false} isGap={isGap} cells={cells} />
-      <Cells {...cellRow} from={Math.max(filled, hw)} to={leo} isLeader hw={hw} cells={cells} />
-      {axis.offsets.map((offset) => (
-        <RecordStatus
-          {...props}
-          cellRow={cellRow}
-          offset={offset}
-          isHighlighted={highlighted.includes(offset)}
-          isAgain={again(offset)}
-          isCompacted={isGap(offset)}
-          isDark={offset < filled || offset >= hw}
-          reached={reached}
-        />
-      ))}
-      {props.subject !== undefined && axis.offsets.includes(props.subject) && (
-        <rect class="highlight" {...cellBox({ ...cellRow, height: cellRow.height + 4 }, props.subject)} rx={2} />
-      )}
+      {isTall && <Deleted {...cellRow} start={start} offsets={offsets} />}
+      <Cells {...records} from={start} to={filled} isLeader highlight={subjects} />
+      <Cells {...records} from={filled} to={hw} isLeader={false} highlight={subjects} />
+      <Cells {...records} from={Math.max(filled, hw)} to={leo} isLeader hw={hw} highlight={subjects} />
+      {axis.offsets
+        .filter((offset) => props.skipped?.includes(offset))
+        .map((offset) => (
+          <rect class="orphan on-disk" {...cellBox(cellRow, offset)} rx={2.5} />
+        ))}
       {lso < hw && <LsoLine x={axis.x(lso) - 1} top={under - cellRow.height - 18} bottom={under + 4} />}
       <LogEnd {...cellRow} leo={leo} right={right} testId="leo" />
       <g data-word="Committed offset">
@@ -199,53 +201,15 @@ function LagBracket({ from, to, y, lag }: { from: number; to: number; y: number;
   );
 }
 
-interface RecordStatusProps extends ProgressProps {
-  cellRow: CellRow;
-  offset: number;
-  /** The position, or the last known one. */
-  reached: number;
-  isAgain: boolean;
-  isCompacted: boolean;
-  /** Whether the cell has a full-strength fill. */
-  isDark: boolean;
-}
-
-/** Labels a cell with what has happened to its record. */
-function RecordStatus(props: RecordStatusProps) {
-  const { partition, offsets, isHighlighted, isTall, skipped, cellRow, offset, reached } = props;
-  const cell = leaderOf(partition)?.tail.find((each) => each.offset === offset);
-  const label = (words: string[], appearance?: string) =>
-    isTall ? <CellLabel {...{ axis: cellRow.axis, offset, words, appearance }} y={cellRow.y + 4} /> : null;
-  if (offset < partition.start)
-    return offset >= (offsets.committed ?? Infinity) && offset > (offsets.last_processed ?? -1)
-      ? label(["unread"], "bad")
-      : label(["deleted"]);
-  if (props.isCompacted)
-    return (
-      <>
-        <rect class="late compacted" {...cellBox(cellRow, offset)} />
-        {label(["removed"])}
-      </>
-    );
-  if (hasTxnMark(cell?.txn)) return null;
-  if (props.showsKeys) return label([cell?.key ?? ""], props.isDark ? "label strong on-ink" : "label strong");
-  if (skipped?.includes(offset))
-    return (
-      <>
-        <rect class="orphan skipped" {...cellBox(cellRow, offset)} />
-        {label(["skipped", "skip"], "bad")}
-      </>
-    );
-  if (props.isAgain && offset < reached) return label(["redelivered", "again"], "on-ink");
-  if (!isHighlighted || offset >= offsets.delivered_to) return null;
-  if (offset >= reached)
-    return (
-      <>
-        <path class="highlight-open" d={`${cellPath(cellBox(cellRow, offset))}z`} />
-        {label(["will repeat", "repeat"], "on-light")}
-      </>
-    );
-  return label(offset <= (offsets.last_processed ?? -1) ? ["processed", "done"] : ["polled"], "on-ink");
+/** Labels the offsets below the log start offset, and flags those that the group never read. */
+function Deleted({ axis, y, start, offsets }: CellRow & { start: number; offsets: GroupOffset }) {
+  return axis.offsets
+    .filter((offset) => offset < start)
+    .map((offset) => {
+      const isUnread = offset >= (offsets.committed ?? Infinity) && offset > (offsets.last_processed ?? -1);
+      const [word, appearance] = isUnread ? ["unread", "bad"] : ["deleted", ""];
+      return <CellLabel axis={axis} offset={offset} y={y + 4} words={[word]} appearance={appearance} />;
+    });
 }
 
 export const positionName = (group: string) => `${fit(group, 72, "strong")}’s position`;

@@ -1,9 +1,10 @@
 import { BrokerSwitches } from "../cluster/controls";
 import { compactedOn } from "../cluster/entities";
+import { LostCell } from "../marks/cell";
 import { Selectable } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
 import { Ring, sessionLeft } from "../marks/shapes";
-import { cellPath, LostCell, Strip } from "../marks/strip";
+import { cellPath, Strip } from "../marks/strip";
 import { number } from "../text/format";
 import { processCaption } from "../text/names";
 import { MissingRecords, cellBox, Cells } from "./cells";
@@ -81,7 +82,7 @@ function ReplicaLog({ partition, replica, broker, axis, y, tracked }: RowProps) 
       <Cells
         {...cellRow}
         from={replica.start}
-        to={Math.min(alone?.from ?? leo, leo)}
+        to={leo}
         isLeader={isLeader}
         hw={partition.hw}
         highlight={highlight}

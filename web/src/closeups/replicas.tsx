@@ -1,11 +1,12 @@
 import { controllerCaption } from "../cluster/entities";
 import type { State } from "../contract";
+import { LostCell } from "../marks/cell";
 import { Drawing, Selectable, Sized } from "../marks/drawing";
 import { Flights } from "../marks/flights";
 import { clamp } from "../marks/geometry";
 import { textWidth } from "../marks/measure";
 import { DecisionArrow, MachineBox } from "../marks/shapes";
-import { cellPath, LostCell } from "../marks/strip";
+import { cellPath } from "../marks/strip";
 import { isMotionReduced } from "../shell/preferences";
 import { ofKind } from "../simulation/view";
 import { count, number } from "../text/format";

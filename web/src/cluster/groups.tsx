@@ -24,7 +24,13 @@ export function Groups(layer: Layer) {
   const { x, y } = groups[0];
   return (
     <>
-      <AreaHeading x={x} y={isStacked ? y - HEADING_HEIGHT : 0} width={width - x} names={["Consumer groups"]} />
+      <AreaHeading
+        kind="consumer"
+        x={x}
+        y={isStacked ? y - HEADING_HEIGHT : 0}
+        width={width - x}
+        names={["Consumer groups"]}
+      />
       {groups.map((place) => (
         <Shape key={`${place.group.id}/${place.group.topic}`} {...layer} place={place} />
       ))}

@@ -1,10 +1,11 @@
 // The headings above the brokers: topics, partitions, and a few facts about each partition.
 
 import type { Topic } from "../contract";
+import { LostCell } from "../marks/cell";
 import { Selectable } from "../marks/drawing";
 import type { Point } from "../marks/geometry";
+import type { Kind } from "../marks/kind";
 import { fit, textWidth } from "../marks/measure";
-import { LostCell } from "../marks/strip";
 import { count, number } from "../text/format";
 import type { GlossaryTerm } from "../text/glossary";
 import { LINE_HEIGHT } from "./client-layout";
@@ -41,10 +42,10 @@ const FACTS: Record<Fact, { word: GlossaryTerm; names: string[]; values: (column
 };
 
 /** Draws the heading of an area of the drawing. `y` is the heading's top edge. */
-export function AreaHeading({ x, y, width, names }: Point & { width: number; names: string[] }) {
+export function AreaHeading({ x, y, width, names, kind }: Point & { width: number; names: string[]; kind: Kind }) {
   return (
     <>
-      <text class="area" x={x} y={y + TOPIC_Y}>
+      <text class="area" data-kind={kind} x={x} y={y + TOPIC_Y}>
         {fit(names, width, "strong")}
       </text>
       <path class="thread" d={`M${x} ${y + TOPIC_Y + 6.5}h${width}`} />
@@ -56,7 +57,13 @@ export function Headings(layer: Layer) {
   const { matrix, headingsY, headWidth, columns, columnWidth, facts } = layer.layout;
   return (
     <>
-      <AreaHeading x={matrix.x} y={headingsY} width={headWidth - 8} names={["Kafka cluster", "Brokers"]} />
+      <AreaHeading
+        kind="broker"
+        x={matrix.x}
+        y={headingsY}
+        width={headWidth - 8}
+        names={["Kafka cluster", "Brokers"]}
+      />
       {layer.state.topics.map((topic) => (
         <TopicHeading key={topic.id} {...layer} topic={topic} />
       ))}

@@ -54,6 +54,8 @@ export interface ClusterLayout {
   pitch: number;
   leaderHeight: number;
   followerHeight: number;
+  /** Whether the rows have room for the offsets above the leaders' cells. */
+  isNumbered: boolean;
   /** The distance from a row's `y` to the baseline of its replicas' captions. */
   captionDrop: number;
   columns: Column[];
@@ -113,6 +115,7 @@ export function layoutCluster(state: State, availableWidth: number, height: numb
   const facts = factsOf(logs, columnWidth, room, state.brokers.length);
   const top = headingsY + HEADINGS_HEIGHT + facts.length * LINE_HEIGHT;
   const { rowHeight, rowGap, leaderHeight } = rowSize(state.brokers.length, room - facts.length * LINE_HEIGHT);
+  const isNumbered = rowHeight >= 50;
   const matrix = {
     x: left,
     y: top,
@@ -121,7 +124,11 @@ export function layoutCluster(state: State, availableWidth: number, height: numb
   };
   const rows = state.brokers.map((broker, index) => {
     const y = top + index * (rowHeight + rowGap);
-    return { broker, box: { ...matrix, y, height: rowHeight }, y: y + Math.round(rowHeight / 2) - 7 };
+    return {
+      broker,
+      box: { ...matrix, y, height: rowHeight },
+      y: y + Math.round(rowHeight / 2) - (isNumbered ? 2 : 7),
+    };
   });
 
   const side = { y: HEADING_HEIGHT, height: floor - HEADING_HEIGHT };
@@ -141,7 +148,8 @@ export function layoutCluster(state: State, availableWidth: number, height: numb
     cells,
     pitch: Math.min(36, Math.floor(stripWidth / cells)),
     leaderHeight,
-    followerHeight: Math.max(10, leaderHeight - 6),
+    followerHeight: Math.max(12, leaderHeight - 6),
+    isNumbered,
     captionDrop: leaderHeight / 2 + 14,
     columns,
     rows,
@@ -158,7 +166,7 @@ function margins(availableWidth: number, columns: number, producerWidth: number,
   const isCrowded = availableWidth - 500 < columns * 110;
   const left = producerWidth && producerWidth + (isCrowded ? 36 : 72);
   const right = groupWidth && groupWidth + (isCrowded ? 40 : 60);
-  const headWidth = textWidth("Broker 0", "name") + (availableWidth < RINGS_FROM ? 22 : isCrowded ? 39 : 56);
+  const headWidth = textWidth("Broker 0", "name") + (availableWidth < RINGS_FROM ? 22 : isCrowded ? 44 : 56);
   const isStacked =
     availableWidth < STACKED_BELOW || left + headWidth + columns * NARROWEST_COLUMN + 2 + right > availableWidth;
   return isStacked ? { isStacked, headWidth, left: 0, right: 0 } : { isStacked, headWidth, left, right };

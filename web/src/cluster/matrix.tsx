@@ -2,11 +2,12 @@
 
 import { useContext } from "preact/hooks";
 import type { Replica } from "../contract";
+import { LostCell } from "../marks/cell";
 import { Selectable, SelectionContext } from "../marks/drawing";
 import { range } from "../marks/geometry";
 import { fit } from "../marks/measure";
 import { MachineBox, Ring, sessionLeft } from "../marks/shapes";
-import { cellPath, LostCell, Strip } from "../marks/strip";
+import { cellPath, Strip } from "../marks/strip";
 import { LsoLine } from "../marks/transaction";
 import { count, number } from "../text/format";
 import { termOf, type GlossaryTerm } from "../text/glossary";
@@ -174,6 +175,7 @@ function ReplicaStrip({
           highlight={highlightedOffsets}
           isGap={compactedOn(replica)}
           cells={replica.tail}
+          isNumbered={isLeader && layout.isNumbered}
         />
       </g>
       {lost.map(({ offset }) => (
@@ -233,7 +235,7 @@ function termMark(word: GlossaryTerm | undefined, layout: ClusterLayout, column:
   const cell = tail.findLast(({ key, offset }) => key && offset >= first);
   if (word !== "Key" || !cell?.key) return null;
   const box = { x: left(cell.offset), y: y - height / 2, width: layout.pitch - 2, height };
-  return mark("highlight-fill", cellPath(box), cell.key);
+  return mark("highlight-frame", `${cellPath(box)}z`, cell.key);
 }
 
 function Gap({ from, to, y, height, missing }: Record<"from" | "to" | "y" | "height" | "missing", number>) {

@@ -25,7 +25,13 @@ export function Producers(layer: Layer) {
   if (!producers[0]) return null;
   return (
     <>
-      <AreaHeading x={0} y={0} width={isStacked ? width : producers[0].x + producers[0].width} names={["Producers"]} />
+      <AreaHeading
+        kind="producer"
+        x={0}
+        y={0}
+        width={isStacked ? width : producers[0].x + producers[0].width}
+        names={["Producers"]}
+      />
       {producers.map((place) => (
         <g key={place.producer.id}>
           <ProducerLabel {...layer} place={place} />

@@ -4,7 +4,7 @@ import type { Event, EventOf } from "../contract";
 import { FLIGHT_MS, type Flight } from "../marks/flights";
 import { line, type Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
-import { cellPath } from "../marks/strip";
+import { cellPath, NUMBERS_HEIGHT } from "../marks/strip";
 import { outputPath, readPath, writePath } from "./connections";
 import { canReplicate } from "./entities";
 import { commitPath, trackedCommit, type FooterLayout } from "./footer";
@@ -129,7 +129,8 @@ function linkPath(layout: ClusterLayout, column: Column, x: number, upper: Row, 
   const isBlocked = layout.rows.some((row) => upper.y < row.y && row.y < lower.y && replicaOn(row));
   const detour = `V${gapAt(layout, upper, false)}H${column.x + layout.columnWidth - 5}V${gapAt(layout, lower, true)}H${x}`;
   const top = upper.y + (isOnCaption ? layout.captionDrop + 4 : half(upper));
-  return `M${x} ${top}${isBlocked ? detour : ""}V${lower.y - half(lower)}`;
+  const numbers = layout.isNumbered && lower.broker.id === leader ? NUMBERS_HEIGHT : 0;
+  return `M${x} ${top}${isBlocked ? detour : ""}V${lower.y - half(lower) - numbers}`;
 }
 
 /** Returns the tracked record's cells on the leader and on the follower, if `event` replicates that record. */

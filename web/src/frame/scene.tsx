@@ -7,6 +7,7 @@ import { CommandContext } from "../controls/commands";
 import { Menu } from "../controls/menu";
 import { prepareFonts } from "../marks/measure";
 import { faultMenu } from "../panel/actions";
+import { ColorKey } from "../panel/color-key";
 import { Glossary } from "../panel/glossary";
 import { EventLog } from "../panel/event-log";
 import { Ledger } from "../panel/ledger";
@@ -153,7 +154,10 @@ function Panel({ player, view, panel, extras, hasLedger = true }: SceneProps & {
   return (
     <>
       {selected === null || termOf(selected) ? (
-        <Glossary player={player} view={view} />
+        <>
+          <Glossary player={player} view={view} />
+          <ColorKey />
+        </>
       ) : (
         <SelectionDetails state={state} t_us={t_us} selected={player.selected} player={player} />
       )}

@@ -172,6 +172,7 @@ function Log({
         end={leo}
         hw={hw}
         highlight={highlighted}
+        cells={cells}
         isLeader
       />
       {range(0, leo).map((offset) => (

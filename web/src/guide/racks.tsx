@@ -35,6 +35,7 @@ export function Racks({ moment: { state, partition, billing }, highlight }: Draw
               end={leo ?? 0}
               hw={hw}
               isLeader={id === leader}
+              cells={tail}
               highlight={
                 isRead && id === source
                   ? [hw - 1]

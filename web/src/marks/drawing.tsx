@@ -4,6 +4,7 @@ import { useContext, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Id } from "../contract";
 import type { Box } from "./geometry";
 import { HeightContext } from "./height";
+import { kindOf } from "./kind";
 
 /** The selected entity. Without a provider, as in the guide's figures, selection is disabled. */
 export const SelectionContext = createContext<Signal<Id | null> | null>(null);
@@ -103,7 +104,7 @@ export function Selectable({ id, label, box, children }: SelectableProps) {
   const selected = useContext(SelectionContext);
   if (!selected)
     return (
-      <g role="img" aria-label={label}>
+      <g role="img" aria-label={label} data-kind={kindOf(id)}>
         {children}
       </g>
     );
@@ -115,6 +116,7 @@ export function Selectable({ id, label, box, children }: SelectableProps) {
       role="button"
       tabindex={-1}
       data-id={id}
+      data-kind={kindOf(id)}
       aria-label={label}
       aria-current={isSelected}
       onClick={select}

@@ -21,3 +21,20 @@ export function curve(from: Point, to: Point): string {
 }
 
 export const line = (from: Point, to: Point) => `M${from.x} ${from.y}L${to.x} ${to.y}`;
+
+/** A half-open range of offsets. */
+export interface Span {
+  from: number;
+  to: number;
+}
+
+/** Groups ascending offsets into contiguous spans. */
+export function spansOf(offsets: number[]): Span[] {
+  const spans: Span[] = [];
+  for (const offset of offsets) {
+    const last = spans.at(-1);
+    if (last?.to === offset) last.to++;
+    else spans.push({ from: offset, to: offset + 1 });
+  }
+  return spans;
+}

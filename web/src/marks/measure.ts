@@ -1,7 +1,14 @@
 // Text measurement. SVG neither wraps nor truncates text, and system fonts vary in width.
 
-/** The fonts of the text classes in `marks.css`. */
-const FONTS = { caption: "400 12px", label: "400 13px", strong: "600 13px", name: "600 15px" };
+/** The fonts of the text classes in `marks.css` and `cells.css`. */
+const FONTS = {
+  offset: "400 10px",
+  caption: "400 12px",
+  key: "600 12px",
+  label: "400 13px",
+  strong: "600 13px",
+  name: "600 15px",
+};
 export type Font = keyof typeof FONTS;
 
 const MAX_CACHED_WIDTHS = 2000;

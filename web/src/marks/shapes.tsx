@@ -1,5 +1,6 @@
 import { isMotionReduced } from "../shell/preferences";
 import { clamp, curve, type Box, type Point } from "./geometry";
+import type { Kind } from "./kind";
 
 /** Returns the remaining fraction of a session, or 1 if the last heartbeat is unknown. */
 export const sessionLeft = (t_us: number, last_heartbeat_us: number | null, session_us: number) =>
@@ -26,11 +27,12 @@ export function Ring({ x, y, left }: Point & { left: number }) {
 }
 
 /** The background box of a machine. A stopped machine is drawn as an outline. */
-export function MachineBox({ x, y, width, height, isDown }: Box & { isDown?: boolean }) {
+export function MachineBox({ x, y, width, height, isDown, kind = "broker" }: Box & { isDown?: boolean; kind?: Kind }) {
   const inset = isDown ? 0.5 : 0;
   return (
     <rect
       class={isDown ? "plate-gone" : "plate"}
+      data-kind={kind}
       x={x + inset}
       y={y + inset}
       width={width - 2 * inset}
@@ -44,12 +46,12 @@ type SymbolProps = Point & { appearance?: "control-role" | "highlight-fill" | "r
 
 /** The symbol for a controller or a coordinator. */
 export function Diamond({ x, y, appearance = "control-role" }: SymbolProps) {
-  return <path class={appearance} d={`m${x} ${y - 6} 6 6-6 6-6-6z`} />;
+  return <path class={appearance} data-kind="control" d={`m${x} ${y - 6} 6 6-6 6-6-6z`} />;
 }
 
 /** The symbol for the Schema Registry: a document with a folded corner. */
 export function RegistryMark({ x, y, appearance = "control-role" }: SymbolProps) {
-  return <path class={appearance} d={`m${x - 5} ${y - 6}h6l4 4v8h-10z`} />;
+  return <path class={appearance} data-kind="control" d={`m${x - 5} ${y - 6}h6l4 4v8h-10z`} />;
 }
 
 /** An arrow for an election or assignment, curving from the controller or coordinator (`Diamond`) up to a `Ring`. */

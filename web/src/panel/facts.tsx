@@ -1,10 +1,10 @@
-import type { ComponentChildren } from "preact";
+import type { ComponentChildren, VNode } from "preact";
 import { number } from "../text/format";
 
 export interface Fact {
   name: ComponentChildren;
   note?: string;
-  value: string | number | null;
+  value: string | number | VNode | null;
   /** `now` highlights the row, `sum` puts it below a horizontal line like a total, and `bad` makes it red. */
   appearance?: "now" | "sum" | "bad";
   testId?: string;
@@ -37,7 +37,9 @@ export function Facts({ rows }: { rows: (Fact | false)[] }) {
                   {row.name}
                 </th>
                 {row.note && <td data-testid={row.noteTestId}>{row.note}</td>}
-                <td data-testid={row.testId}>{typeof row.value === "string" ? row.value : number(row.value)}</td>
+                <td data-testid={row.testId}>
+                  {row.value === null || typeof row.value === "number" ? number(row.value) : row.value}
+                </td>
               </tr>
             ),
         )}

@@ -5,6 +5,7 @@ import { useEffect, useState } from "preact/hooks";
 import { partitionsOf } from "../cluster/entities";
 import { partTitle } from "../cluster/titles";
 import type { Cell, Event, Filter, Id, Rec, State } from "../contract";
+import { KeyName } from "../marks/key";
 import type { Player } from "../simulation/player";
 import { ofKind } from "../simulation/view";
 import { number, SECOND, seconds } from "../text/format";
@@ -26,7 +27,7 @@ export function RecordDetails({ rec, state, player }: { rec: Rec; state: State; 
     <>
       <Facts
         rows={[
-          { name: "Key", value: sent.d.key ?? "none" },
+          { name: "Key", value: <KeyName name={sent.d.key} /> },
           { name: "Producer", value: sent.d.prod },
           stored !== undefined && { name: "Partition", value: partTitle(state, stored.part) },
           stored !== undefined && { name: "Offset", value: stored.offset },
@@ -75,7 +76,7 @@ export function LatestRecords({ cells, selected }: { cells: Cell[]; selected: Si
         Offset {number(offset)}
       </button>
     ),
-    value: key ?? "no key",
+    value: <KeyName name={key} />,
   }));
   return (
     <>

@@ -1,7 +1,8 @@
 import type { ComponentChildren } from "preact";
 import type { Cell } from "../../contract";
+import { LostCell } from "../../marks/cell";
 import { DecisionArrow, Diamond, Chip, MachineBox, RegistryMark, Ring, ConnectionLine } from "../../marks/shapes";
-import { LostCell, Strip, type StripProps } from "../../marks/strip";
+import { Strip, type StripProps } from "../../marks/strip";
 import { LsoLine } from "../../marks/transaction";
 
 /** A legend entry. `picture` is 200 by 64 pixels. */

@@ -4,6 +4,7 @@ import { consumerOf, memberId } from "../../cluster/entities";
 import type { Cell, Event, Group, Producer, State } from "../../contract";
 import { Selectable } from "../../marks/drawing";
 import { range, type Box } from "../../marks/geometry";
+import { keyClass, keyLetter } from "../../marks/key";
 import { fit, textWidth } from "../../marks/measure";
 import { MachineBox } from "../../marks/shapes";
 import { count, number } from "../../text/format";
@@ -44,7 +45,7 @@ export function ProducerPlate({
   const width = box.width - 2 * PADDING;
   return (
     <g data-word={producer.source ? "Source connector" : undefined}>
-      <MachineBox {...box} isDown={producer.faults.some(({ fault }) => endsProcess(fault))} />
+      <MachineBox kind="producer" {...box} isDown={producer.faults.some(({ fault }) => endsProcess(fault))} />
       <Selectable id={id} label={`${producer.id}, ${kind}, ${captions[0]}`} box={box}>
         <Title
           x={PADDING}
@@ -106,7 +107,7 @@ export function ReaderPlate(props: ReaderProps) {
   );
   return (
     <g data-word={word}>
-      <MachineBox {...box} isDown={member?.state === "dead"} />
+      <MachineBox kind="consumer" {...box} isDown={member?.state === "dead"} />
       <Selectable id={id} label={`${group.id}, ${kind}, ${total}${flaws}, lag ${group.lag}`} box={box}>
         <Title
           x={PADDING}
@@ -169,15 +170,15 @@ function Received({ block, reader, cell, isHighlighted }: ReaderProps & { cell: 
   const isUnreadable = isUnreadableFor(group, cell);
   const isAgain = !isUnreadable && redelivered && redelivered.from <= cell.offset && cell.offset < redelivered.to;
   const isFlawed = isUnreadable || isDuplicateFor(group, cell, tailOf(block.log.partition));
-  const [x, width] = [axis.x(cell.offset), axis.pitch - 4];
+  const [x, width] = [axis.x(cell.offset), axis.pitch - 2];
   const key = cell.key ?? "";
   const appearance = isFlawed ? "bad" : isHighlighted ? "now" : "";
   return (
-    <g class={`pipeline-received ${appearance}`}>
+    <g class={`pipeline-received ${keyClass(cell.key)} ${appearance}`}>
       {isAgain && <rect x={x + 2.5} y={trackY + 2.5} width={width - 1} height={16} rx={3} />}
       <rect x={x + 0.5} y={trackY + 4.5} width={width - 1} height={16} rx={3} />
-      <text class={`mid ${appearance}`} x={x + width / 2} y={trackY + 17}>
-        {fit(isUnreadable ? "error" : key, width - 2)}
+      <text class={`mid ${isFlawed ? "bad" : "on-light"}`} x={x + width / 2} y={trackY + 17}>
+        {fit(isUnreadable ? "error" : [key, keyLetter(key)], width - 2)}
       </text>
     </g>
   );
@@ -187,7 +188,7 @@ function Offsets({ block: { axis, box: logBox, log }, reader: { group, box, trac
   const offsets = group.offsets[0];
   if (!offsets) return null;
   const { committed, position, pending, lag } = offsets;
-  const x = (offset: number) => axis.x(offset) - 2;
+  const x = (offset: number) => axis.x(offset) - 1;
   const triangle = (offset: number) => `M${x(offset)} ${trackY + 26}l6 9h-12z`;
   const ahead = Object.entries({ position, pending }).flatMap(([name, offset]) =>
     offset === null ? [] : `${name} ${number(offset)}`,

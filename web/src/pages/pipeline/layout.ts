@@ -15,7 +15,7 @@ const COUNT_COLUMN = 128;
 const MARGIN = 16;
 const PLATE_HEIGHT = 42;
 export const EXTERNAL_HEIGHT = 30;
-export const LINE_HEIGHT = 15;
+const LINE_HEIGHT = 15;
 
 export interface Reader {
   group: Group;
@@ -61,7 +61,7 @@ function logsInOrder(state: State): TopicPartition[] {
 
 function arrange(state: State, fullWidth: number, spacing: number): Layout {
   const isStacked = fullWidth < STACKED_BELOW;
-  const [gap, cellHeight] = [3 + Math.floor(9 * spacing), 20 + Math.floor(14 * spacing)];
+  const [gap, cellHeight] = [3 + Math.floor(9 * spacing), 26 + Math.floor(10 * spacing)];
   const width = fullWidth - MARGIN;
   const x = isStacked ? 8 : NAME_COLUMN + LINE_COLUMN;
   const logWidth = width - x - (isStacked ? 8 : COUNT_COLUMN - MARGIN);
@@ -96,7 +96,7 @@ function arrange(state: State, fullWidth: number, spacing: number): Layout {
         : { x: 0, y: besideY + index * (PLATE_HEIGHT + 3), width: NAME_COLUMN, height: PLATE_HEIGHT },
     }));
     const cells = { y: y + header, height: cellHeight };
-    const row = nextRow(header + cellHeight + LINE_HEIGHT * (hasStatus ? 2 : 1) + 2);
+    const row = nextRow(header + cellHeight + (hasStatus ? LINE_HEIGHT : 0) + 5);
     y = Math.max(y, ...producers.map(({ box }) => box.y + box.height + gap));
 
     const readers = groups.map((group) => {

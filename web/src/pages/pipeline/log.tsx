@@ -1,17 +1,15 @@
 // Draws a topic's log, with each record's offset, key and status.
 
-import { cellMiddle } from "../../closeups/cells";
+import { cellBox, cellMiddle, Cells } from "../../closeups/cells";
 import { transactionOf } from "../../cluster/entities";
 import type { Cell, State } from "../../contract";
 import { Selectable } from "../../marks/drawing";
 import { fit, textWidth } from "../../marks/measure";
-import { RecordPicker } from "../../marks/record-picker";
-import { cellPath } from "../../marks/strip";
-import { isMarker, LsoLine, TxnCell } from "../../marks/transaction";
+import { isMarker, LsoLine } from "../../marks/transaction";
 import { number } from "../../text/format";
 import { faultCaption } from "../../text/names";
 import { AxisLabels, Title, type AxisLabel } from "./labels";
-import { LINE_HEIGHT, type Block } from "./layout";
+import { type Block } from "./layout";
 import { isTransactional, latestTransaction, tailOf } from "./status";
 
 interface LogProps {
@@ -46,8 +44,8 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
   const hasLso = isTransactional(state, log);
   const subjects = isSubject || isWrittenBySubject ? (hasLso ? latestTransaction(partition) : tail) : [];
   const isHighlighted = (cell: Cell) => subjects.includes(cell) || highlight === `rec:${cell.rec}`;
-  const cellBox = (offset: number) => ({ x: axis.x(offset), width: axis.pitch - 4, ...cells });
-  const edge = (offset: number) => axis.x(offset) - 2;
+  const row = { axis, y: cells.y + cells.height / 2, height: cells.height };
+  const edge = (offset: number) => axis.x(offset) - 1;
   const [left, top, bottom] = [box.x + 8, cells.y - 28, cells.y + cells.height];
 
   const ends: AxisLabel = {
@@ -87,34 +85,28 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
       />
       <AxisLabels labels={hasLso ? [stable, ends] : [ends]} y={top + 9} from={labelsFrom} to={box.x + box.width} />
       {axis.offsets.map((offset) => (
-        <text class="mid" x={cellMiddle(axis, offset) - 1} y={cells.y - 4}>
+        <text class="mid" x={cellMiddle(axis, offset)} y={cells.y - 4}>
           {fit([number(offset), ""], axis.pitch - 6)}
         </text>
       ))}
-      {axis.offsets
-        .filter((offset) => !tail.some((cell) => cell.offset === offset))
-        .map((offset) => (
-          // The state has only the latest cells. In a transactional log, an older cell could be a record or a marker,
-          // so draw it in a neutral style.
-          <rect class={hasLso ? "plate" : "lead"} {...cellBox(offset)} />
+      <g data-word="Record">
+        <Cells
+          {...row}
+          from={partition.start}
+          to={leo}
+          hw={hw}
+          cells={tail}
+          highlight={tail.filter(isHighlighted).map(({ offset }) => offset)}
+          isLeader
+        />
+      </g>
+      {tail
+        .filter((cell) => statusOf(cell, block, state)?.isBad)
+        .map(({ offset }) => (
+          <rect class="pipeline-flawed" {...cellBox(row, offset)} rx={2.5} />
         ))}
-      {axis.folds.map(({ from }) => (
-        <text class="mid" x={cellMiddle(axis, from)} y={cells.y + cells.height / 2}>
-          …
-        </text>
-      ))}
-      {tail.map((cell) => (
-        <g data-word={isMarker(cell.txn) ? undefined : "Record"} data-txn={cell.txn}>
-          <TxnCell box={cellBox(cell.offset)} txn={cell.txn} isHighlighted={isHighlighted(cell)} />
-          {cell.offset >= hw && <path fill="url(#hatch)" d={cellPath(cellBox(cell.offset))} />}
-          {statusOf(cell, block, state)?.isBad && <rect class="pipeline-flawed" {...cellBox(cell.offset)} />}
-          <text class={isHighlighted(cell) ? "mid now" : "mid"} x={cellMiddle(axis, cell.offset) - 1} y={bottom + 13}>
-            {fit(isMarker(cell.txn) ? (cell.txn?.replace("_marker", "") ?? "") : (cell.key ?? ""), axis.pitch + 4)}
-          </text>
-        </g>
-      ))}
       {runsOf(tail, (cell) => statusOf(cell, block, state)).map((run) => (
-        <RunCaption {...run} axis={axis} y={bottom + 13 + LINE_HEIGHT} />
+        <RunCaption {...run} axis={axis} y={bottom + 15} />
       ))}
       {leo === 0 && !problem && (
         // Keep the text above the middle of the row, where a writer's arrow may be drawn.
@@ -129,14 +121,13 @@ export function Log({ state, block, isStacked, highlight }: LogProps) {
       )}
       <path class="mark" data-word="High watermark" d={`M${edge(hw)} ${lineTop(hw)}V${bottom + 3}`} />
       {hasLso && lso < hw && <LsoLine x={edge(lso)} top={lineTop(lso)} bottom={bottom + 3} />}
-      <RecordPicker cells={tail} boxOf={cellBox} />
     </Selectable>
   );
 }
 
 /** Draws a run's caption. If there is space, adds a bracket that spans the run's cells. */
 function RunCaption({ status, from, length, axis, y }: Run & { axis: Block["axis"]; y: number }) {
-  const [x, width] = [axis.x(from), length * axis.pitch - 4];
+  const [x, width] = [axis.x(from), length * axis.pitch - 2];
   const caption = fit([...status.words, ""], width + 3);
   const arm = (width - textWidth(caption)) / 2 - 5;
   return (
@@ -158,7 +149,7 @@ function leaderProblem({ brokers }: State, { log }: Block): string | null {
 }
 
 function statusOf(cell: Cell, { readers }: Block, { registry }: State): Status | null {
-  if (isMarker(cell.txn)) return { words: ["marker"] };
+  if (isMarker(cell.txn)) return { words: [cell.txn.replace("_", " "), "marker"] };
   if (readers.some(({ group }) => group.offsets[0]?.poisoned === cell.offset))
     return { words: cell.schema_id ? [`id ${cell.schema_id}`] : ["poison"], isBad: true };
   if (cell.txn === "open") return { words: ["open transaction", "open"] };

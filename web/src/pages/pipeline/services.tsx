@@ -147,7 +147,7 @@ function versionPlates({ subjects, rejection }: Registry, width: number, isHighl
       const room = VERSION.width - 14;
       return (
         <g role="img" aria-label={`${title}, ${SCHEMA_FIELDS[schema]}`} data-word="Schema Registry">
-          <MachineBox x={x} y={y} width={VERSION.width} height={VERSION.height} isDown={isRejected} />
+          <MachineBox kind="control" x={x} y={y} width={VERSION.width} height={VERSION.height} isDown={isRejected} />
           <text class={`label ${appearance}`} x={x + 10} y={y + 18}>
             {fit(title, room, "label")}
           </text>

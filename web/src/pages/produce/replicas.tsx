@@ -4,10 +4,10 @@ import { brokerOf, leaderOf } from "../../closeups/replica-status";
 import { brokerProblem, type TopicPartition } from "../../cluster/entities";
 import type { Partition, Replica } from "../../contract";
 import { Selectable } from "../../marks/drawing";
-import { line, range, type Box } from "../../marks/geometry";
+import { line, type Box } from "../../marks/geometry";
 import { fit, textWidth } from "../../marks/measure";
 import { MachineBox } from "../../marks/shapes";
-import { Strip } from "../../marks/strip";
+import { NUMBERS_HEIGHT, Strip } from "../../marks/strip";
 import { number } from "../../text/format";
 import type { Layout } from "./layout";
 
@@ -24,9 +24,12 @@ function followerBox({ followers, row }: Layout, { id, leader, replicas }: Parti
 
 /** Divides a replica's box into a line of text and the log below it. */
 function contentsOf({ x, y, width, height }: Box) {
-  const cell = Math.min(22, height - 20);
-  const top = y + (height - cell - 16) / 2;
-  return { x: x + PADDING, width: width - 2 * PADDING, textY: top + 11, y: top + 16 + cell / 2, height: cell };
+  const isNumbered = height >= 52;
+  const above = 16 + (isNumbered ? NUMBERS_HEIGHT : 0);
+  const cell = Math.min(22, height - above - 6);
+  const top = y + (height - cell - above) / 2;
+  const log = { x: x + PADDING, y: top + above + cell / 2, width: width - 2 * PADDING, height: cell };
+  return { ...log, textY: top + 11, isNumbered };
 }
 
 /** Returns the path along which the tracked record is replicated to `broker`. */
@@ -66,12 +69,12 @@ function Leader(props: Props & { box: Box }) {
   const { id, leo, hw } = partition;
   const [leader, broker] = [leaderOf(partition), brokerOf(view.state, partition.leader)];
   const problem = broker ? brokerProblem(broker) : "offline";
-  const { x, y, textY, width, height } = contentsOf(box);
+  const { x, y, textY, width, height, isNumbered } = contentsOf(box);
   const name = leader ? `${isWide ? "" : `P${id} on `}Broker ${leader.id}` : `P${id}`;
   const [end, mark] = [number(leo), number(hw)];
   const captions = [`LEO ${end}, high watermark ${mark}`, `LEO ${end}`];
   const segment = leader?.segments.at(-1) ?? 0;
-  const pitch = Math.max(24, textWidth(end) + 10);
+  const pitch = 24;
   const first = Math.max(0, leo - Math.floor((width - (isWide ? 76 : 0)) / pitch));
   const cellX = (offset: number) => x + (offset - first) * pitch;
   const label = `P${id}, ${leader ? `led by Broker ${leader.id}` : "offline"}, log end offset ${leo}, high watermark ${hw}`;
@@ -92,14 +95,9 @@ function Leader(props: Props & { box: Box }) {
               end={leo}
               highlight={trackedOffsets(props, leader)}
               cells={leader.tail}
+              isNumbered={isNumbered}
               isLeader
             />
-            {height >= 14 &&
-              range(first, leo).map((offset) => (
-                <text class="mid on-ink" x={cellX(offset) + pitch / 2 - 1} y={y + 4}>
-                  {number(offset)}
-                </text>
-              ))}
             {segment > first && <path class="mark" d={`M${cellX(segment) - 1} ${y - height / 2 - 2}v${height + 5}`} />}
             {isWide && (
               <text class="end" x={x + width} y={y + 5} data-word="Segment">
@@ -119,7 +117,7 @@ function Follower(props: Props & { replica: Replica }) {
   const { x, y, textY, width, height } = contentsOf(box);
   const isInSync = partition.isr.includes(replica.id);
   const problem = (broker && brokerProblem(broker)) ?? (isInSync ? null : "not in ISR");
-  const [name, pitch, end] = [`Broker ${replica.id}`, 14, replica.leo ?? 0];
+  const [name, pitch, end] = [`Broker ${replica.id}`, 16, replica.leo ?? 0];
   const first = Math.max(0, partition.leo - Math.floor(width / pitch));
   const label = `P${partition.id} on ${name}, follower, ${problem ?? "in the ISR"}`;
   return (
@@ -134,7 +132,12 @@ function Follower(props: Props & { replica: Replica }) {
             {fit(problem, width + PADDING - 2)}
           </text>
         ) : (
-          <Strip {...{ x, y, pitch, height, first, end }} highlight={trackedOffsets(props, replica)} isLeader={false} />
+          <Strip
+            {...{ x, y, pitch, height, first, end }}
+            highlight={trackedOffsets(props, replica)}
+            cells={replica.tail}
+            isLeader={false}
+          />
         )}
       </Selectable>
     </g>

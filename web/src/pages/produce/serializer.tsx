@@ -126,7 +126,7 @@ export function Registry(layout: Layout) {
   ];
   return (
     <g data-word="Schema Registry">
-      <MachineBox {...area} isDown={!registry.is_running} />
+      <MachineBox kind="control" {...area} isDown={!registry.is_running} />
       {usesRegistry && <path class={progress.lookup ? "highlight" : "late"} d={registryPath(layout) ?? ""} />}
       <Selectable id="registry" label={`Schema Registry, ${problem ?? status}`} box={area}>
         <text class="name" x={14} y={25}>

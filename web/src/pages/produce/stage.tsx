@@ -10,7 +10,6 @@ import { Partitioner } from "./partitioner";
 import { Replicas, replicationPath, TopicCaption } from "./replicas";
 import { Registry, registryPath, Serializer } from "./serializer";
 import "../../closeups/closeups.css";
-import "../../closeups/progress.css";
 import "./produce.css";
 
 /** Each stage's name, glossary term, area of the layout, and task. */

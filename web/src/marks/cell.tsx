@@ -1,0 +1,113 @@
+import { useContext } from "preact/hooks";
+import type { Cell } from "../contract";
+import { SelectionContext } from "./drawing";
+import type { Box } from "./geometry";
+import { keyClass, keyLetter } from "./key";
+import { fit, textWidth } from "./measure";
+import { isMarker } from "./transaction";
+
+/** Defines the hatch pattern for records above the high watermark. Render it once per page. */
+export function Hatch() {
+  return (
+    <svg class="marks" aria-hidden="true">
+      <pattern id="hatch" width="5" height="5" patternUnits="userSpaceOnUse" patternTransform="rotate(45)">
+        <path class="hatch" d="M0 0V5" />
+      </pattern>
+    </svg>
+  );
+}
+
+interface RecordCellProps {
+  box: Box;
+  /** Absent if the state does not describe the record, as in the live cluster. */
+  cell?: Cell;
+  /** Draws a paler cell: a follower's, or one that a consumer has not reached. */
+  isPale?: boolean;
+  /** Whether the record is at or above the high watermark. */
+  isHatched?: boolean;
+  /** Whether compaction has removed the record. */
+  isRemoved?: boolean;
+  /** Writes the whole key instead of its letter. Default: if it fits. */
+  spellsKey?: boolean;
+  /** Alternatives for a line below the key, longest first. */
+  captions?: string[];
+}
+
+/** A cell needs this width and height for a letter, and `TWO_LINES` for a caption as well. */
+const [MIN_LETTER, TWO_LINES] = [11, 32];
+
+export const fitsKey = (key: string | null, width: number) => textWidth(key ?? "", "key") <= width - 6;
+
+/**
+ * Draws a record or a transaction marker. A click selects the record. With the keyboard, a record is selected from its
+ * partition's details, because a large cluster has hundreds of cells.
+ */
+export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey, captions = [] }: RecordCellProps) {
+  const selected = useContext(SelectionContext);
+  const { key = null, txn, rec = null } = cell ?? {};
+  const id = selected && rec !== null ? `rec:${rec}` : null;
+  const frame = { x: box.x + 0.5, y: box.y + 0.5, width: Math.max(0, box.width - 1), height: box.height - 1, rx: 2.5 };
+  const hasName = key !== null && Math.min(box.width, box.height) >= MIN_LETTER;
+  const name = hasName ? ((spellsKey ?? fitsKey(key, box.width)) ? key : keyLetter(key)) : "";
+  const hasCaption = captions.length > 0 && (!name || box.height >= TWO_LINES);
+  const caption = hasCaption ? fit([...captions, ""], box.width - 2) : "";
+  const [x, y, shift] = [box.x + box.width / 2, box.y + box.height / 2 + 4, name && caption ? 7 : 0];
+  const classes = [
+    `cell ${keyClass(key)}`,
+    isPale && "is-pale",
+    isRemoved && "is-removed",
+    txn && (isMarker(txn) ? "is-marker" : `is-${txn}`),
+    id && "is-selectable",
+    id && selected?.value === id && "is-selected",
+  ];
+  const select = (event: MouseEvent) => {
+    if (!selected || !id) return;
+    event.stopPropagation();
+    selected.value = id;
+  };
+  const symbol = symbolOf(box, txn);
+  return (
+    <g
+      class={classes.filter(Boolean).join(" ")}
+      data-word={isMarker(txn) ? "Transaction marker" : undefined}
+      data-txn={txn}
+      onClick={select}
+    >
+      {id && <title>{`Offset ${cell?.offset}: ${key ?? "no key"}`}</title>}
+      <rect class="face" {...frame} />
+      {isHatched && <rect fill="url(#hatch)" {...frame} />}
+      {symbol && <path class="symbol" d={symbol} />}
+      {name && (
+        <text class="cell-key" x={x} y={y - shift}>
+          {name}
+        </text>
+      )}
+      {caption && (
+        <text x={x} y={y + shift}>
+          {caption}
+        </text>
+      )}
+    </g>
+  );
+}
+
+/** Returns a check mark for a commit marker, a cross for an abort marker, and a slash for an aborted record. */
+function symbolOf({ x, y, width, height }: Box, txn: Cell["txn"]): string | null {
+  const [center, arm] = [`M${x + width / 2} ${y + height / 2}`, Math.min(5, width / 2 - 2.5, height / 2 - 3)];
+  if (txn === "commit_marker") return `${center}m${-arm} 0l${0.7 * arm} ${0.8 * arm}l${1.3 * arm} ${-1.6 * arm}`;
+  if (txn === "abort_marker") return crossPath({ x, y, width, height }, arm);
+  return txn === "aborted" ? `M${x + 2} ${y + height - 2}L${x + width - 2} ${y + 2}` : null;
+}
+
+const crossPath = ({ x, y, width, height }: Box, arm: number) =>
+  `M${x + width / 2 - arm} ${y + height / 2 - arm}l${2 * arm} ${2 * arm}m0 ${-2 * arm}l${-2 * arm} ${2 * arm}`;
+
+/** A record that was acknowledged and then lost. */
+export function LostCell(box: Box) {
+  return (
+    <>
+      <rect class="lost" {...box} rx={2.5} />
+      <path class="lost-cross" d={crossPath(box, Math.min(4, box.width / 2 - 2))} />
+    </>
+  );
+}
