@@ -4,7 +4,7 @@ import type { Spec } from "../src/contract";
 import { stepLink, SCENARIO_STEPS } from "../src/guide/scenario-steps";
 import type { CHAPTERS } from "../src/pages/learn/chapters";
 import { GLOSSARY_TERMS } from "../src/text/glossary";
-import { caption, captionsOf, chooseIn, figure } from "./harness/figure";
+import { caption, captionsOf, chooseIn, figure, showStep, steps } from "./harness/figure";
 import { expectAccessible, expectCleanLayout } from "./harness/layout";
 import { open, narration } from "./harness/scene";
 import { expect, test } from "./harness/test";
@@ -113,12 +113,33 @@ test("a figure plays automatically and responds to the keyboard", async ({ page 
   await expect(caption(shown)).not.toContainText("All three replicas have the same");
   await page.keyboard.press("Space");
   await expect(shown.getByRole("button", { name: "Play" })).toBeVisible();
-  await shown.getByRole("radio").nth(1).click();
-  await page.keyboard.press("ArrowRight");
+  await steps(shown).focus();
+  for (const key of ["Home", "ArrowRight", "ArrowRight"]) await page.keyboard.press(key);
   await expect(caption(shown)).toContainText("One follower has replicated");
   await page.locator("dfn", { hasText: "high watermark" }).focus();
   await expect(shown.locator(".now")).toContainText(["High watermark"]);
   await expectAccessible(page);
+});
+
+test("the reader can take over a figure at a step, reset it, and open its run", async ({ page }) => {
+  const simulations = countSimulations(page);
+  await page.goto("learn/keys");
+  const shown = await figure(page);
+  await showStep(shown, 0);
+  await shown.getByLabel("Key", { exact: true }).fill("user-42");
+  await page.keyboard.press("Enter");
+  await expect(caption(shown)).toContainText(/You sent “user-42”\. Broker 2 appended it to P1 at offset \d\. The ack/);
+  await page.getByRole("link", { name: "Next" }).scrollIntoViewIfNeeded();
+  await expect.poll(() => simulations).toEqual({ opened: 2, closed: 2 });
+
+  await shown.getByRole("button", { name: "Pause" }).click();
+  await shown.getByRole("button", { name: "Open in the simulator" }).click();
+  await expect(page.getByRole("region", { name: "Events" })).toContainText("user-42");
+  await page.goBack();
+  await (await figure(page)).getByRole("button", { name: "Send" }).click();
+  await expect(caption(shown)).toContainText("You sent");
+  await shown.getByRole("button", { name: "Reset" }).click();
+  await expect(caption(shown)).toContainText("The producer sends a record with the key “ann”");
 });
 
 test("a figure shows an error when its simulation cannot start, and can retry", async ({ page }) => {
@@ -131,7 +152,7 @@ test("a figure shows an error when its simulation cannot start, and can retry", 
   await expect(shown.getByRole("alert")).toContainText("This figure cannot run. No room.");
   isFull = false;
   await shown.getByRole("button", { name: "Try again" }).click();
-  await expect(shown.getByRole("img", { name: "P0 on Broker 1, 4 records" })).toBeVisible();
+  await expect(shown.getByLabel("P0 on Broker 1, 4 records").first()).toBeVisible();
 });
 
 // This test need not check that every step is reachable: the Rust tests already play each variant to its end.

@@ -14,10 +14,10 @@ test("the walkthrough shows causes before effects, ends with zero lag, and opens
   const controller = await figure(page, "Controller");
   const missedAt = await showStep(controller, 2);
   await expect(caption(controller)).toContainText("no heartbeat for 9 s");
-  await expect(controller.getByRole("img", { name: /Broker [13], leader/ })).toHaveCount(0);
+  await expect(controller.getByRole("button", { name: /Broker [13], leader/ })).toHaveCount(0);
   await expect(controller).toContainText("P1 has been unavailable for");
   expect(await showStep(controller, 3)).toBeGreaterThanOrEqual(missedAt);
-  await expect(controller.getByRole("img", { name: /Broker [13], leader/ })).toHaveCount(1);
+  await expect(controller.getByRole("button", { name: /Broker [13], leader/ })).toHaveCount(1);
   await expect(controller).toContainText(/P1 was unavailable for 9(\.\d)? s/);
 
   expect(await read("Consumer Group")).toMatch(

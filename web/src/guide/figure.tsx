@@ -1,13 +1,17 @@
 import type { ComponentChildren, ComponentType } from "preact";
-import { useEffect, useId, useMemo, useRef, useState } from "preact/hooks";
-import { IconButton } from "../controls/icon";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { Frame } from "../contract";
+import { useKeys } from "../controls/keys";
 import { Setting } from "../controls/setting";
-
-import { range } from "../marks/geometry";
-import { clock } from "../text/format";
-import { isPlaying, hovered, togglePlaying, useInView, usePlayback } from "./playback";
-import { Recording } from "./recording";
+import { SelectionContext } from "../marks/drawing";
+import { SelectionDetails } from "../panel/selection";
+import { FigureContext, SendButton } from "./controls";
+import { useInView } from "./in-view";
+import { hovered, Playback } from "./playback";
+import { momentAt, Recording } from "./recording";
 import type { NarrationStep, Moment, Script } from "./script";
+import { Transport } from "./transport";
+import "./figure.css";
 
 export interface DrawingProps {
   moment: Moment;
@@ -21,6 +25,12 @@ interface FigureProps {
   /** The steps of the script to show. Default: all. */
   narrationSteps?: NarrationStep[];
   drawing: ComponentType<DrawingProps>;
+  /** The controls above the drawing, from `controls.tsx`. Default: a Send button. */
+  controls?: ComponentChildren;
+  /** A frame of the first step that was recorded at build time. It is shown while the engine loads. */
+  placeholder?: Frame;
+  /** `bare` omits the timeline, and `wide` extends beyond the column of text. */
+  appearance?: "bare" | "wide";
   /** The sentence that describes the figure's settings and lets the user change them. */
   children?: ComponentChildren;
 }
@@ -28,85 +38,104 @@ interface FigureProps {
 /** Returns a script's recording, which starts when the element attached to `ref` scrolls into view. */
 export function useRecording<E extends Element>(script: Script) {
   const recording = Recording.of(script);
-  const [ref, isInView] = useInView<E>(0.01);
+  const [ref, isInView] = useInView<E>();
   useEffect(() => void (isInView && recording.begin()), [isInView, recording]);
   return [ref, recording] as const;
 }
 
 /** Shows the loading or error state of a recording. */
 export function RecordingStatus({ recording }: { recording: Recording }) {
-  if (!recording.failure.value) return <span class="starting">Starting a simulated cluster.</span>;
+  if (!recording.failure.value) return <span class="starting">Starting the simulation.</span>;
+  return <Failure message={recording.failure.value} onRetry={() => recording.begin()} />;
+}
+
+function Failure({ message, onRetry }: { message: string; onRetry(): void }) {
   return (
     <span class="bad" role="alert">
-      This figure cannot run. {recording.failure.value}{" "}
-      <button class="link" onClick={() => recording.begin()}>
+      This figure cannot run. {message}{" "}
+      <button class="link" onClick={onRetry}>
         Try again
       </button>
     </span>
   );
 }
 
-export function Figure({
-  name,
-  script,
-  narrationSteps = script.narrationSteps,
-  drawing: Picture,
-  children,
-}: FigureProps) {
+/** Plays a script. The reader can intervene at any moment, with `controls` and with the controls in the drawing. */
+export function Figure(props: FigureProps) {
+  const { name, script, drawing: Picture, controls = <SendButton />, placeholder, appearance, children } = props;
   const [ref, recording] = useRecording<HTMLElement>(script);
-  const [pictureRef, isInView] = useInView<HTMLDivElement>(0.6);
-  const steps = recording.steps.value.filter(({ narrationStep }) => narrationSteps.includes(narrationStep));
-  const total = narrationSteps.filter(({ text }) => text).length;
-  const { index, step, moment, show } = usePlayback(steps, total, isInView);
+  const [bodyRef, playback] = usePlayback(recording, props.narrationSteps ?? script.narrationSteps);
+  const [steps, shown, player] = [playback.steps.value, playback.shown.value, playback.player.value];
+  const moment = shown?.moment ?? (placeholder && momentAt(placeholder));
   // Remember the last step across script changes, so that the figure keeps its height while a new script is recorded.
-  const newest = useRef(step);
-  const last = (newest.current = steps.at(-1) ?? newest.current);
-  const failure = recording.failure.value;
+  const newest = useRef(moment);
+  const last = (newest.current = steps.at(-1)?.moment ?? newest.current);
+  const isRecording = steps.length < playback.total && !recording.failure.value;
   return (
-    <figure class="figure" ref={ref} aria-label={name} aria-busy={steps.length < total && !failure}>
-      {children && <div class="rule">{children}</div>}
-      <div class={last ? "picture" : "picture blank"} ref={pictureRef}>
-        <div>{moment && <Picture moment={moment} highlight={hovered.value ?? step?.highlight ?? null} />}</div>
-        <div class="spacer">{last && <Picture moment={last.moment} highlight={null} />}</div>
+    <figure
+      class={`figure ${appearance ?? ""}`}
+      ref={ref}
+      aria-label={name}
+      aria-busy={isRecording || Boolean(player?.isBusy.value)}
+    >
+      <div ref={bodyRef}>
+        <FigureContext.Provider value={{ moment: moment ?? last, command: playback.command }}>
+          <div class="figure-controls">
+            {controls}
+            {children && <div class="rule">{children}</div>}
+          </div>
+          <div class={last ? "picture" : "picture blank"}>
+            <SelectionContext.Provider value={playback.selected}>
+              <div>{moment && <Picture moment={moment} highlight={hovered.value ?? shown?.highlight ?? null} />}</div>
+            </SelectionContext.Provider>
+            {(playback.total > 1 || !moment) && (
+              <div class="spacer">{last && <Picture moment={last} highlight={null} />}</div>
+            )}
+          </div>
+        </FigureContext.Provider>
       </div>
       <figcaption>
-        <IconButton appearance="play" name={isPlaying.value ? "Pause" : "Play"} onClick={togglePlaying} />
-        <p aria-live={isPlaying.value ? "off" : "polite"}>
-          {step && !failure ? step.caption : <RecordingStatus recording={recording} />}
-        </p>
-        <Dots total={total} index={index} onSelect={show} />
-        <span class="elapsed">{moment && clock(moment.t_us)}</span>
+        <Caption playback={playback} />
+        {appearance !== "bare" && <Transport playback={playback} />}
       </figcaption>
+      {moment && player?.view.value && playback.selected.value !== null && (
+        <div class="panel">
+          <SelectionDetails state={moment.state} t_us={moment.t_us} selected={playback.selected} player={player} />
+        </div>
+      )}
     </figure>
   );
 }
 
-/** The step selector. Radio buttons provide a single tab stop and arrow key navigation. */
-function Dots({ total, index, onSelect }: { total: number; index: number; onSelect(index: number): void }) {
-  const group = useId();
+/** Returns a recording's playback. It runs while the element attached to `ref` is near the middle of the window. */
+function usePlayback(recording: Recording, narrationSteps: NarrationStep[]) {
+  const [ref, isInView] = useInView<HTMLDivElement>("-15% 0px");
+  const previous = useRef<Playback | undefined>(undefined);
+  const playback = useMemo(() => new Playback(recording, narrationSteps, previous.current), [recording]);
+  previous.current = playback;
+  useEffect(() => playback.start(), [playback]);
+  useEffect(() => void (playback.isInView.value = isInView), [playback, isInView]);
+  useKeys(isInView ? { " ": () => playback.toggle(), Escape: () => (playback.selected.value = null) } : {});
+  return [ref, playback] as const;
+}
+
+function Caption({ playback }: { playback: Playback }) {
+  const [{ recording }, shown, player] = [playback, playback.shown.value, playback.player.value];
+  const failure = player?.failure.value ?? (shown?.moment.stopped === "limit" && "It has run for too long.");
   return (
-    <div class="dots" role="radiogroup" aria-label="Steps">
-      {range(0, total).map((at) => (
-        <input
-          type="radio"
-          name={group}
-          aria-label={`Step ${at + 1} of ${total}`}
-          checked={at === index}
-          onClick={() => onSelect(at)}
-          onKeyDown={playOnSpace}
-        />
-      ))}
-    </div>
+    <p class={shown?.isBetweenSteps ? "past" : ""} aria-live={playback.isPlaying.value ? "off" : "polite"}>
+      {failure ? (
+        <Failure message={failure} onRetry={() => playback.reset()} />
+      ) : shown && !recording.failure.value ? (
+        shown.caption
+      ) : (
+        <RecordingStatus recording={recording} />
+      )}
+    </p>
   );
 }
 
-function playOnSpace(event: KeyboardEvent) {
-  if (event.key !== " ") return;
-  event.preventDefault();
-  togglePlaying();
-}
-
-interface FigureWithSettingProps extends Pick<FigureProps, "name" | "drawing"> {
+interface FigureWithSettingProps extends Omit<FigureProps, "script" | "narrationSteps" | "children"> {
   /** Must return the same number of steps for every value, because the figure stays on its current step. */
   script(value: string): Script;
   setting: string;

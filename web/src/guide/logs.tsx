@@ -1,8 +1,8 @@
 import type { Cell, Group, Partition, Producer } from "../contract";
-import { Drawing, Sized } from "../marks/drawing";
-import { range } from "../marks/geometry";
+import { Drawing, Selectable, Sized } from "../marks/drawing";
+import { Flights } from "../marks/flights";
+import { curve, range } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
-import { ConnectionLine } from "../marks/shapes";
 import { Strip } from "../marks/strip";
 import { count, number } from "../text/format";
 import { faultCaption, partitionOf, splitId } from "../text/names";
@@ -17,20 +17,21 @@ interface LogsProps extends DrawingProps {
   showsSegments?: boolean;
 }
 
-/** The position of a log's offset 0. */
+/** The position of a log's leftmost cell, whose offset is `first`. */
 interface Place {
   x: number;
   y: number;
   pitch: number;
+  first: number;
 }
 
-/** The maximum number of records that a script writes to a partition drawn by `Logs`. */
+/** The number of cells in view. A longer log scrolls. */
 const CELLS = 9;
 const ROW = 82;
 const GROUP_ROW = 26;
 
 /**
- * Draws short logs from offset 0, with the producer to their left (above them on narrow screens) and each group's
+ * Draws the ends of the logs, with the producer to their left (above them on narrow screens) and each group's
  * committed offset below.
  */
 export function Logs(props: LogsProps) {
@@ -45,7 +46,13 @@ function Picture({ moment, highlight, width, showsKeys, showsFormula, showsSegme
   const appended = partitions.flatMap(({ replicas }) => replicas.flatMap(({ tail }) => tail.map(({ rec }) => rec)));
   const isNarrow = width < 520;
   const [x, top] = isNarrow ? [28, 76] : [184, 38];
-  const place = (id: number): Place => ({ x, y: top + id * ROW, pitch: Math.floor((width - x) / CELLS) });
+  const place = (id: number): Place => ({
+    x,
+    y: top + id * ROW,
+    pitch: Math.floor((width - x) / CELLS),
+    first: Math.max(0, (partitions[id]?.leo ?? 0) + Number(id === bound) - CELLS),
+  });
+  const places = partitions.map(({ id }) => place(id));
   const bottom = place(partitions.length - 1).y + 36 + (showsSegments ? 26 : 0);
   const height = bottom + groups.length * GROUP_ROW + (showsFormula ? 50 : 0);
   return (
@@ -54,7 +61,7 @@ function Picture({ moment, highlight, width, showsKeys, showsFormula, showsSegme
         <ProducerLabel
           producer={producer}
           appended={appended}
-          places={partitions.map(({ id }) => place(id))}
+          places={places}
           isNarrow={isNarrow}
           highlight={highlight}
         />
@@ -82,8 +89,28 @@ function Picture({ moment, highlight, width, showsKeys, showsFormula, showsSegme
         />
       ))}
       {showsFormula && <PartitionFormula moment={moment} x={isNarrow ? 0 : x} y={height - 24} />}
+      <Flights
+        view={moment}
+        route={({ kind, d }) =>
+          (kind === "producer.request" || kind === "producer.acked") && d.prod === producers[0]?.id
+            ? {
+                path: pathTo(places, partitionOf(d.part), isNarrow),
+                appearance: kind === "producer.request" ? "highlight" : "response",
+              }
+            : null
+        }
+      />
     </Drawing>
   );
+}
+
+const producerY = (places: Place[], isNarrow: boolean) =>
+  isNarrow ? 12 : places.reduce((sum, { y }) => sum + y, 0) / places.length;
+
+/** Returns the path from the producer to a partition. */
+function pathTo(places: Place[], id: number, isNarrow: boolean): string {
+  const { x = 0, y = 0 } = places[id] ?? {};
+  return isNarrow ? `M6 26V${y - 12}q0 12 12 12h6` : curve({ x: 108, y: producerY(places, isNarrow) }, { x: x - 8, y });
 }
 
 function ProducerLabel({
@@ -100,20 +127,16 @@ function ProducerLabel({
   isNarrow: boolean;
   highlight: string | null;
 }) {
-  const y = isNarrow ? 12 : places.reduce((sum, { y }) => sum + y, 0) / places.length;
+  const y = producerY(places, isNarrow);
   const batch = producer.batches[0];
   const openTo = batch?.to == null ? null : partitionOf(batch.part);
   const fault = faultCaption(producer.faults);
   const note = isNarrow ? { x: 84, y: y + 5 } : { x: 0, y: y + 23 };
   return (
     <>
-      {places.map((to, id) =>
-        isNarrow ? (
-          <path class={id === openTo ? "highlight" : "thread"} d={`M6 26V${to.y - 12}q0 12 12 12h6`} />
-        ) : (
-          <ConnectionLine from={{ x: 108, y }} to={{ x: to.x - 8, y: to.y }} isHighlighted={id === openTo} />
-        ),
-      )}
+      {places.map((_, id) => (
+        <path class={id === openTo ? "highlight" : "thread"} d={pathTo(places, id, isNarrow)} />
+      ))}
       <text class={highlight === `prod:${producer.id}` ? "name now" : "name"} y={y + 5}>
         {producer.id}
       </text>
@@ -137,6 +160,7 @@ function Log({
   x,
   y,
   pitch,
+  first,
   highlight,
   showsKeys,
   isAlone,
@@ -148,16 +172,22 @@ function Log({
     .filter(({ rec, key }) => isHighlighted || highlight === `rec:${rec}` || highlight === `key:${key}`)
     .map(({ offset }) => offset);
   const name = isAlone ? "orders" : `P${id}`;
+  const host = leader === null ? "is offline" : `on Broker ${leader}`;
+  const deleted = (start - first) * pitch;
   return (
-    <g role="img" aria-label={`${name} on Broker ${leader}, ${count(leo - start, "record")}`}>
+    <Selectable
+      id={`part:orders/${id}`}
+      label={`${name} ${host}, ${count(leo - start, "record")}`}
+      box={{ x: x - 6, y: y - 38, width: CELLS * pitch + 8, height: 74 }}
+    >
       <text x={x} y={y - 22}>
-        <tspan class={isHighlighted ? "label strong now" : "label strong"}>{name}</tspan> on Broker {leader}
+        <tspan class={isHighlighted ? "label strong now" : "label strong"}>{name}</tspan> {host}
         {`, log end offset ${leo}`}
       </text>
-      {start > 0 && (
+      {deleted > 0 && (
         <>
-          <path class="late" d={`M${x} ${y - 13.5}h${start * pitch - 4}M${x} ${y + 13.5}h${start * pitch - 4}`} />
-          <text class="mid" x={x + (start * pitch) / 2} y={y + 4}>
+          <path class="late" d={`M${x} ${y - 13.5}h${deleted - 4}M${x} ${y + 13.5}h${deleted - 4}`} />
+          <text class="mid" x={x + deleted / 2} y={y + 4}>
             deleted
           </text>
         </>
@@ -167,7 +197,8 @@ function Log({
         y={y}
         pitch={pitch}
         height={28}
-        first={0}
+        first={first}
+        cells={cells}
         start={start}
         end={leo}
         hw={hw}
@@ -175,29 +206,44 @@ function Log({
         cells={cells}
         isLeader
       />
-      {range(0, leo).map((offset) => (
-        <text class={highlighted.includes(offset) ? "mid now" : "mid"} x={x + (offset + 0.5) * pitch - 1} y={y + 29}>
+      {range(first, leo).map((offset) => (
+        <text
+          class={highlighted.includes(offset) ? "mid now" : "mid"}
+          x={x + (offset - first + 0.5) * pitch - 1}
+          y={y + 29}
+        >
           {showsKeys ? fit(cells.find((cell) => cell.offset === offset)?.key ?? "", pitch) : offset}
         </text>
       ))}
-    </g>
+    </Selectable>
   );
 }
 
 /** Marks the cell where the in-flight record will be appended. */
-function NextCell({ offset, x, y, pitch }: Place & { offset: number }) {
-  return <rect class="highlight-open" x={x + offset * pitch + 1} y={y - 13} width={pitch - 4} height={26} rx={2.5} />;
+function NextCell({ offset, x, y, pitch, first }: Place & { offset: number }) {
+  return (
+    <rect
+      class="highlight-open"
+      x={x + (offset - first) * pitch + 1}
+      y={y - 13}
+      width={pitch - 4}
+      height={26}
+      rx={2.5}
+    />
+  );
 }
 
-function Segments({ partition: { replicas, leo }, x, y, pitch }: Place & { partition: Partition }) {
+function Segments({ partition: { replicas, leo }, x, y, pitch, first }: Place & { partition: Partition }) {
   const bases = replicas[0]?.segments.filter((base) => base < leo) ?? [];
   return bases.map((base, index) => {
-    const [left, right] = [x + base * pitch + 2, x + (bases[index + 1] ?? leo) * pitch - 4];
+    const [from, to] = [Math.max(base, first), bases[index + 1] ?? leo];
+    if (to <= from) return null;
+    const [left, right] = [x + (from - first) * pitch + 2, x + (to - first) * pitch - 4];
     return (
       <>
         <path class="bracket" d={`M${left} ${y + 32}v5.5H${right}v-5.5`} />
         <text class="mid" x={(left + right) / 2} y={y + 53}>
-          segment
+          {fit(["segment", ""], right - left + 4)}
         </text>
       </>
     );
@@ -213,11 +259,12 @@ function CommittedOffset({
   x,
   y,
   pitch,
+  first,
   reach,
   isHighlighted,
 }: Place & { group: Group; reach: number; isHighlighted: boolean }) {
   const committed = group.offsets[0]?.committed;
-  const offset = committed ?? 0;
+  const offset = Math.max(0, (committed ?? 0) - first);
   const at = x + offset * pitch - 1;
   const fault = faultCaption(group.members[0]?.faults ?? []);
   const isRight = offset > CELLS / 2;

@@ -1,64 +1,212 @@
-import { signal } from "@preact/signals";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { computed, effect, signal } from "@preact/signals";
+import type { Command, Id, Run } from "../contract";
+import { FLIGHT_MS } from "../marks/flights";
 import { isMotionReduced } from "../shell/preferences";
-import type { RecordedStep } from "./recording";
+import { type ActionResult, Player } from "../simulation/player";
+import { LIVE_PLAYBACK, narrateLive } from "./live";
+import type { RecordedStep, Recording } from "./recording";
+import { type Moment, momentOf, type NarrationStep } from "./script";
 
-/** Shared by all figures on a page, so that pausing one pauses all. */
-export const isPlaying = signal(!isMotionReduced.value);
-export const togglePlaying = () => (isPlaying.value = !isPlaying.value);
-
-/** The entity that the hovered or focused `Term` refers to. The figure highlights that entity and pauses. */
+/** The entity that the hovered or focused `Term` refers to. A figure highlights that entity and pauses its script. */
 export const hovered = signal<string | null>(null);
 
-const BASE_HOLD_MS = 1200;
-const HOLD_PER_CHAR_MS = 40;
+const TICK_MS = 40;
+/** How long a recorded frame is shown, unless it shows a message. */
+const FRAME_MS = 3 * TICK_MS;
+const MIN_HOLD_MS = 1600;
 const END_HOLD_MS = 3000;
-/**
- * Wall-clock time per simulated second during the transition between two steps. A whole transition takes at most
- * `APPROACH_MS`.
- */
-const SECOND_MS = 250;
-const APPROACH_MS = 2500;
+const READING_MS_PER_CHAR = 45;
 
-/** Tracks whether at least the fraction `share` of an element is visible. */
-export function useInView<E extends Element>(share: number) {
-  const ref = useRef<E>(null);
-  const [isInView, setInView] = useState(false);
-  useEffect(() => {
-    const observer = new IntersectionObserver(
-      (entries) => setInView((entries.at(-1)?.intersectionRatio ?? 0) >= share),
-      {
-        threshold: share,
-      },
-    );
-    if (ref.current) observer.observe(ref.current);
-    return () => observer.disconnect();
-  }, []);
-  return [ref, isInView] as const;
+/** What a figure shows. */
+export interface Shown {
+  moment: Moment;
+  caption: string;
+  highlight: string | null;
+  /** The picture has moved on from the step that the caption describes. */
+  isBetweenSteps?: boolean;
 }
 
-/** Loops through `total` steps at reading speed, waiting for steps that are not recorded yet. */
-export function usePlayback(steps: RecordedStep[], total: number, isInView: boolean) {
-  const [{ index, seconds }, setPlace] = useState({ index: 0, seconds: 0 });
-  const nextIndex = (index + 1) % total;
-  const [step, next] = [steps[index], steps[nextIndex]];
-  const approach = (nextIndex > 0 && next?.approach) || [];
-  const isRunning = isInView && isPlaying.value && !hovered.value;
-  useEffect(() => {
-    if (!isRunning || !step || !next) return;
-    const hold_ms = BASE_HOLD_MS + step.caption.length * HOLD_PER_CHAR_MS + (nextIndex === 0 ? END_HOLD_MS : 0);
-    const place = seconds < approach.length ? { index, seconds: seconds + 1 } : { index: nextIndex, seconds: 0 };
-    const timer = setTimeout(
-      () => setPlace(place),
-      seconds === 0 ? hold_ms : Math.min(SECOND_MS, APPROACH_MS / approach.length),
-    );
-    return () => clearTimeout(timer);
-  }, [isRunning, step, next, seconds]);
-  const show = (index: number) => {
-    isPlaying.value = false;
-    setPlace({ index, seconds: 0 });
+/**
+ * Plays one figure. It replays the script's recording, which needs no simulation, until the reader intervenes. It then
+ * restores the displayed moment in a simulation of its own, and the figure is live.
+ */
+export class Playback {
+  /** The index of the current step, plus the fraction of that step that has been played. */
+  readonly position = signal(0);
+  readonly selected = signal<Id | null>(null);
+  /** Exists while the figure is live, or while the reader inspects a recorded moment. */
+  readonly player = signal<Player | null>(null);
+  readonly isLive = signal(false);
+  /** The moment at which `player` took over from the recording. */
+  origin = { t_us: 0, seq: 0 };
+
+  /** Whether the reader wants the figure to play. It plays only while it is also in view. */
+  readonly isPlaying = signal(!isMotionReduced.value);
+  readonly isInView = signal(false);
+
+  readonly steps = computed(() =>
+    this.recording.steps.value.filter(({ narrationStep }) => this.narrationSteps.includes(narrationStep)),
+  );
+  readonly total: number;
+
+  private readonly stepIndex = computed(() => Math.floor(this.position.value));
+  private readonly frames = computed(() => framesAfter(this.steps.value, this.stepIndex.value, this.total));
+  private readonly frameIndex = computed(() => {
+    let left_ms = (this.position.value % 1) * lengthOf(this.frames.value);
+    return this.frames.value.findIndex(({ ms }) => (left_ms -= ms) < 0);
+  });
+  private readonly recordedMoment = computed(() => this.frames.value[this.frameIndex.value]?.moment);
+
+  readonly shown = computed((): Shown | undefined => {
+    const view = this.isLive.value && this.player.value?.view.value;
+    if (view) {
+      const [moment, general] = [momentOf(view), narrateLive(view, this.origin.seq)];
+      return { ...general, moment, caption: this.recording.script.narrate?.(moment) ?? general.caption };
+    }
+    const [step, next] = this.steps.value.slice(this.stepIndex.value);
+    const moment = this.recordedMoment.value;
+    if (!step || !moment) return;
+    const isBetweenSteps = moment !== step.moment;
+    const isJump = !this.isPlaying.value || moment === this.steps.value[0]?.moment;
+    const { highlight } = (isBetweenSteps && next) || step;
+    return { moment: { ...moment, isJump }, caption: step.caption, highlight, isBetweenSteps };
+  });
+
+  /** `previous` played another script in the same figure. Playback continues at its step. */
+  constructor(
+    readonly recording: Recording,
+    private readonly narrationSteps: NarrationStep[],
+    previous?: Playback,
+  ) {
+    this.total = narrationSteps.filter(({ text }) => text).length;
+    if (!previous) return;
+    this.position.value = Math.min(previous.stepIndex.peek(), this.total - 1);
+    this.isPlaying.value = previous.isPlaying.peek();
+  }
+
+  /** Starts the clock. Returns a function that stops it and releases the simulation. */
+  start(): () => void {
+    const stops = [
+      effect(() => {
+        if (!this.isPlaying.value || !this.isInView.value || this.isLive.value || hovered.value) return;
+        const timer = setInterval(() => this.tick(), TICK_MS);
+        return () => clearInterval(timer);
+      }),
+      effect(() => {
+        const player = this.player.value;
+        const [isInView, isPlaying] = [this.isInView.value, this.isLive.value && this.isPlaying.value];
+        // Defer the call, so that this effect does not depend on the signals that the player reads.
+        queueMicrotask(() => (!isInView ? player?.suspend() : isPlaying ? player?.play() : player?.pause()));
+      }),
+      this.selected.subscribe((id) => id !== null && this.inspect()),
+      // The details of a selection can move the player or give it a command.
+      effect(() => {
+        const view = this.player.value?.view.value;
+        if (!view || view.seq === this.origin.seq || this.isLive.peek()) return;
+        this.isLive.value = true;
+        this.isPlaying.value = view.seq > this.origin.seq;
+      }),
+    ];
+    return () => {
+      stops.forEach((stop) => stop());
+      this.player.value?.close();
+    };
+  }
+
+  toggle() {
+    if (!this.isLive.value) this.release();
+    this.isPlaying.value = !this.isPlaying.value;
+  }
+
+  /** Pauses at a position of the script. */
+  seek(position: number) {
+    this.release();
+    this.isPlaying.value = false;
+    this.position.value = position;
+  }
+
+  /** Pauses at a time of the live run. */
+  rewind(t_us: number) {
+    this.isPlaying.value = false;
+    void this.player.value?.seek(t_us);
+  }
+
+  /** Discards what the reader has done, and returns to the first step. */
+  reset() {
+    this.seek(0);
+    this.isPlaying.value = !isMotionReduced.value;
+  }
+
+  /** Executes commands at the displayed moment, and plays their consequences. */
+  readonly command = async (...commands: Command[]): ActionResult => {
+    // On the static site, the reader can act before the engine has loaded.
+    if (!this.shown.value) await this.recording.begin();
+    const player = this.goLive();
+    this.isPlaying.value = true;
+    return player ? player.command(...commands) : this.recording.failure.value;
   };
-  // While paused, show the state that the caption describes.
-  const moment = (isRunning && approach[seconds - 1]) || step?.moment;
-  return { index, step, moment: moment && { ...moment, isJump: !isRunning || index === 0 }, show };
+
+  /** Returns the run at the displayed moment. A recorded run includes the commands of its later steps. */
+  saved(): Run | null {
+    const [last, moment] = [this.steps.value.at(-1), this.recordedMoment.value];
+    const recorded = last && moment ? { ...last.run, t_us: moment.t_us, seq: moment.seq } : null;
+    return (this.isLive.value && this.player.value?.saved()) || recorded;
+  }
+
+  private tick() {
+    const [position, frames] = [this.position.value, this.frames.value];
+    if (frames.length === 0) return;
+    const next = Math.min(position + TICK_MS / lengthOf(frames), Math.floor(position) + 1);
+    const isAtEnd = next === this.total || this.total === 1;
+    if (isAtEnd && this.recording.script.keepsRunning) this.goLive();
+    else this.position.value = next % this.total;
+  }
+
+  private inspect() {
+    if (this.isLive.peek()) return;
+    this.isPlaying.value = false;
+    this.acquire();
+  }
+
+  private goLive(): Player | null {
+    const player = this.acquire();
+    this.isLive.value = player !== null;
+    return player;
+  }
+
+  /** Returns the player. A new one starts at the displayed moment, without the script's later commands. */
+  private acquire(): Player | null {
+    const [known, moment] = [this.player.peek(), this.recordedMoment.peek()];
+    const run = this.steps.peek().find((step) => moment && step.moment.seq >= moment.seq)?.run;
+    if (known || !moment || !run) return known;
+    const player = new Player(LIVE_PLAYBACK);
+    const { t_us, seq } = (this.origin = moment);
+    void player.open({ ...run, commands: run.commands?.filter(({ at_us }) => at_us <= t_us), t_us, seq });
+    return (this.player.value = player);
+  }
+
+  private release() {
+    this.player.value?.close();
+    [this.selected.value, this.player.value, this.isLive.value] = [null, null, false];
+  }
+}
+
+interface TimedMoment {
+  moment: Moment;
+  ms: number;
+}
+
+const lengthOf = (frames: TimedMoment[]) => frames.reduce((sum, { ms }) => sum + ms, 0);
+
+/**
+ * Returns the frames from the step at `index` up to the next step, or none while that step is being recorded. The
+ * reader finishes the caption while the picture moves, so the step's own frame is held only for the remaining time.
+ */
+function framesAfter(steps: RecordedStep[], index: number, total: number): TimedMoment[] {
+  const [step, next] = steps.slice(index);
+  if (!step || (!next && index + 1 < total)) return [];
+  const approach = next?.approach.map(({ moment, isMessage }) => ({ moment, ms: isMessage ? FLIGHT_MS : FRAME_MS }));
+  const reading_ms = step.caption.length * READING_MS_PER_CHAR + (next ? 0 : END_HOLD_MS);
+  const hold_ms = Math.max(MIN_HOLD_MS, reading_ms / 2, reading_ms - lengthOf(approach ?? []));
+  return [{ moment: step.moment, ms: hold_ms }, ...(approach ?? [])];
 }

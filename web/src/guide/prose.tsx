@@ -1,9 +1,8 @@
 import type { ComponentChildren } from "preact";
-import { useKeys } from "../controls/keys";
 import { Bar } from "../shell/bar";
 import { useTitle } from "../shell/route";
 import { SCENARIO_STEPS, stepLink } from "./scenario-steps";
-import { hovered, togglePlaying } from "./playback";
+import { hovered } from "./playback";
 import "./guide.css";
 
 type Words = { children: ComponentChildren };
@@ -19,7 +18,6 @@ interface ArticleProps extends Words {
  */
 export function Article({ title, contents, children }: ArticleProps) {
   useTitle(title);
-  useKeys({ " ": togglePlaying });
   const links = () => (
     <ol>
       {contents.map(({ href, title, isCurrent }) => (

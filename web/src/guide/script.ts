@@ -20,6 +20,13 @@ import type { View } from "../simulation/view";
 export interface Script {
   spec: Spec;
   narrationSteps: NarrationStep[];
+  /** Whether the simulation keeps running after the last step. By default, the figure returns to its first step. */
+  keepsRunning?: boolean;
+  /**
+   * The caption once the run has left the script. It must be true whatever the reader has done. If it is absent or
+   * returns `null`, the caption describes the latest record or incident.
+   */
+  narrate?(moment: Moment): string | null;
 }
 
 /** Executes commands, waits, and narrates the result. A step without `text` only prepares the next one. */
@@ -36,8 +43,8 @@ export interface NarrationStep {
 }
 
 /**
- * A view whose `pastEvents` has all events above trace level. Its methods throw if a value is missing, so that a
- * caption cannot describe something that did not happen.
+ * A view whose `pastEvents` has the events above trace level: all of them during a script, and the latest ones after
+ * it. Its methods throw if a value is missing, so that a caption cannot describe something that did not happen.
  */
 export interface Moment extends View {
   billing: Group | undefined;
@@ -45,6 +52,23 @@ export interface Moment extends View {
   /** Returns a partition of the topic `orders`. */
   partition(id: number): Partition;
   last<K extends keyof Details>(kind: K): EventOf<K>;
+}
+
+export function momentOf(view: View): Moment {
+  const { state, pastEvents } = view;
+  return {
+    ...view,
+    billing: state.groups.find(({ id }) => id === "billing"),
+    group: (id) => state.groups.find((group) => group.id === id) ?? throwMissing(`group ${id}`),
+    partition: (id) =>
+      state.topics.find((topic) => topic.id === "orders")?.partitions[id] ?? throwMissing(`partition ${id}`),
+    last: <K extends keyof Details>(kind: K) =>
+      (pastEvents.findLast((event) => event.kind === kind) ?? throwMissing(`event ${kind}`)) as EventOf<K>,
+  };
+}
+
+function throwMissing(what: string): never {
+  throw new Error(`The run has no ${what}.`);
 }
 
 interface OrdersOptions {

@@ -13,19 +13,22 @@ export async function figure(page: Page, name?: string): Promise<Locator> {
   return found;
 }
 
-export const caption = (figure: Locator) => figure.locator("figcaption p");
+export const caption = (figure: Locator) => figure.locator("figcaption > p");
+export const steps = (figure: Locator) => figure.getByRole("slider", { name: "Steps" });
 
 /** Shows the step at `index` (0-based) and returns its simulated time in seconds. */
 export async function showStep(figure: Locator, index: number): Promise<number> {
-  await figure.getByRole("radio").nth(index).dispatchEvent("click");
+  for (const key of ["Home", ...Array<string>(index).fill("ArrowRight")])
+    await steps(figure).dispatchEvent("keydown", { key });
   return parseFloat(await figure.locator(".elapsed").innerText());
 }
 
 /** Visits every step, checks its layout, and returns the joined captions. */
 export async function captionsOf(figure: Locator): Promise<string> {
   const captions = [];
-  for (const dot of await figure.locator(".dots input").all()) {
-    await dot.dispatchEvent("click");
+  const total = Number((await steps(figure).getAttribute("aria-valuetext"))?.split(" of ")[1]);
+  for (let index = 0; index < total; index++) {
+    await steps(figure).dispatchEvent("keydown", { key: index === 0 ? "Home" : "ArrowRight" });
     captions.push(await caption(figure).innerText());
     await expectCleanLayout(figure.page());
   }
@@ -33,7 +36,7 @@ export async function captionsOf(figure: Locator): Promise<string> {
 }
 
 export async function chooseIn(figure: Locator, value: string) {
-  await figure.locator(".word").click();
+  await figure.locator(".rule .word").click();
   await figure.getByRole("menu").getByText(value, { exact: true }).click();
   await recorded(figure);
 }

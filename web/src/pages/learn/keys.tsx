@@ -1,3 +1,4 @@
+import { KeyField } from "../../guide/controls";
 import { FigureWithSetting } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
 import { allAcked, type NarrationStep, type Script, sendKey, ordersSpec } from "../../guide/script";
@@ -50,6 +51,7 @@ export function Keys() {
         name="Keys determine partitions"
         script={script}
         drawing={(props) => <Logs {...props} showsKeys showsFormula />}
+        controls={<KeyField initial="zoe" />}
         setting="Partitions"
         values={["3", "4"]}
         rule={(choice) => <>The topic has {choice} partitions.</>}

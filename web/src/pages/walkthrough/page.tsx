@@ -1,16 +1,11 @@
 import { useEffect, useState } from "preact/hooks";
 import { RecordingStatus, Figure, useRecording } from "../../guide/figure";
-import { Misconceptions } from "../../guide/misconceptions";
 import { Article, Link } from "../../guide/prose";
 import { writeLink } from "../../simulation/permalink";
 import { COMPONENTS } from "./components";
 import { NARRATION_STEPS, SCRIPT, lagFormula } from "./run";
 
-const SECTIONS = [
-  ...COMPONENTS,
-  { id: "misconceptions", title: "Edge cases and misconceptions" },
-  { id: "sandbox", title: "Sandbox" },
-];
+const SECTIONS = [...COMPONENTS, { id: "sandbox", title: "Sandbox" }];
 
 export default function Page() {
   const current = useCurrentSection();
@@ -53,10 +48,6 @@ export default function Page() {
           <Figure name={title} script={SCRIPT} narrationSteps={NARRATION_STEPS[id]} drawing={drawing} />
         </section>
       ))}
-      <section id="misconceptions">
-        <h2>Edge cases and misconceptions</h2>
-        <Misconceptions />
-      </section>
       <Sandbox />
     </Article>
   );
@@ -65,9 +56,11 @@ export default function Page() {
 function Sandbox() {
   const [ref, recording] = useRecording<HTMLElement>(SCRIPT);
   const [link, setLink] = useState<string | null>(null);
-  const run = recording.run.value;
-  const end = recording.steps.value.at(-1)?.moment;
-  useEffect(() => void (run && writeLink("explore/sandbox", run).then(setLink)), [run]);
+  const end = recording.steps.value.find(({ narrationStep }) => narrationStep === SCRIPT.narrationSteps.at(-1));
+  useEffect(
+    () => void (end && writeLink("explore/sandbox", { ...end.run, t_us: end.moment.t_us }).then(setLink)),
+    [end],
+  );
   return (
     <section id="sandbox" ref={ref}>
       <h2>Continue in the sandbox</h2>
@@ -75,10 +68,12 @@ function Sandbox() {
         During the run, a follower was isolated and a leader crashed, but billing processed every record. This is the
         final state of P1:
       </p>
-      <p class="formula">{run && end ? lagFormula(end) : <RecordingStatus recording={recording} />}</p>
+      <p class="formula">{end ? lagFormula(end.moment) : <RecordingStatus recording={recording} />}</p>
       <p>
         The sandbox continues this run, including its history. Experiment with the partition count, the replication
-        factor, <code>acks</code>, broker crashes and the size of the consumer group.
+        factor, <code>acks</code>, broker crashes and the size of the consumer group. For the cases in which these
+        components do not behave as you may expect, read{" "}
+        <Link to="learn/misconceptions">Edge cases and misconceptions</Link>.
       </p>
       <p>
         {link && (
