@@ -198,7 +198,6 @@ function Log({
         pitch={pitch}
         height={28}
         first={first}
-        cells={cells}
         start={start}
         end={leo}
         hw={hw}
