@@ -29,6 +29,12 @@ type FigureClaims = [name: string, byDefault: RegExp, bySetting?: Record<string,
 
 /** For each multi-figure chapter, the expected caption patterns for each value of a figure's setting. */
 const FIGURES: Record<Exclude<Slug, keyof typeof CLAIMS | "glossary">, FigureClaims[]> = {
+  records: [],
+  fsync: [],
+  bootstrap: [],
+  compaction: [],
+  speed: [],
+  reassignment: [],
   "exactly-once": [
     ["A retry after a lost ack", /contains the record twice/, { true: /without appending it again/ }],
     [

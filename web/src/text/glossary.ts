@@ -59,8 +59,13 @@ const TERMS = {
   },
   Compaction: {
     meaning: "Cleanup that keeps at least the latest record for each key.",
-    chapter: "retention",
-    also: ["compacted topic", "cleanup.policy"],
+    chapter: "compaction",
+    also: ["compacted topic", "cleanup.policy", "log cleaner"],
+  },
+  Tombstone: {
+    meaning: "A record with a null value. It deletes its key from a compacted topic.",
+    chapter: "compaction",
+    also: ["delete.retention.ms"],
   },
   Replay: {
     meaning: "Reading retained records again, starting from an earlier offset.",
@@ -68,6 +73,13 @@ const TERMS = {
     also: ["backfill", "seek()"],
   },
 
+  Header: { meaning: "A name and bytes that a record carries beside its value.", chapter: "records" },
+  Timestamp: {
+    meaning: "A record’s time, set by the producer or, optionally, by the broker.",
+    chapter: "records",
+    also: ["CreateTime", "LogAppendTime"],
+    note: "Timestamps need not increase with the offsets.",
+  },
   Key: {
     meaning: "The part of a record whose hash selects the partition.",
     chapter: "keys",
@@ -96,7 +108,7 @@ const TERMS = {
   Accumulator: { meaning: "The producer’s buffer. It collects records into batches per partition.", chapter: "keys" },
   Batch: {
     meaning: "Records for one partition, sent together after linger.ms or at batch.size.",
-    chapter: "keys",
+    chapter: "records",
   },
   Sender: {
     meaning: "The producer’s I/O thread. It sends batches to the partition leaders.",
@@ -202,6 +214,49 @@ const TERMS = {
     meaning: "A partition without a leader. It can be neither written nor read.",
     chapter: "broker-crash",
     also: ["availability"],
+  },
+
+  "Page cache": {
+    meaning: "The memory in which the operating system keeps the contents of files.",
+    chapter: "fsync",
+    note: "It survives a crash of the broker’s process, but not a power loss.",
+  },
+  Flush: {
+    meaning: "Forcing written records from the page cache to the disk.",
+    chapter: "fsync",
+    also: ["fsync", "flush.messages"],
+    note: "By default, an ack does not wait for a flush.",
+  },
+  "Bootstrap servers": {
+    meaning: "The addresses that a client first asks for the cluster’s metadata.",
+    chapter: "bootstrap",
+    also: ["bootstrap.servers"],
+  },
+  "Advertised listener": {
+    meaning: "The address at which a broker tells clients to connect to it.",
+    chapter: "bootstrap",
+    also: ["advertised.listeners", "listeners"],
+  },
+  Compression: {
+    meaning: "The producer can compress each batch, and the broker stores it that way.",
+    chapter: "speed",
+    also: ["compression.type"],
+  },
+  "Zero copy": {
+    meaning: "Sending records from the page cache without reading them into the broker.",
+    chapter: "speed",
+    also: ["sendfile"],
+    note: "It is not used with TLS.",
+  },
+  Reassignment: {
+    meaning: "Changing which brokers hold a partition’s replicas, while it stays online.",
+    chapter: "reassignment",
+    also: ["replication throttle"],
+  },
+  "Preferred leader": {
+    meaning: "The first broker in a partition’s list of replicas.",
+    chapter: "reassignment",
+    also: ["preferred leader election", "auto.leader.rebalance.enable"],
   },
 
   "Consumer group": {

@@ -23,6 +23,8 @@ export interface Node extends Server {
   bootstrap: string;
   /** The directory with the files that `--secure` generates. */
   secureDir: string;
+  /** The environment in which client commands find this cluster and its schema registry. */
+  env: NodeJS.ProcessEnv;
   /** Runs a client command, as the admin if the cluster is secured. Returns its output, and throws if it fails. */
   ottla(args: string[], stdin?: string | Buffer): Promise<string>;
 }
@@ -36,11 +38,13 @@ export async function startNode(...args: string[]): Promise<Node> {
   if (!args.includes("--demo")) args.push("--data", dir);
   if (isSecure) args.push("--secure-dir", secureDir);
   const login = isSecure ? ["--config", join(secureDir, "client.properties")] : [];
-  const env = { ...process.env, OTTLA_REGISTRY: `${isSecure ? "https" : "http"}://localhost:${port + 6}` };
+  const registry = `${isSecure ? "https" : "http"}://localhost:${port + 6}`;
+  const env = { ...process.env, OTTLA_BOOTSTRAP: bootstrap, OTTLA_REGISTRY: registry };
   return {
     ...(await serve(["start", ...ports, ...args], dir)),
     bootstrap,
     secureDir,
+    env,
     async ottla(args, stdin) {
       const command = promisify(execFile)(OTTLA, [...args, "-b", bootstrap, ...login], { env });
       command.child.stdin?.end(stdin);

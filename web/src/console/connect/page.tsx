@@ -5,7 +5,7 @@ import { useSession } from "../api/session";
 import { useApi } from "../api/use-api";
 import { url } from "../router";
 import { nameColumn, textColumn } from "../ui/columns";
-import { Command } from "../ui/command";
+import { Command } from "../../controls/command";
 import { Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { Empty, Page } from "../ui/page";

@@ -3,7 +3,7 @@ import type { List } from "../api/client";
 import type { GroupRow } from "../api/schema";
 import { useSession } from "../api/session";
 import { useApi } from "../api/use-api";
-import { Command } from "../ui/command";
+import { Command } from "../../controls/command";
 import { Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { Empty, Page } from "../ui/page";

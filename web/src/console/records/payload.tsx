@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { sentence } from "../api/client";
 import type { Payload } from "../api/schema";
 import { bytes } from "../format";
-import { CopyButton } from "../ui/command";
+import { CopyButton } from "../../controls/command";
 import { Checkbox } from "../ui/fields";
 import { Section } from "../ui/page";
 import { Problem } from "../ui/status";

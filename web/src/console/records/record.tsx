@@ -3,7 +3,7 @@ import type { RecordView } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { dateTime, integer } from "../format";
 import { url } from "../router";
-import { CopyButton } from "../ui/command";
+import { CopyButton } from "../../controls/command";
 import { Loaded } from "../ui/loaded";
 import { Section } from "../ui/page";
 import { recordLink } from "./link";

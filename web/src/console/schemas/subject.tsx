@@ -1,7 +1,7 @@
 import type { SchemaDiff, SchemaVersion, Subject } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { queryParam, setQuery, url } from "../router";
-import { CopyButton } from "../ui/command";
+import { CopyButton } from "../../controls/command";
 import { Diff } from "../ui/diff";
 import { SelectField } from "../ui/fields";
 import { Loaded } from "../ui/loaded";

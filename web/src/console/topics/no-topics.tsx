@@ -1,6 +1,6 @@
 import { useSession } from "../api/session";
 import { ChangeButton } from "../ui/change";
-import { Command } from "../ui/command";
+import { Command } from "../../controls/command";
 import { Empty } from "../ui/page";
 import { CreateTopic } from "./dialogs";
 

@@ -6,7 +6,7 @@ import { ApiError, request } from "../api/client";
 import { useSession } from "../api/session";
 import { refresh } from "../api/use-api";
 import { withQuery } from "../router";
-import { Command } from "./command";
+import { Command } from "../../controls/command";
 import { Dialog, closeDialog, openDialog } from "./dialog";
 import { TextField } from "./fields";
 import { ErrorMessage } from "./status";

@@ -2,32 +2,46 @@ import { Misconceptions } from "../../guide/misconceptions";
 import { Article } from "../../guide/prose";
 import { ErrorPage } from "../../shell/error-page";
 import type { PageProps } from "../../shell/route";
+import { Bootstrap } from "./bootstrap";
 import { CHAPTERS } from "./chapters";
+import { Compaction } from "./compaction";
 import { Concepts } from "./concepts";
 import { ConnectAndStreams } from "./connect-and-streams";
 import { Crash } from "./crash";
 import { ExactlyOnce } from "./exactly-once";
+import { EXERCISES } from "./exercises";
+import { Fsync } from "./fsync";
 import { Glossary } from "./glossary";
 import { Groups } from "./groups";
 import { Keys } from "./keys";
 import { TheLog } from "./log";
 import { Offsets } from "./offsets";
+import { Reassignment } from "./reassignment";
 import { Rebalancing } from "./rebalancing";
+import { Records } from "./records";
 import { Replication } from "./replication";
 import { Retention } from "./retention";
 import { Schemas } from "./schemas";
+import { Speed } from "./speed";
 import { Topics } from "./topics";
+import { TryIt } from "./try-it";
 
 const TEXTS = {
   "what-is-kafka": TheLog,
   topics: Topics,
+  records: Records,
   keys: Keys,
   replication: Replication,
   "broker-crash": Crash,
+  fsync: Fsync,
+  bootstrap: Bootstrap,
   groups: Groups,
   offsets: Offsets,
   rebalancing: Rebalancing,
   retention: Retention,
+  compaction: Compaction,
+  speed: Speed,
+  reassignment: Reassignment,
   "exactly-once": ExactlyOnce,
   schemas: Schemas,
   "connect-and-streams": ConnectAndStreams,
@@ -53,6 +67,7 @@ export default function Page({ slug = CHAPTERS[0].slug }: PageProps) {
   return (
     <Article title={chapter.title} contents={[...contents, WALKTHROUGH]}>
       <Text />
+      {chapter.slug !== "glossary" && <TryIt exercise={EXERCISES[chapter.slug]} />}
       <p class="next">
         <a href={next.href}>
           <small>Next</small> {next.title}

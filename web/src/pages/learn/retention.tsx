@@ -1,7 +1,7 @@
 import { Figure } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
 import { allAcked, fault, heal, type Script, send, ordersSpec } from "../../guide/script";
-import { CommonBelief, Watch } from "../../guide/prose";
+import { CommonBelief, Link, Watch } from "../../guide/prose";
 
 const reader = "cons:billing/C1";
 
@@ -54,6 +54,10 @@ export function Retention() {
         script={script}
         drawing={(props) => <Logs {...props} showsSegments />}
       />
+      <CommonBelief>
+        that records are removed only when retention expires. <Link to="learn/compaction">Compaction</Link> removes them
+        too, and an operator can delete the start of a log (DeleteRecords) or a whole topic.
+      </CommonBelief>
       <p>
         The remaining records keep their offsets. A consumer that fetches a deleted offset receives{" "}
         <code>OFFSET_OUT_OF_RANGE</code>, and <code>auto.offset.reset</code> determines where it continues. The consumer
@@ -67,17 +71,6 @@ export function Retention() {
         same way.
       </p>
       <Watch at="replay">Watch a group replay the log</Watch>
-      <h2>Log compaction</h2>
-      <CommonBelief>
-        that records are removed only when retention expires. Compaction removes them too, and an operator can delete
-        the start of a log (DeleteRecords) or a whole topic.
-      </CommonBelief>
-      <p>
-        With <code>cleanup.policy=compact</code>, Kafka retains at least the latest record for each key, regardless of
-        its age, and removes older ones in the background. A record with a null value, called a <i>tombstone</i>,
-        deletes its key. Compaction suits topics that store current state, such as <code>__consumer_offsets</code>.
-      </p>
-      <Watch at="compaction">Watch compaction keep the latest record for each key</Watch>
     </>
   );
 }

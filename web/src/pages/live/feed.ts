@@ -46,7 +46,7 @@ export class Feed {
 }
 
 /** Returns the live state, or an error message. */
-async function fetchState(timeout_ms: number): Promise<Live | string> {
+export async function fetchState(timeout_ms = TIMEOUT_MS.lost): Promise<Live | string> {
   const response = await fetch(new URL("api/v1/state", document.baseURI), {
     cache: "no-store",
     signal: AbortSignal.timeout(timeout_ms),

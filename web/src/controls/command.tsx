@@ -1,5 +1,5 @@
 import { useState } from "preact/hooks";
-import { useActionError } from "../../controls/action";
+import { useActionError } from "./action";
 
 /** A shell command with a button that copies it. */
 export function Command({ text }: { text: string }) {

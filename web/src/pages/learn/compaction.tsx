@@ -1,0 +1,51 @@
+import { CommonBelief, InOttla, Watch } from "../../guide/prose";
+
+export function Compaction() {
+  return (
+    <>
+      <p>
+        Suppose that a topic holds your customers’ addresses, with one record for each move. Retention would delete the
+        address of a customer who has not moved for a week. Keeping everything would make a new consumer read years of
+        old addresses. What you want to keep is the latest record for each key.
+      </p>
+      <p>
+        That is <i>log compaction</i>, which you select with <code>cleanup.policy=compact</code>. A background thread,
+        the <i>log cleaner</i>, rewrites old segments without the records whose key appears again later. A consumer that
+        reads the log into a table ends up with the same table as before.
+      </p>
+      <CommonBelief>
+        that a compacted topic has one record per key. It has at least the latest one. Consumers must expect older ones
+        too.
+      </CommonBelief>
+      <p>
+        The remaining records keep their order and their offsets, so the offsets have gaps. The cleaner never touches
+        the newest segment, and by default it waits until half of the rest has not been compacted yet (
+        <code>min.cleanable.dirty.ratio</code>). Every record needs a key: the broker rejects one that has none.
+      </p>
+      <Watch at="compaction">Watch compaction keep the latest record for each key</Watch>
+      <h2>Deleting a key</h2>
+      <p>
+        How do you delete from a log that you can only append to? You append a <i>tombstone</i>: a record with the key
+        and a null value. A consumer that reads it removes the key from its table, and the cleaner removes the key’s
+        earlier records.
+      </p>
+      <CommonBelief>
+        that a tombstone erases data at once. The old values stay until the cleaner runs, which can take weeks on a
+        quiet topic. Set <code>max.compaction.lag.ms</code> to make it run sooner.
+      </CommonBelief>
+      <p>
+        The tombstone itself stays for <code>delete.retention.ms</code> (one day) after it is first compacted, so that
+        consumers have time to see it. A consumer that has read the old value and then falls further behind than that
+        can miss the tombstone, and keeps the key forever.
+      </p>
+      <p>
+        Kafka uses all of this itself. <code>__consumer_offsets</code> is a compacted topic whose keys are a group, a
+        topic and a partition, and deleting a group writes tombstones.
+      </p>
+      <InOttla>
+        The cleaner also keeps the first batch of each leader epoch, emptied if necessary, so that a follower that
+        catches up later learns where each epoch starts. Consumers see no difference.
+      </InOttla>
+    </>
+  );
+}

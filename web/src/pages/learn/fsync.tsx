@@ -1,0 +1,51 @@
+import { CommonBelief, Definition, Definitions, InOttla, Link } from "../../guide/prose";
+import { REPOSITORY } from "../../shell/site";
+
+export function Fsync() {
+  return (
+    <>
+      <p>
+        The producer has its ack, with <code>acks=all</code>. On how many disks is the record now? Possibly on none.
+      </p>
+      <p>
+        When a broker writes to a file, the operating system copies the bytes into the <i>page cache</i>, a part of
+        memory, and reports success. It writes them to the disk later; Linux waits for up to about 30 seconds. A program
+        that cannot wait calls <i>fsync</i>, which returns when the bytes are on the disk. Kafka calls this a{" "}
+        <i>flush</i>, and by default it does not flush before an ack.
+      </p>
+      <CommonBelief>
+        that killing a broker loses what it has not flushed. The page cache belongs to the operating system, and
+        outlives the broker’s process.
+      </CommonBelief>
+      <p>
+        An ack therefore means that the record is in the memory of several machines. Kafka relies on these machines not
+        failing together. With three replicas, <code>acks=all</code> and <code>min.insync.replicas=2</code>:
+      </p>
+      <Definitions>
+        <Definition term="A process crashes">Nothing that it wrote is lost.</Definition>
+        <Definition term="One machine loses power">
+          It loses its unflushed records, and fetches them from the leader when it returns.
+        </Definition>
+        <Definition term="Several lose power">
+          If they include every in-sync replica, acknowledged records can be lost.
+        </Definition>
+      </Definitions>
+      <h2>Two ways to be safer</h2>
+      <p>
+        The usual one is to keep the replicas from sharing a power supply. Set <code>broker.rack</code> to each broker’s
+        rack or availability zone, and Kafka spreads the replicas of a new partition across them.
+      </p>
+      <p>
+        The other is the topic setting <code>flush.messages=1</code>. Every replica then flushes each batch before it
+        counts toward an ack, so every write waits for the disks. The controllers always work this way, because Raft
+        requires it.
+      </p>
+      <InOttla>
+        The default is the same, and two things differ. With <code>flush.messages=1</code>, one fsync covers all the
+        partitions on a disk, where Apache Kafka needs one per partition. After all replicas have crashed, Ottla’s
+        controller compares their logs and elects the most complete one, where Kafka’s elects the last leader. See{" "}
+        <Link to={`${REPOSITORY}/blob/main/docs/durability.md`}>Durability</Link>.
+      </InOttla>
+    </>
+  );
+}
