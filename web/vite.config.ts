@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { brotliCompressSync, gzipSync } from "node:zlib";
 import { defineConfig, type Plugin } from "vite";
-import { site } from "./site";
+import { site } from "./site/plugin";
 
 /** Writes `x.br` and `x.gz` next to each JS, CSS and SVG asset, so that the node need not compress at runtime. */
 const precompress: Plugin = {

@@ -1,6 +1,6 @@
 import type { Page } from "@playwright/test";
 import kafkajs, { type Admin } from "kafkajs";
-import { scenarios } from "../site";
+import { scenarios } from "../site/engine";
 import type { Live } from "../src/contract";
 import { expectAccessible, expectCleanLayout } from "./harness/layout";
 import { type Node, startNode } from "./harness/node";

@@ -1,4 +1,4 @@
-import { scenarios } from "../site";
+import { scenarios } from "../site/engine";
 import { THEMES } from "../src/shell/themes";
 import { expectAccessible, expectCleanLayout } from "./harness/layout";
 import { startProxy } from "./harness/proxy";

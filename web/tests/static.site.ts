@@ -6,7 +6,7 @@ import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { gzipSync } from "node:zlib";
-import { connectToEngine, SITE, scenarios } from "../site";
+import { connectToEngine, SITE, scenarios } from "../site/engine";
 import { goTo } from "../src/simulation/connect";
 import { OTTLA } from "./harness/node";
 import { open, waitForIdle, narration } from "./harness/scene";

@@ -1,7 +1,7 @@
 // Checks that the stage and the controls of every scene fit common laptop windows, and are usable on a phone.
 
 import { readFileSync } from "node:fs";
-import { scenarios } from "../site";
+import { scenarios } from "../site/engine";
 import type { Spec } from "../src/contract";
 import { findViewportProblems } from "./harness/layout";
 import { open } from "./harness/scene";

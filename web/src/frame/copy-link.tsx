@@ -1,16 +1,21 @@
 import { useKeys } from "../controls/keys";
+import { EmbedButton } from "../shell/embed";
 import { linkTo } from "../simulation/address";
 import type { Player } from "../simulation/player";
 
 /** A link longer than this gets a warning, because email and chat clients may truncate it. */
 const LONG_LINK = 2000;
+const EMBEDDED_HEIGHT = 720;
 
 export function CopyLink({ player }: { player: Player }) {
   useKeys({ l: () => copyLink(player) });
   return (
-    <button class="button" aria-keyshortcuts="L" onClick={() => copyLink(player)}>
-      Copy link
-    </button>
+    <>
+      <EmbedButton embedding={async () => ({ link: await linkTo(player), height: EMBEDDED_HEIGHT })} />
+      <button class="button" aria-keyshortcuts="L" onClick={() => copyLink(player)}>
+        Copy link
+      </button>
+    </>
   );
 }
 

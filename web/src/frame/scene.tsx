@@ -15,6 +15,9 @@ import { Metrics } from "../panel/metrics";
 import { SelectionDetails } from "../panel/selection";
 import { RunControls } from "../panel/run-controls";
 import { isTextMode } from "../shell/preferences";
+import { route } from "../shell/route";
+import { IS_SITE } from "../shell/site";
+import { summaryOf } from "../shell/summaries";
 import type { NarrationText } from "../text/format";
 import { GLOSSARY, termOf } from "../text/glossary";
 import { commandsFor } from "../simulation/change";
@@ -102,7 +105,7 @@ export function Scene(props: SceneProps) {
 
 /**
  * Returns the narration shown while loading. It is empty for the first second, so that a fast start shows no flash of
- * text.
+ * text. The static site has to download the engine first, so it shows the page's summary, which is also prerendered.
  */
 function useLoadingNarration(hasFailed: boolean): NarrationText {
   const [isSlow, setSlow] = useState(false);
@@ -110,7 +113,9 @@ function useLoadingNarration(hasFailed: boolean): NarrationText {
     const timer = setTimeout(() => setSlow(true), 1000);
     return () => clearTimeout(timer);
   }, []);
-  return [hasFailed ? "This run could not be opened." : isSlow ? "Starting the simulation." : "", ""];
+  if (hasFailed) return ["This run could not be opened.", ""];
+  const page = IS_SITE && summaryOf(route);
+  return page ? [`${page.title}.`, page.summary] : [isSlow ? "Starting the simulation." : "", ""];
 }
 
 function Notice({ player }: { player: Player }) {

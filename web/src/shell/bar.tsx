@@ -1,7 +1,7 @@
 import type { ComponentChildren } from "preact";
 import { Menu } from "../controls/menu";
 import { isDark } from "./preferences";
-import { route } from "./route";
+import { IS_EMBEDDED, pagePath, route } from "./route";
 import { IS_SITE } from "./site";
 
 /** The simulator's pages, by their directory in `pages/`. */
@@ -20,6 +20,7 @@ const PAGES = Object.entries({
 
 /** The navigation bar. `children` are page-specific controls. */
 export function Bar({ children }: { children?: ComponentChildren }) {
+  if (IS_EMBEDDED) return <EmbeddedBar />;
   const isInSimulator = route.page === "run" || PAGES.some(([page]) => page === route.page);
   return (
     <header class="bar">
@@ -40,6 +41,17 @@ export function Bar({ children }: { children?: ComponentChildren }) {
       {children}
       <button onClick={isDark.toggle}>{isDark.value ? "Light" : "Dark"}</button>
       {isInSimulator && <SimulatorPages />}
+    </header>
+  );
+}
+
+/** Replaces the navigation in an iframe. */
+function EmbeddedBar() {
+  return (
+    <header class="bar embedded">
+      <a href={pagePath + location.search + location.hash}>
+        Open in <span class="brand">ottla</span>
+      </a>
     </header>
   );
 }

@@ -10,11 +10,19 @@ export interface PageProps {
   slug?: string;
 }
 
+/** The prefix under which the static site serves a page without its navigation, for an iframe. */
+export const EMBED = "embed/";
+
+const path = location.pathname.slice(new URL(document.baseURI).pathname.length);
+export const IS_EMBEDDED = path.startsWith(EMBED);
+/** The current path, relative to `<base>` and without `EMBED`. */
+export const pagePath = IS_EMBEDDED ? path.slice(EMBED.length) : path;
+
 /**
  * The current route. `page` is `console` or a directory of `pages/`. The path is relative to `<base>`, so a proxy may
  * add any prefix.
  */
-export const route = parseRoute(location.pathname.slice(new URL(document.baseURI).pathname.length));
+export const route = parseRoute(pagePath);
 
 /** Returns the route of a path relative to `<base>`. */
 export function parseRoute(path: string): PageProps & { page: string | null } {
@@ -26,6 +34,8 @@ export function parseRoute(path: string): PageProps & { page: string | null } {
   return { page: first === "explore" ? (second ?? "cluster") : null, slug: third };
 }
 
+export const documentTitle = (title: string) => `${title} · Ottla explorer`;
+
 export function useTitle(title: string) {
-  useEffect(() => void (document.title = `${title} · Ottla explorer`), [title]);
+  useEffect(() => void (document.title = documentTitle(title)), [title]);
 }

@@ -3,7 +3,8 @@ import { Buttons } from "../../controls/action";
 import { Setting } from "../../controls/setting";
 import { Scene } from "../../frame/scene";
 import { LagOfGroups } from "../../panel/lag";
-import type { PageProps } from "../../shell/route";
+import { route, type PageProps } from "../../shell/route";
+import { summaryOf } from "../../shell/summaries";
 import type { NarrationText } from "../../text/format";
 import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
@@ -28,7 +29,7 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
   return (
     <Scene
       player={player}
-      title={spec?.name ?? "Scenario"}
+      title={spec?.name ?? summaryOf(route)?.title ?? "Scenario"}
       narration={narration}
       stage={(view) => Stage && <Stage view={view} highlight={narrate(view).highlight} />}
       comparedStage={isAboutSkew ? Stage : undefined}
