@@ -11,6 +11,7 @@ const PREDICATES: Record<Fault, string> = {
   crash: "has crashed",
   kill: "was killed",
   wipe: "has lost its disk",
+  power_loss: "has lost power",
   stop: "was shut down",
   freeze: "is frozen",
   slow: "is slow",
@@ -70,6 +71,7 @@ function effectOnBroker(broker: Broker, { fault, from }: ActiveFault, state: Sta
   if (fault === "kill" || fault === "wipe")
     return `Ottla detects the closed connection. Kafka would wait up to ${session}.`;
   if (!hasReplicas) return "It holds no replica of the topics shown here.";
+  if (fault === "power_loss") return "The records that it had not flushed to disk are gone.";
   if (broker.is_fenced) return "The controller has fenced it, so it cannot be elected leader.";
   if (fault === "stop") return "A controlled shutdown first moves leadership to other in-sync replicas.";
   if (fault === "slow") return "While it is an in-sync follower, acks=all writes wait for it.";

@@ -190,6 +190,7 @@ function narratePartition(event: Event, state: State): Narration | null {
         "It caught up with the leader, so it is eligible for election again.",
       );
     case "log.truncated":
+      if (event.d.fault) return narrateBrokerFault(event.d.broker, state);
       return makeNarration(
         `rep:${part}@${event.d.broker}`,
         `Broker ${event.d.broker} truncated ${name} from offset ${number(event.d.from)} to ${number(event.d.to)}.`,
@@ -206,6 +207,11 @@ function narratePartition(event: Event, state: State): Narration | null {
     default:
       return null;
   }
+}
+
+function narrateBrokerFault(broker: number, state: State): Narration | null {
+  const text = narrateFault(`broker:${broker}`, state);
+  return text && makeNarration(`broker:${broker}`, ...text);
 }
 
 function explainElection({ d }: EventOf<"leader.elected">, state: State): string {

@@ -56,6 +56,7 @@ function brokerFaults(broker: Broker, state: State): CommandOption[] {
     fault("kill", id, `Kill the process of ${name}`, detection),
     fault("stop", id, `Shut down ${name}`, "a controlled shutdown moves leadership first"),
     fault("cut", id, `Isolate ${name} from the cluster`, "only clients can still reach it", "nodes"),
+    fault("power_loss", id, `Cut the power of ${name}`, "a crash that also loses the records in its page cache"),
     fault("wipe", id, `Erase the disk of ${name}`, `its logs are lost. ${detection}`),
   ];
 }

@@ -53,6 +53,7 @@ const FAULT_CAPTIONS: Record<Fault, string> = {
   crash: "crashed",
   kill: "killed",
   wipe: "disk lost",
+  power_loss: "power lost",
   stop: "shut down",
   freeze: "frozen",
   slow: "slow",
@@ -68,7 +69,7 @@ export const isShuttingDown = (faults: ActiveFault[], isRunning: boolean) =>
 export const processCaption = (faults: ActiveFault[], isRunning: boolean, t_us?: number) =>
   isShuttingDown(faults, isRunning) ? "shutting down" : faultCaption(faults, t_us);
 
-export const endsProcess = (fault: Fault) => ["crash", "kill", "wipe", "stop"].includes(fault);
+export const endsProcess = (fault: Fault) => ["crash", "kill", "wipe", "power_loss", "stop"].includes(fault);
 
 /**
  * Returns the caption for the fault that ended an entity's process, or else for its last fault, such as `crashed` or

@@ -94,6 +94,8 @@ fn partition(id: PartitionId, metadata: &image::Partition, offsets: Option<&Offs
         epoch: metadata.leader_epoch.get(),
         isr: ids(&metadata.isr),
         elr: ids(&metadata.eligible_leader_replicas),
+        adding: ids(&metadata.adding),
+        removing: ids(&metadata.removing),
         start,
         hw,
         lso: hw,

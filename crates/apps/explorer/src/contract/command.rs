@@ -40,7 +40,7 @@ pub enum Command {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         is_raw: bool,
     },
-    /// Changes a setting. A client restarts when its config changes. Changing `rf` requires a new run.
+    /// Changes a setting. A client restarts when its config changes.
     ///
     /// - Topic: `partitions` or a config.
     /// - Producer: `rate`, `keys`, `schema` or a config. `null` removes a schema.
@@ -54,7 +54,8 @@ pub enum Command {
         value: Value,
     },
     Add(Addition),
-    /// Removes a producer, a group, a consumer, or a broker without replicas.
+    /// Removes a producer, a group, a consumer or a broker. A broker first has its replicas reassigned to the other
+    /// brokers. A partition that is already on all of those loses one replica.
     Remove {
         target: Target,
     },
@@ -111,6 +112,25 @@ pub enum Command {
         #[serde(default)]
         unclean: bool,
     },
+    /// Reassigns the replicas of a partition or a topic (KIP-455). A partition gets the first `rf` of `brokers`, with
+    /// the preferred leader first. In a topic, each partition starts at the next of these brokers.
+    Reassign {
+        target: Target,
+        /// Defaults to all brokers.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        brokers: Vec<i32>,
+        /// Defaults to the number of `brokers` if they are given for a partition, and otherwise to the topic's.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        rf: Option<u32>,
+    },
+    /// Flips a bit in a record batch on one replica's disk. The broker notices only when it reads the batch.
+    Corrupt {
+        /// A replica, such as `rep:orders/0@2`.
+        target: Target,
+        /// An offset in the batch. Defaults to the last committed offset that the replica has.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        offset: Option<i64>,
+    },
 }
 
 impl Command {
@@ -126,7 +146,9 @@ impl Command {
             | Self::Commit { target }
             | Self::Abort { target }
             | Self::Seek { target, .. }
-            | Self::Elect { target, .. } => Some(target),
+            | Self::Elect { target, .. }
+            | Self::Reassign { target, .. }
+            | Self::Corrupt { target, .. } => Some(target),
         }
     }
 }
@@ -157,6 +179,9 @@ pub enum Fault {
     Kill,
     /// A broker's process dies as with `Kill`, and its disk is lost.
     Wipe,
+    /// A broker's machine stops as with `Crash`, and loses every record that it has not flushed. This is the worst
+    /// case: a real operating system writes the page cache back on its own, typically within 30 s.
+    PowerLoss,
     /// A graceful shutdown: a node hands over leadership, and a consumer commits and leaves its group.
     Stop,
     /// A node is suspended. A consumer stops polling but keeps sending heartbeats.

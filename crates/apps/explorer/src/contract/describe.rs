@@ -54,8 +54,18 @@ impl Event {
             Appended { base, .. } => format!("{node} appended {records} at offset {}", format_thousands(*base)),
             Copied { .. } => format!("{node} replicated {records}"),
             Rolled { .. } => format!("{subject} rolled a new segment"),
-            Truncated { is_wiped: true, .. } => format!("{subject} was lost with its disk"),
+            Truncated { fault: Some(Fault::Wipe), .. } => format!("{subject} was lost with its disk"),
+            Truncated { fault: Some(_), .. } => format!("{subject} lost {records} from the page cache"),
             Truncated { to, .. } => format!("{subject} was truncated to offset {}", format_thousands(*to)),
+            Flushed { to, .. } => format!("{subject} was flushed up to offset {}", format_thousands(*to)),
+            LogDeleted { .. } => format!("{subject} was deleted"),
+            Corrupted { from, .. } => format!("A bit flipped at offset {} of {subject}", format_thousands(*from)),
+            DamageFound { from, .. } => format!("{node} found a wrong CRC at offset {}", format_thousands(*from)),
+            Repaired { source: Some(source), .. } => {
+                format!("{node} repaired {records} from Broker {source} (Ottla only)")
+            }
+            Repaired { .. } => format!("{subject} is intact again"),
+            Unrepairable { .. } => format!("{node} found no intact copy of {records}"),
             Expired { new_start, .. } => {
                 format!("{subject} deleted the records below offset {}", format_thousands(*new_start))
             }
@@ -182,6 +192,7 @@ impl Event {
             }
             BrokerFenced { .. } => format!("The controller fenced {subject}"),
             BrokerUnfenced { .. } => format!("The controller unfenced {subject}"),
+            BrokerDraining { .. } => format!("{subject} is handing over its replicas"),
             HeartbeatReceived { .. } => format!("{subject} sent a heartbeat"),
             HeartbeatMissed { .. } => format!("The session of {subject} timed out"),
             ConnectionClosed { .. } => format!("The controller saw the connection of {subject} close (Ottla only)"),
@@ -199,6 +210,8 @@ impl Event {
                 format!("Broker {broker} joined the ISR of {} P{}", part.topic, part.partition)
             }
             ElrChanged { .. } => format!("The eligible leader replicas of {subject} changed"),
+            ReassignmentStarted { .. } => format!("The controller started to reassign {subject}"),
+            ReassignmentFinished { .. } => format!("The reassignment of {subject} finished"),
             ScenarioStep { text: Some([first, _]), .. } => first.trim_end_matches('.').to_owned(),
             ScenarioStep { .. } => "The scenario reached its next step".to_owned(),
             ScenarioEnded { .. } => "The scenario ended".to_owned(),
@@ -222,6 +235,7 @@ impl Fault {
             Self::Crash => format!("crashed {subject}"),
             Self::Kill => format!("killed {subject}"),
             Self::Wipe => format!("destroyed the disk of {subject}"),
+            Self::PowerLoss => format!("cut the power of {subject}"),
             Self::Stop => format!("shut down {subject}"),
             Self::Freeze => format!("froze {subject}"),
             Self::Slow => format!("slowed down {subject}"),
@@ -243,6 +257,7 @@ impl Fault {
             Self::Crash => "crashes",
             Self::Kill => "is killed",
             Self::Wipe => "loses its disk",
+            Self::PowerLoss => "loses power",
             Self::Stop => "shuts down",
             Self::Freeze => "freezes",
             Self::Slow => "slows down",
@@ -277,6 +292,8 @@ impl Command {
             Self::Skip { days } => format!("skipped {}", format_days(*days)),
             Self::Elect { target, unclean: true } => format!("requested an unclean election for {}", target.label()),
             Self::Elect { target, .. } => format!("requested a leader election for {}", target.label()),
+            Self::Reassign { target, .. } => format!("reassigned {}", target.label()),
+            Self::Corrupt { target, .. } => format!("corrupted {}", target.label()),
         }
     }
 }

@@ -112,6 +112,8 @@ details! {
     "broker.stopped" Notice BrokerStopped { broker: i32 }
     "broker.fenced" Notice BrokerFenced { broker: i32 }
     "broker.unfenced" Notice BrokerUnfenced { broker: i32 }
+    /// The broker is being removed, and its replicas are being reassigned.
+    "broker.draining" Notice BrokerDraining { broker: i32 }
     /// `from` is a broker or a consumer.
     "heartbeat.received" Trace HeartbeatReceived { from: Id }
     "heartbeat.missed" Notice HeartbeatMissed { from: Id, session_us: u64 }
@@ -126,6 +128,10 @@ details! {
     "isr.shrunk" Notice IsrShrunk { part: Part, broker: i32, isr: Vec<i32> }
     "isr.expanded" Notice IsrExpanded { part: Part, broker: i32, isr: Vec<i32> }
     "elr.changed" Trace ElrChanged { part: Part, elr: Vec<i32> }
+    /// `replicas` includes those in `adding` and in `removing`.
+    "reassignment.started" Notice ReassignmentStarted { part: Part, replicas: Vec<i32>, adding: Vec<i32>, removing: Vec<i32> }
+    /// A reassignment that adds no replica can finish without a `reassignment.started`.
+    "reassignment.finished" Notice ReassignmentFinished { part: Part, replicas: Vec<i32>, isr: Vec<i32> }
 
     "producer.configured" Trace ProducerConfigured { spec: Box<ProducerSpec> }
     /// The producer crashed. The event's records were still unacknowledged.
@@ -183,8 +189,19 @@ details! {
     }
     "log.rolled" Info Rolled { part: Part, broker: i32, segment: i64 }
     /// The log was truncated to end offset `to`. `tail` holds the last records that remain in the log.
-    /// `is_wiped` means that the broker has lost its disk.
-    "log.truncated" Alarm Truncated { part: Part, broker: i32, from: i64, to: i64, tail: Vec<Cell>, is_wiped: bool }
+    /// `fault` is set if a lost disk or a power loss destroyed the records.
+    "log.truncated" Alarm Truncated { part: Part, broker: i32, from: i64, to: i64, tail: Vec<Cell>, fault: Option<Fault> }
+    "log.flushed" Info Flushed { part: Part, broker: i32, to: i64 }
+    /// A broker deleted the log of a replica that was reassigned.
+    "log.deleted" Notice LogDeleted { part: Part, broker: i32 }
+    /// A bit flipped in the stored batch with the offsets from `from` to `to`.
+    "log.corrupted" Alarm Corrupted { part: Part, broker: i32, from: i64, to: i64 }
+    /// The broker read a batch whose CRC is wrong.
+    "log.damage_found" Alarm DamageFound { part: Part, broker: i32, from: i64, to: i64 }
+    /// The broker replaced the damaged batch with the copy on broker `source`. Apache Kafka does not do this.
+    "log.repaired" Notice Repaired { part: Part, broker: i32, from: i64, to: i64, source: Option<i32> }
+    /// No other replica has an intact copy of the damaged batch.
+    "log.unrepairable" Alarm Unrepairable { part: Part, broker: i32, from: i64, to: i64 }
     "log.expired" Notice Expired { part: Part, broker: i32, new_start: i64, reason: &'static str }
     /// The log cleaner removed superseded records. The offsets below `to` now form one segment.
     "log.compacted" Notice Compacted { part: Part, broker: i32, to: i64, tail: Vec<Cell> }
@@ -302,6 +319,12 @@ impl Event {
             | Marked { part, broker, .. }
             | Rolled { part, broker, .. }
             | Truncated { part, broker, .. }
+            | Flushed { part, broker, .. }
+            | LogDeleted { part, broker }
+            | Corrupted { part, broker, .. }
+            | DamageFound { part, broker, .. }
+            | Repaired { part, broker, .. }
+            | Unrepairable { part, broker, .. }
             | Expired { part, broker, .. }
             | Compacted { part, broker, .. }
             | CaughtUp { part, broker, .. } => Id::Replica(part.clone(), *broker),
@@ -309,6 +332,8 @@ impl Event {
             | LeaderElected { part, .. }
             | PartitionOffline { part, .. }
             | ElrChanged { part, .. }
+            | ReassignmentStarted { part, .. }
+            | ReassignmentFinished { part, .. }
             | Partitioned { part, .. }
             | Batched { part, .. }
             | Request { part, .. }
@@ -355,6 +380,8 @@ impl Event {
                 | IsrShrunk { .. }
                 | IsrExpanded { .. }
                 | ElrChanged { .. }
+                | ReassignmentStarted { .. }
+                | ReassignmentFinished { .. }
                 | CoordinatorMoved { .. }
                 | TxnCoordinatorMoved { .. }
                 | RegistryLeaderMoved { .. }

@@ -73,6 +73,8 @@ const CLUSTER_KEYS: &[&str] = &[
     "log.cleaner.min.cleanable.ratio",
     "log.retention.check.interval.ms",
     "log.roll.ms",
+    "ottla.log.scrub.bytes.per.second",
+    "ottla.log.scrub.interval.ms",
     "replica.fetch.wait.max.ms",
     "replica.lag.time.max.ms",
     "replica.selector.class",

@@ -69,6 +69,11 @@ impl State {
         self.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| (Part::of(&topic.id, it.id), it)))
     }
 
+    /// Returns the brokers that may receive new replicas: all that are not being removed.
+    pub(crate) fn assignable_brokers(&self) -> Vec<i32> {
+        self.brokers.iter().filter(|it| !it.is_draining).map(|it| it.id).collect()
+    }
+
     /// Returns all open and in-flight batches.
     pub(crate) fn batches(&self) -> impl Iterator<Item = &Batch> {
         self.producers.iter().flat_map(|producer| &producer.batches)

@@ -43,8 +43,8 @@ pub use spec::{
     ProducerSpec, RegistrySpec, TopicSpec,
 };
 pub use state::{
-    Batch, Broker, Cell, Controller, Ending, ExpectationResult, Ledger, MetadataRecord, Metric, Narration, Partition,
-    Producer, Replica, ResultValue, Source, SourceProgress, State, TopKey, Topic, Voter,
+    Batch, Broker, Cell, Controller, Damage, DamageStatus, Ending, ExpectationResult, Ledger, MetadataRecord, Metric,
+    Narration, Partition, Producer, Replica, ResultValue, Source, SourceProgress, State, TopKey, Topic, Voter,
 };
 pub use transaction::{BlockingTransaction, Transaction, TransactionStatus};
 

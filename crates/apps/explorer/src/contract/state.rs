@@ -88,6 +88,8 @@ pub struct Broker {
     pub is_running: bool,
     /// Whether the controller has fenced the broker.
     pub is_fenced: bool,
+    /// Whether the broker will be removed once its replicas have been reassigned.
+    pub is_draining: bool,
     pub faults: Vec<ActiveFault>,
     /// When the controller last received a heartbeat from the broker.
     pub last_heartbeat_us: Option<u64>,
@@ -124,6 +126,10 @@ pub struct Partition {
     pub isr: Vec<i32>,
     /// The eligible leader replicas (KIP-966).
     pub elr: Vec<i32>,
+    /// The replicas that a reassignment is adding.
+    pub adding: Vec<i32>,
+    /// The replicas that a reassignment will remove once the added ones are in sync.
+    pub removing: Vec<i32>,
     /// The log start offset.
     pub start: i64,
     /// The high watermark.
@@ -139,6 +145,9 @@ pub struct Partition {
     pub records: usize,
     /// The preferred leader comes first.
     pub replicas: Vec<Replica>,
+    /// The logs on brokers that are no longer replicas. Another reassignment can bring one back before it is deleted.
+    #[serde(skip)]
+    pub former_replicas: Vec<Replica>,
     /// The last 12 records that were acknowledged and then lost.
     pub lost: Vec<Cell>,
     /// Records per second. Set only for the live cluster.
@@ -165,6 +174,11 @@ pub struct Replica {
     /// The number of records. Only the leader's count is serialized, as the partition's `records`.
     #[serde(skip)]
     pub records: usize,
+    /// The offset below which the records are flushed to disk. Absent for the live cluster.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub flushed: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub damage: Option<Damage>,
     /// When the leader last saw this follower fully caught up.
     pub caught_up_us: Option<u64>,
     /// The first offset from which the records differ from the leader's, so that the replica must truncate them.
@@ -174,6 +188,26 @@ pub struct Replica {
     pub segments: Vec<i64>,
     /// The last 12 records, oldest first. Compaction leaves gaps in the offsets. Empty for the live cluster.
     pub tail: Vec<Cell>,
+}
+
+/// The offsets of a record batch that is corrupt on a replica's disk.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Damage {
+    pub from: i64,
+    pub to: i64,
+    pub status: DamageStatus,
+}
+
+/// What a broker knows about damage to its log (ADR 0019).
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum DamageStatus {
+    Undetected,
+    Repairing,
+    /// No other replica has an intact copy.
+    Unrepairable,
 }
 
 /// A record or a transaction marker in a log.

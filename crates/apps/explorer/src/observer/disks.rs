@@ -1,12 +1,12 @@
 //! Dispatches appended records by the kind of log.
 
 use bytes::Bytes;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::{LogId, PendingBatch};
 
 use super::Observer;
 use super::batches::read_batches;
-use crate::contract::Part;
+use crate::contract::{Detail, Id, Part};
 use crate::recording::Recording;
 
 impl Observer {
@@ -37,6 +37,20 @@ impl Observer {
         } else if let Some(part) = self.part_of(log) {
             self.compact(part, broker, to.get(), is_removed, recording);
         }
+    }
+
+    /// Handles a flush of a log up to offset `to` (exclusive).
+    pub(crate) fn on_flush(&self, broker: i32, log: LogId, to: Offset, recording: &mut Recording) -> Option<()> {
+        let (part, to) = (self.part_of(log)?, to.get());
+        let from = recording.state().partition(&part)?.replica(broker)?.flushed.filter(|from| *from < to)?;
+        let recs = self.logs.recs(&part, broker, from..to);
+        recording.record_about(Id::Broker(broker), &recs, Detail::Flushed { part, broker, to });
+        Some(())
+    }
+
+    /// Returns the log of a partition.
+    pub(crate) fn log_of(&self, part: &Part) -> Option<LogId> {
+        Some(LogId { topic_id: *self.topics.get(&part.topic)?, partition: PartitionId::new(part.partition) })
     }
 
     /// Returns the partition of a log, or `None` for internal topics.

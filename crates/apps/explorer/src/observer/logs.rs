@@ -10,7 +10,7 @@ use ottla_protocol::records::{ControlType, TransactionResult};
 
 use super::Observer;
 use super::batches::records_of;
-use crate::contract::{Cell, Detail, Id, Name, Part, Rec, TopKey, TransactionStatus};
+use crate::contract::{Cell, Detail, Fault, Id, Name, Part, Rec, TopKey, TransactionStatus};
 use crate::projection;
 use crate::recording::Recording;
 
@@ -150,7 +150,7 @@ impl Observer {
     /// Handles a log that was opened, truncated or reset and now spans `offsets`.
     pub(crate) fn on_log_opened(&mut self, broker: i32, log: LogId, offsets: Range<Offset>, recording: &mut Recording) {
         let Some(part) = self.part_of(log) else { return };
-        self.truncate(part.clone(), broker, Some(offsets.end.get()), recording);
+        self.truncate(part.clone(), broker, offsets.end.get(), None, recording);
         self.expire(part, broker, offsets.start.get(), "leader", recording);
     }
 
@@ -158,13 +158,24 @@ impl Observer {
     pub(crate) fn on_disk_wiped(&mut self, broker: i32, recording: &mut Recording) {
         let parts: Vec<Part> = recording.state().partitions().map(|(part, _)| part).collect();
         for part in parts {
-            self.truncate(part, broker, None, recording);
+            self.truncate(part, broker, 0, Some(Fault::Wipe), recording);
         }
     }
 
-    /// Handles the truncation of a log to end offset `to`, or the loss of the whole log if `to` is `None`.
-    fn truncate(&mut self, part: Part, broker: i32, to: Option<i64>, recording: &mut Recording) {
-        let (to, is_wiped) = (to.unwrap_or(0), to.is_none());
+    /// Handles a power loss, after which a log ends at offset `end`.
+    pub(crate) fn on_power_lost(&mut self, broker: i32, log: LogId, end: Offset, recording: &mut Recording) {
+        let Some(part) = self.part_of(log) else { return };
+        self.truncate(part, broker, end.get(), Some(Fault::PowerLoss), recording);
+    }
+
+    pub(crate) fn on_log_deleted(&mut self, broker: i32, log: LogId, recording: &mut Recording) {
+        let Some(part) = self.part_of(log) else { return };
+        self.logs.of(&part, broker).clear();
+        recording.record(Id::Broker(broker), Detail::LogDeleted { part, broker });
+    }
+
+    /// Handles the truncation of a log to end offset `to`, by the broker or by a fault.
+    fn truncate(&mut self, part: Part, broker: i32, to: i64, fault: Option<Fault>, recording: &mut Recording) {
         let end = recording.state().partition(&part).and_then(|it| it.replica(broker)?.leo);
         let Some(from) = end.filter(|end| *end > to) else { return };
         let recs = self.logs.recs(&part, broker, to..from);
@@ -176,7 +187,7 @@ impl Observer {
             own.take_while(|cell| cell.rec.is_some()).for_each(|cell| cell.txn = Some(TransactionStatus::Open));
         }
         let tail = projection::tail(cells);
-        recording.record_about(Id::Broker(broker), &recs, Detail::Truncated { part, broker, from, to, tail, is_wiped });
+        recording.record_about(Id::Broker(broker), &recs, Detail::Truncated { part, broker, from, to, tail, fault });
     }
 
     pub(super) fn expire(

@@ -13,13 +13,17 @@ pub(super) fn is_internal(topic: &str) -> bool {
     [OFFSETS_TOPIC, TRANSACTION_TOPIC, SCHEMAS_TOPIC].contains(&topic)
 }
 
+/// Returns the newest metadata image of any running node, with that node's machine.
+pub(crate) fn newest_image(sim: &ManualSimulation) -> Option<(usize, &Image)> {
+    (0..sim.machines()).filter_map(|at| Some((at, sim.node(at)?.0.image()))).max_by_key(|(_, image)| image.end_offset)
+}
+
 impl Observer {
     /// Records an event for each difference between the newest metadata image and the current state. Does nothing if no
     /// node has applied new metadata since the previous call.
     pub(crate) fn read_metadata(&mut self, sim: &ManualSimulation, recording: &mut Recording) {
-        let images = (0..sim.machines()).filter_map(|at| Some((at, sim.node(at)?.0.image())));
-        let newest = images.max_by_key(|(_, image)| image.end_offset);
-        let Some((at, image)) = newest.filter(|(_, image)| image.end_offset > self.metadata_log.end()) else { return };
+        let newest = newest_image(sim).filter(|(_, image)| image.end_offset > self.metadata_log.end());
+        let Some((at, image)) = newest else { return };
         for (id, known) in &image.brokers {
             let broker = id.get();
             if recording.state().broker(broker).is_some_and(|it| it.is_fenced != known.is_fenced) {
@@ -109,19 +113,31 @@ impl Observer {
 fn changes(part: &Part, before: &Partition, now: &metadata::Partition) -> Vec<Detail> {
     let (leader, epoch) = (now.leader.map(NodeId::get), now.leader_epoch.get());
     let (isr, elr) = (raw_node_ids(&now.isr), raw_node_ids(&now.eligible_leader_replicas));
+    let [replicas, adding, removing] = [&now.replicas, &now.adding, &now.removing].map(|it| raw_node_ids(it));
+    let is_reassigned = !before.replicas.iter().map(|it| &it.id).eq(&replicas)
+        || (&before.adding, &before.removing) != (&adding, &removing);
+    let is_reassigning = !adding.is_empty() || !removing.is_empty();
     let mut changes = Vec::new();
+    if is_reassigned && is_reassigning {
+        changes.push(Detail::ReassignmentStarted { part: part.clone(), replicas: replicas.clone(), adding, removing });
+    }
     if (leader, epoch) != (before.leader, before.epoch) {
         changes.push(leader.map_or(Detail::PartitionOffline { part: part.clone(), epoch }, |to| {
-            let clean = before.isr.contains(&to) || before.elr.contains(&to);
+            let clean = [&before.isr, &before.elr].iter().any(|it| it.contains(&to))
+                // The change that adds the last new replica to the ISR can also make that replica the leader.
+                || (is_reassigned && before.leader.is_some() && before.adding.contains(&to));
             Detail::LeaderElected { part: part.clone(), from: before.leader, to, epoch, clean }
         }));
     }
-    let left = before.isr.iter().filter(|it| !isr.contains(it));
+    let left = before.isr.iter().filter(|it| !isr.contains(it) && replicas.contains(it));
     changes.extend(left.map(|it| Detail::IsrShrunk { part: part.clone(), broker: *it, isr: isr.clone() }));
     let joined = isr.iter().filter(|it| !before.isr.contains(it));
     changes.extend(joined.map(|it| Detail::IsrExpanded { part: part.clone(), broker: *it, isr: isr.clone() }));
     if elr != before.elr {
         changes.push(Detail::ElrChanged { part: part.clone(), elr });
+    }
+    if is_reassigned && !is_reassigning {
+        changes.push(Detail::ReassignmentFinished { part: part.clone(), replicas, isr });
     }
     changes
 }

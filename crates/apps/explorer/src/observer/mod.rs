@@ -4,6 +4,7 @@
 mod acknowledgements;
 mod batches;
 mod commits;
+mod damage;
 mod disks;
 mod groups;
 mod logs;
@@ -16,8 +17,7 @@ use ottla_engine::event::{Cause, ExpiryReason, PartitionName, TransactionChange}
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::node::LeaderReport;
 use ottla_engine::{Event, EventKind};
-use ottla_protocol::ids::{NodeId, Offset, PartitionId, TopicId};
-use ottla_protocol::log::LogId;
+use ottla_protocol::ids::{NodeId, Offset, TopicId};
 use ottla_sim::simulation::ManualSimulation;
 
 use self::acknowledgements::Acknowledgements;
@@ -27,6 +27,7 @@ use self::commits::Commits;
 pub(crate) use self::groups::finish_rebalance;
 use self::logs::Logs;
 pub(crate) use self::logs::{REC_HEADER, rec_of};
+pub(crate) use self::metadata::newest_image;
 use self::metadata_log::MetadataLog;
 use crate::contract::{Detail, Id, Name, Part, Rec, State};
 use crate::recording::Recording;
@@ -88,6 +89,9 @@ impl Observer {
                     ExpiryReason::DeleteRecords => "leader",
                 };
                 self.expire(self.user_partition(part)?, broker, new_start.get(), reason, recording);
+            }
+            EventKind::LogDamage { part, change, .. } => {
+                self.on_damage(self.user_partition(part)?, broker, change, recording)?;
             }
             EventKind::ProducerAcked { part, base_offset, is_duplicate: true, .. } => {
                 let (part, base) = (self.user_partition(part)?, base_offset.get());
@@ -183,8 +187,7 @@ impl Observer {
     /// Returns `None` if the broker is not acting as the leader.
     fn leader_report(&self, part: &Part, broker: i32, sim: &ManualSimulation) -> Option<(LeaderReport, u64)> {
         let (node, started_at) = sim.node(sim.machine_of(NodeId::new(broker))?)?;
-        let log = LogId { topic_id: *self.topics.get(&part.topic)?, partition: PartitionId::new(part.partition) };
-        Some((node.leader_report(log)?, started_at))
+        Some((node.leader_report(self.log_of(part)?)?, started_at))
     }
 
     /// Returns the partition, or `None` for internal topics.

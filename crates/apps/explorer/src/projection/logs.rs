@@ -2,7 +2,9 @@
 
 use super::extend_tail;
 use crate::contract::Detail::*;
-use crate::contract::{Cell, Event, Id, Partition, Rec, Replica, State, Topic, TransactionStatus};
+use crate::contract::{
+    Cell, Damage, DamageStatus, Event, Id, Partition, Rec, Replica, State, Topic, TransactionStatus,
+};
 
 pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> Cell) -> Option<()> {
     match &event.detail {
@@ -14,28 +16,52 @@ pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> C
             (topic.min_isr, topic.lag_max_us, topic.config) = (*min_isr, *lag_max_us, config.clone());
         }
         PartitionCreated { part, replicas, leader, isr } => {
-            let replica = |id: &i32| Replica { id: *id, leo: Some(0), segments: vec![0], ..Replica::default() };
             let topic = state.topic_mut(&part.topic)?;
             topic.rf = replicas.len();
             topic.partitions.push(Partition {
                 id: part.partition,
                 leader: *leader,
                 isr: isr.clone(),
-                replicas: replicas.iter().map(replica).collect(),
+                replicas: replicas.iter().copied().map(empty_replica).collect(),
                 ..Partition::default()
             });
+        }
+        ReassignmentStarted { part, replicas, adding, removing } => {
+            assign(state.partition_mut(part)?, replicas, adding, removing);
+        }
+        ReassignmentFinished { part, replicas, isr } => {
+            let partition = state.partition_mut(part)?;
+            assign(partition, replicas, &[], &[]);
+            partition.isr.clone_from(isr);
+            // Like Kafka's tools, report the replication factor of the first partition.
+            if part.partition == 0 {
+                state.topic_mut(&part.topic)?.rf = replicas.len();
+            }
         }
         _ => {
             let subject = event.subject();
             let (Id::Partition(part) | Id::Replica(part, _)) = &subject else { return None };
             let partition = state.partition_mut(part)?;
             if let Id::Replica(_, broker) = subject {
-                apply_to_replica(partition.replica_mut(broker)?, event, cell_of);
+                let mut logs = partition.replicas.iter_mut().chain(&mut partition.former_replicas);
+                apply_to_replica(logs.find(|it| it.id == broker)?, event, cell_of);
             }
             apply_to_partition(partition, event);
         }
     }
     Some(())
+}
+
+fn empty_replica(id: i32) -> Replica {
+    Replica { id, leo: Some(0), flushed: Some(0), segments: vec![0], ..Replica::default() }
+}
+
+fn assign(partition: &mut Partition, replicas: &[i32], adding: &[i32], removing: &[i32]) {
+    let logs = &mut partition.former_replicas;
+    logs.append(&mut partition.replicas);
+    let take = |id: &i32| logs.extract_if(.., |log| log.id == *id).next().unwrap_or_else(|| empty_replica(*id));
+    partition.replicas = replicas.iter().map(take).collect();
+    (partition.adding, partition.removing) = (adding.to_vec(), removing.to_vec());
 }
 
 fn apply_to_partition(partition: &mut Partition, event: &Event) {
@@ -53,8 +79,8 @@ fn apply_to_partition(partition: &mut Partition, event: &Event) {
         HighWatermarkAdvanced { to, lso, .. } => (partition.hw, partition.lso) = (*to, *lso),
         Appended { top_key, .. } => partition.top_key.clone_from(top_key),
         Lost { acked: true, cells, .. } => extend_tail(&mut partition.lost, cells.iter().cloned()),
-        // Keep the partition's offsets when a disk is wiped. The next leader starts from the same high watermark.
-        Truncated { is_wiped: true, .. } => return,
+        // Keep the partition's offsets when a disk loses data. The next leader starts from the same high watermark.
+        Truncated { fault: Some(_), .. } => return,
         Copied { broker, .. } | Marked { broker, .. } if partition.leader != Some(*broker) => return,
         _ => {}
     }
@@ -80,16 +106,31 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
             extend_tail(&mut replica.tail, [marker(offset, epoch, pid, is_commit)]);
             replica.leo = Some(offset + 1);
         }
-        Rolled { segment, .. } if !replica.segments.contains(segment) => replica.segments.push(*segment),
+        Rolled { segment, .. } if !replica.segments.contains(segment) => {
+            replica.segments.push(*segment);
+            // The broker flushes the previous segment in the background.
+            replica.flushed = replica.flushed.max(Some(*segment));
+        }
+        Flushed { to, .. } => replica.flushed = Some(*to),
+        LogDeleted { broker, .. } => *replica = empty_replica(*broker),
+        &Corrupted { from, to, .. } => replica.damage = Some(Damage { from, to, status: DamageStatus::Undetected }),
+        &DamageFound { from, to, .. } => replica.damage = Some(Damage { from, to, status: DamageStatus::Repairing }),
+        &Unrepairable { from, to, .. } => {
+            replica.damage = Some(Damage { from, to, status: DamageStatus::Unrepairable })
+        }
+        Repaired { .. } => replica.damage = None,
         Truncated { to, tail, .. } => {
             (replica.start, replica.leo) = (replica.start.min(*to), Some(*to));
             replica.tail.clone_from(tail);
             replica.segments.retain(|base| base <= to);
+            replica.flushed = replica.flushed.min(Some(*to));
+            replica.damage.take_if(|damage| damage.from >= *to);
         }
         Expired { new_start, .. } => {
             (replica.start, replica.leo) = (*new_start, replica.leo.max(Some(*new_start)));
             replica.tail.retain(|cell| cell.offset >= *new_start);
             replica.segments.retain(|base| base >= new_start);
+            replica.damage.take_if(|damage| damage.to <= *new_start);
         }
         Compacted { to, tail, .. } => {
             replica.tail.clone_from(tail);

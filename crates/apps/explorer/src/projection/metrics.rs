@@ -33,8 +33,8 @@ impl State {
 }
 
 fn replication(partition: &Partition) -> Replication {
-    let Partition { leader, replicas, isr, .. } = partition;
-    Replication { has_leader: leader.is_some(), replicas: replicas.len(), adding: 0, in_sync: isr.len() }
+    let Partition { leader, replicas, adding, isr, .. } = partition;
+    Replication { has_leader: leader.is_some(), replicas: replicas.len(), adding: adding.len(), in_sync: isr.len() }
 }
 
 pub(super) fn apply(state: &mut State, event: &Event) {

@@ -82,6 +82,7 @@ fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
         BrokerStopped { broker } => state.broker_mut(*broker)?.is_running = false,
         BrokerFenced { broker } => state.broker_mut(*broker)?.is_fenced = true,
         BrokerUnfenced { broker } => state.broker_mut(*broker)?.is_fenced = false,
+        BrokerDraining { broker } => state.broker_mut(*broker)?.is_draining = true,
         HeartbeatReceived { from: Id::Broker(broker) } => state.broker_mut(*broker)?.last_heartbeat_us = Some(t_us),
         ScenarioStep { id, text, highlight, script } => {
             let (id, text, highlight, script) = (id.clone(), text.clone(), highlight.clone(), script.clone());

@@ -27,7 +27,7 @@ fn count(ledger: &mut Ledger, event: &Event) {
         Retry { .. } => ledger.retried += records,
         Failed { .. } | ProducerStopped { .. } => ledger.rejected += records,
         Appended { twice, .. } => ledger.stored_twice += twice,
-        Truncated { is_wiped: false, .. } => ledger.truncated += records,
+        Truncated { fault: None, .. } => ledger.truncated += records,
         Lost { acked: true, .. } => ledger.lost_acked += records,
         Lost { .. } => ledger.lost_unacked += records,
         _ => {}

@@ -86,7 +86,8 @@ impl Recording {
                 from.and_then(|from| self.unavailability_cause(from)).or_else(|| {
                     let requested = self.latest_command(&subject, |it| matches!(it, Command::Elect { .. }));
                     let allowed = self.latest(&Id::Topic(part.topic.clone()), is!(TopicConfigured));
-                    requested.max(allowed).max(self.latest(&Id::Broker(*to), is!(BrokerUnfenced)))
+                    let reassigned = self.latest(&subject, is!(ReassignmentStarted));
+                    requested.max(reassigned).max(allowed).max(self.latest(&Id::Broker(*to), is!(BrokerUnfenced)))
                 })
             }
             PartitionOffline { part, .. } => self.unavailability_cause(self.state.partition(part)?.leader?),
@@ -95,9 +96,19 @@ impl Recording {
                 .or_else(|| self.fault_between(&Id::Broker(*broker), &Id::Broker(self.state.partition(part)?.leader?))),
             IsrExpanded { part, broker, .. } => {
                 let returned = self.latest(&Id::Broker(*broker), is!(BrokerUnfenced | FaultCleared));
-                returned.max(self.latest(&partition_id(part), is!(LeaderElected)))
+                returned.max(self.latest(&partition_id(part), is!(LeaderElected | ReassignmentStarted)))
             }
             ElrChanged { part, .. } => self.latest(&partition_id(part), is!(IsrShrunk | IsrExpanded)),
+            ReassignmentStarted { .. } | ReassignmentFinished { .. } => {
+                let requested = self.latest_command(&subject, |it| matches!(it, Command::Reassign { .. }));
+                let draining = self.latest_notable(|it| is!(BrokerDraining)(&it.detail));
+                requested.max(draining).max(self.latest(&subject, is!(ReassignmentStarted)))
+            }
+            LogDeleted { part, .. } => self.latest(&partition_id(part), is!(ReassignmentFinished)),
+            Removed { target: Id::Broker(_) } => self.latest(&subject, is!(BrokerDraining)),
+            Flushed { .. } => self.recent(&subject, is!(Appended | Copied | Marked)),
+            DamageFound { .. } => self.latest(&subject, is!(Corrupted)),
+            Repaired { .. } | Unrepairable { .. } => self.latest(&subject, is!(DamageFound)),
             Truncated { part, .. } | Lost { part, acked: true, .. } => {
                 self.command.or_else(|| self.latest(&partition_id(part), is!(LeaderElected)))
             }

@@ -14,7 +14,7 @@ use super::registry::Call;
 use super::writer::Provenance;
 use super::{Simulation, admin};
 use crate::contract::{
-    ActiveFault, Author, Command, Compatibility, Detail, GroupSpec, Id, Name, ProducerSpec, RequestError, SeekTo,
+    ActiveFault, Author, Command, Compatibility, Detail, GroupSpec, Id, Name, Part, ProducerSpec, RequestError, SeekTo,
     TopicSpec,
 };
 
@@ -30,6 +30,10 @@ pub(super) enum Action {
     /// Creates or reconfigures a group.
     Group(Box<ConsumerConfig>, GroupSpec),
     Remove(Id),
+    /// Moves all replicas off a broker, and then removes it.
+    Drain(i32),
+    /// Corrupts the batch at an offset of a partition's log on a broker.
+    Corrupt(Part, i32, i64),
     Fault(Id, ActiveFault),
     Heal(BTreeSet<Id>),
     Poll(Id, usize),
@@ -68,6 +72,11 @@ impl Simulation {
             Action::Producer(config, spec) => self.configure_producer(&config, spec),
             Action::Group(config, spec) => self.configure_group(&config, spec),
             Action::Remove(id) => self.remove(id),
+            Action::Drain(broker) => {
+                self.recording.record(Id::Broker(broker), Detail::BrokerDraining { broker });
+                self.drain_brokers();
+            }
+            Action::Corrupt(part, broker, offset) => self.corrupt(part, broker, offset),
             Action::Fault(id, fault) => self.inject(&id, fault),
             Action::Heal(faulty) => self.heal(faulty, by),
             Action::Poll(id, count) => self.with_consumers(&id, |it, cx| it.request_poll(count, cx.now)),

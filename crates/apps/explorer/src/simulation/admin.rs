@@ -7,6 +7,7 @@ use ottla_client_core::{Admin, Client, Now, Target};
 use ottla_engine::metadata::ResourceType;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
+use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use ottla_protocol::messages::create_partitions_request::{CreatePartitionsAssignment, CreatePartitionsTopic};
 use ottla_protocol::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
@@ -14,14 +15,14 @@ use ottla_protocol::messages::create_topics_request::{
 use ottla_protocol::messages::elect_leaders_request::TopicPartitions;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{
-    CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest, FindCoordinatorRequest,
-    IncrementalAlterConfigsRequest, InitProducerIdRequest, RequestBody, ResponseBody,
+    AlterPartitionReassignmentsRequest, CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
+    FindCoordinatorRequest, IncrementalAlterConfigsRequest, InitProducerIdRequest, RequestBody, ResponseBody,
 };
 
 use super::app::ClientApp;
 use super::context::Context;
 use super::settings::TRANSACTION_TIMEOUT_MS;
-use crate::contract::{Detail, Id, State, Topic, TopicSpec};
+use crate::contract::{Detail, Id, Part, State, Topic, TopicSpec};
 
 const TIMEOUT_MS: i32 = 10_000;
 
@@ -86,7 +87,7 @@ pub(super) fn create_topic(spec: &TopicSpec, state: &State) -> RequestBody {
         .replicas
         .iter()
         .cloned()
-        .chain(assign_replicas(spec.replicas.len()..count, spec.rf as usize, state))
+        .chain(assign_replicas(spec.replicas.len()..count, spec.rf as usize, state.assignable_brokers()))
         .take(count);
     let assignment = |(partition_index, broker_ids)| CreatableReplicaAssignment {
         partition_index,
@@ -107,8 +108,11 @@ pub(super) fn create_topic(spec: &TopicSpec, state: &State) -> RequestBody {
 
 pub(super) fn create_partitions(topic: &Topic, count: u32, state: &State) -> RequestBody {
     let assignment = |broker_ids| CreatePartitionsAssignment { broker_ids, ..Default::default() };
-    let assignments =
-        Some(assign_replicas(topic.partitions.len()..count as usize, topic.rf, state).map(assignment).collect());
+    let assignments = Some(
+        assign_replicas(topic.partitions.len()..count as usize, topic.rf, state.assignable_brokers())
+            .map(assignment)
+            .collect(),
+    );
     let topic = CreatePartitionsTopic {
         name: topic.id.to_string(),
         count: count.cast_signed(),
@@ -152,10 +156,30 @@ pub(super) fn elect_leaders(of: &Id, is_unclean: bool, state: &State) -> Request
     })
 }
 
+/// Builds a request that gives each partition these replicas. The partitions must be grouped by topic.
+pub(super) fn reassign(assignments: &[(Part, Vec<i32>)]) -> RequestBody {
+    let partition = |(part, replicas): &(Part, Vec<i32>)| ReassignablePartition {
+        partition_index: part.partition,
+        replicas: Some(replicas.clone()),
+        ..Default::default()
+    };
+    let topics =
+        assignments.chunk_by(|(one, _), (other, _)| one.topic == other.topic).map(|of_topic| ReassignableTopic {
+            name: of_topic[0].0.topic.to_string(),
+            partitions: of_topic.iter().map(partition).collect(),
+            ..Default::default()
+        });
+    AlterPartitionReassignmentsRequest { topics: topics.collect(), timeout_ms: TIMEOUT_MS, ..Default::default() }.into()
+}
+
 /// Assigns replicas round-robin, starting each partition at the next broker. The assignment is explicit because the
 /// controller would start at a random broker, which would make the layout depend on the seed.
-fn assign_replicas(partitions: Range<usize>, rf: usize, state: &State) -> impl Iterator<Item = Vec<i32>> {
-    partitions.map(move |partition| state.brokers.iter().map(|it| it.id).cycle().skip(partition).take(rf).collect())
+pub(super) fn assign_replicas(
+    partitions: Range<usize>,
+    rf: usize,
+    brokers: Vec<i32>,
+) -> impl Iterator<Item = Vec<i32>> {
+    partitions.map(move |partition| brokers.iter().copied().cycle().skip(partition).take(rf).collect())
 }
 
 fn first_error(response: ResponseBody) -> Option<String> {
@@ -170,6 +194,10 @@ fn first_error(response: ResponseBody) -> Option<String> {
         ResponseBody::ElectLeaders(it) => {
             let partitions = it.replica_election_results.into_iter().flat_map(|it| it.partition_result);
             partitions.map(|it| (it.error_code, it.error_message)).chain([(it.error_code, None)]).collect()
+        }
+        ResponseBody::AlterPartitionReassignments(it) => {
+            let partitions = it.responses.into_iter().flat_map(|it| it.partitions);
+            partitions.map(|it| (it.error_code, it.error_message)).chain([(it.error_code, it.error_message)]).collect()
         }
         ResponseBody::InitProducerId(it) => vec![(it.error_code, None)],
         _ => Vec::new(),

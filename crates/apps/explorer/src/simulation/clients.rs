@@ -194,7 +194,10 @@ impl Simulation {
                 self.with_producer(name, |producer, _| producer.close());
             }
             Id::Group(name) => self.groups.retain(|group, _| group != name),
-            _ => self.machine(&id).into_iter().for_each(|machine| self.sim.stop(machine)),
+            _ => self.machine(&id).into_iter().for_each(|machine| {
+                self.restarts.remove(&machine);
+                self.sim.stop(machine);
+            }),
         }
         self.with_consumers(&id, |consumer, _| consumer.stop(AfterStop::Remove));
     }

@@ -1,6 +1,5 @@
 //! Validates commands without side effects, so a rejected command leaves no trace in the run.
 
-use ottla_engine::metadata::OFFSETS_TOPIC;
 use ottla_protocol::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -76,6 +75,10 @@ impl Simulation {
                 }
                 _ => return Err(Code::InvalidTarget.error("Only partitions have leaders.")),
             },
+            Command::Reassign { target, brokers, rf } => {
+                self.validate_reassignment(&state.resolve(target)?, brokers, *rf)?
+            }
+            Command::Corrupt { target, offset } => self.validate_corruption(state.resolve(target)?, *offset)?,
         })
     }
 
@@ -185,7 +188,7 @@ impl Simulation {
         spec.check()?;
         self.require_new(&Id::Topic(spec.id.clone()))?;
         check_range("The number of topics", self.topics.len() + 1, 0..=LIMITS.topics)?;
-        let brokers = self.recording.state().brokers.len();
+        let brokers = self.recording.state().assignable_brokers().len();
         if spec.rf as usize > brokers {
             return Err(Code::Rejected
                 .error(format!("Replication factor {0} needs {0} brokers, but this cluster has {brokers}.", spec.rf)));
@@ -215,24 +218,13 @@ impl Simulation {
     fn validate_removal(&self, id: Id) -> Result<Action, RequestError> {
         match id {
             Id::Partition(_) => Err(Code::Rejected.error(NEVER_REMOVED)),
-            Id::Broker(broker) => match self.topic_on(broker) {
-                Some(topic) => Err(Code::Rejected.error(format!(
-                    "Broker {broker} holds replicas of {topic}, which would have to be reassigned first."
-                ))),
-                None => Ok(Action::Remove(id)),
-            },
+            Id::Broker(broker) if self.recording.state().assignable_brokers() == [broker] => {
+                Err(Code::Rejected.error("The last broker cannot be removed."))
+            }
+            Id::Broker(broker) => Ok(Action::Drain(broker)),
             Id::Producer(_) | Id::Group(_) | Id::Consumer(..) => Ok(Action::Remove(id)),
             _ => Err(Code::InvalidTarget.error("Only producers, groups, consumers and brokers can be removed.")),
         }
-    }
-
-    /// Returns a topic that has a replica on the broker, if there is one. The spec's initial brokers are all assumed to
-    /// host `__consumer_offsets`.
-    fn topic_on(&self, broker: i32) -> Option<Name> {
-        let hosted = self.recording.state().partitions().find(|(_, it)| it.replica(broker).is_some());
-        hosted
-            .map(|(part, _)| part.topic)
-            .or_else(|| (broker.unsigned_abs() <= self.cluster.brokers).then(|| OFFSETS_TOPIC.into()))
     }
 
     /// Resolves a target to running consumers in manual mode, which poll and commit only on command.

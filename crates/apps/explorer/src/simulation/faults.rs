@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ottla_protocol::ids::Offset;
 use ottla_sim::simulation::{Host, LinkFault};
 
 use super::Simulation;
 use super::actions::Action;
 use super::consumer::AfterStop;
-use crate::contract::{ActiveFault, Author, Code, Detail, Fault, Id, Peers, RequestError, Target, check_range};
+use crate::contract::{ActiveFault, Author, Code, Detail, Fault, Id, Part, Peers, RequestError, Target, check_range};
 
 const SLOW_NODE_US: u64 = 2_000_000;
 const SLOW_CONSUMER_US: u64 = 1_000_000;
@@ -24,8 +25,8 @@ impl Simulation {
         let is_network_partition = matches!(fault, Fault::Cut | Fault::Deaf);
         let (is_possible, slow_us) = match id {
             Id::Broker(_) => (true, SLOW_NODE_US),
-            Id::Controller(_) => (fault != Fault::Wipe, SLOW_NODE_US),
-            Id::Consumer(..) => (!matches!(fault, Fault::Kill | Fault::Wipe), SLOW_CONSUMER_US),
+            Id::Controller(_) => (!matches!(fault, Fault::Wipe | Fault::PowerLoss), SLOW_NODE_US),
+            Id::Consumer(..) => (!matches!(fault, Fault::Kill | Fault::Wipe | Fault::PowerLoss), SLOW_CONSUMER_US),
             Id::Producer(_) | Id::Registry => (is_network_partition || fault == Fault::Crash, 0),
             _ => (false, 0),
         };
@@ -57,6 +58,14 @@ impl Simulation {
                     self.observer.on_disk_wiped(self.sim.node_id(machine).get(), &mut self.recording);
                 }
             }
+            (Some(machine), Fault::PowerLoss) => {
+                self.restarts.remove(&machine);
+                let ends = self.sim.cut_power(machine);
+                self.on_node_stopped(machine);
+                for (log, end) in ends {
+                    self.observer.on_power_lost(self.sim.node_id(machine).get(), log, end, &mut self.recording);
+                }
+            }
             (Some(machine), Fault::Stop) => {
                 self.restarts.remove(&machine);
                 self.sim.stop(machine);
@@ -71,6 +80,32 @@ impl Simulation {
             // The remaining faults take effect through the state: `update_network` derives the link faults from it, and
             // a consumer reads its own faults once it is woken up.
             _ => self.with_consumers(id, |_, _| {}),
+        }
+    }
+
+    pub(super) fn validate_corruption(&self, id: Id, offset: Option<i64>) -> Result<Action, RequestError> {
+        let label = id.label();
+        let Id::Replica(part, broker) = id else {
+            return Err(Code::InvalidTarget.error("Only a replica's records can be corrupted."));
+        };
+        self.require_running(&Id::Broker(broker))?;
+        let partition = self.recording.state().partition(&part);
+        let intact = partition.and_then(|it| it.replica(broker)).filter(|it| it.damage.is_none());
+        let Some((partition, replica)) = partition.zip(intact) else {
+            return Err(Code::Rejected.error(format!("{label} is already damaged.")));
+        };
+        let committed = replica.start..replica.leo.unwrap_or(0).min(partition.hw);
+        let offset = Some(offset.unwrap_or(committed.end - 1)).filter(|offset| committed.contains(offset));
+        let offset = offset.ok_or_else(|| Code::Rejected.error(format!("{label} has no such committed record.")))?;
+        Ok(Action::Corrupt(part, broker, offset))
+    }
+
+    /// Does nothing if the broker has only just started, and has not opened the log yet.
+    pub(super) fn corrupt(&mut self, part: Part, broker: i32, offset: i64) {
+        if let Some((machine, log)) = self.machine(&Id::Broker(broker)).zip(self.observer.log_of(&part))
+            && let Some(offsets) = self.sim.corrupt(machine, log, Offset::new(offset))
+        {
+            self.observer.on_corrupted(part, broker, offsets, &mut self.recording);
         }
     }
 
@@ -146,7 +181,7 @@ impl Simulation {
 /// also applies in the reverse direction.
 fn link_fault_of(id: &Id, fault: &ActiveFault) -> Option<(Peers, LinkFault, bool)> {
     match (fault.fault, id) {
-        (Fault::Crash, _) => Some((Peers::All, LinkFault::Blocked, true)),
+        (Fault::Crash | Fault::PowerLoss, _) => Some((Peers::All, LinkFault::Blocked, true)),
         (Fault::Cut | Fault::Deaf, _) => Some((fault.from.clone()?, LinkFault::Blocked, fault.fault == Fault::Cut)),
         (Fault::Slow, Id::Broker(_)) => Some((Peers::Brokers, LinkFault::Delay(fault.delay_us?), false)),
         (Fault::Slow, Id::Controller(_)) => Some((Peers::Nodes, LinkFault::Delay(fault.delay_us?), false)),

@@ -13,6 +13,7 @@ mod context;
 mod faults;
 mod processes;
 mod producer;
+mod reassignments;
 mod registry;
 mod registry_calls;
 mod registry_server;
@@ -174,6 +175,7 @@ impl Simulation {
         self.restart_failed_consumers();
         self.observer.find_losses(&self.sim, &mut self.recording);
         if self.now().is_multiple_of(SAMPLE_US) {
+            self.drain_brokers();
             self.observer.sample_leaders(&self.sim, self.started_at.unwrap_or(0), &mut self.recording);
             let groups = self.recording.state().groups.iter();
             for (group, lag, processed) in
@@ -218,6 +220,12 @@ impl Simulation {
             }
             Observation::Opened(machine, log, offsets) => {
                 self.observer.on_log_opened(self.sim.node_id(machine).get(), log, offsets, &mut self.recording);
+            }
+            Observation::Flushed(machine, log, to) => {
+                self.observer.on_flush(self.sim.node_id(machine).get(), log, to, &mut self.recording);
+            }
+            Observation::Deleted(machine, log) => {
+                self.observer.on_log_deleted(self.sim.node_id(machine).get(), log, &mut self.recording);
             }
             Observation::Cleaned(machine, log, to, batches) => {
                 self.stored_bytes += SEGMENT_BYTES + batches.len();

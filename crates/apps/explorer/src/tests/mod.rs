@@ -4,11 +4,13 @@ mod builtin_scenarios;
 mod commands;
 mod consumers;
 mod defaults;
+mod disks;
 mod golden;
 mod invalid_requests;
 mod logs;
 mod narration;
 mod random;
+mod reassignments;
 mod reference;
 mod schemas;
 mod time;
@@ -16,7 +18,7 @@ mod transactions;
 
 use serde_json::{Value, json};
 
-use crate::contract::{Filter, Group, Run, Seq, StopReason};
+use crate::contract::{Filter, Group, Partition, Run, Seq, StopReason};
 use crate::{Move, Player};
 
 const SECOND: u64 = 1_000_000;
@@ -100,6 +102,11 @@ impl Player {
 
     fn group(&self, id: &str) -> &Group {
         self.state().group(id).unwrap()
+    }
+
+    /// Returns the partition that `send` writes to.
+    fn partition(&self) -> &Partition {
+        &self.state().topics[0].partitions[1]
     }
 
     fn count(&self, kind: &str) -> usize {

@@ -14,7 +14,7 @@ fn random_command(random: &mut Random) -> Value {
         *random.pick(&[&*broker, &broker, &consumer, &consumer, "ctrl:active", "coordinator:billing", "prod:shop"]);
     let kind = *random.pick(&["crash", "kill", "stop", "freeze", "slow", "cut", "deaf"]);
     let from = *random.pick(&["all", "nodes", "brokers", "controllers", "clients", "broker:1"]);
-    match random.below(22) {
+    match random.below(24) {
         0..=4 => json!({ "type": "fault", "fault": kind, "target": target, "from": from }),
         5 | 6 => json!({ "type": "heal", "target": target }),
         7 => json!({ "type": "heal", "target": "cluster" }),
@@ -30,6 +30,8 @@ fn random_command(random: &mut Random) -> Value {
         17 => set("cluster", "latency_us", *random.pick(&[0, 20_000, 200_000])),
         18 => json!({ "type": "send", "prod": "shop", "partition": 0, "to": random.between(1, 5) }),
         19 => set("group:billing", "partition.assignment.strategy", *random.pick(&["range", "cooperative-sticky"])),
+        20 => json!({ "type": "reassign", "target": "topic:orders", "rf": random.between(2, 4) }),
+        21 => json!({ "type": "corrupt", "target": "rep:orders/0@1" }),
         _ => {
             let positions = [json!("earliest"), json!({ "back": 2 }), json!({ "t_us": 0 })];
             json!({ "type": "seek", "target": "group:billing", "to": random.pick(&positions) })

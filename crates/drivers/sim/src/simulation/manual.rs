@@ -2,13 +2,16 @@
 //! caller supplies both and advances the clock. The same seed and the same calls produce the same observations.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use bytes::Bytes;
 use ottla_engine::Node;
 use ottla_engine::config::Properties;
 use ottla_engine::input::ConnectionId;
 use ottla_engine::peer::Endpoint;
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::log::LogId;
+use ottla_storage::CrashKind;
 
 use super::connections::{Caller, Packet};
 use super::machine::{CLIENTS, Machine, host};
@@ -129,6 +132,21 @@ impl ManualSimulation {
         if let Some(machine) = self.sim.machines.get_mut(machine) {
             machine.replace_disk();
         }
+    }
+
+    /// Cuts the power of a running machine. This is the worst case, in which the operating system has written back none
+    /// of the unflushed records. Returns the new end offset of each log that has lost records.
+    pub fn cut_power(&mut self, machine: usize) -> Vec<(LogId, Offset)> {
+        let Some(running) = self.sim.machines.get(machine).filter(|it| it.is_running()) else { return Vec::new() };
+        let ends = running.discard_unflushed();
+        self.sim.crash_as(machine, CrashKind::Power { reorders_dir_entries: false });
+        ends
+    }
+
+    /// Corrupts the stored batch that contains `offset`, without notifying the node. Returns the batch's offsets, or
+    /// `None` if the node has no open log with an intact batch there.
+    pub fn corrupt(&mut self, machine: usize, log: LogId, offset: Offset) -> Option<Range<Offset>> {
+        self.sim.machines.get_mut(machine)?.corrupt(log, offset)
     }
 
     /// Pauses a node until [`Self::thaw`].

@@ -20,6 +20,10 @@ pub enum Observation {
     Appended(usize, LogId, Vec<PendingBatch>),
     /// A machine opened, truncated or reset a log, which now spans these offsets.
     Opened(usize, LogId, Range<Offset>),
+    /// The records of a machine's log are flushed up to this offset (exclusive).
+    Flushed(usize, LogId, Offset),
+    /// A machine deleted a log.
+    Deleted(usize, LogId),
     /// A machine compacted a log up to this offset (exclusive), leaving these batches.
     Cleaned(usize, LogId, Offset, Bytes),
     /// A broker or consumer heartbeat, or a SyncGroup request, reached a machine.

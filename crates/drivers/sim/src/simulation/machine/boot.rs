@@ -108,7 +108,7 @@ impl Machine {
             set("allow.everyone.if.no.acl.found", "true");
         }
         if self.plan.is_manual {
-            set("ottla.log.scrub.bytes.per.second", "0");
+            properties.entry("ottla.log.scrub.bytes.per.second".to_owned()).or_insert_with(|| "0".to_owned());
         }
         properties
     }

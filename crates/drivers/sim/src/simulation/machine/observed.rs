@@ -1,11 +1,18 @@
 //! The machine operations used only by manual simulations.
 
-use ottla_engine::config::Properties;
-use ottla_protocol::log::{DiskJob, DiskReport};
-use ottla_storage::MemDisk;
+use std::ops::Range;
 
+use ottla_engine::config::Properties;
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{DiskJob, DiskReport, LogId};
+use ottla_storage::{Disk as _, FileMode, MemDisk};
+
+use super::super::raw;
 use super::recovery::LogHistory;
 use super::{Machine, Observation};
+
+/// The position of the CRC in a record batch.
+const CRC_POSITION: u64 = 17;
 
 impl Machine {
     /// Uses these properties and Kafka's defaults instead of the simulator's shortened timeouts.
@@ -24,6 +31,31 @@ impl Machine {
         self.log_history = LogHistory::default();
     }
 
+    /// Removes the unflushed batches from each partition's active segment, and returns the new end offset of each log
+    /// that had any. A power loss alone would keep a random part of them.
+    pub(crate) fn discard_unflushed(&self) -> Vec<(LogId, Offset)> {
+        let logs = self.process.iter().flat_map(|process| &process.opened).filter(|(log, _)| **log != LogId::METADATA);
+        logs.filter_map(|(log, opened)| {
+            let (active, _) = raw::segments(&self.disk, &opened.path).pop()?;
+            let flushed = self.log_history.flushed.get(log).copied().unwrap_or_default().max(active);
+            let first =
+                raw::stored(&self.disk, &opened.path).into_iter().find(|it| it.header.base_offset >= flushed)?;
+            self.disk.open(&first.file, FileMode::Write).and_then(|file| file.set_len(first.bytes.start)).ok()?;
+            Some((*log, first.header.base_offset))
+        })
+        .collect()
+    }
+
+    /// Flips a bit in the stored batch that contains `offset`, and returns the batch's offsets. The bit is in the CRC,
+    /// so that the records can still be identified.
+    pub(crate) fn corrupt(&mut self, log: LogId, offset: Offset) -> Option<Range<Offset>> {
+        let (disk, dir) = self.files_of(log)?;
+        let batch = raw::stored(disk, dir).into_iter().find(|it| it.header.next_offset() > offset)?;
+        disk.flip_bit(&batch.file, batch.bytes.start + CRC_POSITION, 0).ok()?;
+        self.on_damaged(log, batch.header.base_offset);
+        Some(batch.header.base_offset..batch.header.next_offset())
+    }
+
     pub(crate) fn move_observations(&mut self, to: &mut Vec<Observation>) {
         to.append(&mut self.observations);
     }
@@ -34,17 +66,28 @@ impl Machine {
         }
     }
 
-    /// Records an append or log open as soon as the disk job has run, so the observation exists even if the node
+    /// Records the effect of a disk job as soon as the job has run, so the observation exists even if the node
     /// crashes before it receives the `DiskReport`.
     pub(super) fn observe_job(&mut self, job: DiskJob, report: &DiskReport) {
-        self.observe(match (job, report) {
+        if !self.plan.is_manual {
+            return;
+        }
+        match (job, report) {
             (DiskJob::Append(write), DiskReport::Appended(log, Ok(_))) => {
-                Some(Observation::Appended(self.at, *log, write.batches))
+                self.observe([Observation::Appended(self.at, *log, write.batches)]);
             }
             (_, DiskReport::Opened(log, Ok(state))) => {
-                Some(Observation::Opened(self.at, *log, state.log_start_offset..state.log_end_offset))
+                let flushed = self.log_history.flushed.entry(*log).or_default();
+                *flushed = state.recovery_point.max(*flushed).min(state.log_end_offset);
+                let flushed = Observation::Flushed(self.at, *log, *flushed);
+                self.observe([
+                    Observation::Opened(self.at, *log, state.log_start_offset..state.log_end_offset),
+                    flushed,
+                ]);
             }
-            _ => None,
-        });
+            (_, DiskReport::Flushed(log, Ok(done))) => self.observe([Observation::Flushed(self.at, *log, done.up_to)]),
+            (_, DiskReport::Deleted(log, Ok(()))) => self.observe([Observation::Deleted(self.at, *log)]),
+            _ => {}
+        }
     }
 }

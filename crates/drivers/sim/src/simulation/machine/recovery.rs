@@ -21,7 +21,7 @@ pub(super) struct LogHistory {
     /// The contents of each log when its node exited, kept until the log is reopened.
     before_restart: BTreeMap<LogId, LogBeforeRestart>,
     /// The flushed offset (exclusive) of each log.
-    flushed: BTreeMap<LogId, Offset>,
+    pub(super) flushed: BTreeMap<LogId, Offset>,
     /// The lowest offset ever lost to a dropped fsync, per log.
     fsync_losses: BTreeMap<LogId, Offset>,
     /// The lowest offset to which each log was truncated while fsyncs were being dropped. A power loss may restore the

@@ -1,0 +1,71 @@
+//! Plans reassignments, as `kafka-reassign-partitions --generate` does. The controller carries them out.
+
+use ottla_engine::metadata::Partition;
+use ottla_protocol::ids::NodeId;
+
+use super::actions::Action;
+use super::{Simulation, admin};
+use crate::contract::{Code, Id, LIMITS, Part, RequestError, Target, check_range};
+use crate::observer::newest_image;
+
+impl Simulation {
+    pub(super) fn validate_reassignment(
+        &self,
+        id: &Id,
+        brokers: &[i32],
+        rf: Option<u32>,
+    ) -> Result<Action, RequestError> {
+        let state = self.recording.state();
+        let (topic, implied_rf) = match id {
+            Id::Topic(topic) => (topic, None),
+            Id::Partition(part) => (&part.topic, Some(brokers.len()).filter(|count| *count > 0)),
+            _ => return Err(Code::InvalidTarget.error("Only partitions and topics can be reassigned.")),
+        };
+        let rf = rf.map(|rf| rf as usize).or(implied_rf).or(state.topic(topic).map(|it| it.rf)).unwrap_or(1);
+        check_range("The replication factor", rf, 1..=LIMITS.rf as usize)?;
+        for (at, broker) in brokers.iter().enumerate() {
+            state.resolve(&Target::Id(Id::Broker(*broker)))?;
+            if brokers[..at].contains(broker) {
+                return Err(Code::Rejected.error("A broker can hold only one replica of a partition."));
+            }
+        }
+        let brokers = if brokers.is_empty() { state.assignable_brokers() } else { brokers.to_vec() };
+        if rf > brokers.len() {
+            return Err(Code::Rejected.error(format!("Replication factor {rf} needs {rf} brokers.")));
+        }
+        let parts = state.partitions().map(|(part, _)| part).filter(|part| id.contains(&Id::Partition(part.clone())));
+        let assignments: Vec<_> = parts.zip(admin::assign_replicas(0..usize::MAX, rf, brokers)).collect();
+        Ok(Action::AdminRequest(admin::reassign(&assignments).into()))
+    }
+
+    /// Moves the replicas off the draining brokers, including those of internal topics, and removes each such broker
+    /// that has none left. This is called repeatedly, because a request can fail and new partitions can appear.
+    pub(super) fn drain_brokers(&mut self) {
+        let state = self.recording.state();
+        let mut drained: Vec<i32> = state.brokers.iter().filter(|it| it.is_draining).map(|it| it.id).collect();
+        let Some((_, image)) = newest_image(&self.sim).filter(|_| !drained.is_empty()) else { return };
+        let (brokers, mut assignments) = (state.assignable_brokers(), Vec::new());
+        for topic in image.topics.iter() {
+            for (id, partition) in topic.iter() {
+                drained.retain(|broker| !partition.replicas.contains(&NodeId::new(*broker)));
+                let replicas = moved_onto(&brokers, partition, assignments.len());
+                assignments.extend(replicas.map(|replicas| (Part::of(&topic.name, id.get()), replicas)));
+            }
+        }
+        if !assignments.is_empty() {
+            self.send_admin_request(admin::reassign(&assignments));
+        }
+        drained.into_iter().for_each(|broker| self.remove(Id::Broker(broker)));
+    }
+}
+
+/// Returns an assignment that uses only `brokers`, or `None` if the partition already has or is moving to one. The
+/// replicas on other brokers are replaced if possible, and dropped otherwise. `turn` rotates the replacements.
+fn moved_onto(brokers: &[i32], partition: &Partition, turn: usize) -> Option<Vec<i32>> {
+    let target = partition.replicas.iter().filter(|it| !partition.removing.contains(it));
+    let target: Vec<i32> = target.map(|it| it.get()).collect();
+    let rotated = brokers.iter().cycle().skip(turn).take(brokers.len());
+    let mut spare = rotated.filter(|broker| !target.contains(broker));
+    let moved = target.iter().filter_map(|broker| if brokers.contains(broker) { Some(broker) } else { spare.next() });
+    Some(moved.copied().collect()).filter(|moved| *moved != target)
+}
