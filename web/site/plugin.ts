@@ -2,14 +2,18 @@ import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Plugin } from "vite";
+import { record } from "../src/guide/recording";
 import { recordOpening } from "../src/pages/cluster/opening";
+import { ONE_LOG } from "../src/pages/learn/intro/designs";
+import { Simulation } from "../src/simulation/simulation";
 import { PREVIEW } from "./document";
 import { connectToEngine, ENGINE, SITE } from "./engine";
 import { routeFiles } from "./routes";
 
 /**
- * Vite plugin that builds the static site. Adds the WebAssembly engine, a snapshot of the opening scene, and a
- * prerendered `index.html` for each route. `OTTLA_SITE_URL` is the address at which the site will be published.
+ * Vite plugin that builds the static site. Adds the WebAssembly engine, snapshots of the first figure and the Cluster
+ * scene, and a prerendered `index.html` for each route. `OTTLA_SITE_URL` is the address at which the site will be
+ * published.
  */
 export function site(): Plugin {
   // Compress with xz: gzip output would be 50% larger, and Brotli requires support from the web host.
@@ -24,6 +28,7 @@ export function site(): Plugin {
       define: {
         "import.meta.env.ENGINE_FILE": JSON.stringify(name),
         "import.meta.env.OPENING": JSON.stringify(await recordOpening(connectToEngine)),
+        "import.meta.env.FIRST_FIGURE": JSON.stringify(await recordFirstFigure()),
       },
       build: { outDir: SITE, emptyOutDir: true },
     }),
@@ -41,4 +46,9 @@ export function site(): Plugin {
       },
     },
   };
+}
+
+/** Returns the frame that the front page shows while the engine loads. */
+async function recordFirstFigure() {
+  for await (const { moment } of record(new Simulation({}, undefined, connectToEngine), ONE_LOG)) return moment;
 }

@@ -13,7 +13,6 @@ type Slug = (typeof CHAPTERS)[number]["slug"];
 
 /** For each single-figure chapter, the patterns that the figure's captions must match. */
 const CLAIMS = {
-  "what-is-kafka": /Three days later.*at offset 0.*audit has read the same six/,
   topics: /offset 5 in P2.*lower offset 2 in P1/,
   keys: /maps to P2.*maps to P0.*appended to P2, after the first/,
   replication: /above the high watermark.*high watermark advances/,
@@ -22,13 +21,12 @@ const CLAIMS = {
   offsets: /falls to 4.*still 4.*committed offset, 3.*processed 2 records twice.*lag is 0/,
   rebalancing: /C2 now owns P2/,
   retention: /starts at offset 3.*resets its position to 6/,
-  concepts: /its lag is 4/,
 } satisfies Partial<Record<Slug, RegExp>>;
 
 type FigureClaims = [name: string, byDefault: RegExp, bySetting?: Record<string, RegExp>];
 
 /** For each multi-figure chapter, the expected caption patterns for each value of a figure's setting. */
-const FIGURES: Record<Exclude<Slug, keyof typeof CLAIMS | "glossary">, FigureClaims[]> = {
+const FIGURES: Record<Exclude<Slug, keyof typeof CLAIMS | "what-is-kafka" | "glossary">, FigureClaims[]> = {
   records: [],
   fsync: [],
   bootstrap: [],

@@ -13,7 +13,7 @@ test("a new node shows the landing page, which opens the configured sandbox", as
   for (const name of ["Metrics", "Health", "Readiness"]) {
     await expect(await page.request.get((await page.getByRole("link", { name }).getAttribute("href")) ?? "")).toBeOK();
   }
-  await expect(page.getByRole("link", { name: "Start with the walkthrough" })).toBeInViewport();
+  await expect(page.getByRole("link", { name: "Start with the guide" })).toBeInViewport();
   await expect(page.locator('main a[href^="explore/run/"]')).toHaveCount(scenarios().length);
   await expectAccessible(page);
   await page.setViewportSize({ width: 320, height: 700 });

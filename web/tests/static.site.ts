@@ -57,6 +57,21 @@ test("the prerendered snapshot matches the state that the engine reaches", async
   expect(await shown()).toEqual(prerendered);
 });
 
+test("the front page draws its log before the engine has loaded, and remembers a click on Send", async ({
+  page,
+  context,
+}) => {
+  let load = () => {};
+  const isLoaded = new Promise<void>((resolve) => (load = resolve));
+  await context.route("**/engine-*", (route) => isLoaded.then(() => route.continue()));
+  await page.goto("");
+  const shown = page.getByRole("figure", { name: "One log" });
+  await expect(shown.getByRole("button", { name: "log, 3 records" })).toBeVisible();
+  await shown.getByRole("button", { name: "Send" }).click();
+  load();
+  await expect(shown.getByRole("button", { name: "log, 4 records" })).toBeVisible();
+});
+
 test("scenarios, the guide and the home page can be opened by URL", async ({ page }) => {
   await open(page, "explore/run/broker-crash?variant=acks-1&t=20");
   await expect(page.getByRole("slider", { name: "Time" })).toBeVisible();
@@ -69,7 +84,7 @@ test("scenarios, the guide and the home page can be opened by URL", async ({ pag
 test("the engine is loaded only where a simulation runs", async ({ page, context }) => {
   const requested: string[] = [];
   context.on("request", (request) => /\/(engine|worker-main)-/.test(request.url()) && requested.push(request.url()));
-  for (const path of ["", "learn", "learn/glossary", "explore/legend"]) {
+  for (const path of ["learn/glossary", "explore/legend"]) {
     await page.goto(path);
     await expect(narration(page)).toBeVisible();
   }

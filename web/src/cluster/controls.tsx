@@ -19,7 +19,8 @@ interface SwitchProps extends Point {
 }
 
 /** Crashes a broker or a consumer, or restarts it. */
-export function PowerSwitch({ kind, target, faults, ...at }: SwitchProps & { kind: ControlKind }) {
+export function PowerSwitch(props: SwitchProps & { kind: ControlKind; name?: string }) {
+  const { kind, target, faults, name = nameOf(target), ...at } = props;
   const send = useCommands(kind);
   const isOn = !faults.some(({ fault }) => endsProcess(fault));
   return (
@@ -27,8 +28,8 @@ export function PowerSwitch({ kind, target, faults, ...at }: SwitchProps & { kin
       <DrawnButton
         {...at}
         icon="power"
-        name={`Power of ${nameOf(target)}`}
-        hint={`${isOn ? "Crash" : "Restart"} ${nameOf(target)}`}
+        name={`Power of ${name}`}
+        hint={`${isOn ? "Crash" : "Restart"} ${name}`}
         isOn={isOn}
         isFaulty={!isOn}
         onClick={() => send(isOn ? { type: "fault", fault: "crash", target } : { type: "heal", target })}

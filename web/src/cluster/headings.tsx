@@ -76,6 +76,7 @@ export function Headings(layer: Layer) {
         <PartitionHeading key={column.part} {...layer} column={column} />
       ))}
       {facts.map((fact, index) => {
+        if (layer.layout.hide.includes(fact)) return null;
         const { word, names, values } = FACTS[fact];
         const y = headingsY + PARTITION_Y + (index + 1) * LINE_HEIGHT;
         return (
@@ -121,9 +122,16 @@ function TopicHeading({ layout, highlight, topic }: Layer & { topic: Topic }) {
   );
 }
 
-/** Returns alternative captions for a partition's rate or size, longest first. */
-const amountsOf = ({ partition: { rate, records } }: Column) =>
-  rate ? [`${number(rate)} records/s`, `${number(rate)}/s`] : [count(records, "record"), `${number(records)} rec.`];
+/**
+ * Returns alternative captions for a partition's rate or size, longest first. Transaction markers take up offsets, so a
+ * log that has them is measured in entries. Its number of records would contradict its high watermark.
+ */
+function amountsOf({ partition: { rate, records, replicas, start, leo } }: Column): string[] {
+  if (rate) return [`${number(rate)} records/s`, `${number(rate)}/s`];
+  if (replicas.some(({ tail }) => tail.some(({ txn }) => txn)))
+    return [count(leo - start, "entry", "entries"), number(leo - start)];
+  return [count(records, "record"), `${number(records)} rec.`];
+}
 
 function PartitionHeading({ layout, highlight, column }: Layer & { column: Column }) {
   const { x, part, topic, partition } = column;

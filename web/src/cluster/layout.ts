@@ -19,7 +19,7 @@ import {
 import { partitionsOf, roleNote, type TopicPartition } from "./entities";
 
 /** `controlRoles` are the controllers, the coordinators and the Schema Registry. */
-export type HiddenPart = "producers" | "groups" | "controlRoles";
+export type HiddenPart = "producers" | "groups" | "controlRoles" | Fact;
 
 /** A line below the partition headings, with one value per partition. */
 export type Fact = "key" | "isr" | "hw" | "leo";
@@ -42,6 +42,8 @@ export interface ClusterLayout {
   /** The top edge of the cluster's headings. */
   headingsY: number;
   facts: Fact[];
+  /** A hidden fact keeps its line, so that the rows do not move when it appears. */
+  hide: HiddenPart[];
   matrix: Box;
   /** The width available for a broker's name. */
   headWidth: number;
@@ -140,6 +142,7 @@ export function layoutCluster(state: State, availableWidth: number, height: numb
     width,
     headingsY,
     facts,
+    hide,
     matrix,
     headWidth,
     ringX: availableWidth >= RINGS_FROM ? left + 18 : null,

@@ -116,7 +116,7 @@ export function replicaCaption(layout: ClusterLayout, column: Column, replica: R
   const details =
     role === "leader" ? leaderCaptions(layout, column) : diverged > 0 ? [`must truncate ${diverged}`] : [];
   const names = [...details, role, SHORT_ROLES[role]];
-  const hasEnd = layout.columnWidth >= WIDE_COLUMN && replica.leo !== null;
+  const hasEnd = layout.columnWidth >= WIDE_COLUMN && replica.leo !== null && !layout.hide.includes("leo");
   return fit(hasEnd ? [`${names[0]}, LEO ${number(replica.leo)}`, ...names] : names, layout.columnWidth - 4);
 }
 

@@ -13,7 +13,7 @@ import { EventLog } from "../panel/event-log";
 import { Ledger } from "../panel/ledger";
 import { Metrics } from "../panel/metrics";
 import { SelectionDetails } from "../panel/selection";
-import { RunControls } from "../panel/run-controls";
+import { RunActions, RunControls } from "../panel/run-controls";
 import { isTextMode } from "../shell/preferences";
 import { route } from "../shell/route";
 import { IS_SITE } from "../shell/site";
@@ -174,6 +174,7 @@ function Panel({ player, view, panel, extras, hasLedger = true }: SceneProps & {
       {extras?.(view)}
       <RunControls player={player} view={view} />
       <Help />
+      <RunActions player={player} view={view} />
     </>
   );
 }

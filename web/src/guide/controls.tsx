@@ -2,51 +2,84 @@
 
 import { createContext } from "preact";
 import { useContext, useState } from "preact/hooks";
-import type { Command } from "../contract";
-import { Buttons, useActionError } from "../controls/action";
-import type { ActionResult } from "../simulation/player";
-import { type Moment, sendKey } from "./script";
+import { lookUp } from "../cluster/entities";
+import type { Command, Fault, Id, State } from "../contract";
+import { CommandContext } from "../controls/commands";
+import { nameOf } from "../text/names";
+import { fault, heal, sendKey } from "./script";
 
-export const FigureContext = createContext<{ moment?: Moment; command(...commands: Command[]): ActionResult }>({
-  command: async () => null,
-});
+/** The state that the figure displays. */
+export const StateContext = createContext<State | undefined>(undefined);
 
+/** A button that looks pressed until the simulation has executed its commands. */
 export function CommandButton({ label, commands }: { label: string; commands: Command[] }) {
-  const { command } = useContext(FigureContext);
-  return <Buttons actions={[{ label, run: () => command(...commands) }]} />;
-}
-
-/** Sends one record from the run's first producer. */
-export function SendButton() {
-  const prod = useContext(FigureContext).moment?.state.producers[0]?.id ?? "checkout";
-  return <CommandButton label="Send" commands={[{ type: "send", prod }]} />;
-}
-
-/** Sends one record with a key that the reader types. */
-export function KeyField({ initial }: { initial: string }) {
-  const { command } = useContext(FigureContext);
-  const [key, setKey] = useState(initial);
-  const [attempt, errorMessage] = useActionError();
-  const submit = (event: Event) => {
+  const send = useContext(CommandContext);
+  const [pending, setPending] = useState(0);
+  const press = async (event: Event) => {
     event.preventDefault();
-    void attempt(() => command(sendKey(key)));
+    setPending((count) => count + 1);
+    await send?.(...commands);
+    setPending((count) => count - 1);
   };
   return (
-    <form onSubmit={submit}>
+    <button class="button" aria-busy={pending > 0} onClick={press}>
+      {label}
+    </button>
+  );
+}
+
+export const SendButton = ({ prod = "checkout" }: { prod?: string }) => (
+  <CommandButton label="Send" commands={[{ type: "send", prod }]} />
+);
+
+interface FaultButtonProps {
+  /** A producer or a consumer. */
+  target: Id;
+  kind?: Fault;
+  /** The labels for injecting the fault and for clearing it. */
+  labels?: [string, string];
+}
+
+/** Injects a fault, by default a crash, or clears it. */
+export function FaultButton({ target, kind = "crash", labels }: FaultButtonProps) {
+  const state = useContext(StateContext);
+  const { producer, member } = state ? lookUp(state, target) : {};
+  const [inject, clear] = labels ?? [`Crash ${nameOf(target)}`, `Restart ${nameOf(target)}`];
+  const isFaulty = Boolean((producer ?? member)?.faults.length);
+  return <CommandButton label={isFaulty ? clear : inject} commands={[isFaulty ? heal(target) : fault(kind, target)]} />;
+}
+
+/** Sends records, and drives a consumer with the commit mode "manual" by hand. */
+export function ManualControls({ target }: { target: Id }) {
+  return (
+    <>
+      <SendButton />
+      <CommandButton label="Poll" commands={[{ type: "poll", target }]} />
+      <CommandButton label="Process" commands={[{ type: "process", target }]} />
+      <CommandButton label="Commit" commands={[{ type: "commit", target }]} />
+      <FaultButton target={target} labels={["Crash", "Restart"]} />
+    </>
+  );
+}
+
+/** Sends one record with a key that the reader types, or without a key if the field is empty. */
+export function KeyField({ initial }: { initial: string }) {
+  const [key, setKey] = useState(initial);
+  return (
+    <form>
       <label>
         Key{" "}
         <input
           class="field"
           size={9}
-          maxLength={24}
-          required
+          maxLength={16}
+          placeholder="none"
           autocapitalize="off"
           value={key}
           onInput={(event) => setKey(event.currentTarget.value)}
         />
       </label>
-      <button class="button">Send</button>
-      {errorMessage}
+      <CommandButton label="Send" commands={[sendKey(key || null)]} />
     </form>
   );
 }

@@ -71,7 +71,9 @@ export const Pipeline = ({ moment, highlight }: DrawingProps) => (
   <PipelineDrawing state={moment.state} t_us={moment.t_us} passed={moment} highlight={highlight} />
 );
 
-export function Cluster({ moment: { state, t_us, pastEvents }, highlight }: DrawingProps) {
-  const tracked = pastEvents.filter(({ recs }) => recs.some((rec) => highlight === `rec:${rec}`));
-  return <ClusterStage state={state} t_us={t_us} highlight={highlight} tracked={tracked} hide={["controlRoles"]} />;
+export function Cluster({ moment, highlight }: DrawingProps) {
+  const tracked = moment.pastEvents.filter(({ recs }) => recs.some((rec) => highlight === `rec:${rec}`));
+  return (
+    <ClusterStage state={moment.state} t_us={moment.t_us} highlight={highlight} tracked={tracked} passed={moment} />
+  );
 }

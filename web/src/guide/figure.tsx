@@ -1,11 +1,12 @@
-import type { ComponentChildren, ComponentType } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import type { ComponentChildren, ComponentProps, ComponentType } from "preact";
+import { useContext, useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Frame } from "../contract";
+import { CommandContext, type ControlKind, ControlKindsContext } from "../controls/commands";
 import { useKeys } from "../controls/keys";
 import { Setting } from "../controls/setting";
 import { SelectionContext } from "../marks/drawing";
 import { SelectionDetails } from "../panel/selection";
-import { FigureContext, SendButton } from "./controls";
+import { SendButton, StateContext } from "./controls";
 import { useInView } from "./in-view";
 import { hovered, Playback } from "./playback";
 import { momentAt, Recording } from "./recording";
@@ -18,6 +19,8 @@ export interface DrawingProps {
   highlight: string | null;
 }
 
+export type DetailsProps = Required<ComponentProps<typeof SelectionDetails>>;
+
 interface FigureProps {
   /** The accessible name. */
   name: string;
@@ -27,6 +30,10 @@ interface FigureProps {
   drawing: ComponentType<DrawingProps>;
   /** The controls above the drawing, from `controls.tsx`. Default: a Send button. */
   controls?: ComponentChildren;
+  /** The kinds of control in the drawing. Default: all. */
+  kinds?: ControlKind[];
+  /** Describes the selected record or component. Default: as in the simulator's panel. */
+  details?: ComponentType<DetailsProps>;
   /** A frame of the first step that was recorded at build time. It is shown while the engine loads. */
   placeholder?: Frame;
   /** `bare` omits the timeline, and `wide` extends beyond the column of text. */
@@ -62,7 +69,10 @@ function Failure({ message, onRetry }: { message: string; onRetry(): void }) {
 
 /** Plays a script. The reader can intervene at any moment, with `controls` and with the controls in the drawing. */
 export function Figure(props: FigureProps) {
-  const { name, script, drawing: Picture, controls = <SendButton />, placeholder, appearance, children } = props;
+  const { name, script, drawing: Picture, controls, placeholder, appearance, children } = props;
+  const allKinds = useContext(ControlKindsContext);
+  const { kinds = allKinds, details: Details = SelectionDetails } = props;
+  const producer = script.spec.producers?.[0];
   const [ref, recording] = useRecording<HTMLElement>(script);
   const [bodyRef, playback] = usePlayback(recording, props.narrationSteps ?? script.narrationSteps);
   const [steps, shown, player] = [playback.steps.value, playback.shown.value, playback.player.value];
@@ -70,6 +80,7 @@ export function Figure(props: FigureProps) {
   // Remember the last step across script changes, so that the figure keeps its height while a new script is recorded.
   const newest = useRef(moment);
   const last = (newest.current = steps.at(-1)?.moment ?? newest.current);
+  const spacer = useMemo(() => last && <Picture moment={last} highlight={null} />, [last]);
   const isRecording = steps.length < playback.total && !recording.failure.value;
   return (
     <figure
@@ -79,28 +90,35 @@ export function Figure(props: FigureProps) {
       aria-busy={isRecording || Boolean(player?.isBusy.value)}
     >
       <div ref={bodyRef}>
-        <FigureContext.Provider value={{ moment: moment ?? last, command: playback.command }}>
+        <CommandContext.Provider value={playback.send}>
           <div class="figure-controls">
-            {controls}
+            <StateContext.Provider value={moment?.state}>
+              {controls === undefined ? producer && <SendButton prod={producer.id} /> : controls}
+            </StateContext.Provider>
             {children && <div class="rule">{children}</div>}
           </div>
-          <div class={last ? "picture" : "picture blank"}>
-            <SelectionContext.Provider value={playback.selected}>
-              <div>{moment && <Picture moment={moment} highlight={hovered.value ?? shown?.highlight ?? null} />}</div>
-            </SelectionContext.Provider>
-            {(playback.total > 1 || !moment) && (
-              <div class="spacer">{last && <Picture moment={last} highlight={null} />}</div>
-            )}
-          </div>
-        </FigureContext.Provider>
+          <ControlKindsContext.Provider value={kinds}>
+            <div class={last ? "picture" : "picture blank"}>
+              <SelectionContext.Provider value={playback.selected}>
+                <div>{moment && <Picture moment={moment} highlight={hovered.value ?? shown?.highlight ?? null} />}</div>
+              </SelectionContext.Provider>
+              {(playback.total > 1 || !moment) && <div class="spacer">{spacer}</div>}
+            </div>
+          </ControlKindsContext.Provider>
+        </CommandContext.Provider>
       </div>
       <figcaption>
         <Caption playback={playback} />
+        {playback.rejection.value && (
+          <span class="action-error" role="alert">
+            {playback.rejection.value}
+          </span>
+        )}
         {appearance !== "bare" && <Transport playback={playback} />}
       </figcaption>
       {moment && player?.view.value && playback.selected.value !== null && (
         <div class="panel">
-          <SelectionDetails state={moment.state} t_us={moment.t_us} selected={playback.selected} player={player} />
+          <Details state={moment.state} t_us={moment.t_us} selected={playback.selected} player={player} />
         </div>
       )}
     </figure>

@@ -15,17 +15,18 @@ const MANUAL_SENDS: Filter[] = [{ kinds: ["producer.send"], d: { is_manual: true
 
 const lastManualSend = ({ pastEvents }: View) => ofKind(pastEvents, "producer.send").findLast(({ d }) => d.is_manual);
 
-/** Plays in real time, and slows down for each message that carries the reader's latest record. */
-export const LIVE_PLAYBACK: PlaybackConfig = {
+/** Plays in real time, and slows down for the events of these kinds that carry the reader's latest record. */
+export const livePlayback = (kinds = MESSAGES): PlaybackConfig => ({
   historyQueries: [
     { list: [{ level: "info" }], limit: 200 },
     { list: INCIDENTS, limit: 48 },
+    { list: [{ kinds: ["leader.elected"] }], limit: 12 },
     { list: MANUAL_SENDS, limit: 1 },
   ],
   follow: (view) => lastManualSend(view)?.recs[0] ?? null,
-  narrationSteps: ({ rec }) => (rec === null ? [] : [{ kinds: MESSAGES, rec }]),
+  narrationSteps: ({ rec }) => (rec === null ? [] : [{ kinds, rec }]),
   hold: () => FLIGHT_MS,
-};
+});
 
 /** Describes the reader's latest record, unless something else has happened since. `from_seq` ends the script. */
 export function narrateLive(view: View, from_seq: number): { caption: string; highlight: string | null } {

@@ -269,6 +269,7 @@ export function Misconceptions() {
           name="The cost of a rebalance"
           script={storm}
           drawing={Members}
+          controls={null}
           setting="Assignment strategy"
           values={["range", "cooperative-sticky"]}
           rule={(choice) => (

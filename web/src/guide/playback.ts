@@ -1,9 +1,10 @@
 import { computed, effect, signal } from "@preact/signals";
-import type { Command, Id, Run } from "../contract";
+import type { Id, Run } from "../contract";
+import type { SendCommands } from "../controls/commands";
 import { FLIGHT_MS } from "../marks/flights";
 import { isMotionReduced } from "../shell/preferences";
-import { type ActionResult, Player } from "../simulation/player";
-import { LIVE_PLAYBACK, narrateLive } from "./live";
+import { Player } from "../simulation/player";
+import { livePlayback, narrateLive } from "./live";
 import type { RecordedStep, Recording } from "./recording";
 import { type Moment, momentOf, type NarrationStep } from "./script";
 
@@ -37,6 +38,8 @@ export class Playback {
   /** Exists while the figure is live, or while the reader inspects a recorded moment. */
   readonly player = signal<Player | null>(null);
   readonly isLive = signal(false);
+  /** Why the simulation rejected the reader's last command. */
+  readonly rejection = signal<string | null>(null);
   /** The moment at which `player` took over from the recording. */
   origin = { t_us: 0, seq: 0 };
 
@@ -138,12 +141,12 @@ export class Playback {
   }
 
   /** Executes commands at the displayed moment, and plays their consequences. */
-  readonly command = async (...commands: Command[]): ActionResult => {
+  readonly send: SendCommands = async (...commands) => {
     // On the static site, the reader can act before the engine has loaded.
     if (!this.shown.value) await this.recording.begin();
     const player = this.goLive();
     this.isPlaying.value = true;
-    return player ? player.command(...commands) : this.recording.failure.value;
+    this.rejection.value = (await player?.command(...commands)) ?? null;
   };
 
   /** Returns the run at the displayed moment. A recorded run includes the commands of its later steps. */
@@ -179,7 +182,7 @@ export class Playback {
     const [known, moment] = [this.player.peek(), this.recordedMoment.peek()];
     const run = this.steps.peek().find((step) => moment && step.moment.seq >= moment.seq)?.run;
     if (known || !moment || !run) return known;
-    const player = new Player(LIVE_PLAYBACK);
+    const player = new Player(livePlayback(this.recording.script.slowsAt));
     const { t_us, seq } = (this.origin = moment);
     void player.open({ ...run, commands: run.commands?.filter(({ at_us }) => at_us <= t_us), t_us, seq });
     return (this.player.value = player);
@@ -187,7 +190,7 @@ export class Playback {
 
   private release() {
     this.player.value?.close();
-    [this.selected.value, this.player.value, this.isLive.value] = [null, null, false];
+    [this.selected.value, this.player.value, this.rejection.value, this.isLive.value] = [null, null, null, false];
   }
 }
 

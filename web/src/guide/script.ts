@@ -22,6 +22,8 @@ export interface Script {
   narrationSteps: NarrationStep[];
   /** Whether the simulation keeps running after the last step. By default, the figure returns to its first step. */
   keepsRunning?: boolean;
+  /** The kinds of event at which a live figure slows down for the reader's record. Default: each message. */
+  slowsAt?: string[];
   /**
    * The caption once the run has left the script. It must be true whatever the reader has done. If it is absent or
    * returns `null`, the caption describes the latest record or incident.
@@ -127,7 +129,7 @@ export const send = (count: number, partition?: number): Command => ({
   count,
   partition,
 });
-export const sendKey = (key: string, count = 1): Command => ({ type: "send", prod: "checkout", key, count });
+export const sendKey = (key: string | null, count = 1): Command => ({ type: "send", prod: "checkout", key, count });
 export const fault = (fault: Fault, target: Id, from?: Id): Command => ({ type: "fault", fault, target, from });
 export const heal = (target: Id): Command => ({ type: "heal", target });
 export const set = (target: Id, key: string, value: string | number): Command => ({ type: "set", target, key, value });

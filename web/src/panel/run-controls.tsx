@@ -12,15 +12,8 @@ import { Section } from "./facts";
 
 const TIMEOUTS = "docs/explorer-contract.md#differences-from-a-cluster-with-kafkas-defaults";
 
-/** Explains what is simulated, and offers the controls for reproducing the run: seed, digest and run file. */
+/** Explains what is simulated, and shows what identifies the run: its seed and its digest. */
 export function RunControls({ player, view }: { player: Player; view: View }) {
-  const [attempt, errorMessage] = useActionError();
-  const chooser = useRef<HTMLInputElement>(null);
-  const openChosen = async () => {
-    const file = chooser.current?.files?.[0];
-    if (chooser.current) chooser.current.value = "";
-    return file && openRun(player, await readRunFile(file));
-  };
   return (
     <Section title="What is real here">
       <p>
@@ -46,30 +39,43 @@ export function RunControls({ player, view }: { player: Player; view: View }) {
       <p>
         Digest of all events so far: <code data-testid="digest">{view.digest}</code>
       </p>
-      <div class="row">
-        <Menu appearance="button" items={async () => (await import("../export/menu")).exportMenu(player)}>
-          Export
-        </Menu>
-        <button class="button" onClick={() => chooser.current?.click()}>
-          Open run
-        </button>
-        <button class="button" onClick={() => toggleComparison(player)}>
-          {view.comparison ? "Stop comparing" : "Compare"}
-        </button>
-        <a class="button" href={location.pathname}>
-          Start over
-        </a>
-        <input
-          ref={chooser}
-          type="file"
-          accept=".json"
-          aria-label="Run file"
-          hidden
-          onChange={() => attempt(openChosen)}
-        />
-        {errorMessage}
-      </div>
     </Section>
+  );
+}
+
+/** The actions on the run as a whole. They stay in view while the panel scrolls. */
+export function RunActions({ player, view }: { player: Player; view: View }) {
+  const [attempt, errorMessage] = useActionError();
+  const chooser = useRef<HTMLInputElement>(null);
+  const openChosen = async () => {
+    const file = chooser.current?.files?.[0];
+    if (chooser.current) chooser.current.value = "";
+    return file && openRun(player, await readRunFile(file));
+  };
+  return (
+    <div class="row run-actions">
+      <Menu appearance="button" items={async () => (await import("../export/menu")).exportMenu(player)}>
+        Export
+      </Menu>
+      <button class="button" onClick={() => chooser.current?.click()}>
+        Open run
+      </button>
+      <button class="button" onClick={() => toggleComparison(player)}>
+        {view.comparison ? "Stop comparing" : "Compare"}
+      </button>
+      <a class="button" href={location.pathname}>
+        Start over
+      </a>
+      <input
+        ref={chooser}
+        type="file"
+        accept=".json"
+        aria-label="Run file"
+        hidden
+        onChange={() => attempt(openChosen)}
+      />
+      {errorMessage}
+    </div>
   );
 }
 

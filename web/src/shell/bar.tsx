@@ -33,10 +33,10 @@ export function Bar({ children }: { children?: ComponentChildren }) {
             Console
           </a>
         )}
+        <PageLink page="learn" href="learn" name="Guide" />
         <a href="explore" aria-current={isInSimulator || undefined}>
           Simulator
         </a>
-        <PageLink page="learn" href="learn" name="Guide" />
       </nav>
       {children}
       <button onClick={isDark.toggle}>{isDark.value ? "Light" : "Dark"}</button>

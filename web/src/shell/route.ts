@@ -27,7 +27,7 @@ export const route = parseRoute(pagePath);
 /** Returns the route of a path relative to `<base>`. */
 export function parseRoute(path: string): PageProps & { page: string | null } {
   const [first, second, third] = path.split("/").filter((part) => part && part !== "index.html");
-  if (first === undefined) return { page: IS_SITE ? "live" : "console" };
+  if (first === undefined) return { page: IS_SITE ? "learn" : "console" };
   if (CONSOLE_SECTIONS.some((section) => section === first)) return { page: "console" };
   if (first === "topology") return { page: "live" };
   if (first === "learn") return { page: "learn", slug: second };

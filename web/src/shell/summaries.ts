@@ -26,7 +26,7 @@ const SCENES: [page: string, title: string, summary: string][] = [
 export const summaries = (): PageSummary[] => [
   {
     path: "",
-    title: "Watch a Kafka cluster work",
+    title: CHAPTERS[0].title,
     summary: "Learn how Apache Kafka works from a real broker in your browser, which you can pause, rewind and break.",
   },
   ...CHAPTERS.map(({ slug, title, summary }) => ({ path: `learn/${slug}`, title, summary })),

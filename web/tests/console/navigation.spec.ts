@@ -63,7 +63,7 @@ test("an empty cluster offers the first steps", async ({ page, node }) => {
     await page.goto(node.url + path);
     await expect(page.getByRole("button", { name: "Create topic" })).toBeEnabled();
     await expect(page.getByText("ottla produce orders hi --create")).toBeVisible();
-    await expect(page.getByRole("link", { name: "Start with the walkthrough" })).toBeInViewport();
+    await expect(page.getByRole("link", { name: "Start with the guide" })).toBeInViewport();
   }
 });
 

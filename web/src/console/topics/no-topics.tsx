@@ -16,8 +16,8 @@ export function NoTopics() {
       </ChangeButton>
       <p>
         New to Kafka?{" "}
-        <a class="link" href="explore/walkthrough">
-          Start with the walkthrough
+        <a class="link" href="learn">
+          Start with the guide
         </a>
         , or{" "}
         <a class="link" href="explore">

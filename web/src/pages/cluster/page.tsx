@@ -1,6 +1,7 @@
 import { HOLD_MS, narrateCluster, ROUND_US } from "../../cluster/narrator";
 import { ClusterStage } from "../../cluster/stage";
 import { Scene } from "../../frame/scene";
+import { Section } from "../../panel/facts";
 import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
 import type { View } from "../../simulation/view";
@@ -13,12 +14,29 @@ function playFromDeparture(player: Player) {
   player.play(HOLD_MS.record);
 }
 
+const About = () => (
+  <Section title="A whole Kafka cluster, running">
+    <p>
+      This is real broker and client code on a simulated network, with every component at once. New to Kafka?{" "}
+      <a class="link" href="learn">
+        Start with one log
+      </a>
+      , or follow one record in{" "}
+      <a class="link" href="explore/run/kafka-101">
+        Kafka 101
+      </a>
+      .
+    </p>
+  </Section>
+);
+
 export default function Page() {
   const player = useScenePlayer({ ...RUN, t_us: ROUND_US }, PLAYBACK, playFromDeparture, import.meta.env.OPENING);
   return (
     <Scene
       player={player}
       title="Cluster"
+      panel={() => <About />}
       narration={(view) => narrate(view).text}
       stage={(view) => (
         <ClusterStage

@@ -1,8 +1,20 @@
+import type { HiddenPart } from "../../cluster/layout";
 import { ClusterStage } from "../../cluster/stage";
-import type { StageProps } from "../../simulation/view";
+import { route } from "../../shell/route";
+import { ofKind, type StageProps, type View } from "../../simulation/view";
 
 export default function Stage({ view, highlight }: StageProps) {
-  return (
-    <ClusterStage state={view.state} t_us={view.t_us} highlight={highlight} tracked={view.tracked} passed={view} />
-  );
+  const { state, t_us, tracked } = view;
+  const hide = route.slug === "kafka-101" ? unexplained(view) : [];
+  return <ClusterStage state={state} t_us={t_us} highlight={highlight} tracked={tracked} passed={view} hide={hide} />;
+}
+
+/**
+ * Returns the parts that Kafka 101 has not introduced yet. All parts appear when it ends, and after a fault, whose
+ * narration can mention any of them.
+ */
+function unexplained({ state, pastEvents }: View): HiddenPart[] {
+  if (state.ending || ofKind(pastEvents, "fault.injected").length > 0) return [];
+  const hasWatermark = ofKind(pastEvents, "scenario.step").some(({ d }) => d.id === "visible");
+  return hasWatermark ? ["controlRoles", "leo"] : ["controlRoles", "leo", "isr", "hw"];
 }

@@ -95,10 +95,5 @@ export const CHAPTERS = [
     title: "Edge cases and misconceptions",
     summary: "Common beliefs about acks=all, followers, elections and rebalances, put to the test.",
   },
-  {
-    slug: "concepts",
-    title: "Kafka in 10 concepts",
-    summary: "A summary of how Kafka works, shown in one running cluster.",
-  },
   { slug: "glossary", title: "Glossary", summary: "Short definitions of Kafka’s terms, from acks to zero copy." },
 ] as const;

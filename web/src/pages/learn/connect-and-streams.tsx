@@ -1,4 +1,5 @@
 import type { GroupSpec, Spec } from "../../contract";
+import { FaultButton } from "../../guide/controls";
 import { Pipeline } from "../../guide/drawings";
 import { Figure, FigureWithSetting } from "../../guide/figure";
 import { CommonBelief, Definition, Definitions, InOttla, Link, Watch } from "../../guide/prose";
@@ -8,13 +9,13 @@ import { count, SECOND } from "../../text/format";
 const EXAMPLE = "https://github.com/ottla/ottla/tree/main/examples/pipeline";
 const connector = "prod:db-source";
 
-/** A source connector copies six rows of a table to the first of `topics`. */
-const fromTable = (topics: string[], groups: GroupSpec[]): Spec => ({
+/** A source connector copies up to `limit` rows of a table to the first of `topics`. */
+const fromTable = (topics: string[], groups: GroupSpec[], limit?: number): Spec => ({
   v: 1,
   name: "Pipeline",
   cluster: { brokers: 3 },
   topics: topics.map((id) => ({ id, partitions: 1, rf: 3 })),
-  producers: [{ id: "db-source", topic: "orders", source: "purchases", rate: 2, limit: 6, keys: SHORT_KEYS }],
+  producers: [{ id: "db-source", topic: "orders", source: "purchases", rate: 2, limit, keys: SHORT_KEYS }],
   groups,
 });
 
@@ -22,7 +23,7 @@ const sink = (topic: string): GroupSpec => ({ id: "dw-sink", topic, members: 1, 
 const source = ({ state }: Moment) => state.producers[0]?.source ?? { read: 0, stored: 0 };
 
 const sourceCrash = (writes: string): Script => ({
-  spec: fromTable(["orders"], [{ ...sink("orders"), is_idempotent: writes === "upserts" }]),
+  spec: fromTable(["orders"], [{ ...sink("orders"), is_idempotent: writes === "upserts" }], 6),
   narrationSteps: [
     {
       until: { kinds: ["source.stored"] },
@@ -131,6 +132,7 @@ export function ConnectAndStreams() {
         name="A source connector restarts from its source offset"
         script={sourceCrash}
         drawing={Pipeline}
+        controls={<FaultButton target={connector} />}
         setting="Sink writes"
         values={["inserts", "upserts"]}
         rule={(choice) => <>The sink connector {choice} rows.</>}
@@ -156,7 +158,12 @@ export function ConnectAndStreams() {
           A separate distributed system that runs jobs on its own cluster, and connects to Kafka and other systems.
         </Definition>
       </Definitions>
-      <Figure name="A pipeline from a database to a warehouse" script={pipeline} drawing={Pipeline} />
+      <Figure
+        name="A pipeline from a database to a warehouse"
+        script={pipeline}
+        drawing={Pipeline}
+        controls={<FaultButton target="cons:aggregator/C1" labels={["Crash aggregator", "Restart aggregator"]} />}
+      />
       <InOttla>
         The connectors and the processor in the simulator are stand-ins: small, stateless applications built on Ottla’s
         client library. Ottla has no connector runtime or stream processor of its own. Kafka Connect, Kafka Streams and

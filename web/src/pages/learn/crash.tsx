@@ -28,7 +28,8 @@ export function Crash() {
         Every broker sends heartbeats to the active controller. If none arrives for{" "}
         <code>broker.session.timeout.ms</code> (9 seconds), the controller <i>fences</i> the broker, which means that it
         can no longer lead. For each affected partition, the controller elects the first available replica that is in
-        the ISR, and increments the <i>leader epoch</i>.
+        the ISR, and increments the <i>leader epoch</i>. The figure crashes the leader once. Use the power switches to
+        find out how many crashes the partition survives.
       </p>
       <Figure name="A leader crashes and a follower takes over" script={script} drawing={drawing} />
       <p>

@@ -1,4 +1,5 @@
 import type { GroupSpec, Spec } from "../../contract";
+import { FaultButton, ManualControls, SendButton } from "../../guide/controls";
 import { Pipeline } from "../../guide/drawings";
 import { Figure, FigureWithSetting } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
@@ -154,6 +155,12 @@ export function ExactlyOnce() {
         name="A retry after a lost ack"
         script={lostAck}
         drawing={(props) => <Logs {...props} showsKeys />}
+        controls={
+          <>
+            <SendButton />
+            <FaultButton target="prod:checkout" kind="deaf" labels={["Drop the acks", "Deliver the acks"]} />
+          </>
+        }
         setting="Idempotence"
         values={["false", "true"]}
         rule={(choice) => (
@@ -197,6 +204,7 @@ export function ExactlyOnce() {
         name="A transaction commits and another is aborted"
         script={transactions}
         drawing={Pipeline}
+        controls={<ManualControls target={processor} />}
         setting="Isolation level"
         values={["read_committed", "read_uncommitted"]}
         rule={(choice) => (
@@ -243,7 +251,12 @@ export function ExactlyOnce() {
         A transaction covers only Kafka topics and offsets. Aborting it cannot undo an email, an HTTP request or a
         database write, so those side effects are still at-least-once.
       </p>
-      <Figure name="A side effect outside the transaction" script={sideEffect} drawing={Pipeline} />
+      <Figure
+        name="A side effect outside the transaction"
+        script={sideEffect}
+        drawing={Pipeline}
+        controls={<ManualControls target={processor} />}
+      />
       <p>
         To extend the guarantee, make the external write idempotent, for example with an upsert or an idempotency key.
         Alternatively, store the consumer’s offsets in the external database, in the same database transaction as the

@@ -348,22 +348,4 @@ export const EXERCISES: Record<Exclude<(typeof CHAPTERS)[number]["slug"], "gloss
       },
     ],
   },
-  concepts: {
-    tasks: [
-      {
-        text: "Create a topic, produce records with keys, and consume some of them in a group.",
-        run: lines(
-          "ottla topic create bookings --partitions 3",
-          "ottla produce bookings --key-sep : ann:Oslo bob:Rome ann:Lima",
-          "ottla consume bookings --group agents --limit 2",
-        ),
-      },
-      {
-        text: "Find the partitions, leaders, replicas, offsets and lag. One record is still unread.",
-        run: lines("ottla topic describe bookings", "ottla group describe agents"),
-        output: /Records +3\n.*Lag +1\n/s,
-        isEventual: true,
-      },
-    ],
-  },
 };

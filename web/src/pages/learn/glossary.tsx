@@ -6,8 +6,8 @@ export function Glossary() {
   return (
     <>
       <p>
-        The terms are grouped by the chapter that explains them. For a shorter list, see{" "}
-        <Link to="learn/concepts">Kafka in 10 concepts</Link>.
+        The terms are grouped by the chapter that explains them. For the ten that matter most, see the end of{" "}
+        <Link to="learn">the first chapter</Link>.
       </p>
       {CHAPTERS.map((chapter) => (
         <ChapterTerms {...chapter} />

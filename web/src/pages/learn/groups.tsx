@@ -36,8 +36,8 @@ export function Groups() {
   return (
     <>
       <p>
-        Consumers that share a <code>group.id</code> form a <i>consumer group</i> and cooperate to read a topic. Three
-        rules apply:
+        Consumers form a <i>consumer group</i> by using the same <code>group.id</code>. Add and remove some with + and −
+        in the figure, and try to break these three rules:
       </p>
       <ul>
         <li>
@@ -54,6 +54,7 @@ export function Groups() {
         name="A consumer group divides three partitions"
         script={script}
         drawing={Members}
+        controls={null}
         setting="Assignment strategy"
         values={["range", "roundrobin"]}
         rule={(choice) => (

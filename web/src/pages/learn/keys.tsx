@@ -45,7 +45,8 @@ export function Keys() {
       <p>
         It hashes the key’s bytes, clears the sign bit, and takes the remainder. As long as the number of partitions
         does not change, the same key always maps to the same partition. All records for that key therefore stay in
-        order: “order placed” is read before “order canceled”.
+        order: “order placed” is read before “order canceled”. Type any key into the figure, or clear the field to send
+        a record without one.
       </p>
       <FigureWithSetting
         name="Keys determine partitions"

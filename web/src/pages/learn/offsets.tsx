@@ -1,14 +1,22 @@
 import type { Command } from "../../contract";
 import { offsetsOf } from "../../guide/drawings";
+import { ManualControls } from "../../guide/controls";
 import { Figure } from "../../guide/figure";
 import { allAcked, consume, fault, heal, type Script, send, ordersSpec } from "../../guide/script";
 import { CommonBelief, Definition, Definitions, Link, Watch } from "../../guide/prose";
+import { count } from "../../text/format";
 
 const target = "cons:billing/C1";
 const commit: Command = { type: "commit", target };
 
 const script: Script = {
   spec: ordersSpec({ brokers: 1, group: { members: 1, commit: "manual" } }),
+  narrate: ({ group }) => {
+    const { offsets, lag, duplicates } = group("billing");
+    const [position, committed] = [offsets[0]?.position ?? "unknown", offsets[0]?.committed ?? "not set"];
+    const repeats = duplicates > 0 ? ` C1 has received ${count(duplicates, "record")} again.` : "";
+    return `The position is ${position}, the committed offset is ${committed}, and the lag is ${lag}.${repeats}`;
+  },
   narrationSteps: [
     { do: [send(7)], until: allAcked },
     ...consume(target, 3),
@@ -53,7 +61,8 @@ export function Offsets() {
     <>
       <p>
         Kafka does not delete a record when it is read. Instead, each consumer group tracks its own progress in each
-        partition. Three offsets describe that progress, and the lag is derived from them.
+        partition. Three offsets describe that progress, and the lag is derived from them. In the figure, you can be the
+        consumer: poll, process and commit in any order, and crash in between.
       </p>
       <Definitions>
         <Definition term="Position">The next offset that the consumer will read. It exists only in memory.</Definition>
@@ -65,7 +74,12 @@ export function Offsets() {
           The log end offset minus the committed offset. Kafka’s tools use the high watermark as the log end.
         </Definition>
       </Definitions>
-      <Figure name="Position, committed offset and lag" script={script} drawing={drawing} />
+      <Figure
+        name="Position, committed offset and lag"
+        script={script}
+        drawing={drawing}
+        controls={<ManualControls target={target} />}
+      />
       <CommonBelief>
         that a consumer resumes at the committed offset plus one. The committed offset is already the next offset to
         read. After processing offset 16, a consumer commits 17 and resumes at 17.

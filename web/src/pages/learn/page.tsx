@@ -5,7 +5,6 @@ import type { PageProps } from "../../shell/route";
 import { Bootstrap } from "./bootstrap";
 import { CHAPTERS } from "./chapters";
 import { Compaction } from "./compaction";
-import { Concepts } from "./concepts";
 import { ConnectAndStreams } from "./connect-and-streams";
 import { Crash } from "./crash";
 import { ExactlyOnce } from "./exactly-once";
@@ -13,8 +12,8 @@ import { EXERCISES } from "./exercises";
 import { Fsync } from "./fsync";
 import { Glossary } from "./glossary";
 import { Groups } from "./groups";
+import { Introduction } from "./intro/article";
 import { Keys } from "./keys";
-import { TheLog } from "./log";
 import { Offsets } from "./offsets";
 import { Reassignment } from "./reassignment";
 import { Rebalancing } from "./rebalancing";
@@ -27,7 +26,7 @@ import { Topics } from "./topics";
 import { TryIt } from "./try-it";
 
 const TEXTS = {
-  "what-is-kafka": TheLog,
+  "what-is-kafka": Introduction,
   topics: Topics,
   records: Records,
   keys: Keys,
@@ -46,7 +45,6 @@ const TEXTS = {
   schemas: Schemas,
   "connect-and-streams": ConnectAndStreams,
   misconceptions: Misconceptions,
-  concepts: Concepts,
   glossary: Glossary,
 };
 

@@ -41,14 +41,10 @@ export function Replication() {
   return (
     <>
       <p>
-        A broker can fail at any time, so each partition is stored on several brokers. Each copy is a <i>replica</i>,
-        and the number of replicas is the <i>replication factor</i>, commonly 3.
-      </p>
-      <p>
-        One replica is the <Term highlight="rep:orders/0@1">leader</Term>. It handles all writes to the partition and,
-        by default, all reads. The others are <Term highlight="rep:orders/0@2">followers</Term>, which continuously
-        fetch the leader’s log. The leader and the followers that are caught up form the <i>in-sync replica set</i>{" "}
-        (ISR).
+        Of a partition’s <i>replicas</i>, commonly three, one is the <Term highlight="rep:orders/0@1">leader</Term>. It
+        handles all writes to the partition and, by default, all reads. The others are{" "}
+        <Term highlight="rep:orders/0@2">followers</Term>, which continuously fetch the leader’s log. The leader and the
+        followers that are caught up form the <i>in-sync replica set</i> (ISR).
       </p>
       <CommonBelief>
         that the high watermark is the last replicated offset. It is one higher: the first offset that is not yet known
@@ -57,7 +53,8 @@ export function Replication() {
       <p>
         Every in-sync replica has all records below the <Term highlight="part:orders/0">high watermark</Term>. These
         records are called <i>committed</i>. Consumers can read only up to the high watermark, so they never see a
-        record that could disappear when another in-sync replica becomes the leader.
+        record that could disappear when another in-sync replica becomes the leader. To hold a record above the high
+        watermark, cut a follower’s link with the scissors, and send.
       </p>
       <Figure name="Three replicas of one partition" script={script} drawing={drawing} />
       <h2>Acknowledgments</h2>

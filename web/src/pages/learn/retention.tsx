@@ -1,3 +1,4 @@
+import { FaultButton, SendButton } from "../../guide/controls";
 import { Figure } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
 import { allAcked, fault, heal, type Script, send, ordersSpec } from "../../guide/script";
@@ -53,6 +54,12 @@ export function Retention() {
         name="Retention deletes old segments"
         script={script}
         drawing={(props) => <Logs {...props} showsSegments />}
+        controls={
+          <>
+            <SendButton />
+            <FaultButton target={reader} kind="stop" labels={["Stop billing", "Start billing"]} />
+          </>
+        }
       />
       <CommonBelief>
         that records are removed only when retention expires. <Link to="learn/compaction">Compaction</Link> removes them

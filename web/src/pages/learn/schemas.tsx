@@ -1,4 +1,5 @@
-import type { Compatibility, ErrorPolicy, GroupSpec, Spec } from "../../contract";
+import type { Command, Compatibility, ErrorPolicy, GroupSpec, OrderSchema, Spec } from "../../contract";
+import { CommandButton, SendButton } from "../../guide/controls";
 import { Pipeline } from "../../guide/drawings";
 import { FigureWithSetting } from "../../guide/figure";
 import { CommonBelief, Definition, Definitions, InOttla, Watch } from "../../guide/prose";
@@ -13,6 +14,8 @@ function withRegistry(compatibility: Compatibility, group?: Partial<GroupSpec>):
 }
 
 const processed = (records: number) => (moment: Moment) => moment.group("billing").processed === records;
+
+const sendWith = (schema: OrderSchema) => [set("prod:checkout", "schema", schema), send(1)];
 
 const evolution = (compatibility: string): Script => ({
   spec: withRegistry(compatibility as Compatibility),
@@ -30,7 +33,7 @@ const evolution = (compatibility: string): Script => ({
       text: "Version 2 adds the optional field coupon. The registry accepts it, and billing ignores the new field.",
     },
     {
-      do: [set("prod:checkout", "schema", "removed_field"), send(1)],
+      do: sendWith("removed_field"),
       until: { kinds: ["producer.failed", "consumer.poisoned"] },
       highlight: "registry",
       text: ({ event }) =>
@@ -40,6 +43,8 @@ const evolution = (compatibility: string): Script => ({
     },
   ],
 });
+
+const POISON_PILL: Command = { type: "send", prod: "checkout", value: "not Avro", is_raw: true };
 
 const POLICIES: Record<string, ErrorPolicy> = {
   crashes: "crash",
@@ -64,7 +69,7 @@ function poisonPill(policy: string): Script {
         text: "The group billing has deserialized and processed two valid records.",
       },
       {
-        do: [{ type: "send", prod: "checkout", value: "not Avro", is_raw: true }],
+        do: [POISON_PILL],
         until: { kinds: ["consumer.poisoned"] },
         highlight: newestRecord,
         text: "A record bypasses the serializer. The broker appends it at offset 2, but billing cannot deserialize it.",
@@ -158,6 +163,13 @@ export function Schemas() {
         name="The producer is upgraded before the consumer"
         script={evolution}
         drawing={Pipeline}
+        controls={
+          <>
+            <CommandButton label="Send version 1" commands={sendWith("base")} />
+            <CommandButton label="Add coupon" commands={sendWith("optional_field")} />
+            <CommandButton label="Remove amount" commands={sendWith("removed_field")} />
+          </>
+        }
         setting="Compatibility level"
         values={["FULL", "BACKWARD"]}
         rule={(choice) => <>The compatibility level is {choice}.</>}
@@ -180,6 +192,12 @@ export function Schemas() {
         name="A poison pill"
         script={poisonPill}
         drawing={Pipeline}
+        controls={
+          <>
+            <SendButton />
+            <CommandButton label="Send a poison pill" commands={[POISON_PILL]} />
+          </>
+        }
         setting="Error handling"
         values={["crashes", "skips it", "dead-letters it"]}
         rule={(choice) => <>On an invalid record, the consumer {choice}.</>}

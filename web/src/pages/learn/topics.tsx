@@ -1,6 +1,8 @@
+import { useContext } from "preact/hooks";
+import { CommandButton, StateContext } from "../../guide/controls";
 import { Figure } from "../../guide/figure";
 import { Logs } from "../../guide/logs";
-import { allAcked, type Script, send, ordersSpec } from "../../guide/script";
+import { allAcked, type Script, send, set, ordersSpec } from "../../guide/script";
 import { CommonBelief, Term, Watch } from "../../guide/prose";
 
 const script: Script = {
@@ -26,7 +28,7 @@ const script: Script = {
         `A later record gets the lower offset ${partition(1).leo - 1} in P1. Offsets in different partitions are not comparable.`,
     },
     {
-      do: [{ type: "set", target: "topic:orders", key: "partitions", value: 4 }],
+      do: [set("topic:orders", "partitions", 4)],
       until: { kinds: ["part.created"] },
       highlight: "part:orders/3",
       text: "A fourth partition is added. It starts empty, because existing records are never moved.",
@@ -34,20 +36,31 @@ const script: Script = {
   ],
 };
 
+function Controls() {
+  const partitions = useContext(StateContext)?.topics[0]?.partitions ?? [];
+  return (
+    <>
+      {partitions.map(({ id }) => (
+        <CommandButton label={`Send to P${id}`} commands={[send(1, id)]} />
+      ))}
+      <CommandButton label="Add a partition" commands={[set("topic:orders", "partitions", partitions.length + 1)]} />
+    </>
+  );
+}
+
 export function Topics() {
   return (
     <>
       <p>
-        Records are organized into <Term highlight="topic:orders">topics</Term>. A topic is a named stream of records,
-        such as <code>orders</code> or <code>payments</code>, and it is split into{" "}
-        <Term highlight="part:orders/1">partitions</Term>. Each partition is an ordered, append-only log.
+        A <Term highlight="topic:orders">topic</Term> has a name, such as <code>orders</code> or <code>payments</code>,
+        but it has no offsets of its own. Each of its <Term highlight="part:orders/1">partitions</Term> counts from 0,
+        so it takes a topic, a partition and an <Term highlight="rec:3">offset</Term> to identify a record.
       </p>
       <p>
-        A new record is appended to the end of a partition and receives the next <Term highlight="rec:3">offset</Term>:
-        0, 1, 2 and so on. The offset that the next record will receive is the <i>log end offset</i> (LEO). Records are
-        never edited in place; to correct one, append another.
+        Send records to different partitions, and watch each <i>log end offset</i> (LEO), the offset that the next
+        record will receive. Records are never edited in place; to correct one, append another.
       </p>
-      <Figure name="The partitions of a topic" script={script} drawing={Logs} />
+      <Figure name="The partitions of a topic" script={script} drawing={Logs} controls={<Controls />} />
       <CommonBelief>
         that Kafka keeps a topic in order. It keeps each partition in order. A topic has a total order only if it has
         one partition.

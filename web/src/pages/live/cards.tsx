@@ -1,4 +1,4 @@
-// The landing section's links to the walkthrough and the scenarios.
+// The landing section's links to the guide and the scenarios.
 
 import { scenarios } from "../../shell/scenarios";
 import { THEMES } from "../../shell/themes";
@@ -9,11 +9,11 @@ const [FEATURED, ...OTHERS] = THEMES.map(({ name }) => ({
   scenarios: scenarios().filter(({ theme }) => theme === name),
 }));
 
-export function WalkthroughCard() {
+export function GuideCard() {
   return (
-    <a class="walkthrough-card" href="explore/walkthrough">
-      <h2>New to Kafka? Start with the walkthrough</h2>
-      <p>Step through producer, leader, followers, ISR, controller, consumer group, offsets and lag.</p>
+    <a class="guide-card" href="learn">
+      <h2>New to Kafka? Start with the guide</h2>
+      <p>Begin with one log and a Send button, and build Kafka one idea at a time.</p>
     </a>
   );
 }

@@ -73,7 +73,7 @@ export function LiveCluster({ live, health, loss }: { live: Live; health: Health
               {isTextMode.value ? "Show the drawing" : "Show as text"}
             </button>
             <a class="aside push" href="#invitations">
-              Walkthrough and scenarios
+              Guide and scenarios
             </a>
             <ExploreCopy live={live} />
           </div>

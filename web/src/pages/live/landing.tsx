@@ -5,7 +5,7 @@ import { Buttons } from "../../controls/action";
 import { Setting } from "../../controls/setting";
 import { range } from "../../marks/geometry";
 import { writeLink } from "../../simulation/permalink";
-import { ScenarioCards, ScenarioList, WalkthroughCard } from "./cards";
+import { GuideCard, ScenarioCards, ScenarioList } from "./cards";
 
 /** Links to the simulator, guide, walkthrough and scenarios. `children` shows the live cluster's status. */
 export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; children?: ComponentChildren }) {
@@ -22,8 +22,8 @@ export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; 
             <a class="button first" href="explore">
               Open the simulator
             </a>
-            <a class="button" href="learn">
-              Read the guide
+            <a class="button" href="explore/walkthrough">
+              Read the walkthrough
             </a>
           </div>
         </div>
@@ -31,7 +31,7 @@ export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; 
         <Builder />
       </div>
       <div class="featured">
-        <WalkthroughCard />
+        <GuideCard />
         <ScenarioCards />
       </div>
       <ScenarioList />

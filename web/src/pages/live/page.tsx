@@ -1,6 +1,5 @@
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
-import { IS_SITE } from "../../shell/site";
 import { LiveCluster } from "./cluster";
 import { Feed } from "./feed";
 import { Landing } from "./landing";
@@ -9,24 +8,24 @@ import { assessHealth } from "./health";
 import "./live.css";
 
 const feed = new Feed();
-if (!IS_SITE) void feed.run();
+void feed.run();
 
 /** Shows the landing section. If the live cluster has topics or problems, shows the cluster above that section. */
 export default function Page() {
-  useTitle(IS_SITE ? "Watch a Kafka cluster work" : "Topology");
+  useTitle("Topology");
   const [live, loss] = [feed.live.value, feed.loss.value];
   const health = live && assessHealth(live);
   if (live && health && (live.state.topics.length > 0 || !health.isHealthy)) {
     return (
       <>
         <LiveCluster live={live} health={health} loss={loss} />
-        <aside id="invitations" aria-label="Walkthrough and scenarios">
+        <aside id="invitations" aria-label="Guide and scenarios">
           <Landing heading="h2" />
         </aside>
       </>
     );
   }
-  const isLoading = !IS_SITE && !live && !loss;
+  const isLoading = !live && !loss;
   return (
     <>
       <Bar />

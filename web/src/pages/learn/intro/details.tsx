@@ -1,0 +1,47 @@
+import { useEffect, useState } from "preact/hooks";
+import { lookUp } from "../../../cluster/entities";
+import type { EventOf, Rec } from "../../../contract";
+import { IconButton } from "../../../controls/icon";
+import type { DetailsProps } from "../../../guide/figure";
+import { clearSelection } from "../../../marks/drawing";
+import { KeyName } from "../../../marks/key";
+import { Facts } from "../../../panel/facts";
+import { LatestRecords } from "../../../panel/record";
+import type { Player } from "../../../simulation/player";
+import { ofKind } from "../../../simulation/view";
+import { nameOf } from "../../../text/names";
+
+/** Describes the selection without the terms of the simulator's panel, most of which the reader has not met yet. */
+export function PlainDetails({ state, selected, player }: DetailsProps) {
+  const id = selected.value ?? "";
+  const { kind, name, log, broker, producer, group, member } = lookUp(state, id);
+  const replica = log?.partition.replicas.find((it) => it.id === broker?.id);
+  return (
+    <section aria-label="Selection">
+      <header>
+        <h2>{kind === "rec" ? "Record" : replica ? "Log" : nameOf(id)}</h2>
+        <IconButton name="Close" onClick={() => clearSelection(selected)} />
+      </header>
+      {kind === "rec" && <Content rec={Number(name)} player={player} />}
+      {producer && <Facts rows={[{ name: "Records sent", value: producer.sent }]} />}
+      {group && <Facts rows={[{ name: "Records processed", value: (member ?? group).processed }]} />}
+      {replica && <LatestRecords cells={replica.tail} selected={selected} />}
+    </section>
+  );
+}
+
+function Content({ rec, player }: { rec: Rec; player: Player }) {
+  const [sent, setSent] = useState<EventOf<"producer.send">>();
+  useEffect(() => {
+    void player.events([{ rec, kinds: ["producer.send"] }], 1).then((it) => setSent(ofKind(it, "producer.send")[0]));
+  }, [rec, player]);
+  if (!sent) return null;
+  return (
+    <Facts
+      rows={[
+        { name: "Key", value: <KeyName name={sent.d.key} /> },
+        { name: "Value", value: <code>{sent.d.value}</code> },
+      ]}
+    />
+  );
+}
