@@ -48,7 +48,9 @@ export function ConsumerProgress(props: ConsumerProgressProps) {
 }
 
 function Picture(props: PictureProps) {
-  const { state, part, topic, partition, group, past = [], width, isLogOnly } = props;
+  const { state, part, topic, partition, group, past = [], width } = props;
+  // How the group commits has nothing to do with the compaction of its topic.
+  const isLogOnly = props.isLogOnly || isCompacted(topic);
   const offsets = group?.offsets[partition.id] ?? unread(partition);
   const outputs = partitionsOf(state).filter((log) => !isLogOnly && log.topic.id === group?.output);
   const output = outputs[partition.id] ?? outputs[0];

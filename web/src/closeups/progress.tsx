@@ -1,6 +1,6 @@
 // Draws a group's progress on one partition: committed offset, position, log end offset and lag.
 
-import { compactedOn } from "../cluster/entities";
+import { cellsOn, compactedOn } from "../cluster/entities";
 import type { Cell, GroupOffset, Partition } from "../contract";
 import { clamp, type Point } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
@@ -21,7 +21,7 @@ interface ProgressProps extends Point {
   isHighlighted: boolean;
   /** Draws larger cells, each labeled with its offset and its record's status. */
   isTall?: boolean;
-  /** Labels the cells with their values instead of their status, which is useful for compacted logs. */
+  /** Shows the records' values instead of their status, the lag and the committed offset, as suits a compacted log. */
   showsValues?: boolean;
   /** Labels the segments, in a row of height `SEGMENT_LABELS_HEIGHT` above `y`. */
   showsSegments?: boolean;
@@ -45,6 +45,7 @@ export const progressLabel = (partition: Partition, { committed, position, lag }
 
 const LEO_NAMES = ["Log end offset (LEO)", "LEO"];
 const NARROW_BELOW = 560;
+const VALUE_PITCH = 64;
 
 /** Divides the space from `x` to `right` into cells at least `minPitch` wide, and leaves room for the `LogEnd`. */
 export function logSpace(x: number, right: number, minPitch: number) {
@@ -57,40 +58,47 @@ export function logSpace(x: number, right: number, minPitch: number) {
 export const labeledPitch = (right: number) => (right < NARROW_BELOW ? 44 : 74);
 
 export function Progress(props: ProgressProps) {
-  const { x, y, right, partition, offsets, isHighlighted, isTall, showsSegments } = props;
+  const { x, y, right, partition, offsets, isHighlighted, isTall, showsSegments, showsValues } = props;
   const { start, hw, lso, leo } = partition;
   const { redelivered } = offsets;
   const again = props.again ?? ((offset) => !!redelivered && redelivered.from <= offset && offset < redelivered.to);
   // If the group has not committed, lag is measured from its starting offset. If no consumer owns the partition, there
   // is no position, so `delivered_to` is used instead.
   const [base, reached] = [offsets.committed ?? leo - (offsets.lag ?? 0), offsets.position ?? offsets.delivered_to];
-  const isDense = !isTall || (showsSegments && !props.showsValues);
-  const minPitch = isDense ? (right < NARROW_BELOW ? 24 : isTall ? 50 : 46) : labeledPitch(right);
+  const isDense = !isTall || (showsSegments && !showsValues);
+  const minPitch = isDense
+    ? right < NARROW_BELOW
+      ? 24
+      : isTall
+        ? 50
+        : 46
+    : Math.min(labeledPitch(right), showsValues ? VALUE_PITCH : Infinity);
   const marks = [
-    base,
+    ...(showsValues ? [] : [base]),
     reached,
     ...(isTall && start > 0 ? [start] : []),
     ...(props.keepsRedelivered && reached < offsets.delivered_to ? [offsets.delivered_to] : []),
     ...(props.keepsRedelivered && redelivered ? [redelivered.from + 2] : []),
   ];
   const axis = layoutAxis(logSpace(x, right, minPitch), leo, marks);
-  const [isGap, cells] = [compactedOn(leaderOf(partition)), leaderOf(partition)?.tail];
+  const [isGap, cells] = [compactedOn(leaderOf(partition)), cellsOn(leaderOf(partition))];
   // After a backward seek, also highlight the redelivered records, which lie below the committed offset.
   const highlighted = axis.offsets.filter(
     (offset) =>
       isHighlighted &&
+      !showsValues &&
       (offset >= base || ((reached < base || props.keepsRedelivered) && offset < reached && again(offset))),
   );
-  const cellRow = { axis, y: y + (isTall ? 69 : 45), height: isTall ? 34 : 28 };
+  const height = showsValues ? 48 : isTall ? 34 : 28;
+  const cellRow = { axis, y: y + (isTall ? 52 : 31) + height / 2, height };
   const [under, endX] = [cellRow.y + cellRow.height / 2, axis.x(leo) - 1];
   const filled = clamp(offsets.position ?? Math.max(base, reached), start, leo);
   const captionsOf = (offset: number, cell?: Cell) => {
-    if (!isTall || (cell?.txn && cell.txn !== "committed")) return [];
-    if (isGap(offset)) return ["removed"];
-    if (props.showsValues) return [];
+    if (isGap(offset) && !cell) return ["removed"];
+    if (!isTall || showsValues || (cell?.txn && cell.txn !== "committed")) return undefined;
     if (props.skipped?.includes(offset)) return ["skipped", "skip"];
     if (again(offset) && offset < reached) return ["redelivered", "again"];
-    if (!highlighted.includes(offset) || offset >= offsets.delivered_to) return [];
+    if (!highlighted.includes(offset) || offset >= offsets.delivered_to) return undefined;
     if (offset >= reached) return ["will repeat", "repeat"];
     return offset <= (offsets.last_processed ?? -1) ? ["processed", "done"] : ["polled"];
   };
@@ -105,8 +113,10 @@ export function Progress(props: ProgressProps) {
   });
   return (
     <>
-      {showsSegments && <SegmentLabels axis={axis} y={y} partition={partition} />}
-      {offsets.lag !== null && <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />}
+      {showsSegments && <SegmentLabels axis={axis} y={showsValues ? y + 32 : y} partition={partition} />}
+      {offsets.lag !== null && !showsValues && (
+        <LagBracket from={axis.x(base) - 1} to={endX} y={y + 19} lag={offsets.lag} />
+      )}
       {isTall && <OffsetNumbers axis={axis} y={y + 44} />}
       {isTall && <SegmentEdges {...cellRow} partition={partition} />}
       {isTall && <Unwritten {...cellRow} from={endX + 140} to={right} isEmpty={leo === 0} />}
@@ -122,22 +132,24 @@ export function Progress(props: ProgressProps) {
         ))}
       {lso < hw && <LsoLine x={axis.x(lso) - 1} top={under - cellRow.height - 18} bottom={under + 4} />}
       <LogEnd {...cellRow} leo={leo} right={right} testId="leo" />
-      <g data-word="Committed offset">
-        <Pointer
-          kind="committed"
-          name="Committed offset"
-          testId="committed"
-          {...pointer(offsets.committed, base)}
-          y={under + 8}
-        />
-      </g>
+      {!showsValues && (
+        <g data-word="Committed offset">
+          <Pointer
+            kind="committed"
+            name="Committed offset"
+            testId="committed"
+            {...pointer(offsets.committed, base)}
+            y={under + 8}
+          />
+        </g>
+      )}
       <g data-word="Position">
         <Pointer
           kind="position"
           name="Position"
           testId="position"
           {...pointer(offsets.position, base)}
-          y={under + 8 + POINTER_HEIGHT}
+          y={under + 8 + (showsValues ? 0 : POINTER_HEIGHT)}
         />
       </g>
     </>

@@ -1,5 +1,5 @@
 import { BrokerSwitches } from "../cluster/controls";
-import { compactedOn } from "../cluster/entities";
+import { cellsOn, compactedOn } from "../cluster/entities";
 import { LostCell } from "../marks/cell";
 import { Selectable } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
@@ -87,7 +87,7 @@ function ReplicaLog({ partition, replica, broker, axis, y, tracked }: RowProps) 
         hw={partition.hw}
         highlight={highlight}
         isGap={compactedOn(replica)}
-        cells={replica.tail}
+        cells={cellsOn(replica)}
       />
       {!alone && !partition.isr.includes(replica.id) && <MissingRecords {...cellRow} from={leo} to={partition.leo} />}
       {axis.offsets

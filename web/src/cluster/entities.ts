@@ -4,6 +4,7 @@
 import type {
   ActiveFault,
   Broker,
+  Cell,
   Group,
   GroupOffset,
   GroupRole,
@@ -77,16 +78,20 @@ export function roleOf({ leader, isr }: Partition, { id }: Replica) {
 export const replicaLag = (partition: Partition, { leo, diverges_at }: Replica) =>
   Math.max(0, partition.leo - (diverges_at ?? leo ?? partition.leo));
 
-/** The maximum length of `Replica.tail`. */
+/** `Replica.tail` holds the whole log if it is shorter than this. */
 const TAIL_LENGTH = 12;
 
+/** Returns the cells that the state has for a replica, including those that compaction has removed. */
+export const cellsOn = ({ tail = [], removed }: Partial<Replica> = {}) => (removed ? [...removed, ...tail] : tail);
+
 /**
- * Returns a predicate for the offsets that compaction has removed from a replica. It can detect gaps only within
- * `tail`, the replica's most recent records.
+ * Returns a predicate for the offsets that compaction has removed from a replica. It can detect gaps only among the
+ * replica's most recent records.
  */
-export function compactedOn({ tail = [] }: Partial<Replica> = {}) {
+export function compactedOn({ tail = [], removed = [] }: Partial<Replica> = {}) {
   const [from, to] = [tail.length < TAIL_LENGTH ? 0 : (tail[0]?.offset ?? 0), tail.at(-1)?.offset ?? 0];
-  return (offset: number) => from <= offset && offset < to && !tail.some((cell) => cell.offset === offset);
+  const isIn = (cells: Cell[], offset: number) => cells.some((cell) => cell.offset === offset);
+  return (offset: number) => isIn(removed, offset) || (from <= offset && offset < to && !isIn(tail, offset));
 }
 
 /** Returns a caption for a broker's problem, or `null` if it is healthy. */

@@ -1,7 +1,7 @@
 // The headings above the brokers: topics, partitions, and a few facts about each partition.
 
 import type { Topic } from "../contract";
-import { LostCell } from "../marks/cell";
+import { LostCell, RecordCell } from "../marks/cell";
 import { Selectable } from "../marks/drawing";
 import type { Point } from "../marks/geometry";
 import type { Kind } from "../marks/kind";
@@ -14,6 +14,7 @@ import type { Column, Fact } from "./layout";
 
 /** The maximum length of `Partition.lost`. */
 const MAX_LOST = 12;
+const KEY_SIZE = 14;
 /** The baselines of the topic and partition headings. */
 const [TOPIC_Y, PARTITION_Y] = [12, 35];
 
@@ -23,7 +24,9 @@ const FACTS: Record<Fact, { word: GlossaryTerm; names: string[]; values: (column
     word: "Key",
     names: ["most used key", "key"],
     values: ({ partition: { top_key } }) =>
-      top_key ? [`${top_key.key} × ${number(top_key.records)}`, top_key.key, `…${top_key.key.slice(-3)}`] : ["—"],
+      top_key
+        ? [`${top_key.key} × ${number(top_key.records)}`, `× ${number(top_key.records)}`, number(top_key.records), ""]
+        : ["—"],
   },
   isr: {
     word: "ISR",
@@ -84,11 +87,20 @@ export function Headings(layer: Layer) {
             <text x={matrix.x} y={y}>
               {fit(names, headWidth - (layer.layout.isStacked ? 6 : 10))}
             </text>
-            {columns.map((column) => (
-              <text x={column.x} y={y}>
-                {fit(values(column), columnWidth - 4)}
-              </text>
-            ))}
+            {columns.map((column) => {
+              const key = fact === "key" ? column.partition.top_key?.key : undefined;
+              const indent = key === undefined ? 0 : KEY_SIZE + 2;
+              return (
+                <>
+                  {key !== undefined && (
+                    <RecordCell box={{ x: column.x, y: y - 11, width: KEY_SIZE, height: KEY_SIZE }} cell={{ key }} />
+                  )}
+                  <text x={column.x + indent} y={y}>
+                    {fit(values(column), columnWidth - indent - 2)}
+                  </text>
+                </>
+              );
+            })}
           </g>
         );
       })}

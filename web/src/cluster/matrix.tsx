@@ -13,7 +13,7 @@ import { count, number } from "../text/format";
 import { termOf, type GlossaryTerm } from "../text/glossary";
 import { isShuttingDown, nameOf } from "../text/names";
 import { BrokerSwitches } from "./controls";
-import { brokerProblem, canReplicate, compactedOn, replicaLag, roleOf } from "./entities";
+import { brokerProblem, canReplicate, cellsOn, compactedOn, replicaLag, roleOf } from "./entities";
 import { withHighlight, type Layer } from "./layer";
 import { rowOf, WIDE_COLUMN, type ClusterLayout, type Column, type Row } from "./layout";
 
@@ -174,7 +174,7 @@ function ReplicaStrip({
           hw={partition.hw}
           highlight={highlightedOffsets}
           isGap={compactedOn(replica)}
-          cells={replica.tail}
+          cells={cellsOn(replica)}
           isNumbered={isLeader && layout.isNumbered}
         />
       </g>

@@ -2,6 +2,7 @@
 // highlighted.
 
 import type { ComponentType } from "preact";
+import { ConsumerResults } from "../closeups/results";
 import type { HiddenPart } from "../cluster/layout";
 import { ClusterStage } from "../cluster/stage";
 import { ClusterTables } from "../cluster/tables";
@@ -82,22 +83,28 @@ export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
   return (
     <>
       <section class="compared" aria-label={`Above: ${otherVariant.ownName}`}>
-        <p>
-          Above: <b>{otherVariant.ownName}</b>.
-        </p>
+        <header>
+          <p>
+            Above: <b>{otherVariant.ownName}</b>.
+          </p>
+          <ConsumerResults state={own.state} />
+        </header>
         {stage(own, view.events)}
       </section>
       <section class="compared" aria-label={`Below: ${otherVariant.name}`}>
-        <p>
-          Below:{" "}
-          <Setting
-            name="Compared with"
-            value={otherVariant.id}
-            choices={choices}
-            onChange={(id) => player.compare(id || null)}
-          />
-          .
-        </p>
+        <header>
+          <p>
+            Below:{" "}
+            <Setting
+              name="Compared with"
+              value={otherVariant.id}
+              choices={choices}
+              onChange={(id) => player.compare(id || null)}
+            />
+            .
+          </p>
+          <ConsumerResults state={other.state} />
+        </header>
         {/* The panel and the controls apply to the upper run only. */}
         <SelectionContext.Provider value={null}>
           <CommandContext.Provider value={null}>{stage(other, other.events)}</CommandContext.Provider>

@@ -22,6 +22,8 @@ interface LayoutProps {
   /** A `<p class="notice">` shown below the narration. */
   notice?: ComponentChildren;
   stage: ComponentChildren;
+  /** A line below the drawing, which gets the remaining height. */
+  results?: ComponentChildren;
   settings?: ComponentChildren;
   time?: ComponentChildren;
   panel: ComponentChildren;
@@ -49,6 +51,7 @@ export function Layout(props: LayoutProps) {
           {notice}
           <div class="stage" ref={stageRef} tabindex={-1}>
             <FillHeight>{stage}</FillHeight>
+            {props.results}
           </div>
           {settings && <div class="rule">{settings}</div>}
           {time && (

@@ -1,5 +1,6 @@
 import type { ComponentChildren, ComponentType } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { ConsumerResults } from "../closeups/results";
 import { ClusterTables } from "../cluster/tables";
 import { FurtherDifferences, narrateComparison, TwoStages } from "../compare/compared";
 import type { Action } from "../controls/action";
@@ -94,6 +95,9 @@ export function Scene(props: SceneProps) {
           ) : (
             stage(view)
           )
+        }
+        results={
+          view && !view.comparison && <ConsumerResults state={view.state} highlight={view.state.narration?.highlight} />
         }
         settings={view && settings?.(view)}
         time={<Time {...props} />}

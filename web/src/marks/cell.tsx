@@ -20,7 +20,7 @@ export function Hatch() {
 interface RecordCellProps {
   box: Box;
   /** Absent if the state does not describe the record, as in the live cluster. */
-  cell?: Cell;
+  cell?: Partial<Cell>;
   /** Draws a paler cell: a follower's, or one that a consumer has not reached. */
   isPale?: boolean;
   /** Whether the record is at or above the high watermark. */
@@ -29,7 +29,7 @@ interface RecordCellProps {
   isRemoved?: boolean;
   /** Writes the whole key instead of its letter. Default: if it fits. */
   spellsKey?: boolean;
-  /** Alternatives for a line below the key, longest first. */
+  /** Alternatives for a line below the key, longest first. Default: the record's value. */
   captions?: string[];
 }
 
@@ -42,9 +42,10 @@ export const fitsKey = (key: string | null, width: number) => textWidth(key ?? "
  * Draws a record or a transaction marker. A click selects the record. With the keyboard, a record is selected from its
  * partition's details, because a large cluster has hundreds of cells.
  */
-export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey, captions = [] }: RecordCellProps) {
+export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey, ...props }: RecordCellProps) {
   const selected = useContext(SelectionContext);
-  const { key = null, txn, rec = null } = cell ?? {};
+  const { key = null, value, is_tombstone, txn, rec = null } = cell ?? {};
+  const captions = props.captions ?? (is_tombstone ? ["null"] : value ? [value] : []);
   const id = selected && rec !== null ? `rec:${rec}` : null;
   const frame = { x: box.x + 0.5, y: box.y + 0.5, width: Math.max(0, box.width - 1), height: box.height - 1, rx: 2.5 };
   const hasName = key !== null && Math.min(box.width, box.height) >= MIN_LETTER;
@@ -56,6 +57,7 @@ export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey,
     `cell ${keyClass(key)}`,
     isPale && "is-pale",
     isRemoved && "is-removed",
+    is_tombstone && "is-tombstone",
     txn && (isMarker(txn) ? "is-marker" : `is-${txn}`),
     id && "is-selectable",
     id && selected?.value === id && "is-selected",
@@ -73,8 +75,8 @@ export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey,
       data-txn={txn}
       onClick={select}
     >
-      {id && <title>{`Offset ${cell?.offset}: ${key ?? "no key"}`}</title>}
-      <rect class="face" {...frame} />
+      {id && <title>{`Offset ${cell?.offset}: ${key ?? "no key"}${is_tombstone ? ", tombstone" : ""}`}</title>}
+      {is_tombstone ? <path class="face" d={headstone(frame)} /> : <rect class="face" {...frame} />}
       {isHatched && <rect fill="url(#hatch)" {...frame} />}
       {symbol && <path class="symbol" d={symbol} />}
       {name && (
@@ -89,6 +91,12 @@ export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey,
       )}
     </g>
   );
+}
+
+function headstone({ x, y, width, height }: Box): string {
+  const radius = Math.min(width, height) / 2;
+  const arc = `a${radius} ${radius} 0 0 1 ${radius}`;
+  return `M${x} ${y + height}V${y + radius}${arc} ${-radius}h${width - 2 * radius}${arc} ${radius}V${y + height}z`;
 }
 
 /** Returns a check mark for a commit marker, a cross for an abort marker, and a slash for an aborted record. */

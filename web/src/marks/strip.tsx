@@ -37,8 +37,8 @@ export interface StripProps extends Point {
   cells?: Cell[];
   /** Writes the offsets above the cells. */
   isNumbered?: boolean;
-  /** Returns the alternatives for a caption inside a cell, longest first. */
-  captionsOf?: (offset: number, cell?: Cell) => string[];
+  /** Returns the alternatives for a caption inside a cell, longest first. Default: the record's value. */
+  captionsOf?: (offset: number, cell?: Cell) => string[] | undefined;
 }
 
 /** Draws the tail of a log as a row of cells, which scrolls as `first` advances. `y` is the vertical center. */

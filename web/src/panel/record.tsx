@@ -2,13 +2,12 @@
 
 import type { Signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
-import { partitionsOf } from "../cluster/entities";
 import { partTitle } from "../cluster/titles";
 import type { Cell, Event, Filter, Id, Rec, State } from "../contract";
 import { KeyName } from "../marks/key";
 import type { Player } from "../simulation/player";
 import { ofKind } from "../simulation/view";
-import { number, SECOND, seconds } from "../text/format";
+import { list, number, SECOND, seconds } from "../text/format";
 import { Facts, wrappable } from "./facts";
 
 /** The number of a record's latest events that are listed. */
@@ -18,23 +17,31 @@ const LISTED = 24;
 export function RecordDetails({ rec, state, player }: { rec: Rec; state: State; player: Player }) {
   const events = useEvents(player, rec);
   const [sent] = ofKind(events, "producer.send");
-  const [stored] = partitionsOf(state).flatMap(({ part, partition }) => {
-    const cell = partition.replicas.find(({ id }) => id === partition.leader)?.tail.find((it) => it.rec === rec);
-    return cell ? { part, offset: cell.offset } : [];
-  });
   if (!sent) return <p>This record has not been sent at this point in the run.</p>;
+  const { key, value, headers, timestamp_ms, prod } = sent.d;
+  // A retry without idempotence appends a record again.
+  const appends = ofKind(events, "log.appended");
+  const offsets = appends.map(({ d, recs }) => number(d.base + recs.indexOf(rec)));
   return (
     <>
       <Facts
         rows={[
-          { name: "Key", value: <KeyName name={sent.d.key} /> },
-          { name: "Producer", value: sent.d.prod },
-          stored !== undefined && { name: "Partition", value: partTitle(state, stored.part) },
-          stored !== undefined && { name: "Offset", value: stored.offset },
+          { name: "Key", value: <KeyName name={key} /> },
+          { name: "Value", value: value === null ? "null (tombstone)" : <code>{value}</code> },
+          { name: "Timestamp", value: new Date(timestamp_ms).toISOString().replace("T", " ") },
+          { name: "Producer", value: prod },
+          { name: "Partition", value: appends[0] ? partTitle(state, appends[0].d.part) : null },
+          { name: "Offset", value: offsets.length > 0 ? list(offsets) : null },
         ]}
       />
-      <h3>Value</h3>
-      <code class="value">{sent.d.value}</code>
+      <h3>Headers</h3>
+      <Facts
+        rows={headers.map(({ key, value }, index) => ({
+          name: <code>{key}</code>,
+          note: index === 0 ? "added for tracing" : undefined,
+          value: <code>{value}</code>,
+        }))}
+      />
       <h3>Journey</h3>
       <ol class="log">
         {events.map(({ seq, t_us, text, level }) => (
@@ -50,17 +57,17 @@ export function RecordDetails({ rec, state, player }: { rec: Rec; state: State; 
   );
 }
 
-/** Returns a record's send and its latest events. During playback they are fetched once per simulated second. */
+/** Returns a record's send, its appends and its latest events. During playback they are fetched once per simulated second. */
 function useEvents(player: Player, rec: Rec): Event[] {
   const [found, setFound] = useState<Event[]>([]);
   const { t_us = 0, seq = 0 } = player.view.value ?? {};
   useEffect(() => {
     const queries: [Filter, number][] = [
-      [{ rec, kinds: ["producer.send"] }, 1],
+      [{ rec, kinds: ["producer.send", "log.appended"] }, LISTED],
       [{ rec, level: "info" }, LISTED],
     ];
     void Promise.all(queries.map(([filter, limit]) => player.events([filter], limit))).then((lists) =>
-      setFound([...new Map(lists.flat().map((event) => [event.seq, event])).values()]),
+      setFound([...new Map(lists.flat().map((event) => [event.seq, event])).values()].sort((a, b) => a.seq - b.seq)),
     );
   }, [rec, player.setup, player.isPlaying.value ? Math.floor(t_us / SECOND) : seq]);
   return found.filter((event) => event.recs.includes(rec) && event.seq <= seq);
@@ -81,7 +88,9 @@ export function LatestRecords({ cells, selected }: { cells: Cell[]; selected: Si
   return (
     <>
       <h3>Latest records and their keys</h3>
-      <Facts rows={rows} />
+      <div class="latest-records">
+        <Facts rows={rows} />
+      </div>
     </>
   );
 }

@@ -3,7 +3,7 @@ import type { Cell } from "../../contract";
 import { LostCell } from "../../marks/cell";
 import { DecisionArrow, Diamond, Chip, MachineBox, RegistryMark, Ring, ConnectionLine } from "../../marks/shapes";
 import { Strip, type StripProps } from "../../marks/strip";
-import { LsoLine } from "../../marks/transaction";
+import { isMarker, LsoLine } from "../../marks/transaction";
 
 /** A legend entry. `picture` is 200 by 64 pixels. */
 interface Mark {
@@ -12,15 +12,25 @@ interface Mark {
   picture: ComponentChildren;
 }
 
+const RECORDS = ["ann", "bob", "ann", "cy", "bob", "dee", "ann", "cy", "ann", "bob"].map((key, offset): Cell => ({
+  offset,
+  rec: null,
+  key,
+  epoch: 0,
+}));
+
 const Leader = (props: Partial<StripProps>) => (
-  <Strip x={0} y={32} pitch={26} height={26} first={0} end={7} isLeader {...props} />
+  <Strip x={0} y={32} pitch={26} height={26} first={0} end={7} cells={RECORDS} isLeader {...props} />
 );
 const Follower = (props: Partial<StripProps>) => <Leader height={18} isLeader={false} {...props} />;
 const ACROSS = { from: { x: 0, y: 32 }, to: { x: 200, y: 32 } };
 
 /** Returns the cells of a transaction that starts at offset 3. */
 const transaction = (...kinds: Cell["txn"][]): Cell[] =>
-  kinds.map((txn, index) => ({ offset: 3 + index, rec: null, key: null, epoch: 0, txn }));
+  RECORDS.map((cell) => {
+    const txn = kinds[cell.offset - 3];
+    return { ...cell, txn, key: isMarker(txn) ? null : cell.key };
+  });
 
 const Ticked = ({ name }: { name: string }) => (
   <>
@@ -37,7 +47,7 @@ function Broker({ left, problem }: { left: number; problem?: string }) {
     <>
       <MachineBox x={0} y={6} width={200} height={52} isDown={left === 0} />
       <Ring x={22} y={32} left={left} />
-      <text class="name" x={36} y={problem ? 29 : 37}>
+      <text class="name" data-kind="broker" x={36} y={problem ? 29 : 37}>
         Broker 1
       </text>
       <text class="bad" x={36} y={46}>
@@ -63,7 +73,7 @@ export const MARKS: Record<string, Mark[]> = {
           <path class="pulse" d="M8 0V13M8 25V44" />
           <Ring x={8} y={19} left={0.9} />
           <Diamond x={8} y={50} />
-          <text class="name" x={24} y={55}>
+          <text class="name" data-kind="control" x={24} y={55}>
             KRaft controller
           </text>
         </>
@@ -75,11 +85,11 @@ export const MARKS: Record<string, Mark[]> = {
       picture: (
         <>
           <path class="thread" d="M14 8H8.5q-8 0-8 8V42q0 8 8 8H22" />
-          <text class="name" x={18} y={13}>
+          <text class="name" data-kind="producer" x={18} y={13}>
             Orders
           </text>
           <RegistryMark x={32} y={50} />
-          <text class="label strong" x={45} y={55}>
+          <text class="label strong" data-kind="control" x={45} y={55}>
             Schema Registry
           </text>
         </>
@@ -96,13 +106,42 @@ export const MARKS: Record<string, Mark[]> = {
       picture: (
         <>
           <Ring x={8} y={32} left={0.8} />
-          <text class="name" x={22} y={37}>
+          <text class="name" data-kind="consumer" x={22} y={37}>
             C1
           </text>
           <Chip x={60} y={32} name="P0" />
           <Chip x={108} y={32} name="P1" />
         </>
       ),
+    },
+  ],
+  Records: [
+    {
+      name: "Key",
+      meaning: "A key always has the same color and letter. Numbered keys count through the alphabet.",
+      picture: <Leader />,
+    },
+    {
+      name: "Key and value",
+      meaning: "A large cell spells out both. Click any cell for its headers and its journey.",
+      picture: (
+        <Leader pitch={64} height={40} end={3} captionsOf={(offset) => [["Oslo", "Rome", "Lima"][offset] ?? ""]} />
+      ),
+    },
+    {
+      name: "No key",
+      meaning: "Gray cells have no key, or are too old for the drawing to know it.",
+      picture: <Leader cells={[]} />,
+    },
+    {
+      name: "Offsets",
+      meaning: "The numbers above a log. Edges on its left stand for earlier records.",
+      picture: <Leader x={8} y={38} first={3} end={10} isNumbered />,
+    },
+    {
+      name: "Tombstone",
+      meaning: "A record with a null value. It deletes its key from a compacted topic.",
+      picture: <Leader cells={RECORDS.map((cell) => ({ ...cell, is_tombstone: cell.offset === 4 }))} />,
     },
   ],
   Logs: [
@@ -132,7 +171,7 @@ export const MARKS: Record<string, Mark[]> = {
     {
       name: "Compacted",
       meaning: "Compaction removed the record. Its offset is not reused.",
-      picture: <Leader isGap={(offset) => offset === 1 || offset === 3} />,
+      picture: <Leader isGap={(offset) => offset < 3} />,
     },
     {
       name: "High watermark",
@@ -337,7 +376,7 @@ export const MARKS: Record<string, Mark[]> = {
       meaning: "Only a failed or replaced leader has this record.",
       picture: (
         <>
-          <Leader end={4} />
+          <Leader end={5} />
           <rect class="orphan on-disk" x={104.75} y={19.75} width={24} height={24.5} rx={2.5} />
         </>
       ),

@@ -1,3 +1,4 @@
+import { ColorKey } from "../../panel/color-key";
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
 import { MARKS } from "./marks";
@@ -10,11 +11,12 @@ export default function Page() {
       <Bar />
       <main class="legend">
         <h1 class="narration">
-          Legend: gray shows the state of the cluster.{" "}
+          Legend: each kind of component has a color, and so has each record key.{" "}
           <small>
             <span class="now">Blue</span> is the subject of the narration. <span class="bad">Red</span> marks faults.
           </small>
         </h1>
+        <ColorKey />
         {Object.entries(MARKS).map(([title, marks]) => (
           <section>
             <h2>{title}</h2>

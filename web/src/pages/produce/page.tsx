@@ -38,7 +38,7 @@ const SPEC: Spec = {
     {
       id: PRODUCER,
       topic: "orders",
-      keys: { dist: "uniform", prefix: "user-", n: 50 },
+      keys: { dist: "counter", prefix: "user-", from: 101 },
       config: { "batch.size": "512", "metadata.max.age.ms": "250", "request.timeout.ms": "3000" },
     },
   ],
@@ -61,7 +61,7 @@ export default function Page() {
     { label: "Send", run: sendDraft },
     { label: "Send 10", run: () => send(player, drafted(10)) },
     {
-      label: "Send 80 random keys",
+      label: "Send 80 different keys",
       run: () => send(player, { type: "send", prod: PRODUCER, value: drafted().value, count: 80 }),
     },
   ];

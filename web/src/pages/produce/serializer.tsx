@@ -47,7 +47,7 @@ export function Serializer({ serializer: area, progress }: Layout) {
         </text>
       )}
       <text class="label strong" x={x} y={lineY(area, 1)}>
-        {sent ? fit(sent.d.value, room, "strong") : "—"}
+        {sent ? fit(sent.d.value ?? "null", room, "strong") : "—"}
       </text>
       {rejection ? (
         [rejection.d.code, reasonOf(rejection.d.message ?? "")].map((text, index) => (
@@ -65,7 +65,7 @@ export function Serializer({ serializer: area, progress }: Layout) {
 /** Draws the serialized value: plain UTF-8, or the three parts of the Schema Registry's wire format. */
 function ValueBytes({ progress, x, y, width }: Omit<Box, "height"> & { progress: RecordProgress }) {
   const { sent, serialized, version } = progress;
-  if (!sent || !serialized) return null;
+  if (!sent || sent.d.value === null || !serialized) return null;
   const { schema_id, value_bytes } = serialized.d;
   if (schema_id === null)
     return (

@@ -1,5 +1,7 @@
 //! The commands that act on a simulation.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
@@ -27,8 +29,13 @@ pub enum Command {
         #[cfg_attr(test, schemars(extend("x-null-differs" = true)))]
         key: Option<Option<Name>>,
         /// If the producer has a schema, this is JSON, which the serializer rejects unless it matches the schema.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        value: Option<Name>,
+        /// If absent, the producer chooses the values. If `null`, the records are tombstones.
+        #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
+        #[cfg_attr(test, schemars(extend("x-null-differs" = true)))]
+        value: Option<Option<Name>>,
+        /// At most four headers.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        headers: BTreeMap<Name, Name>,
         #[serde(default = "one")]
         count: u32,
         #[serde(skip_serializing_if = "Option::is_none")]

@@ -273,6 +273,7 @@ impl Command {
         match self {
             Self::Send { prod, to: Some(to), .. } => format!("made {prod} send to Broker {to}"),
             Self::Send { prod, is_raw: true, .. } => format!("made {prod} bypass its serializer"),
+            Self::Send { prod, value: Some(None), count: 1, .. } => format!("made {prod} send a tombstone"),
             Self::Send { prod, count: 1, .. } => format!("made {prod} send a record"),
             Self::Send { prod, count, .. } => format!("made {prod} send {count} records"),
             Self::Set { target, key, value } => describe_setting(&target.label(), key, value),

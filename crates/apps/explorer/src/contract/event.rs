@@ -55,6 +55,14 @@ pub enum Level {
     Alarm,
 }
 
+/// A header of a record.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct RecordHeader {
+    pub key: Name,
+    pub value: Name,
+}
+
 macro_rules! details {
     ($($(#[$doc:meta])* $kind:literal $level:ident $name:ident $fields:tt)*) => {
         /// The kind of an event and its fields.
@@ -139,7 +147,11 @@ details! {
     /// The application sent a record. If a consumer group produced the record, `prod` is the group's name and `input`
     /// is the consumed record that the group was processing. `is_manual` means that the user sent the record.
     /// All `producer.*` events of a group have the group as `prod` and the consumer as `node`.
-    "producer.send" Info Send { prod: Name, key: Option<Name>, value: Name, input: Option<Rec>, is_manual: bool }
+    /// `value` is `None` for a tombstone. `timestamp_ms` is the record's timestamp, on the simulated wall clock.
+    "producer.send" Info Send {
+        prod: Name, key: Option<Name>, value: Option<Name>, headers: Box<[RecordHeader]>, timestamp_ms: i64,
+        input: Option<Rec>, is_manual: bool,
+    }
     "producer.serialized" Info Serialized {
         prod: Name, key_bytes: Option<usize>, value_bytes: usize, schema_id: Option<i32>,
     }

@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use super::command::ActiveFault;
 use super::id::Name;
+use super::result::GroupResult;
 use super::spec::{CommitMode, Config, ErrorPolicy, GroupRole, OrderSchema};
 use super::transaction::BlockingTransaction;
 
@@ -70,6 +71,9 @@ pub struct Group {
     pub out_of_order: usize,
     /// Records that were processed after a newer record from another partition.
     pub overtaken: usize,
+    /// Present if the group's spec has a `result`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub result: Option<GroupResult>,
     pub rebalances: usize,
     /// The latest rebalance.
     pub rebalance: Option<Rebalance>,

@@ -84,6 +84,7 @@ const CLUSTER_KEYS: &[&str] = &[
 /// The topic configs whose effects the explorer can show.
 const TOPIC_KEYS: &[&str] = &[
     "cleanup.policy",
+    "delete.retention.ms",
     "flush.messages",
     "max.message.bytes",
     "min.cleanable.dirty.ratio",
@@ -154,6 +155,7 @@ impl ProducerSpec {
         check_name(&self.id)?;
         self.note.iter().chain(&self.source).try_for_each(|note| check_text("a note", note))?;
         self.config.values().try_for_each(|value| check_text("a setting", value))?;
+        self.value.iter().try_for_each(|value| check_text("a value", value))?;
         if self.rate != 0.0 {
             check_range("The rate in records per second", self.rate, 0.01..=LIMITS.rate)?;
         }

@@ -17,6 +17,7 @@ mod limits;
 mod live;
 mod lookup;
 mod registry;
+mod result;
 mod scenario;
 mod script;
 mod spec;
@@ -27,7 +28,7 @@ pub(crate) use command::present;
 pub use command::{ActiveFault, Addition, Author, Command, Fault, Peers, SeekTo, TimedCommand};
 pub(crate) use describe::format_thousands;
 pub use error::{Code, RequestError};
-pub use event::{Detail, Event, EventView, Level};
+pub use event::{Detail, Event, EventView, Level, RecordHeader};
 pub use filter::Filter;
 pub use frame::{FaultSpan, Flag, Frame, Run, StopReason};
 pub use group::{CommitRecord, Group, GroupOffset, Member, MemberState, OffsetRange, PartitionMove, Rebalance};
@@ -36,11 +37,12 @@ pub(crate) use limits::{LATENCY_MAX_US, SCHEMAS_TOPIC, check_range, check_text, 
 pub use limits::{LIMITS, Limits};
 pub use live::{LiveCluster, LiveState, Omitted};
 pub use registry::{Registry, SchemaRejection, SchemaVersion, Subject};
+pub use result::{GroupResult, ResultEntry, ResultRow};
 pub use scenario::{Expectation, Quiz, Spec, Stage, Step, Trigger, Variant};
 pub use script::Script;
 pub use spec::{
     ClusterSpec, CommitMode, Compatibility, Config, ErrorPolicy, GroupRole, GroupSpec, Keys, OrderSchema, OutputSpec,
-    ProducerSpec, RegistrySpec, TopicSpec,
+    ProducerSpec, RegistrySpec, ResultKind, TopicSpec,
 };
 pub use state::{
     Batch, Broker, Cell, Controller, Damage, DamageStatus, Ending, ExpectationResult, Ledger, MetadataRecord, Metric,

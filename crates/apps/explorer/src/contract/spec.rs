@@ -58,6 +58,9 @@ pub struct ProducerSpec {
     pub limit: Option<u32>,
     #[serde(default)]
     pub keys: Keys,
+    /// The value of each record, unless a `send` command gives another. By default, values are generated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub value: Option<Name>,
     /// Makes the producer a stand-in for a Kafka Connect source connector that reads this external table. Rows keep
     /// arriving at `rate` while the connector is down. It stores its source offset every 2 s, and after a crash resends
     /// the rows that follow that offset.
@@ -116,6 +119,9 @@ pub struct GroupSpec {
     /// received.
     #[serde(default)]
     pub is_idempotent: bool,
+    /// What the group computes from the records that it processes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub result: Option<ResultKind>,
     /// The kind of application that the group represents. Only the page uses this field.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<GroupRole>,
@@ -156,6 +162,20 @@ impl GroupSpec {
     pub(crate) fn schemas(&self) -> impl Iterator<Item = OrderSchema> {
         self.schema.into_iter().chain(self.output.as_ref().and_then(|output| output.schema))
     }
+}
+
+/// What a group computes. A record's amount is its value if that is an integer, such as `+10`, or else the field
+/// `amount` of its JSON value, or else 0.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum ResultKind {
+    /// The sum of all amounts.
+    Total,
+    /// The sum of the amounts of each key.
+    Balances,
+    /// The last value of each key. A tombstone deletes the value.
+    Table,
 }
 
 /// The kind of application that a group stands in for.

@@ -186,8 +186,12 @@ pub struct Replica {
     pub diverges_at: Option<i64>,
     /// The base offsets of the log's segments.
     pub segments: Vec<i64>,
-    /// The last 12 records, oldest first. Compaction leaves gaps in the offsets. Empty for the live cluster.
+    /// The last 12 records, oldest first, or up to 48 on a leader in a topic with few partitions. Compaction leaves gaps
+    /// in the offsets. Empty for the live cluster.
     pub tail: Vec<Cell>,
+    /// The last 12 records that compaction has removed from `tail`, oldest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub removed: Vec<Cell>,
 }
 
 /// The offsets of a record batch that is corrupt on a replica's disk.
@@ -218,6 +222,12 @@ pub struct Cell {
     /// `None` for a marker.
     pub rec: Option<Rec>,
     pub key: Option<Name>,
+    /// Absent if the value is generated, or if the record is a tombstone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub value: Option<Name>,
+    /// Whether the record's value is null.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_tombstone: bool,
     /// The leader epoch in which the record was written.
     pub epoch: i32,
     /// Absent outside transactions.

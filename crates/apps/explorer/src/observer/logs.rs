@@ -14,12 +14,12 @@ use crate::contract::{Cell, Detail, Fault, Id, Name, Part, Rec, TopKey, Transact
 use crate::projection;
 use crate::recording::Recording;
 
-/// The key of the header that carries a record's number. Records have no other header.
-pub(crate) const REC_HEADER: &[u8] = b"rec";
+/// The key of the header that carries a record's number, in decimal. It is the first header of every record.
+pub(crate) const REC_HEADER: &str = "rec";
 
 /// Decodes the record number from the value of `REC_HEADER`.
 pub(crate) fn rec_of(value: &[u8]) -> Option<Rec> {
-    value.try_into().ok().map(Rec::from_be_bytes)
+    str::from_utf8(value).ok()?.parse().ok()
 }
 
 #[derive(Debug, Default)]

@@ -1,6 +1,6 @@
 //! Projects topics, partitions and their replicas.
 
-use super::extend_tail;
+use super::{LEADER_TAIL_MAX, TAIL_LEN, extend_tail, keep_last};
 use crate::contract::Detail::*;
 use crate::contract::{
     Cell, Damage, DamageStatus, Event, Id, Partition, Rec, Replica, State, Topic, TransactionStatus,
@@ -41,10 +41,15 @@ pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> C
         _ => {
             let subject = event.subject();
             let (Id::Partition(part) | Id::Replica(part, _)) = &subject else { return None };
+            let partitions = state.topic(&part.topic)?.partitions.len().max(1);
             let partition = state.partition_mut(part)?;
             if let Id::Replica(_, broker) = subject {
+                // The leaders of a topic share a budget, so that a large topic does not enlarge every frame.
+                let share = if partition.leader == Some(broker) { 2 * LEADER_TAIL_MAX / partitions } else { 0 };
                 let mut logs = partition.replicas.iter_mut().chain(&mut partition.former_replicas);
-                apply_to_replica(logs.find(|it| it.id == broker)?, event, cell_of);
+                let replica = logs.find(|it| it.id == broker)?;
+                apply_to_replica(replica, event, cell_of);
+                keep_last(&mut replica.tail, share.clamp(TAIL_LEN, LEADER_TAIL_MAX));
             }
             apply_to_partition(partition, event);
         }
@@ -97,13 +102,13 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
             let cell = |(offset, rec): (i64, &Rec)| written_cell(cell_of(*rec), offset, *epoch, *txn_pid);
             let is_gap =
                 |offset: &i64| matches!(&event.detail, Copied { gaps, .. } if gaps.binary_search(offset).is_ok());
-            extend_tail(&mut replica.tail, (*base..).filter(|it| !is_gap(it)).zip(&event.recs).map(cell));
+            replica.tail.extend((*base..).filter(|it| !is_gap(it)).zip(&event.recs).map(cell));
             replica.leo = Some(*leo);
             replica.records += event.recs.len();
         }
         &Marked { offset, epoch, pid, is_commit, .. } => {
             end_transaction(&mut replica.tail, pid, is_commit);
-            extend_tail(&mut replica.tail, [marker(offset, epoch, pid, is_commit)]);
+            replica.tail.push(marker(offset, epoch, pid, is_commit));
             replica.leo = Some(offset + 1);
         }
         Rolled { segment, .. } if !replica.segments.contains(segment) => {
@@ -133,7 +138,10 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
             replica.damage.take_if(|damage| damage.to <= *new_start);
         }
         Compacted { to, tail, .. } => {
-            replica.tail.clone_from(tail);
+            let before = std::mem::replace(&mut replica.tail, tail.clone());
+            replica.removed.extend(before.into_iter().filter(|it| it.rec.is_some_and(|rec| event.recs.contains(&rec))));
+            replica.removed.sort_by_key(|cell| cell.offset);
+            keep_last(&mut replica.removed, TAIL_LEN);
             replica.segments.retain(|base| base >= to);
         }
         CaughtUp { at_us, .. } => replica.caught_up_us = Some(*at_us),
@@ -141,6 +149,7 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
     }
     if matches!(event.detail, Truncated { .. } | Expired { .. } | Compacted { .. }) {
         replica.records -= event.recs.len();
+        replica.removed.retain(|cell| replica.start <= cell.offset && Some(cell.offset) < replica.leo);
     }
     if matches!(event.detail, Truncated { .. } | Copied { .. }) {
         replica.diverges_at = None;

@@ -8,36 +8,66 @@ mod logs;
 mod metrics;
 mod producers;
 mod registry;
+mod results;
 mod transactions;
 
 pub(crate) use self::logs::{end_transaction, marker, written_cell};
 use crate::contract::Detail::*;
 use crate::contract::{
-    ActiveFault, Broker, Cell, Ending, Event, Fault, Id, MetadataRecord, Narration, Rec, State, Voter,
+    ActiveFault, Broker, Cell, Ending, Event, Fault, Id, MetadataRecord, Name, Narration, Rec, State, Voter,
 };
 
 /// Number of most recent records that the state keeps per log.
 const TAIL_LEN: usize = 12;
+/// The most records that the state keeps for a leader. A close-up can show offsets far below the log end offset.
+const LEADER_TAIL_MAX: usize = 48;
 
-/// Applies one event to the state. `cell_of` looks up the fields of a record that are the same in every log.
-pub(crate) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> Cell) {
+/// The facts about a record that are the same in every log.
+#[derive(Debug)]
+pub(crate) struct Content {
+    /// The original record from which this one derives, directly or indirectly. An original is its own origin.
+    pub(crate) origin: Rec,
+    pub(crate) key: Option<Name>,
+    /// `None` for a tombstone.
+    pub(crate) value: Option<Name>,
+    /// Whether the simulation made up the value. Cells omit such values, to keep frames small.
+    pub(crate) is_generated: bool,
+    pub(crate) schema_id: Option<i32>,
+    pub(crate) is_duplicate: bool,
+}
+
+impl Content {
+    pub(crate) fn cell(&self, rec: Rec) -> Cell {
+        let Self { ref key, ref value, is_generated, schema_id, is_duplicate, .. } = *self;
+        let (key, is_tombstone, value) = (key.clone(), value.is_none(), value.clone().filter(|_| !is_generated));
+        Cell { rec: Some(rec), key, value, is_tombstone, schema_id, is_duplicate, ..Cell::default() }
+    }
+}
+
+/// Applies one event to the state.
+pub(crate) fn apply<'a>(state: &mut State, event: &Event, content_of: impl Fn(Rec) -> &'a Content) {
     apply_to_nodes(state, event);
-    logs::apply(state, event, cell_of);
+    logs::apply(state, event, |rec| content_of(rec).cell(rec));
     producers::apply(state, event);
     groups::apply(state, event);
+    results::apply(state, event, content_of);
     transactions::apply(state, event);
     registry::apply(state, event);
     metrics::apply(state, event);
 }
 
-/// Returns the last `TAIL_LEN` records.
+/// Returns as many of the last records as the state can keep.
 pub(crate) fn tail(cells: &[Cell]) -> Vec<Cell> {
-    cells[cells.len().saturating_sub(TAIL_LEN)..].to_vec()
+    cells[cells.len().saturating_sub(LEADER_TAIL_MAX)..].to_vec()
 }
 
 fn extend_tail<T>(tail: &mut Vec<T>, records: impl IntoIterator<Item = T>) {
     tail.extend(records);
-    tail.drain(..tail.len().saturating_sub(TAIL_LEN));
+    keep_last(tail, TAIL_LEN);
+}
+
+fn keep_last<T>(items: &mut Vec<T>, len: usize) {
+    items.drain(..items.len().saturating_sub(len));
 }
 
 fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {

@@ -7,7 +7,7 @@ mod timeline;
 
 use self::digest::Digest;
 pub(crate) use self::records::NewRecord;
-use self::records::{Record, cell_of};
+use self::records::Record;
 use self::timeline::Timeline;
 use crate::contract::{Detail, Event, EventView, FaultSpan, Flag, Id, Level, Rec, Seq, State};
 use crate::projection;
@@ -55,7 +55,7 @@ impl Recording {
         let seq = self.last() + 1;
         let mut event = Event { seq, t_us: self.now, node, cause: Box::default(), recs: recs.into(), detail };
         event.cause = self.causes_of(&event);
-        projection::apply(&mut self.state, &event, |rec| cell_of(&self.records, rec));
+        projection::apply(&mut self.state, &event, |rec| &self.records[index(rec)].content);
         for rec in recs {
             let events = &mut self.records[index(*rec)].events;
             events.push(seq);
@@ -141,7 +141,7 @@ impl Recording {
             from = checkpoint * CHECKPOINT_EVERY;
         }
         for event in self.between(from, to) {
-            projection::apply(state, event, |rec| self.cell_of(rec));
+            projection::apply(state, event, |rec| &self.records[index(rec)].content);
         }
     }
 

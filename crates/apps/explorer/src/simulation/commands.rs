@@ -32,17 +32,27 @@ impl Simulation {
         let count_of =
             |count: &u32| check_range("The number of records", *count, 1..=LIMITS.send_count).map(|()| *count as usize);
         Ok(match command {
-            Command::Send { prod, key, value, count, partition, to, is_raw } => {
+            Command::Send { prod, key, value, headers, count, partition, to, is_raw } => {
                 let topic = &self.producer_spec(prod)?.topic;
                 self.require_running(&Id::Producer(prod.clone()))?;
-                key.iter().flatten().chain(value).try_for_each(|text| check_text("a key or value", text))?;
+                check_range("The number of headers", headers.len(), 0..=4)?;
+                let mut texts = key.iter().chain(value).flatten().chain(headers.keys()).chain(headers.values());
+                texts.try_for_each(|text| check_text("a key or value", text))?;
                 partition.iter().try_for_each(|number| self.require(Id::Partition(Part::of(topic, *number))))?;
                 to.iter().try_for_each(|broker| self.require(Id::Broker(*broker)))?;
                 if to.is_some() && partition.is_none() {
                     return Err(Code::Rejected.error("Sending to a specific broker requires a partition."));
                 }
                 let (key, value, partition, to, is_raw) = (key.clone(), value.clone(), *partition, *to, *is_raw);
-                let options = SendOptions { key, value, partition, to, is_raw, ..SendOptions::default() };
+                let options = SendOptions {
+                    key,
+                    value,
+                    headers: headers.clone(),
+                    partition,
+                    to,
+                    is_raw,
+                    ..SendOptions::default()
+                };
                 Action::Send(prod.clone(), options, count_of(count)?)
             }
             Command::Set { target, key, value } => self.validate_setting(&state.resolve(target)?, key, value)?,

@@ -3,6 +3,8 @@
 //! With a `source`, it stands in for a Kafka Connect source task: it sends the rows of an external table, periodically
 //! stores the source offset of the acknowledged rows, and rewinds to that offset after a failure.
 
+use std::collections::BTreeMap;
+
 use ottla_client_core::{Client, Now, Producer};
 
 use super::app::ClientApp;
@@ -30,7 +32,8 @@ pub(super) struct ProducerApp {
 #[derive(Default)]
 pub(super) struct SendOptions {
     pub(super) key: Option<Option<Name>>,
-    pub(super) value: Option<Name>,
+    pub(super) value: Option<Option<Name>>,
+    pub(super) headers: BTreeMap<Name, Name>,
     pub(super) partition: Option<i32>,
     /// The broker to treat as the partition's leader.
     pub(super) to: Option<i32>,
@@ -66,13 +69,15 @@ impl ProducerApp {
     }
 
     pub(super) fn send(&mut self, options: &SendOptions, cx: &mut Context<'_>) -> Rec {
-        let &SendOptions { ref key, ref value, partition, to, is_raw, provenance } = options;
+        let &SendOptions { ref key, ref value, ref headers, partition, to, is_raw, provenance } = options;
         let (topic, schema) = (self.spec().topic.clone(), self.spec().schema.filter(|_| !is_raw));
         if let Some((partition, broker)) = partition.zip(to) {
             self.writer.assume_leader(Part::of(&topic, partition), broker);
         }
         let key = key.clone().unwrap_or_else(|| self.workload.next_key());
-        let record = Outgoing { topic, partition, key, value: value.clone(), schema, bytes: None, provenance };
+        let value = value.clone().or_else(|| self.spec().value.clone().map(Some));
+        let record =
+            Outgoing { topic, partition, key, value, headers: headers.clone(), schema, bytes: None, provenance };
         self.writer.send(record, &mut self.registry, cx)
     }
 

@@ -13,7 +13,7 @@ use ottla_protocol::ids::{NodeId, Offset, PartitionId};
 use super::app::part_of;
 use super::context::Context;
 use super::registry::{RegistryClient, SerdeError};
-use crate::contract::{Detail, Id, Name, OrderSchema, Part, Rec};
+use crate::contract::{Detail, Id, Name, OrderSchema, Part, Rec, RecordHeader};
 use crate::observer::{CompletedBatch, REC_HEADER};
 use crate::recording::{NewRecord, Recording};
 
@@ -25,7 +25,7 @@ pub(super) struct Writer {
     /// The name of the producer or group, for the `prod` field of events.
     name: Name,
     /// The records that cannot be serialized until the registry responds.
-    unserialized: VecDeque<(Rec, Outgoing)>,
+    unserialized: VecDeque<Unserialized>,
     unacknowledged: BTreeSet<Rec>,
     has_failed: bool,
     /// The first record of each batch that has been neither acknowledged nor failed.
@@ -40,12 +40,23 @@ pub(super) struct Outgoing {
     pub(super) topic: Name,
     pub(super) partition: Option<i32>,
     pub(super) key: Option<Name>,
-    /// Defaults to a generated value that matches `schema`.
-    pub(super) value: Option<Name>,
+    /// Defaults to a generated value that matches `schema`. `Some(None)` is a tombstone.
+    pub(super) value: Option<Option<Name>>,
+    pub(super) headers: BTreeMap<Name, Name>,
     pub(super) schema: Option<OrderSchema>,
     /// The value's bytes, if the record is a copy of another. `value` is then only displayed.
     pub(super) bytes: Option<Bytes>,
     pub(super) provenance: Provenance,
+}
+
+/// A record that the application has sent.
+struct Unserialized {
+    rec: Rec,
+    /// The record without its value.
+    record: ProducerRecord,
+    value: Option<Name>,
+    schema: Option<OrderSchema>,
+    bytes: Option<Bytes>,
 }
 
 /// Where a record comes from.
@@ -97,21 +108,31 @@ impl Writer {
     }
 
     /// Sends a record and returns its number.
-    pub(super) fn send(&mut self, mut record: Outgoing, registry: &mut RegistryClient, cx: &mut Context<'_>) -> Rec {
-        let (prod, key) = (self.name.clone(), record.key.clone());
-        let (input, derives_from) = match record.provenance {
+    pub(super) fn send(&mut self, outgoing: Outgoing, registry: &mut RegistryClient, cx: &mut Context<'_>) -> Rec {
+        let Outgoing { topic, partition, key, value, headers, schema, bytes, provenance } = outgoing;
+        let (input, derives_from) = match provenance {
             Provenance::Generated | Provenance::Manual => (None, None),
             Provenance::Input(input) => (Some(input), Some(input)),
             Provenance::Repeats(first) => (None, Some(first)),
         };
-        let rec = cx.recording.new_record(NewRecord { writer: prod.clone(), key: key.clone(), derives_from });
-        let number = cx.recording.origin_of(rec);
-        let generate = || record.schema.map_or_else(|| format!("{{\"n\":{number}}}"), |it| it.example(number)).into();
-        let value = record.value.get_or_insert_with(generate).clone();
-        let is_manual = record.provenance == Provenance::Manual;
-        self.record(&[rec], Detail::Send { prod, key, value, input, is_manual }, cx.recording);
+        let number = derives_from.map_or_else(|| cx.recording.next_rec(), |from| cx.recording.origin_of(from));
+        let generate = || Some(schema.map_or_else(|| format!("{{\"n\":{number}}}"), |it| it.example(number)).into());
+        let (prod, is_generated, value) = (self.name.clone(), value.is_none(), value.unwrap_or_else(generate));
+        let new =
+            NewRecord { writer: prod.clone(), key: key.clone(), value: value.clone(), is_generated, derives_from };
+        let rec = cx.recording.new_record(new);
+        let headers = [(REC_HEADER.into(), format!("{rec:04}").into())].into_iter().chain(headers);
+        let headers: Box<[_]> = headers.map(|(key, value)| RecordHeader { key, value }).collect();
+        let record = ProducerRecord {
+            partition: partition.map(PartitionId::new),
+            headers: headers.iter().map(|it| Header { key: utf8(&it.key), value: Some(utf8(&it.value)) }).collect(),
+            timestamp: Some(cx.now.wall),
+            ..ProducerRecord::new(topic).key(key.as_deref())
+        };
+        self.unserialized.push_back(Unserialized { rec, record, value: value.clone(), schema, bytes });
+        let (timestamp_ms, is_manual) = (cx.now.wall.get(), provenance == Provenance::Manual);
+        self.record(&[rec], Detail::Send { prod, key, value, headers, timestamp_ms, input, is_manual }, cx.recording);
         self.unacknowledged.insert(rec);
-        self.unserialized.push_back((rec, record));
         self.work(registry, cx);
         rec
     }
@@ -120,17 +141,19 @@ impl Writer {
     /// producer.
     pub(super) fn work(&mut self, registry: &mut RegistryClient, cx: &mut Context<'_>) {
         self.drain_events(cx);
-        while let Some((rec, record)) = self.unserialized.pop_front() {
-            match self.serialize(rec, &record, registry, cx) {
-                Poll::Pending => return self.unserialized.push_front((rec, record)),
-                Poll::Ready(Ok(value)) => self.pass_to_producer(rec, record, value, cx),
+        while let Some(next) = self.unserialized.pop_front() {
+            match self.serialize(&next, registry, cx) {
+                Poll::Pending => return self.unserialized.push_front(next),
+                Poll::Ready(Ok(value)) => {
+                    self.producer.send(cx.now, next.rec.into(), ProducerRecord { value, ..next.record });
+                    self.drain_events(cx);
+                }
                 Poll::Ready(Err(error)) => {
                     // Also fail the next queued records with the same schema: they would get the same registry error.
-                    let is_affected =
-                        |(_, it): &(Rec, Outgoing)| error.is_from_registry() && it.schema == record.schema;
+                    let is_affected = |it: &Unserialized| error.is_from_registry() && it.schema == next.schema;
                     let others = self.unserialized.iter().take_while(|it| is_affected(it)).count();
                     let recs: Vec<_> =
-                        [rec].into_iter().chain(self.unserialized.drain(..others).map(|it| it.0)).collect();
+                        [next.rec].into_iter().chain(self.unserialized.drain(..others).map(|it| it.rec)).collect();
                     let (prod, code, message) = (self.name.clone(), error.code(), Some(error.to_string()));
                     self.record(&recs, Detail::Failed { prod, batch: None, code, message }, cx.recording);
                 }
@@ -138,33 +161,20 @@ impl Writer {
         }
     }
 
+    /// Returns a record's value as bytes. Like Kafka's serializers, it passes a null value through.
     fn serialize(
         &self,
-        rec: Rec,
-        record: &Outgoing,
+        Unserialized { rec, record, value, schema, bytes }: &Unserialized,
         registry: &mut RegistryClient,
         cx: &mut Context<'_>,
-    ) -> Poll<Result<Bytes, SerdeError>> {
-        let value = record.value.as_deref().unwrap_or_default();
-        let Some(schema) = record.schema else {
-            return Poll::Ready(Ok(record.bytes.clone().unwrap_or_else(|| Bytes::copy_from_slice(value.as_bytes()))));
+    ) -> Poll<Result<Option<Bytes>, SerdeError>> {
+        let Some((value, schema)) = value.as_deref().zip(*schema) else {
+            return Poll::Ready(Ok(bytes.clone().or_else(|| value.as_deref().map(utf8))));
         };
         let id = std::task::ready!(registry.id_of(&record.topic, schema, &self.node, cx))?;
         let bytes = schema.serialize(id, value)?;
-        cx.recording.set_schema_id(rec, id);
-        Poll::Ready(Ok(bytes))
-    }
-
-    fn pass_to_producer(&mut self, rec: Rec, outgoing: Outgoing, value: Bytes, cx: &mut Context<'_>) {
-        let number = Bytes::copy_from_slice(&rec.to_be_bytes());
-        let record = ProducerRecord {
-            partition: outgoing.partition.map(PartitionId::new),
-            value: Some(value),
-            headers: vec![Header { key: Bytes::from_static(REC_HEADER), value: Some(number) }],
-            ..ProducerRecord::new(outgoing.topic).key(outgoing.key.as_deref())
-        };
-        self.producer.send(cx.now, rec.into(), record);
-        self.drain_events(cx);
+        cx.recording.set_schema_id(*rec, id);
+        Poll::Ready(Ok(Some(bytes)))
     }
 
     fn drain_events(&mut self, cx: &mut Context<'_>) {
@@ -250,6 +260,10 @@ impl Writer {
             ProducerEvent::Flushed => return None,
         })
     }
+}
+
+fn utf8(text: &str) -> Bytes {
+    Bytes::copy_from_slice(text.as_bytes())
 }
 
 fn rec(token: u64) -> Rec {

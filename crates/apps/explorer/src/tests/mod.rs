@@ -12,6 +12,7 @@ mod narration;
 mod random;
 mod reassignments;
 mod reference;
+mod results;
 mod schemas;
 mod time;
 mod transactions;

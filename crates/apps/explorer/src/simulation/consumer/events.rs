@@ -20,7 +20,7 @@ impl ConsumerApp {
             part: part.clone(),
             offset: record.offset.get(),
             rec: *rec,
-            value: record.value.clone().unwrap_or_default(),
+            value: record.value.clone(),
             deserialized: None,
         }));
         self.uncommitted_from.entry(first.partition.clone()).or_insert(first.offset);

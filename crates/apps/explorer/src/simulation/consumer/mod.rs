@@ -78,7 +78,7 @@ struct Polled {
     part: Part,
     offset: i64,
     rec: Rec,
-    value: Bytes,
+    value: Option<Bytes>,
     /// The deserializer's result. `None` until the record has been deserialized.
     deserialized: Option<Result<(), SerdeError>>,
 }

@@ -3,7 +3,7 @@
 use std::task::Poll;
 
 use super::{AfterStop, ConsumerApp, Polled};
-use crate::contract::{Detail, ErrorPolicy, Rec};
+use crate::contract::{Cell, Detail, ErrorPolicy, Rec};
 use crate::simulation::app::ClientApp as _;
 use crate::simulation::context::Context;
 use crate::simulation::registry::SerdeError;
@@ -19,8 +19,9 @@ impl ConsumerApp {
     pub(super) fn deserialize(&mut self, cx: &mut Context<'_>) -> bool {
         let (node, now) = (self.id(), cx.now.mono_us);
         let Some((record, reader)) = self.unprocessed.front_mut().zip(self.schema) else { return true };
+        let Some(value) = &record.value else { return true };
         if record.deserialized.is_none() && now >= self.registry_retry_us {
-            match self.registry.deserialize(&record.value, reader, &node, cx) {
+            match self.registry.deserialize(value, reader, &node, cx) {
                 Poll::Ready(Err(SerdeError::Unavailable)) => self.registry_retry_us = now + REGISTRY_BACKOFF_US,
                 Poll::Ready(result) => record.deserialized = Some(result),
                 Poll::Pending => {}
@@ -48,7 +49,10 @@ impl ConsumerApp {
         cx.recording.record_about(self.id(), &[rec], detail);
         self.begin_transaction(cx.now);
         if let Some(output) = self.output.clone() {
-            self.write(rec, Outgoing { topic: output.topic, schema: output.schema, ..Outgoing::default() }, cx);
+            let Cell { value, is_tombstone, .. } = cx.recording.cell_of(rec);
+            // A given value is copied, unless it would have to match a schema.
+            let value = if is_tombstone { Some(None) } else { value.filter(|_| output.schema.is_none()).map(Some) };
+            self.write(rec, Outgoing { topic: output.topic, value, schema: output.schema, ..Outgoing::default() }, cx);
         }
     }
 
@@ -66,8 +70,8 @@ impl ConsumerApp {
             }
             (ErrorPolicy::DeadLetter, Some(topic)) => {
                 self.begin_transaction(cx.now);
-                let value = Some(String::from_utf8_lossy(&record.value).into());
-                self.write(rec, Outgoing { topic, value, bytes: Some(record.value), ..Outgoing::default() }, cx);
+                let value = Some(record.value.as_deref().map(|bytes| String::from_utf8_lossy(bytes).into()));
+                self.write(rec, Outgoing { topic, value, bytes: record.value, ..Outgoing::default() }, cx);
             }
             (ErrorPolicy::Skip | ErrorPolicy::DeadLetter, _) => {}
         }
