@@ -123,6 +123,8 @@ test("a figure plays automatically and responds to the keyboard", async ({ page 
   await page.locator("dfn", { hasText: "high watermark" }).focus();
   await expect(shown.locator(".now")).toContainText(["High watermark"]);
   await expectAccessible(page);
+  await shown.getByRole("switch", { name: "Power of Broker 3" }).click();
+  await expect(caption(shown)).toContainText("Broker 3 has crashed");
 });
 
 test("the reader can take over a figure at a step, reset it, and open its run", async ({ page }) => {

@@ -7,8 +7,9 @@ import { ClusterStage } from "../cluster/stage";
 import type { State } from "../contract";
 import { Pipeline as PipelineDrawing } from "../pages/pipeline/drawing";
 import { duration } from "../text/format";
-import { lastOf, ofKind } from "../simulation/view";
+import { ofKind } from "../simulation/view";
 import type { DrawingProps } from "./figure";
+import type { Moment } from "./script";
 
 const only = (state: State, partition: number): State => ({
   ...state,
@@ -34,20 +35,31 @@ export const replicasOf =
 export function failoverOf(partition: number) {
   const PartitionReplicas = replicasOf(partition, { hasController: true });
   return ({ moment, highlight }: DrawingProps) => {
-    const fault = lastOf(moment.pastEvents, "fault.injected");
-    const election = ofKind(moment.pastEvents, "leader.elected").find(
-      ({ seq, d }) => fault && seq > fault.seq && d.part === `orders/${partition}`,
-    );
+    const outage = lastOutage(moment, partition);
     return (
       <>
         <PartitionReplicas moment={moment} highlight={highlight} />
-        <p class={election ? "stopwatch" : "stopwatch bad"}>
-          {fault?.d.fault === "crash" &&
-            `P${partition} ${election ? "was" : "has been"} unavailable for ${duration((election ?? moment).t_us - fault.t_us)}`}
+        <p class={outage?.isOver ? "stopwatch" : "stopwatch bad"}>
+          {outage && `P${partition} ${outage.isOver ? "was" : "has been"} unavailable for ${duration(outage.us)}`}
         </p>
       </>
     );
   };
+}
+
+/** Measures the time since the leader crashed, or from the previous leader's crash to the election. */
+function lastOutage({ pastEvents, t_us, partition }: Moment, id: number) {
+  const crashOf = (broker: number | null, before = Infinity) => {
+    const latest = ofKind(pastEvents, "fault.injected", "fault.cleared").findLast(
+      ({ d, seq }) => d.target === `broker:${broker}` && seq < before,
+    );
+    return latest?.kind === "fault.injected" && latest.d.fault === "crash" && latest;
+  };
+  const ongoing = crashOf(partition(id).leader);
+  if (ongoing) return { us: t_us - ongoing.t_us, isOver: false };
+  const election = ofKind(pastEvents, "leader.elected").findLast(({ d }) => d.part === `orders/${id}`);
+  const past = election?.d.to === partition(id).leader && crashOf(election.d.from, election.seq);
+  return past ? { us: election.t_us - past.t_us, isOver: true } : null;
 }
 
 export const offsetsOf =

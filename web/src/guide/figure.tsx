@@ -102,7 +102,11 @@ export function Figure(props: FigureProps) {
               <SelectionContext.Provider value={playback.selected}>
                 <div>{moment && <Picture moment={moment} highlight={hovered.value ?? shown?.highlight ?? null} />}</div>
               </SelectionContext.Provider>
-              {(playback.total > 1 || !moment) && <div class="spacer">{spacer}</div>}
+              {(playback.total > 1 || !moment) && (
+                <div class="spacer" inert>
+                  {spacer}
+                </div>
+              )}
             </div>
           </ControlKindsContext.Provider>
         </CommandContext.Provider>

@@ -62,7 +62,8 @@ export class Playback {
 
   readonly shown = computed((): Shown | undefined => {
     const view = this.isLive.value && this.player.value?.view.value;
-    if (view) {
+    // The script's caption holds until the run has moved on.
+    if (view && (view.seq !== this.origin.seq || view.t_us !== this.origin.t_us)) {
       const [moment, general] = [momentOf(view), narrateLive(view, this.origin.seq)];
       return { ...general, moment, caption: this.recording.script.narrate?.(moment) ?? general.caption };
     }

@@ -15,7 +15,7 @@ function playFromDeparture(player: Player) {
 }
 
 const About = () => (
-  <Section title="A whole Kafka cluster, running">
+  <Section title="A whole Kafka cluster">
     <p>
       This is real broker and client code on a simulated network, with every component at once. New to Kafka?{" "}
       <a class="link" href="learn">

@@ -13,7 +13,7 @@ const script: Script = {
   spec: ordersSpec({ brokers: 1, group: { members: 1, commit: "manual" } }),
   narrate: ({ group }) => {
     const { offsets, lag, duplicates } = group("billing");
-    const [position, committed] = [offsets[0]?.position ?? "unknown", offsets[0]?.committed ?? "not set"];
+    const [position, committed] = [offsets[0]?.position ?? "not set", offsets[0]?.committed ?? "not set"];
     const repeats = duplicates > 0 ? ` C1 has received ${count(duplicates, "record")} again.` : "";
     return `The position is ${position}, the committed offset is ${committed}, and the lag is ${lag}.${repeats}`;
   },

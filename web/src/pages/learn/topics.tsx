@@ -40,10 +40,13 @@ function Controls() {
   const partitions = useContext(StateContext)?.topics[0]?.partitions ?? [];
   return (
     <>
+      <span>Send to</span>
       {partitions.map(({ id }) => (
-        <CommandButton label={`Send to P${id}`} commands={[send(1, id)]} />
+        <CommandButton label={`P${id}`} commands={[send(1, id)]} />
       ))}
-      <CommandButton label="Add a partition" commands={[set("topic:orders", "partitions", partitions.length + 1)]} />
+      <span class="push">
+        <CommandButton label="Add a partition" commands={[set("topic:orders", "partitions", partitions.length + 1)]} />
+      </span>
     </>
   );
 }

@@ -1,9 +1,11 @@
 import { useEffect, useState } from "preact/hooks";
+import { CommandButton } from "../../guide/controls";
 import { RecordingStatus, Figure, useRecording } from "../../guide/figure";
 import { Article, Link } from "../../guide/prose";
+import { send } from "../../guide/script";
 import { writeLink } from "../../simulation/permalink";
 import { COMPONENTS } from "./components";
-import { NARRATION_STEPS, SCRIPT, lagFormula } from "./run";
+import { FOLLOWED, NARRATION_STEPS, SCRIPT, lagFormula } from "./run";
 
 const SECTIONS = [...COMPONENTS, { id: "sandbox", title: "Sandbox" }];
 
@@ -45,7 +47,13 @@ export default function Page() {
           <div class="margin-note" role="note">
             <b>Watch for</b> {watch}
           </div>
-          <Figure name={title} script={SCRIPT} narrationSteps={NARRATION_STEPS[id]} drawing={drawing} />
+          <Figure
+            name={title}
+            script={SCRIPT}
+            narrationSteps={NARRATION_STEPS[id]}
+            drawing={drawing}
+            controls={<CommandButton label={`Send to P${FOLLOWED}`} commands={[send(1, FOLLOWED)]} />}
+          />
         </section>
       ))}
       <Sandbox />

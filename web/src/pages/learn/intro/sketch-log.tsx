@@ -22,6 +22,11 @@ export function SketchLog(props: Props) {
   const notes = [isPartitioned && `P${partition.id}`, broker.is_running ? role : "off"].filter(Boolean).join(", ");
   const isLeader = !layout.isReplicated || partition.leader === broker.id;
   const ref = useArrival(originOf(props, isLeader), { x: cells.x + (end - 1 - first) * layout.pitch, y: cells.y });
+  const classes = [
+    !moment.isJump && "arrivals",
+    hasController && !isLeader && "after-leader",
+    !broker.is_running && "unavailable",
+  ];
   const x = cells.x + (hasController ? 18 : 0);
   return (
     <>
@@ -43,7 +48,7 @@ export function SketchLog(props: Props) {
             {notes}
           </tspan>
         </text>
-        <g ref={ref} class={`${moment.isJump ? "" : "arrivals"} ${broker.is_running ? "" : "unavailable"}`}>
+        <g ref={ref} class={classes.filter(Boolean).join(" ")}>
           <Strip
             {...cells}
             pitch={layout.pitch}
