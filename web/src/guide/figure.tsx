@@ -1,5 +1,6 @@
 import type { ComponentChildren, ComponentProps, ComponentType } from "preact";
 import { useContext, useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { ConsumerResults } from "../closeups/results";
 import type { Frame } from "../contract";
 import { CommandContext, type ControlKind, ControlKindsContext } from "../controls/commands";
 import { useKeys } from "../controls/keys";
@@ -80,7 +81,13 @@ export function Figure(props: FigureProps) {
   // Remember the last step across script changes, so that the figure keeps its height while a new script is recorded.
   const newest = useRef(moment);
   const last = (newest.current = steps.at(-1)?.moment ?? newest.current);
-  const spacer = useMemo(() => last && <Picture moment={last} highlight={null} />, [last]);
+  const draw = (moment: Moment, highlight: string | null) => (
+    <>
+      <Picture moment={moment} highlight={highlight} />
+      <ConsumerResults state={moment.state} highlight={highlight} />
+    </>
+  );
+  const spacer = useMemo(() => last && draw(last, null), [last]);
   const isRecording = steps.length < playback.total && !recording.failure.value;
   return (
     <figure
@@ -100,7 +107,7 @@ export function Figure(props: FigureProps) {
           <ControlKindsContext.Provider value={kinds}>
             <div class={last ? "picture" : "picture blank"}>
               <SelectionContext.Provider value={playback.selected}>
-                <div>{moment && <Picture moment={moment} highlight={hovered.value ?? shown?.highlight ?? null} />}</div>
+                <div>{moment && draw(moment, hovered.value ?? shown?.highlight ?? null)}</div>
               </SelectionContext.Provider>
               {(playback.total > 1 || !moment) && (
                 <div class="spacer" inert>

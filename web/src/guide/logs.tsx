@@ -10,8 +10,6 @@ import { lastOf } from "../simulation/view";
 import type { DrawingProps } from "./figure";
 
 interface LogsProps extends DrawingProps {
-  /** Labels cells with keys instead of offsets. */
-  showsKeys?: boolean;
   /** Shows the partitioner's calculation for the latest record. */
   showsFormula?: boolean;
   showsSegments?: boolean;
@@ -38,7 +36,7 @@ export function Logs(props: LogsProps) {
   return <Sized>{(width) => <Picture {...props} width={width} />}</Sized>;
 }
 
-function Picture({ moment, highlight, width, showsKeys, showsFormula, showsSegments }: LogsProps & { width: number }) {
+function Picture({ moment, highlight, width, showsFormula, showsSegments }: LogsProps & { width: number }) {
   const { topics, producers, groups } = moment.state;
   const partitions = topics[0]?.partitions ?? [];
   const unstored = lastOf([moment.event], "producer.partitioned", "producer.batched", "producer.request");
@@ -68,13 +66,7 @@ function Picture({ moment, highlight, width, showsKeys, showsFormula, showsSegme
       ))}
       {partitions.map((partition) => (
         <>
-          <Log
-            partition={partition}
-            {...place(partition.id)}
-            highlight={highlight}
-            showsKeys={showsKeys}
-            isAlone={partitions.length === 1}
-          />
+          <Log partition={partition} {...place(partition.id)} highlight={highlight} isAlone={partitions.length === 1} />
           {partition.id === bound && <NextCell offset={partition.leo} {...place(partition.id)} />}
           {showsSegments && <Segments partition={partition} {...place(partition.id)} />}
         </>
@@ -162,9 +154,8 @@ function Log({
   pitch,
   first,
   highlight,
-  showsKeys,
   isAlone,
-}: Place & { partition: Partition; highlight: string | null; showsKeys?: boolean; isAlone: boolean }) {
+}: Place & { partition: Partition; highlight: string | null; isAlone: boolean }) {
   const { id, start, leo, hw, leader, replicas } = partition;
   const cells = replicas.find((replica) => replica.id === leader)?.tail ?? [];
   const isHighlighted = highlight === `part:orders/${id}` || splitId(highlight ?? "")[0] === "topic";
@@ -196,7 +187,7 @@ function Log({
         x={x}
         y={y}
         pitch={pitch}
-        height={28}
+        height={32}
         first={first}
         start={start}
         end={leo}
@@ -209,9 +200,9 @@ function Log({
         <text
           class={highlighted.includes(offset) ? "mid now" : "mid"}
           x={x + (offset - first + 0.5) * pitch - 1}
-          y={y + 29}
+          y={y + 31}
         >
-          {showsKeys ? fit(cells.find((cell) => cell.offset === offset)?.key ?? "", pitch) : offset}
+          {offset}
         </text>
       ))}
     </Selectable>

@@ -81,6 +81,8 @@ interface OrdersOptions {
   rf?: number;
   rate?: number;
   keys?: Keys;
+  /** The value of every record. */
+  value?: string;
   cluster?: Config;
   topic?: Config;
   producer?: Config;
@@ -94,6 +96,7 @@ export function ordersSpec({
   rf = brokers,
   rate,
   keys = { dist: "counter", prefix: "order-", from: 1001 },
+  value,
   cluster,
   topic,
   producer,
@@ -110,6 +113,7 @@ export function ordersSpec({
         topic: "orders",
         rate,
         keys,
+        value,
         config: producer,
       },
     ],

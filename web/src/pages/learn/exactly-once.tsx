@@ -19,12 +19,17 @@ import {
 import { count, SECOND } from "../../text/format";
 
 const lostAck = (isIdempotent: string): Script => ({
-  spec: ordersSpec({ brokers: 1, producer: { "enable.idempotence": isIdempotent, "request.timeout.ms": "3000" } }),
+  spec: ordersSpec({
+    brokers: 1,
+    value: "+10",
+    group: { members: 1, result: "total" },
+    producer: { "enable.idempotence": isIdempotent, "request.timeout.ms": "3000" },
+  }),
   narrationSteps: [
     {
       do: [sendKey("ann"), sendKey("bob")],
       until: allAcked,
-      text: "The broker has appended and acknowledged two records, shown here with their keys.",
+      text: "The broker has appended and acknowledged two orders of 10 each, and billing has added them up.",
     },
     {
       do: [fault("deaf", "prod:checkout"), sendKey("cy")],
@@ -43,7 +48,7 @@ const lostAck = (isIdempotent: string): Script => ({
       highlight: "key:cy",
       text: ({ state }) =>
         state.ledger.stored_twice > 0
-          ? "The broker treats the retry as a new batch. The log now contains the record twice."
+          ? "The broker treats the retry as a new batch. The log now contains the record twice, and billing charges it twice."
           : "The broker recognizes the retry by its sequence number, and acknowledges it without appending it again.",
     },
   ],
@@ -53,7 +58,7 @@ const processor = "cons:invoicer/C1";
 
 /** The stream processor `invoicer` turns each order into an invoice, and `billing` reads the invoices. */
 function invoicing(isolation: string, overrides?: Partial<GroupSpec>): Spec {
-  const spec = ordersSpec({ keys: SHORT_KEYS });
+  const spec = ordersSpec({ keys: SHORT_KEYS, value: "+10" });
   return {
     ...spec,
     topics: [...spec.topics, { id: "invoices", partitions: 1, rf: 3 }],
@@ -70,7 +75,7 @@ function invoicing(isolation: string, overrides?: Partial<GroupSpec>): Spec {
         is_static: true,
         ...overrides,
       },
-      { id: "billing", topic: "invoices", members: 1, config: { "isolation.level": isolation } },
+      { id: "billing", topic: "invoices", members: 1, result: "total", config: { "isolation.level": isolation } },
     ],
   };
 }
@@ -154,7 +159,7 @@ export function ExactlyOnce() {
       <FigureWithSetting
         name="A retry after a lost ack"
         script={lostAck}
-        drawing={(props) => <Logs {...props} showsKeys />}
+        drawing={Logs}
         controls={
           <>
             <SendButton />

@@ -51,7 +51,7 @@ export function Keys() {
       <FigureWithSetting
         name="Keys determine partitions"
         script={script}
-        drawing={(props) => <Logs {...props} showsKeys showsFormula />}
+        drawing={(props) => <Logs {...props} showsFormula />}
         controls={<KeyField initial="zoe" />}
         setting="Partitions"
         values={["3", "4"]}

@@ -10,7 +10,11 @@ const target = "cons:billing/C1";
 const commit: Command = { type: "commit", target };
 
 const script: Script = {
-  spec: ordersSpec({ brokers: 1, group: { members: 1, commit: "manual" } }),
+  spec: ordersSpec({
+    brokers: 1,
+    value: "+10",
+    group: { members: 1, commit: "manual", result: "total" },
+  }),
   narrate: ({ group }) => {
     const { offsets, lag, duplicates } = group("billing");
     const [position, committed] = [offsets[0]?.position ?? "not set", offsets[0]?.committed ?? "not set"];
@@ -44,7 +48,7 @@ const script: Script = {
     ...consume(target, 4),
     {
       text: ({ billing }) =>
-        `C1 reads to the end of the log, and has now processed ${billing?.duplicates} records twice.`,
+        `C1 reads to the end of the log, and has now processed ${billing?.duplicates} records twice, so its total is wrong.`,
     },
     {
       do: [commit],

@@ -30,7 +30,7 @@ export const COMPONENTS: Component[] = [
     ),
     watch:
       "a keyed record moving through partitioning, batching and the produce request before the leader’s log changes.",
-    drawing: (props) => <Logs {...props} showsKeys showsFormula />,
+    drawing: (props) => <Logs {...props} showsFormula />,
   },
   {
     id: "leader",

@@ -190,10 +190,10 @@ export function Introduction() {
         drawing={GroupSketch}
       />
       <p>
-        The bookmarks belong to the group, so a partition’s new owner resumes at the last commit. If the old owner died
-        between charging a card and committing, that card is charged again, a problem that gets{" "}
-        <Link to="learn/offsets">its own chapter</Link>. And did you try a fourth consumer? It stays idle, because a
-        partition has only one reader in a group.
+        Did you try a fourth consumer? It stays idle, because a partition has only one reader in a group. And look at
+        billing’s total after a crash or two. A partition’s new owner resumes at the last commit, and these consumers
+        commit only every two seconds. Whatever the old owner charged since then is charged again. That problem gets{" "}
+        <Link to="learn/offsets">a chapter of its own</Link>.
       </p>
       <p>
         One question is left: where are the bookmarks kept, so that they survive a crash? By now you can guess. They are

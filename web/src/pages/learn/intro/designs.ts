@@ -17,6 +17,7 @@ import * as captions from "./captions";
 
 /** Five keys, which hash to three partitions as evenly as five can. */
 const SHOPPERS = { dist: "uniform", prefix: "shopper-", n: 5 } as const;
+const ORDER = '{"item": "tea", "amount": 10}';
 /** A timeout of this length never expires, because no run lasts longer. It turns off a failure detector. */
 const NEVER_MS = "1800000";
 const SESSION_MS = "4000";
@@ -36,7 +37,12 @@ const fixedConsumers = (members: number) => ({
 });
 
 const shop = (options: Parameters<typeof ordersSpec>[0]) =>
-  ordersSpec({ keys: SHOPPERS, ...options, producer: { "request.timeout.ms": "2000", ...options.producer } });
+  ordersSpec({
+    keys: SHOPPERS,
+    value: ORDER,
+    ...options,
+    producer: { "request.timeout.ms": "2000", ...options.producer },
+  });
 
 const partitioned = (options: Parameters<typeof ordersSpec>[0]) =>
   shop({ partitions: 3, rf: 1, rate: 5, group: fixedConsumers(3), ...options });
@@ -88,7 +94,14 @@ export const CONTROLLED = design(shop({ rate: 1, cluster: QUICK_FAILOVER }), [wa
 export const CONSUMER_DOWN = design(partitioned({}), [wait(2), wait(3, fault("crash", C2))], captions.abandoned);
 
 export const GROUP = design(
-  partitioned({ rate: 3, group: consumers(3, { "session.timeout.ms": SESSION_MS, "heartbeat.interval.ms": "1000" }) }),
+  partitioned({
+    rate: 3,
+    group: {
+      ...consumers(3, { "session.timeout.ms": SESSION_MS, "heartbeat.interval.ms": "1000" }),
+      commit_interval_us: 2 * SECOND,
+      result: "total",
+    },
+  }),
   [wait(3)],
   captions.group,
 );
