@@ -6,8 +6,11 @@ import { fillDocument } from "./document";
 import { connectToEngine } from "./engine";
 import { buildRenderer } from "./renderer";
 
-/** The short paths that show the same page as another path. */
-const ALIASES: Record<string, string[]> = { "explore/cluster": ["explore"], [`learn/${CHAPTERS[0].slug}`]: ["learn"] };
+/** The other paths of a page. */
+const ALIASES: Record<string, string[]> = {
+  "": ["learn", `learn/${CHAPTERS[0].slug}`],
+  "explore/cluster": ["explore"],
+};
 
 /** Returns the site's HTML files by name. If the site's URL is known, there are also a sitemap and a 404 page. */
 export async function routeFiles(bundle: Rollup.OutputBundle, site?: URL): Promise<Record<string, string>> {

@@ -21,18 +21,21 @@ const CLAIMS = {
   offsets: /falls to 4.*still 4.*committed offset, 3.*processed 2 records twice.*lag is 0/,
   rebalancing: /C2 now owns P2/,
   retention: /starts at offset 3.*resets its position to 6/,
+  records: /added the time.*assigned its offset/,
+  compaction: /removed Oslo.*deletes bob.*tombstone too. 4 records remain/,
+  bootstrap: /straight to Broker 3.*record for P1 waits.*send times out/,
+  speed: /=5,.*carried 1 record .*=500,.*carried 1\d records/,
 } satisfies Partial<Record<Slug, RegExp>>;
 
 type FigureClaims = [name: string, byDefault: RegExp, bySetting?: Record<string, RegExp>];
 
 /** For each multi-figure chapter, the expected caption patterns for each value of a figure's setting. */
 const FIGURES: Record<Exclude<Slug, keyof typeof CLAIMS | "what-is-kafka" | "glossary">, FigureClaims[]> = {
-  records: [],
-  fsync: [],
-  bootstrap: [],
-  compaction: [],
-  speed: [],
-  reassignment: [],
+  fsync: [["A power loss", /on no disk.*Nothing is lost.*lost: 4/, { 1: /all three disks.*lost: 0/ }]],
+  reassignment: [
+    ["A replica moves", /stays empty.*keeps Broker 2.*replica is removed/],
+    ["Leadership returns", /leads nothing.*returns P0/],
+  ],
   "exactly-once": [
     ["A retry after a lost ack", /contains the record twice/, { true: /without appending it again/ }],
     [
@@ -101,6 +104,23 @@ test.describe("on a phone", () => {
     await expectCleanLayout(page);
     await expectAccessible(page);
   });
+});
+
+test("the reader can move a replica, delete a key and cut the power in the figures", async ({ page }) => {
+  await page.emulateMedia({ reducedMotion: "reduce" });
+  await page.goto("learn/reassignment");
+  let shown = await figure(page, "A replica moves");
+  await shown.getByRole("button", { name: "Move P1 from Broker 3 to Broker 4" }).click();
+  await expect(shown.getByRole("button", { name: "Broker 4, leads 0, P1 follower" })).toBeVisible();
+  await page.goto("learn/compaction");
+  shown = await figure(page);
+  await shown.getByRole("button", { name: "Delete the key" }).click();
+  await expect(shown.getByRole("group", { name: "billing’s table" })).toContainText("cy deleted");
+  await page.goto("learn/fsync");
+  shown = await figure(page);
+  await shown.getByRole("switch", { name: "Power of Broker 2" }).click();
+  await expect(shown.getByRole("button", { name: "Broker 2, power lost, only in memory: 0 records" })).toBeVisible();
+  await expectAccessible(page);
 });
 
 test("only visible figures start a simulation", async ({ page }) => {

@@ -5,6 +5,11 @@ import { startProxy } from "./harness/proxy";
 import { choose, clock, open, press, waitForAddress, waitForIdle, narration } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
+test("a node forbids other sites to frame its pages", async ({ request }) => {
+  for (const path of ["", "learn/keys"])
+    expect((await request.get(path)).headers()["content-security-policy"]).toContain("frame-ancestors 'none'");
+});
+
 test("every page works under a proxy prefix and makes no requests outside it", async ({ page, node }) => {
   const proxy = await startProxy(node.url, "/tools/ottla/");
   const failed: string[] = [];

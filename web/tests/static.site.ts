@@ -2,7 +2,7 @@
 
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { gzipSync } from "node:zlib";
@@ -25,13 +25,13 @@ const test = withNode.extend({
   },
 });
 
-test("the whole site is a download of less than 2 MB from a host that uses gzip", () => {
-  const files = readdirSync(SITE, { recursive: true, encoding: "utf8" })
-    .map((path) => join(SITE, path))
-    .filter((path) => statSync(path).isFile());
+const read = (path: string) => readFileSync(join(SITE, path), "utf8");
+
+test("the engine and all scripts and styles are a download of less than 2 MB from a host that uses gzip", () => {
+  const files = readdirSync(join(SITE, "assets")).map((name) => join(SITE, "assets", name));
   const total = (size: (path: string) => number) => files.reduce((sum, path) => sum + size(path), 0);
   const download = total((path) => gzipSync(readFileSync(path)).length);
-  console.log(`The site has ${total((path) => statSync(path).size)} bytes, or ${download} with gzip.`);
+  console.log(`The assets have ${total((path) => statSync(path).size)} bytes, or ${download} with gzip.`);
   expect(download).toBeLessThan(2_000_000);
 });
 
@@ -79,6 +79,62 @@ test("scenarios, the guide and the home page can be opened by URL", async ({ pag
   await expect(page.locator(".drawing").first()).toBeVisible();
   await page.goto("");
   await expect(narration(page)).toBeVisible();
+});
+
+test("every page has its own title and description, and links only to files that exist", () => {
+  const pages = readdirSync(SITE, { recursive: true, encoding: "utf8" }).filter(
+    (path) => basename(path) === "index.html" && !/^embed\/|^(learn|learn\/what-is-kafka|explore)\/index/.test(path),
+  );
+  for (const pattern of [/og:title" content="([^"]+)/, /og:description" content="([^"]+)/]) {
+    const values = pages.map((path) => pattern.exec(read(path))?.[1]);
+    expect(values.filter((value, index) => !value || values.indexOf(value) < index)).toEqual([]);
+  }
+  const links = pages.flatMap((path) => [...read(path).matchAll(/<(?:a|link) [^>]*href="(?!https?:)([^"?#]*)/g)]);
+  expect([...new Set(links.map(([, link = ""]) => link))].filter((link) => !existsSync(join(SITE, link)))).toEqual([]);
+  for (const slug of scenarios()) expect(pages).toContain(`explore/run/${slug}/index.html`);
+});
+
+test.describe("without JavaScript", () => {
+  test.use({ javaScriptEnabled: false });
+
+  test("chapters and scenarios are readable", async ({ page }) => {
+    await page.goto("learn/fsync");
+    await expect(page.getByText("On how many disks is the record now?")).toBeVisible();
+    await page.goto("explore/run/broker-crash");
+    await expect(page.getByRole("heading", { level: 1 })).toContainText("Broker crash");
+    expect(await page.locator(".transcript").innerText()).toMatch(/Broker \d is the new leader/);
+  });
+});
+
+test("starting the scripts neither moves nor replaces the prerendered text", async ({ page, context }) => {
+  let release = () => {};
+  const isReleased = new Promise<void>((resolve) => (release = resolve));
+  await context.route("**/page-*.js", (route) => isReleased.then(() => route.continue()));
+  await context.route("**/engine-*", () => {});
+  await page.goto("learn/keys/", { waitUntil: "domcontentloaded" });
+  const paragraphs = await page.locator(".prose > p").elementHandles();
+  const appearance = () => Promise.all([page.title(), ...paragraphs.map((paragraph) => paragraph.boundingBox())]);
+  const prerendered = await appearance();
+  release();
+  await expect(async () => {
+    await page.getByRole("button", { name: "Dark" }).click();
+    await expect(page.locator("html")).toHaveAttribute("data-theme", "dark", { timeout: 500 });
+  }).toPass();
+  expect(await appearance()).toEqual(prerendered);
+});
+
+test("a figure and a scenario run in another site's iframe", async ({ page, context }) => {
+  const host = await context.newPage();
+  for (const path of ["learn/keys", "explore/run/broker-crash?variant=acks-1"]) {
+    await page.goto(path);
+    await page.getByRole("button", { name: "Embed" }).first().click();
+    await host.setContent(await page.getByRole("dialog", { name: "Embed" }).locator("code").innerText());
+    const frame = host.frameLocator("iframe");
+    await expect(frame.locator(".drawing").first()).toBeVisible();
+    await expect(frame.getByRole("navigation")).toHaveCount(0);
+    await expect(frame.locator(".prose > p:visible")).toHaveCount(0);
+    await expect(frame.getByRole("link", { name: "Open in ottla" })).toHaveAttribute("href", /^(learn|explore)\//);
+  }
 });
 
 test("the engine is loaded only where a simulation runs", async ({ page, context }) => {

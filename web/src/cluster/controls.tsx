@@ -19,8 +19,8 @@ interface SwitchProps extends Point {
 }
 
 /** Crashes a broker or a consumer, or restarts it. */
-export function PowerSwitch(props: SwitchProps & { kind: ControlKind; name?: string }) {
-  const { kind, target, faults, name = nameOf(target), ...at } = props;
+export function PowerSwitch(props: SwitchProps & { kind: ControlKind; name?: string; fault?: Fault }) {
+  const { kind, target, faults, name = nameOf(target), fault = "crash", ...at } = props;
   const send = useCommands(kind);
   const isOn = !faults.some(({ fault }) => endsProcess(fault));
   return (
@@ -29,10 +29,10 @@ export function PowerSwitch(props: SwitchProps & { kind: ControlKind; name?: str
         {...at}
         icon="power"
         name={`Power of ${name}`}
-        hint={`${isOn ? "Crash" : "Restart"} ${name}`}
+        hint={`${!isOn ? "Restart" : fault === "crash" ? "Crash" : "Switch off"} ${name}`}
         isOn={isOn}
         isFaulty={!isOn}
-        onClick={() => send(isOn ? { type: "fault", fault: "crash", target } : { type: "heal", target })}
+        onClick={() => send(isOn ? { type: "fault", fault, target } : { type: "heal", target })}
       />
     )
   );

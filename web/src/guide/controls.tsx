@@ -6,7 +6,7 @@ import { lookUp } from "../cluster/entities";
 import type { Command, Fault, Id, State } from "../contract";
 import { CommandContext } from "../controls/commands";
 import { nameOf } from "../text/names";
-import { fault, heal, sendKey } from "./script";
+import { fault, heal, sendKey, sendRecord } from "./script";
 
 /** The state that the figure displays. */
 export const StateContext = createContext<State | undefined>(undefined);
@@ -67,19 +67,41 @@ export function KeyField({ initial }: { initial: string }) {
   const [key, setKey] = useState(initial);
   return (
     <form>
-      <label>
-        Key{" "}
-        <input
-          class="field"
-          size={9}
-          maxLength={16}
-          placeholder="none"
-          autocapitalize="off"
-          value={key}
-          onInput={(event) => setKey(event.currentTarget.value)}
-        />
-      </label>
+      <Field label="Key" value={key} onInput={setKey} />
       <CommandButton label="Send" commands={[sendKey(key || null)]} />
     </form>
+  );
+}
+
+/** Sends one record with a key and a value that the reader types. */
+export function RecordFields({ initial, canDelete }: { initial: [key: string, value: string]; canDelete?: boolean }) {
+  const [key, setKey] = useState(initial[0]);
+  const [value, setValue] = useState(initial[1]);
+  return (
+    <>
+      <form>
+        <Field label="Key" value={key} onInput={setKey} />
+        <Field label="Value" value={value} onInput={setValue} />
+        <CommandButton label="Send" commands={[sendRecord(key || null, value || null)]} />
+      </form>
+      {canDelete && <CommandButton label="Delete the key" commands={[sendRecord(key || null, null)]} />}
+    </>
+  );
+}
+
+function Field({ label, value, onInput }: { label: string; value: string; onInput(value: string): void }) {
+  return (
+    <label>
+      {label}{" "}
+      <input
+        class="field"
+        size={9}
+        maxLength={16}
+        placeholder="none"
+        autocapitalize="off"
+        value={value}
+        onInput={(event) => onInput(event.currentTarget.value)}
+      />
+    </label>
   );
 }

@@ -7,6 +7,8 @@ import { useKeys } from "../controls/keys";
 import { Setting } from "../controls/setting";
 import { SelectionContext } from "../marks/drawing";
 import { SelectionDetails } from "../panel/selection";
+import { EmbedButton } from "../shell/embed";
+import { IS_EMBEDDED, pagePath } from "../shell/route";
 import { SendButton, StateContext } from "./controls";
 import { useInView } from "./in-view";
 import { hovered, Playback } from "./playback";
@@ -14,6 +16,9 @@ import { momentAt, Recording } from "./recording";
 import type { NarrationStep, Moment, Script } from "./script";
 import { Transport } from "./transport";
 import "./figure.css";
+
+/** The room in an iframe for the link to the site, and for a caption that wraps in a narrower column. */
+const EMBEDDED_MARGIN = 64;
 
 export interface DrawingProps {
   moment: Moment;
@@ -93,6 +98,9 @@ export function Figure(props: FigureProps) {
     <figure
       class={`figure ${appearance ?? ""}`}
       ref={ref}
+      data-embedded={
+        IS_EMBEDDED && new URLSearchParams(location.search).get("figure") === slugOf(name) ? "" : undefined
+      }
       aria-label={name}
       aria-busy={isRecording || Boolean(player?.isBusy.value)}
     >
@@ -126,6 +134,7 @@ export function Figure(props: FigureProps) {
           </span>
         )}
         {appearance !== "bare" && <Transport playback={playback} />}
+        <EmbedButton embedding={() => embeddingOf(name, ref.current)} />
       </figcaption>
       {moment && player?.view.value && playback.selected.value !== null && (
         <div class="panel">
@@ -134,6 +143,13 @@ export function Figure(props: FigureProps) {
       )}
     </figure>
   );
+}
+
+const slugOf = (name: string) => name.toLowerCase().replace(/\W+/g, "-");
+
+function embeddingOf(title: string, figure: HTMLElement | null) {
+  const link = new URL(`${pagePath}?figure=${slugOf(title)}`, document.baseURI).href;
+  return { link, title, height: (figure?.offsetHeight ?? 0) + EMBEDDED_MARGIN };
 }
 
 /** Returns a recording's playback. It runs while the element attached to `ref` is near the middle of the window. */

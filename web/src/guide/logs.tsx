@@ -133,7 +133,7 @@ function ProducerLabel({
         {producer.id}
       </text>
       <text class={fault ? "bad" : batch && "now"} {...note}>
-        {fault ?? (!batch ? "producer" : openTo === null ? "in accumulator" : "awaiting ack")}
+        {fault ?? (!batch ? "producer" : openTo === null ? "not sent yet" : "awaiting ack")}
       </text>
       {batch?.recs.map((rec, index) => {
         const to = places[openTo ?? -1];

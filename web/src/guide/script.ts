@@ -134,6 +134,13 @@ export const send = (count: number, partition?: number): Command => ({
   partition,
 });
 export const sendKey = (key: string | null, count = 1): Command => ({ type: "send", prod: "checkout", key, count });
+export const sendRecord = (key: string | null, value: string | null, headers?: Config): Command => ({
+  type: "send",
+  prod: "checkout",
+  key,
+  value,
+  headers,
+});
 export const fault = (fault: Fault, target: Id, from?: Id): Command => ({ type: "fault", fault, target, from });
 export const heal = (target: Id): Command => ({ type: "heal", target });
 export const set = (target: Id, key: string, value: string | number): Command => ({ type: "set", target, key, value });

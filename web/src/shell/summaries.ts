@@ -24,12 +24,7 @@ const SCENES: [page: string, title: string, summary: string][] = [
 ];
 
 export const summaries = (): PageSummary[] => [
-  {
-    path: "",
-    title: CHAPTERS[0].title,
-    summary: "Learn how Apache Kafka works from a real broker in your browser, which you can pause, rewind and break.",
-  },
-  ...CHAPTERS.map(({ slug, title, summary }) => ({ path: `learn/${slug}`, title, summary })),
+  ...CHAPTERS.map(({ slug, title, summary }, index) => ({ path: index === 0 ? "" : `learn/${slug}`, title, summary })),
   ...SCENES.map(([page, title, summary]) => ({ path: `explore/${page}`, title, summary })),
   ...scenarios().map(({ slug, name, summary }) => ({ path: `explore/run/${slug}`, title: name, summary })),
 ];

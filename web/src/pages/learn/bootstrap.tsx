@@ -1,4 +1,47 @@
+import { Connections } from "../../guide/connections";
+import { CommandButton } from "../../guide/controls";
+import { Figure } from "../../guide/figure";
 import { CommonBelief, Definition, Definitions, InOttla } from "../../guide/prose";
+import { allAcked, fault, ordersSpec, type Script, send } from "../../guide/script";
+import { SECOND } from "../../text/format";
+
+const sendToAll = [0, 1, 2].map((partition) => send(1, partition));
+
+const script: Script = {
+  spec: ordersSpec({
+    partitions: sendToAll.length,
+    rf: 1,
+    producer: { "request.timeout.ms": "2000", "delivery.timeout.ms": "8000" },
+  }),
+  narrationSteps: [
+    {
+      do: sendToAll,
+      until: allAcked,
+      text: "From one broker’s metadata, checkout has learned all three leaders. It has its own connection to each.",
+    },
+    {
+      do: [send(1, 2)],
+      until: { kinds: ["producer.acked"] },
+      highlight: "broker:3",
+      text: "A record for P2 goes straight to Broker 3, whichever broker the producer asked first.",
+    },
+    {
+      do: [fault("cut", "prod:checkout", "broker:2"), send(1, 1)],
+      until: SECOND,
+      text: "Now suppose that Broker 2’s address does not work from checkout’s machine. A record for P1 waits.",
+    },
+    {
+      do: [send(1, 0)],
+      until: { kinds: ["producer.acked"] },
+      highlight: "broker:1",
+      text: "The other partitions still work. Broker 2 is healthy, so the controller has no reason to replace it.",
+    },
+    {
+      until: { kinds: ["producer.failed"] },
+      text: "No other broker can take the record. The send times out after delivery.timeout.ms, 8 s in this figure.",
+    },
+  ],
+};
 
 export function Bootstrap() {
   return (
@@ -16,6 +59,12 @@ export function Bootstrap() {
         metadata: the leader of each partition, and the address of each broker. Then it connects to the leaders
         directly, <i>at the addresses in that response</i>. The address that you configured was only an introduction.
       </p>
+      <Figure
+        name="A client connects to every leader"
+        script={script}
+        drawing={Connections}
+        controls={<CommandButton label="Send to every partition" commands={sendToAll} />}
+      />
       <p>
         List two or three bootstrap servers, so that a client can start while one of them is down. A running client asks
         the brokers that it already knows. Since Kafka 4.0, the Java client returns to the bootstrap servers if none of
@@ -42,13 +91,12 @@ export function Bootstrap() {
           listeners=INSIDE://:9092,OUTSIDE://:19092
           <br />
           advertised.listeners=INSIDE://kafka:9092,OUTSIDE://localhost:19092
-          <br />
-          listener.security.protocol.map=INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,…
-          <br />
-          inter.broker.listener.name=INSIDE
         </code>
       </p>
-      <p>A client is given the advertised addresses of the listener on which it asked.</p>
+      <p>
+        A client is given the advertised addresses of the listener on which it asked. The names are yours to choose, and{" "}
+        <code>listener.security.protocol.map</code> says which of them use TLS.
+      </p>
       <InOttla>
         Without <code>advertised.listeners</code>, a node advertises to each client the address that the client
         connected to. Apache Kafka advertises the host in <code>listeners</code>, or else the machine’s name. If a

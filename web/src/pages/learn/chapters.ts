@@ -3,7 +3,7 @@ export const CHAPTERS = [
   {
     slug: "what-is-kafka",
     title: "How Apache Kafka works",
-    summary: "Producers append records to a log, and any number of consumers read it. See it run, one idea at a time.",
+    summary: "Build Kafka one idea at a time, with real brokers that run in your browser. Then break them.",
   },
   {
     slug: "topics",

@@ -1,4 +1,58 @@
+import { CompactedLog } from "../../guide/compacted-log";
+import { RecordFields } from "../../guide/controls";
+import { Figure } from "../../guide/figure";
 import { CommonBelief, InOttla, Watch } from "../../guide/prose";
+import { type Moment, ordersSpec, type Script, sendRecord } from "../../guide/script";
+import { SECOND } from "../../text/format";
+
+const COMPACTED = { kinds: ["log.compacted"] };
+const allProcessed = ({ state, billing }: Moment) => billing?.processed === state.ledger.sent;
+
+const script: Script = {
+  spec: ordersSpec({
+    brokers: 1,
+    topic: {
+      "cleanup.policy": "compact",
+      "segment.ms": "4000",
+      "min.cleanable.dirty.ratio": "0.01",
+      "delete.retention.ms": "4000",
+    },
+    group: { members: 1, result: "table" },
+  }),
+  narrationSteps: [
+    {
+      do: [sendRecord("ann", "Oslo"), sendRecord("bob", "Rome"), sendRecord("ann", "Lima"), sendRecord("cy", "Kyiv")],
+      until: allProcessed,
+      text: "The log has four records for three keys. The group billing keeps the last value of each key in a table.",
+    },
+    { until: 4 * SECOND },
+    {
+      do: [sendRecord("ann", "Bern")],
+      until: COMPACTED,
+      text: "A new segment has started, and the cleaner has removed Oslo. Lima stays, because the cleaner does not read the active segment.",
+    },
+    {
+      do: [sendRecord("bob", null)],
+      until: allProcessed,
+      highlight: "rec:6",
+      text: "A record with a null value, a tombstone, deletes bob from the table. His address is still in the log.",
+    },
+    { until: 4 * SECOND },
+    {
+      do: [sendRecord("dee", "Riga")],
+      until: COMPACTED,
+      highlight: "rec:6",
+      text: "The next segment closes, and the cleaner removes Rome and Lima. The tombstone stays for now.",
+    },
+    { until: 5 * SECOND },
+    {
+      do: [sendRecord("eve", "Baku")],
+      until: COMPACTED,
+      text: ({ partition }) =>
+        `A later pass removes the tombstone too. ${partition(0).records} records remain, all at their old offsets.`,
+    },
+  ],
+};
 
 export function Compaction() {
   return (
@@ -13,14 +67,21 @@ export function Compaction() {
         the <i>log cleaner</i>, rewrites old segments without the records whose key appears again later. A consumer that
         reads the log into a table ends up with the same table as before.
       </p>
+      <Figure
+        name="The cleaner keeps the latest record for each key"
+        script={script}
+        drawing={CompactedLog}
+        controls={<RecordFields initial={["cy", "Nice"]} canDelete />}
+      />
       <CommonBelief>
         that a compacted topic has one record per key. It has at least the latest one. Consumers must expect older ones
         too.
       </CommonBelief>
       <p>
         The remaining records keep their order and their offsets, so the offsets have gaps. The cleaner never touches
-        the newest segment, and by default it waits until half of the rest has not been compacted yet (
-        <code>min.cleanable.dirty.ratio</code>). Every record needs a key: the broker rejects one that has none.
+        the <i>active</i> segment, to which records are being appended, and by default it waits until half of the rest
+        has not been compacted yet (<code>min.cleanable.dirty.ratio</code>). Every record needs a key: the broker
+        rejects one that has none. The figure starts a segment every four seconds, so that you need not wait.
       </p>
       <Watch at="compaction">Watch compaction keep the latest record for each key</Watch>
       <h2>Deleting a key</h2>
@@ -34,9 +95,9 @@ export function Compaction() {
         quiet topic. Set <code>max.compaction.lag.ms</code> to make it run sooner.
       </CommonBelief>
       <p>
-        The tombstone itself stays for <code>delete.retention.ms</code> (one day) after it is first compacted, so that
-        consumers have time to see it. A consumer that has read the old value and then falls further behind than that
-        can miss the tombstone, and keeps the key forever.
+        The tombstone itself stays for <code>delete.retention.ms</code> (one day, but four seconds in the figure) after
+        it is first compacted, so that consumers have time to see it. A consumer that has read the old value and then
+        falls further behind than that can miss the tombstone, and keeps the key forever.
       </p>
       <p>
         Kafka uses all of this itself. <code>__consumer_offsets</code> is a compacted topic whose keys are a group, a

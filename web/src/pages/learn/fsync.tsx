@@ -1,5 +1,48 @@
+import { CommandButton, SendButton } from "../../guide/controls";
+import { Disks } from "../../guide/disks";
+import { FigureWithSetting } from "../../guide/figure";
 import { CommonBelief, Definition, Definitions, InOttla, Link } from "../../guide/prose";
+import { allAcked, fault, heal, type Moment, ordersSpec, type Script, send } from "../../guide/script";
 import { REPOSITORY } from "../../shell/site";
+import { SECOND } from "../../text/format";
+
+const blackout = [1, 2, 3].map((id) => fault("power_loss", `broker:${id}`));
+
+const isBackInSync = ({ partition }: Moment) =>
+  partition(0).isr.length === 3 && partition(0).replicas.every(({ leo }) => leo === partition(0).leo);
+
+function script(flushes: string): Script {
+  const isFlushed = flushes !== "not set";
+  return {
+    spec: ordersSpec({ topic: { "min.insync.replicas": "2", ...(isFlushed && { "flush.messages": flushes }) } }),
+    narrationSteps: [
+      {
+        do: [send(4)],
+        until: allAcked,
+        text: `Four records are acknowledged with acks=all. They are on ${isFlushed ? "all three disks" : "no disk"}.`,
+      },
+      {
+        do: [fault("power_loss", "broker:3")],
+        until: SECOND,
+        highlight: "broker:3",
+        text: `Broker 3 loses power. ${isFlushed ? "Its disk keeps the records" : "Its memory is erased"}.`,
+      },
+      {
+        do: [heal("broker:3")],
+        until: (moment) => !moment.state.brokers[2]?.is_fenced && isBackInSync(moment),
+        highlight: "broker:3",
+        text: `It restarts${isFlushed ? "" : ", fetches the records from the leader,"} and is in sync again. Nothing is lost.`,
+      },
+      { do: blackout, until: SECOND, text: "Now all three machines lose power at the same moment." },
+      { do: [heal("cluster")], until: { kinds: ["leader.elected"] } },
+      {
+        until: isBackInSync,
+        text: ({ state }) =>
+          `The brokers return with what was on their disks. Acknowledged records lost: ${state.ledger.lost_acked}.`,
+      },
+    ],
+  };
+}
 
 export function Fsync() {
   return (
@@ -11,8 +54,23 @@ export function Fsync() {
         When a broker writes to a file, the operating system copies the bytes into the <i>page cache</i>, a part of
         memory, and reports success. It writes them to the disk later; Linux waits for up to about 30 seconds. A program
         that cannot wait calls <i>fsync</i>, which returns when the bytes are on the disk. Kafka calls this a{" "}
-        <i>flush</i>, and by default it does not flush before an ack.
+        <i>flush</i>, and by default it does not flush before an ack. The figure shows the worst case, in which the
+        operating system has not written anything yet.
       </p>
+      <FigureWithSetting
+        name="A power loss erases the page cache"
+        script={script}
+        drawing={Disks}
+        controls={
+          <>
+            <SendButton />
+            <CommandButton label="Cut all power" commands={blackout} />
+          </>
+        }
+        setting="flush.messages"
+        values={["not set", "1"]}
+        rule={(choice) => <>flush.messages is {choice}.</>}
+      />
       <CommonBelief>
         that killing a broker loses what it has not flushed. The page cache belongs to the operating system, and
         outlives the broker’s process.

@@ -1,4 +1,30 @@
+import { RecordFields } from "../../guide/controls";
+import { Figure } from "../../guide/figure";
 import { CommonBelief, Definition, Definitions, InOttla, Link } from "../../guide/prose";
+import { RecordParts } from "../../guide/record-parts";
+import { allAcked, ordersSpec, type Script, sendRecord } from "../../guide/script";
+
+const script: Script = {
+  spec: ordersSpec({ brokers: 1 }),
+  narrationSteps: [
+    { do: [sendRecord("bob", "1 scone"), sendRecord("cy", "3 cups")], until: allAcked },
+    {
+      do: [sendRecord("ann", "2 teas", { source: "web" })],
+      until: { kinds: ["producer.batched"] },
+      text: "The application has supplied a key, a value and a header. The producer has added the time.",
+    },
+    {
+      until: { kinds: ["producer.acked"] },
+      text: "The broker has appended the record and assigned its offset. Nothing else has changed.",
+    },
+    {
+      do: [sendRecord("ann", "1 café")],
+      until: allAcked,
+      text: "The same key again makes a second record. Its value has six characters but seven bytes, because é takes two.",
+    },
+    { do: [sendRecord(null, "shop closed")], until: allAcked, text: "A record does not need a key." },
+  ],
+};
 
 export function Records() {
   return (
@@ -20,6 +46,12 @@ export function Records() {
         </Definition>
         <Definition term="Offset">The record’s place in its partition. The broker assigns it.</Definition>
       </Definitions>
+      <Figure
+        name="The parts of a record"
+        script={script}
+        drawing={RecordParts}
+        controls={<RecordFields initial={["ann", "1 cake"]} />}
+      />
       <CommonBelief>
         that the key identifies a record, as in a database. You cannot look a record up by its key. Its address is its
         topic, partition and offset.

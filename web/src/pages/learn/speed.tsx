@@ -1,5 +1,61 @@
+import { useContext } from "preact/hooks";
+import { CommandContext } from "../../controls/commands";
+import { Slider } from "../../controls/slider";
+import { Batches, sentBatches } from "../../guide/batches";
+import { StateContext } from "../../guide/controls";
+import { Figure } from "../../guide/figure";
 import { CommonBelief, InOttla, Link } from "../../guide/prose";
+import { type Moment, type NarrationStep, ordersSpec, type Script, set } from "../../guide/script";
 import { REPOSITORY } from "../../shell/site";
+import { count, duration, SECOND } from "../../text/format";
+
+function describeLatestBatch(moment: Moment): string {
+  const [batch] = sentBatches(moment);
+  if (!batch) return "The producer is filling a batch.";
+  const { recs, bytes, waited_us } = batch;
+  const cost = count(Math.round(bytes / recs.length), "byte");
+  return `The last request carried ${count(recs.length, "record")} after ${duration(waited_us)}, at ${cost} per record.`;
+}
+
+const linger = (ms: number, effect: string): NarrationStep => ({
+  do: [set("prod:checkout", "linger.ms", `${ms}`)],
+  until: 2.4 * SECOND,
+  text: (moment) => `With linger.ms=${ms}, ${effect}. ${describeLatestBatch(moment)}`,
+});
+
+const script: Script = {
+  spec: ordersSpec({ brokers: 1, rate: 20 }),
+  narrationSteps: [
+    linger(5, "a slow producer rarely finds a second record in time"),
+    linger(100, "records start to share a header and a request"),
+    linger(500, "the broker handles far fewer requests"),
+  ],
+  keepsRunning: true,
+  narrate: describeLatestBatch,
+};
+
+function Sliders() {
+  const send = useContext(CommandContext);
+  const producer = useContext(StateContext)?.producers[0];
+  return (
+    <>
+      <Slider
+        name="linger.ms"
+        value={Number(producer?.config["linger.ms"] ?? 5)}
+        values={[0, 5, 50, 100, 250, 500]}
+        format={(ms) => `linger.ms=${ms}`}
+        onChange={(ms) => send?.(set("prod:checkout", "linger.ms", `${ms}`))}
+      />
+      <Slider
+        name="Records per second"
+        value={producer?.rate ?? 20}
+        values={[2, 5, 10, 20, 40]}
+        format={(rate) => `${rate} records/s`}
+        onChange={(rate) => send?.(set("prod:checkout", "rate", rate))}
+      />
+    </>
+  );
+}
 
 export function Speed() {
   return (
@@ -15,6 +71,7 @@ export function Speed() {
         same partition, and sends them as one batch. The busier the producer is, the fuller its batches are, up to{" "}
         <code>batch.size</code> (16 KiB).
       </p>
+      <Figure name="Records share a batch" script={script} drawing={Batches} controls={<Sliders />} />
       <h2>It compresses once</h2>
       <p>
         One order hardly compresses, but a hundred orders repeat the same field names a hundred times. With{" "}
