@@ -9,8 +9,8 @@
 use serde::Deserialize;
 
 use crate::contract::{
-    Code, Command, Ending, Event, EventView, Filter, Frame, LIMITS, Rec, RequestError, Run, Seq, Spec, State,
-    StopReason, TimedCommand, VERSION, check_range,
+    Code, Command, Ending, Event, EventView, Filter, Frame, LIMITS, Message, MessageField, MessageFilter, Rec,
+    RequestError, Run, Seq, Spec, State, StopReason, TimedCommand, VERSION, check_range,
 };
 use crate::recording::Recording;
 use crate::scenario_runner::refresh_narration;
@@ -21,6 +21,7 @@ use crate::{ENGINE, scenarios};
 const MAX_STEPS_PER_MOVE: u64 = 20_000;
 /// The maximum length of a frame's `events` and `tracked` lists.
 const MAX_EVENTS_PER_FRAME: usize = 200;
+const MAX_MESSAGES_PER_FRAME: usize = 24;
 const RECENT_EVENTS: usize = 20;
 
 /// The target of a move, which changes the current position in a run.
@@ -165,10 +166,7 @@ impl Player {
         if self.simulation.now() == self.t_us && retained == self.simulation.commands_until(Seq::MAX) {
             self.simulation.command(&cmd)?;
         } else {
-            let mut branch = Simulation::new(&self.spec, &self.run.commands[..retained])?;
-            while branch.now() < self.t_us && !branch.is_at_limit() {
-                branch.advance(self.t_us);
-            }
+            let mut branch = self.rerun(&self.run.commands[..retained], self.t_us)?;
             branch.command(&cmd)?;
             self.simulation = branch;
         }
@@ -203,6 +201,22 @@ impl Player {
         chain.take(MAX_EVENTS_PER_FRAME).map(|event| recording.view(event)).collect()
     }
 
+    /// Returns the latest matching messages that were sent at or before `t_us`, newest first, and the fields of the
+    /// newest one.
+    pub(crate) fn messages(
+        &self,
+        filter: &MessageFilter,
+        t_us: u64,
+        limit: usize,
+    ) -> Result<(Vec<Message>, Vec<MessageField>), RequestError> {
+        let is_forgotten = !self.simulation.messages().covers(t_us);
+        let rerun = is_forgotten.then(|| self.rerun(&self.run.commands, t_us)).transpose()?;
+        let log = rerun.as_ref().unwrap_or(&self.simulation).messages();
+        let mut found = log.sent_by(t_us).filter(|it| it.matches(filter)).peekable();
+        let fields = found.peek().map(|it| it.fields()).unwrap_or_default();
+        Ok((found.take(limit.min(MAX_MESSAGES_PER_FRAME)).map(|it| it.message()).collect(), fields))
+    }
+
     /// Builds the frame for the current position. `before` is the UI's previous position, `list` filters the recent
     /// events, and `rec` is the tracked record.
     pub(crate) fn frame<'a>(
@@ -217,7 +231,7 @@ impl Player {
         let passed = recording.between(before.max(recording.first() - 1), self.seq);
         let tracked =
             rec.into_iter().flat_map(|rec| recording.record_events(rec)).take_while(|event| event.seq <= self.seq);
-        let (flags, fault_spans) = recording.timeline();
+        let (timeline, in_flight) = (recording.timeline(), self.simulation.messages().in_flight(self.t_us));
         Frame {
             v: VERSION,
             t_us: self.t_us,
@@ -230,9 +244,20 @@ impl Player {
             events: passed.iter().skip(passed.len().saturating_sub(MAX_EVENTS_PER_FRAME)).map(view).collect(),
             recent: self.events(list).rev().take(RECENT_EVENTS).collect(),
             tracked: tracked.take(MAX_EVENTS_PER_FRAME).map(view).collect(),
-            flags,
-            fault_spans,
+            messages: in_flight.take(MAX_MESSAGES_PER_FRAME).map(|it| it.message()).collect(),
+            flags: &timeline.flags,
+            fault_spans: &timeline.fault_spans,
+            steps: &timeline.steps,
         }
+    }
+
+    /// Runs a new simulation up to `t_us`.
+    fn rerun(&self, commands: &[TimedCommand], t_us: u64) -> Result<Simulation, RequestError> {
+        let mut simulation = Simulation::new(&self.spec, commands)?;
+        while simulation.now() < t_us && !simulation.is_at_limit() {
+            simulation.advance(t_us);
+        }
+        Ok(simulation)
     }
 
     fn set_position(&mut self, t_us: u64, seq: Seq) {

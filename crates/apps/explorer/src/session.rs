@@ -3,7 +3,9 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::contract::{Code, Command, Filter, Frame, LIMITS, Level, Rec, RequestError, Run, Seq, StopReason, present};
+use crate::contract::{
+    Code, Command, Filter, Frame, LIMITS, Level, MessageFilter, Rec, RequestError, Run, Seq, StopReason, present,
+};
 use crate::{ENGINE, Move, Player, scenarios};
 
 const REQUEST_BYTES_MAX: usize = 1 << 20;
@@ -38,6 +40,9 @@ pub(crate) enum Request {
         /// Restricts the reply to the events with a lower sequence number.
         before: Option<Seq>,
     },
+    /// Returns the latest matching messages (at most 24) that were sent at or before `t_us`, newest first, and the
+    /// decoded fields of the newest one.
+    Messages { filter: MessageFilter, t_us: u64, limit: usize },
 }
 
 #[derive(Serialize)]
@@ -125,6 +130,10 @@ impl Session {
                 let mut events: Vec<_> = events.rev().take(limit.min(EVENTS_MAX)).collect();
                 events.reverse();
                 (json!({ "events": events }), None)
+            }
+            Request::Messages { filter, t_us, limit } => {
+                let (messages, fields) = player?.messages(&filter, t_us, limit)?;
+                (json!({ "messages": messages, "fields": fields }), None)
             }
         })
     }

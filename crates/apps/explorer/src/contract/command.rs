@@ -6,6 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
 use super::id::{Id, Name, Target};
+use super::message::MessageFilter;
 use super::spec::{GroupSpec, ProducerSpec, TopicSpec, one};
 
 /// A scheduled command. It executes after all other events at `at_us`.
@@ -80,6 +81,11 @@ pub enum Command {
     Heal {
         target: Target,
     },
+    /// Drops the newest matching message in flight, or else the next one that is sent. This resets the message's TCP
+    /// connection, so the other messages in flight on that connection are lost too.
+    Drop {
+        message: MessageFilter,
+    },
     /// Makes a consumer in manual commit mode poll `count` records.
     Poll {
         target: Target,
@@ -143,7 +149,7 @@ pub enum Command {
 impl Command {
     pub(crate) const fn target(&self) -> Option<&Target> {
         match self {
-            Self::Send { .. } | Self::Add(_) | Self::Skip { .. } => None,
+            Self::Send { .. } | Self::Add(_) | Self::Drop { .. } | Self::Skip { .. } => None,
             Self::Set { target, .. }
             | Self::Remove { target }
             | Self::Fault { target, .. }

@@ -178,6 +178,10 @@ impl Event {
             }
             FaultCleared { by, is_restart: true, .. } => format!("{} restarted {subject}", by.label()),
             FaultCleared { by, .. } => format!("{} recovered {subject}", by.label()),
+            MessageDropped { to, api, is_response, by, .. } => {
+                let kind = if *is_response { "response" } else { "request" };
+                format!("{} dropped the {api} {kind} from {node} to {}", by.label(), to.label())
+            }
             Removed { .. } => format!("{subject} was removed"),
             NodeFailed { reason } => format!("{node} failed: {reason}"),
             NetworkConfigured { latency_us } => format!("The network adds {} ms of latency", latency_us / 1000),
@@ -285,6 +289,7 @@ impl Command {
             Self::Remove { target } => format!("removed {}", target.label()),
             Self::Fault { fault, target, from, .. } => fault.describe_injection(&target.label(), from.as_ref()),
             Self::Heal { target } => format!("recovered {}", target.label()),
+            Self::Drop { message } => format!("chose to drop a {} message", message.api.as_deref().unwrap_or("Kafka")),
             Self::Poll { target, .. } => format!("made {} poll", target.label()),
             Self::Process { target, .. } => format!("made {} process", target.label()),
             Self::Commit { target } => format!("made {} commit", target.label()),

@@ -103,6 +103,8 @@ details! {
     "fault.injected" Alarm FaultInjected { fault: Fault, target: Id, from: Option<Peers>, delay_us: Option<u64>, by: Author }
     /// A fault was cleared. `is_restart` means that the target was not running and has been restarted.
     "fault.cleared" Notice FaultCleared { target: Id, by: Author, is_restart: bool }
+    /// A `drop` command has reset the connection of a message in flight. The event's records were in that message.
+    "message.dropped" Alarm MessageDropped { from: Id, to: Id, api: &'static str, is_response: bool, by: Author }
     "entity.removed" Notice Removed { target: Id }
     /// A node or consumer hit a fatal error, or an invariant was violated.
     "node.failed" Alarm NodeFailed { reason: String }

@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::command::TimedCommand;
 use super::event::EventView;
-use super::id::Seq;
+use super::id::{Name, Seq};
+use super::message::Message;
 use super::scenario::Spec;
 use super::state::State;
 
@@ -64,9 +65,14 @@ pub struct Frame<'a> {
     pub recent: Vec<EventView<'a>>,
     /// The events of the record that the user is tracking, oldest first.
     pub tracked: Vec<EventView<'a>>,
+    /// The newest 24 messages in flight. A simulation keeps only its latest messages, so the list is empty far back in
+    /// the recorded run.
+    pub messages: Vec<Message>,
     /// The markers of the whole recorded run.
     pub flags: &'a [Flag],
     pub fault_spans: &'a [FaultSpan],
+    /// The narrated scenario steps of the whole recorded run.
+    pub steps: &'a [StepMark],
 }
 
 /// The reason why a move to another position in the run ended.
@@ -92,6 +98,15 @@ pub struct Flag {
     pub seq: Seq,
     pub text: String,
     pub is_fault: bool,
+}
+
+/// The position at which a scenario step started.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct StepMark {
+    pub id: Name,
+    pub t_us: u64,
+    pub seq: Seq,
 }
 
 /// An interval during which a fault was active.

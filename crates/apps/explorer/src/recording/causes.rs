@@ -224,10 +224,14 @@ impl Recording {
         }
         let broker_cause =
             if let Request { to, .. } = last.detail { self.fault_between(&Id::Broker(to), &last.node) } else { None };
+        let dropped = self.latest_notable(|it| {
+            it.seq > last.seq
+                && matches!(&it.detail, MessageDropped { from, to, .. } if [from, to].contains(&&last.node))
+        });
         let partition_cause = self.latest(&last.subject(), is!(IsrShrunk | LeaderElected | PartitionOffline));
         match event.detail {
             Retry { code, .. } | Failed { code, .. } if code.starts_with("NOT_") => partition_cause,
-            _ => broker_cause.or_else(|| self.follower_fault(&last.subject())).or(partition_cause),
+            _ => dropped.or(broker_cause).or_else(|| self.follower_fault(&last.subject())).or(partition_cause),
         }
     }
 

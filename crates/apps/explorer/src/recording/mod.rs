@@ -9,7 +9,7 @@ use self::digest::Digest;
 pub(crate) use self::records::NewRecord;
 use self::records::Record;
 use self::timeline::Timeline;
-use crate::contract::{Detail, Event, EventView, FaultSpan, Flag, Id, Level, Rec, Seq, State};
+use crate::contract::{Detail, Event, EventView, Id, Level, Rec, Seq, State};
 use crate::projection;
 
 /// The number of events between state checkpoints. Reconstructing any state replays at most this many events.
@@ -128,8 +128,8 @@ impl Recording {
         self.digests.get(index(seq)).copied().unwrap_or_default().to_string()
     }
 
-    pub(crate) fn timeline(&self) -> (&[Flag], &[FaultSpan]) {
-        (&self.timeline.flags, &self.timeline.fault_spans)
+    pub(crate) const fn timeline(&self) -> &Timeline {
+        &self.timeline
     }
 
     /// Moves `state` from the position after event `from` to the position after event `to`.

@@ -1,15 +1,16 @@
-//! The flags and fault spans shown on a run's timeline.
+//! The flags, fault spans and scenario steps shown on a run's timeline.
 
 use crate::contract::Detail::*;
-use crate::contract::{Event, FaultSpan, Flag, State};
+use crate::contract::{Event, FaultSpan, Flag, State, StepMark};
 
 /// Every frame includes all flags, so the oldest are dropped beyond this limit.
 const FLAGS_MAX: usize = 100;
 
 #[derive(Debug, Default)]
-pub(super) struct Timeline {
-    pub(super) flags: Vec<Flag>,
-    pub(super) fault_spans: Vec<FaultSpan>,
+pub(crate) struct Timeline {
+    pub(crate) flags: Vec<Flag>,
+    pub(crate) fault_spans: Vec<FaultSpan>,
+    pub(crate) steps: Vec<StepMark>,
 }
 
 impl Timeline {
@@ -21,6 +22,7 @@ impl Timeline {
             FaultInjected { fault, target, .. } => (fault.flag_text(target), true),
             FaultCleared { is_restart: true, .. } => (format!("{} restarts", label()), false),
             FaultCleared { .. } => (format!("{} recovers", label()), false),
+            MessageDropped { api, .. } => (format!("{api} is dropped"), true),
             Removed { .. } => (format!("{} is removed", label()), false),
             DaysSkipped { .. } => (event.view(None).text, false),
             ControllerElected { .. } => ("New controller".to_owned(), false),
@@ -34,6 +36,7 @@ impl Timeline {
             TxnState { state: "CompleteAbort", .. } => ("Transaction aborts".to_owned(), false),
             Poisoned { .. } => ("Poison pill".to_owned(), true),
             SchemaRegistered { version: 2.., .. } => ("New schema version".to_owned(), false),
+            ScenarioStep { id, .. } => return self.steps.push(StepMark { id: id.clone(), t_us, seq }),
             _ => return,
         };
         if self.flags.last().is_none_or(|last| last.text != text || t_us - last.t_us > 1_000_000) {

@@ -14,8 +14,8 @@ use super::registry::Call;
 use super::writer::Provenance;
 use super::{Simulation, admin};
 use crate::contract::{
-    ActiveFault, Author, Command, Compatibility, Detail, GroupSpec, Id, Name, Part, ProducerSpec, RequestError, SeekTo,
-    TopicSpec,
+    ActiveFault, Author, Command, Compatibility, Detail, GroupSpec, Id, MessageFilter, Name, Part, ProducerSpec,
+    RequestError, SeekTo, TopicSpec,
 };
 
 /// A validated command.
@@ -36,6 +36,7 @@ pub(super) enum Action {
     Corrupt(Part, i32, i64),
     Fault(Id, ActiveFault),
     Heal(BTreeSet<Id>),
+    Drop(MessageFilter),
     Poll(Id, usize),
     Process(Id, usize),
     Commit(Id),
@@ -79,6 +80,7 @@ impl Simulation {
             Action::Corrupt(part, broker, offset) => self.corrupt(part, broker, offset),
             Action::Fault(id, fault) => self.inject(&id, fault),
             Action::Heal(faulty) => self.heal(faulty, by),
+            Action::Drop(filter) => self.drop_message(filter, by),
             Action::Poll(id, count) => self.with_consumers(&id, |it, cx| it.request_poll(count, cx.now)),
             Action::Process(id, count) => self.with_consumers(&id, |it, cx| (0..count).for_each(|_| it.process(cx))),
             Action::Commit(id) => self.with_consumers(&id, |it, cx| it.commit(cx)),

@@ -62,6 +62,7 @@ impl Simulation {
                 self.validate_fault(*fault, state.resolve(target)?, from.clone(), *delay_us, by)?
             }
             Command::Heal { target } => Action::Heal(self.faulty(&state.resolve(target)?)),
+            Command::Drop { message } => self.validate_drop(message).map(|()| Action::Drop(message.clone()))?,
             Command::Poll { target, count } => Action::Poll(self.manual_consumer(target)?, count_of(count)?),
             Command::Process { target, count } => {
                 let id = self.manual_consumer(target)?;

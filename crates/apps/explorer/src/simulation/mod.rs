@@ -11,6 +11,7 @@ mod commands;
 mod consumer;
 mod context;
 mod faults;
+mod messages;
 mod processes;
 mod producer;
 mod reassignments;
@@ -30,6 +31,7 @@ use ottla_engine::EventKind;
 use ottla_sim::random::Random;
 use ottla_sim::simulation::{Host, ManualSimulation, Observation};
 
+use self::messages::MessageLog;
 use self::processes::Processes;
 use self::sink::Sink;
 use self::workload::Workload;
@@ -57,6 +59,7 @@ const BATCHES_MAX: usize = 5_000;
 pub(crate) struct Simulation {
     sim: ManualSimulation,
     recording: Recording,
+    messages: MessageLog,
     observer: Observer,
     scenario: ScenarioRunner,
     processes: Processes,
@@ -202,6 +205,7 @@ impl Simulation {
             observations.into_iter().for_each(|observation| self.handle(observation));
             self.observer.read_metadata(&self.sim, &mut self.recording);
         }
+        self.log_messages();
     }
 
     fn handle(&mut self, observation: Observation) {

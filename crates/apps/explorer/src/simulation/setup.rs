@@ -12,6 +12,7 @@ use super::Simulation;
 use super::actions::addresses;
 use super::admin::{self, AdminApp};
 use super::consumer::ConsumerApp;
+use super::messages::MessageLog;
 use super::processes::{ADMIN_PROCESS, Processes};
 use super::registry::Call;
 use crate::contract::{
@@ -45,6 +46,7 @@ impl Simulation {
         for process in simulation.processes.ids().collect::<Vec<_>>() {
             simulation.run(process);
         }
+        simulation.log_messages();
         simulation.advance(0);
         Ok(simulation)
     }
@@ -64,6 +66,7 @@ impl Simulation {
         Self {
             sim,
             recording,
+            messages: MessageLog::default(),
             observer: Observer::new(cluster.micros("replica.lag.time.max.ms")),
             scenario: ScenarioRunner::default(),
             processes: Processes::new(AdminApp(

@@ -8,6 +8,7 @@ mod disks;
 mod golden;
 mod invalid_requests;
 mod logs;
+mod messages;
 mod narration;
 mod random;
 mod reassignments;

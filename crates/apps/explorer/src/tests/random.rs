@@ -32,6 +32,7 @@ fn random_command(random: &mut Random) -> Value {
         19 => set("group:billing", "partition.assignment.strategy", *random.pick(&["range", "cooperative-sticky"])),
         20 => json!({ "type": "reassign", "target": "topic:orders", "rf": random.between(2, 4) }),
         21 => json!({ "type": "corrupt", "target": "rep:orders/0@1" }),
+        22 => json!({ "type": "drop", "message": { "from": broker, "api": random.pick(&["Produce", "Fetch"]) } }),
         _ => {
             let positions = [json!("earliest"), json!({ "back": 2 }), json!({ "t_us": 0 })];
             json!({ "type": "seek", "target": "group:billing", "to": random.pick(&positions) })

@@ -8,7 +8,7 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value, json};
 
 use crate::Session;
-use crate::contract::{EventView, Frame, Limits, LiveState, RequestError, Run, Spec};
+use crate::contract::{EventView, Frame, Limits, LiveState, Message, MessageField, RequestError, Run, Spec};
 use crate::session::Request;
 
 #[test]
@@ -72,6 +72,7 @@ fn replies(generator: &mut SchemaGenerator) -> Value {
         json!({ "op": "watch" }),
         json!({ "op": "why", "seq": 1 }),
         json!({ "op": "events", "list": [], "limit": 1 }),
+        json!({ "op": "messages", "filter": {}, "t_us": 0, "limit": 1 }),
     ];
     let mut session = Session::default();
     let replies = requests.iter().map(|request| {
@@ -89,6 +90,8 @@ fn describe(generator: &mut SchemaGenerator, name: &str, value: &Value) -> Value
         ("chain" | "events", Value::Array(_)) => generator.subschema_for::<Vec<EventView<'_>>>(),
         ("frame", _) => generator.subschema_for::<Frame<'_>>(),
         ("limits", _) => generator.subschema_for::<Limits>(),
+        ("messages", Value::Array(_)) => generator.subschema_for::<Vec<Message>>(),
+        ("fields", _) => generator.subschema_for::<Vec<MessageField>>(),
         ("run", _) => generator.subschema_for::<Run>(),
         ("spec", _) => generator.subschema_for::<Spec>(),
         (_, Value::String(_)) => generator.subschema_for::<String>(),

@@ -15,7 +15,7 @@ use ottla_storage::CrashKind;
 
 use super::connections::{Caller, Packet};
 use super::machine::{CLIENTS, Machine, host};
-use super::{Host, LinkFault, Observation, Plan, ScheduledEvent, Simulation};
+use super::{Host, LinkFault, Observation, Plan, ScheduledEvent, SentFrame, Simulation};
 
 /// A simulation that advances only when stepped. Times are in µs since its start.
 ///
@@ -63,6 +63,11 @@ impl ManualSimulation {
     /// Returns the observations since the previous call, in order.
     pub fn take_observations(&mut self) -> Vec<Observation> {
         std::mem::take(&mut self.sim.observations)
+    }
+
+    /// Returns the requests and responses that were sent since the previous call, in order.
+    pub fn take_sent_frames(&mut self) -> Vec<SentFrame> {
+        std::mem::take(&mut self.sim.sent_frames)
     }
 
     /// Adds a stopped machine and returns its index. Its node uses `properties` plus generated identity, listener and
@@ -184,6 +189,11 @@ impl ManualSimulation {
     /// Closes a client's connection.
     pub fn close(&mut self, connection: ConnectionId) {
         self.sim.send_soon(connection, Packet::Close);
+    }
+
+    /// Resets any connection. Its frames in flight are lost.
+    pub fn break_connection(&mut self, connection: ConnectionId) {
+        self.sim.break_connection(connection);
     }
 
     /// Schedules an [`Observation::Alarm`] for a client at time `at`.

@@ -42,6 +42,7 @@ mod schemas;
 mod setup;
 #[cfg(test)]
 mod tests;
+mod traffic;
 mod transaction_bugs;
 mod wire;
 
@@ -74,6 +75,7 @@ use self::propagation::Propagation;
 use self::queue::Queue;
 use self::reassignments::Move;
 use self::schemas::Schemas;
+pub use self::traffic::SentFrame;
 use crate::checkers::Anomaly;
 use crate::client::{ClientEvent, Topic};
 use crate::history::{History, MachineFault};
@@ -191,6 +193,8 @@ pub struct Simulation {
     events: Vec<String>,
     /// Pending observations of a manual simulation.
     observations: Vec<Observation>,
+    /// The frames that a manual simulation has not reported yet.
+    sent_frames: Vec<SentFrame>,
     is_draining: bool,
     next_value: u64,
     next_correlation: i32,
@@ -241,6 +245,7 @@ impl Simulation {
             anomalies: Vec::new(),
             events: Vec::new(),
             observations: Vec::new(),
+            sent_frames: Vec::new(),
             is_draining: false,
             next_value: 0,
             next_correlation: 0,

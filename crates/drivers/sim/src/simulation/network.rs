@@ -118,6 +118,7 @@ impl Simulation {
             let timeout_us = self.network_faults.random.between(100_000, PARTITION_MAX_US);
             self.queue.push(self.now + timeout_us, ScheduledEvent::PartitionTimeout { connection: id, sent: at });
         }
+        self.report_sent(id, link, &packet, at);
         self.queue.push(at, ScheduledEvent::Arrival { connection: id, packet });
     }
 
