@@ -117,7 +117,7 @@ export function layoutCluster(state: State, availableWidth: number, height: numb
   const facts = factsOf(logs, columnWidth, room, state.brokers.length);
   const top = headingsY + HEADINGS_HEIGHT + facts.length * LINE_HEIGHT;
   const { rowHeight, rowGap, leaderHeight } = rowSize(state.brokers.length, room - facts.length * LINE_HEIGHT);
-  const isNumbered = rowHeight >= 50;
+  const isNumbered = rowHeight >= 56;
   const matrix = {
     x: left,
     y: top,

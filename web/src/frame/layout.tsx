@@ -22,7 +22,7 @@ interface LayoutProps {
   /** A `<p class="notice">` shown below the narration. */
   notice?: ComponentChildren;
   stage: ComponentChildren;
-  /** A line below the drawing, which gets the remaining height. */
+  /** What the consumers have computed, shown with the drawing. */
   results?: ComponentChildren;
   settings?: ComponentChildren;
   time?: ComponentChildren;
@@ -50,8 +50,7 @@ export function Layout(props: LayoutProps) {
           <NarrationHeading text={text} />
           {notice}
           <div class="stage" ref={stageRef} tabindex={-1}>
-            <FillHeight>{stage}</FillHeight>
-            {props.results}
+            <FillHeight footer={props.results}>{stage}</FillHeight>
           </div>
           {settings && <div class="rule">{settings}</div>}
           {time && (

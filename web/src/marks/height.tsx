@@ -9,27 +9,32 @@ export const HeightContext = createContext(Infinity);
 
 /**
  * Fills the remaining height of a flex column and provides it to the drawings inside. The height is limited only if the
- * style sheet applies `contain: size`.
+ * style sheet applies `contain: size`. The `footer` follows the drawings, and its height is not available to them.
  */
-export function FillHeight({ children }: { children: ComponentChildren }) {
+export function FillHeight({ children, footer }: { children: ComponentChildren; footer?: ComponentChildren }) {
   const ref = useRef<HTMLDivElement>(null);
+  const footerRef = useRef<HTMLDivElement>(null);
   const [height, setHeight] = useState(Infinity);
   useLayoutEffect(() => {
-    const element = ref.current;
-    if (!element) return;
-    const measure = () =>
-      setHeight(
-        getComputedStyle(element).contain === "size" ? Math.floor(element.getBoundingClientRect().height) : Infinity,
-      );
+    const [element, footer] = [ref.current, footerRef.current];
+    if (!element || !footer) return;
+    const measure = () => {
+      const free = element.getBoundingClientRect().height - footer.getBoundingClientRect().height;
+      setHeight(getComputedStyle(element).contain === "size" ? Math.floor(free) : Infinity);
+    };
     measure();
     // Defer the update, because rendering inside the callback could resize the observed element.
     const observer = new ResizeObserver(() => requestAnimationFrame(measure));
     observer.observe(element);
+    observer.observe(footer);
     return () => observer.disconnect();
   }, []);
   return (
     <div class="fill-height" ref={ref}>
       <HeightContext.Provider value={height}>{children}</HeightContext.Provider>
+      <div class="stage-footer" ref={footerRef}>
+        {footer}
+      </div>
     </div>
   );
 }

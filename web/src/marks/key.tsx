@@ -1,7 +1,9 @@
 // The color and the letter of a record key. Both depend only on the key, so a key looks the same in every drawing.
 
-/** The number of `.key-N` classes in `styles/cells.css`. It is coprime to 26, so that letters and colors mix. */
-export const KEY_COLORS = 7;
+/** The number of `.key-N` classes in `styles/cells.css`. */
+const COLORS = 7;
+/** Numbered keys use the letters A to T. This count divides 100, and shares no factor with `COLORS`. */
+const LETTERS = 20;
 
 /** Splits a key such as `order-1003` into its stem and the last two digits of its number. */
 function parse(key: string): { stem: string; serial?: number } {
@@ -12,7 +14,9 @@ function parse(key: string): { stem: string; serial?: number } {
 /** Returns a named key's initial. Numbered keys count through the alphabet: `order-1001` is A and `order-1002` is B. */
 export function keyLetter(key: string): string {
   const { serial } = parse(key);
-  return serial === undefined ? ([...key][0]?.toUpperCase() ?? "") : String.fromCharCode(65 + ((serial + 25) % 26));
+  return serial === undefined
+    ? ([...key][0]?.toUpperCase() ?? "")
+    : String.fromCharCode(65 + ((serial + LETTERS - 1) % LETTERS));
 }
 
 /**
@@ -23,7 +27,7 @@ export function keyClass(key: string | null | undefined): string {
   if (key == null) return "keyless";
   const { stem, serial = 0 } = parse(key);
   const hash = [...stem].reduce((hash, letter) => (hash * 29 + letter.charCodeAt(0)) % 65521, 0);
-  return `key-${(hash + serial) % KEY_COLORS}`;
+  return `key-${(hash + serial) % COLORS}`;
 }
 
 /** A small copy of a key's cell, for HTML. */

@@ -118,8 +118,13 @@ export const MARKS: Record<string, Mark[]> = {
   Records: [
     {
       name: "Key",
-      meaning: "A key always has the same color and letter. Numbered keys count through the alphabet.",
+      meaning: "A key always has the same color and letter: its initial.",
       picture: <Leader />,
+    },
+    {
+      name: "Numbered keys",
+      meaning: "order-1001 is A, order-1002 is B, and so on. The letters start again after T.",
+      picture: <Leader cells={RECORDS.map((cell) => ({ ...cell, key: `order-${1001 + cell.offset}` }))} />,
     },
     {
       name: "Key and value",

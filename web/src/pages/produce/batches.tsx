@@ -3,8 +3,10 @@
 import type { TopicPartition } from "../../cluster/entities";
 import { Selectable } from "../../marks/drawing";
 import { line } from "../../marks/geometry";
+import { keyClass } from "../../marks/key";
 import { fit, textWidth } from "../../marks/measure";
 import { Ring } from "../../marks/shapes";
+import { ofKind } from "../../simulation/view";
 import { count, duration, number } from "../../text/format";
 import { faultCaption } from "../../text/names";
 import type { Layout } from "./layout";
@@ -29,6 +31,7 @@ export function Accumulator(props: Layout & TopicPartition) {
       ? "ready to send"
       : "in flight";
   const pitch = batch ? Math.max(3, (length - 8) * Math.min(1, batch.bytes / size)) / batch.recs.length : 0;
+  const keys = new Map(ofKind(view.pastEvents, "producer.send").map(({ recs, d }) => [recs[0], d.key]));
   const contents = batch ? `${count(batch.recs.length, "record")}, ${fill}, ${status}` : "empty";
   return (
     <g role="img" data-word="Batch" aria-label={`Batch for P${partition.id}: ${contents}`}>
@@ -38,7 +41,7 @@ export function Accumulator(props: Layout & TopicPartition) {
       <path class="bracket" d={`M${BRACKET_X + 5.5} ${y - 12.5}h-5v25h5m${length - 11} 0h5v-25h-5`} />
       {batch?.recs.map((rec, index) => (
         <rect
-          class={rec === progress.rec ? "highlight-fill" : "record"}
+          class={rec === progress.rec ? "highlight-fill" : `batched ${keyClass(keys.get(rec))}`}
           x={BRACKET_X + 4 + index * pitch}
           y={y - 9}
           width={Math.max(1, pitch - 1)}

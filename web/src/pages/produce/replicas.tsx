@@ -82,7 +82,7 @@ function Leader(props: Props & { box: Box }) {
     <g data-word="Leader and follower">
       <MachineBox {...box} isDown={!broker?.is_running} />
       <Selectable id={`part:${part}`} label={label} box={box}>
-        <text class="label strong" x={x} y={textY}>
+        <text class="label strong" data-kind="broker" x={x} y={textY}>
           {name}
         </text>
         <text class={problem ? "end bad" : "end"} x={x + width} y={textY} data-testid={`leo-${id}`}>
