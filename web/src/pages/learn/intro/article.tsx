@@ -45,7 +45,7 @@ export function Introduction() {
         drawing={FirstSketch}
         kinds={[]}
         details={PlainDetails}
-        placeholder={import.meta.env?.FIRST_FIGURE}
+        placeholder={import.meta.env.FIRST_FIGURE}
         appearance="bare"
       />
       <p class="real" role="note">
