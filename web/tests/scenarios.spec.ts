@@ -116,7 +116,8 @@ test("two compared runs fit the window", async ({ page }) => {
   await page.setViewportSize({ width: 1280, height: 720 });
   for (const link of ["hot-partition?t=10&vs=salted", "rolling-restart?t=4&vs=crash"]) {
     await open(page, `explore/run/${link}`);
-    await expect(narration(page)).toHaveText(/^Above, .* Below, /);
+    await expect(narration(page)).toHaveText(/^Above: /);
+    await expect(page.locator(".compared p > small")).toHaveCount(2);
     expect(await findViewportProblems(page)).toEqual([]);
   }
 });
@@ -127,9 +128,10 @@ test("without an unclean election the partition is offline; with one, records ar
   await expect(page.getByTestId("ledger-lost-acked")).toHaveText("0");
   await press(page, "c", "]", "l");
   await expect(page).toHaveURL(/vs=elect/);
-  await expect(narration(page)).toHaveText(
-    "Above, P0 has lost no acknowledged records. Below, P0 has lost acknowledged records.",
-  );
+  await expect(page.locator(".compared p > small")).toHaveText([
+    "P0 has lost no acknowledged records.",
+    "P0 has lost acknowledged records.",
+  ]);
   await expect(section(page, "Other differences")).toContainText(/Above, P0 is offline. Below, Broker \d leads P0./);
   await expect(section(page, `Above: ${variantName("unclean-election", "halt")}`)).toContainText("offline");
   await expect(
@@ -157,7 +159,9 @@ test("a rebalance storm causes the most lag with the eager protocol", async ({ p
   await expectCleanLayout(page);
 });
 
-test("the step buttons go forward and back, and a comparison keeps the story", async ({ page }) => {
+test("the step buttons go forward and back, and a comparison keeps the story and aligns its steps", async ({
+  page,
+}) => {
   await open(page, "explore/run/broker-crash?t=0");
   const step = (number: number) => page.getByRole("button", { name: `Step ${number} of` });
   await step(7).click();
@@ -167,6 +171,9 @@ test("the step buttons go forward and back, and a comparison keeps the story", a
   await expect(step(3)).toHaveAttribute("aria-current", "step");
   await press(page, "c");
   await expect(narration(page)).toContainText("Above: Broker 2 has crashed");
+  await step(6).click();
+  await expect(narration(page)).toContainText("elected Broker 3");
+  await expect(page.locator(".compared").getByLabel("P1 on Broker 3, leader")).toHaveCount(2);
 });
 
 test("a record shows its content and journey, by mouse and by keyboard", async ({ page }) => {

@@ -6,7 +6,7 @@ import type { Group, Id, Partition, State } from "../contract";
 import { Selectable, SelectionContext } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
 import { nameOf, splitId } from "../text/names";
-import type { View } from "../simulation/view";
+import type { Passed } from "../simulation/view";
 
 /** Props common to all close-ups. A close-up needs no player and measures its own width. */
 export interface CloseUpProps {
@@ -15,7 +15,7 @@ export interface CloseUpProps {
   /** The subject of the narration: an entity id, or a record such as `rec:17`. */
   highlight?: string | null;
   /** The events since the previous frame, which drive the animations. */
-  passed?: Pick<View, "events" | "isJump">;
+  passed?: Passed;
 }
 
 /** Returns the selected entity followed by the highlighted one. */

@@ -1,12 +1,13 @@
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
 import { PowerSwitch, ProcessingSlider } from "../cluster/controls";
-import { memberId, type TopicPartition } from "../cluster/entities";
+import { isGroupApi, memberId, type TopicPartition } from "../cluster/entities";
 import type { Group, GroupOffset, Id, Member, PartitionMove } from "../contract";
 import { useCommands } from "../controls/commands";
 import { Controls, SLIDER_WIDTH } from "../marks/controls";
 import { Drawing, Selectable, SelectionContext, Sized } from "../marks/drawing";
 import { clamp } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
+import { Messages, type MessageRoute } from "../marks/messages";
 import { Chip, MachineBox, Ring } from "../marks/shapes";
 import { partitionNames } from "../text/names";
 import { focusGroup, focusLog, logsOf, useSubjects, type CloseUpProps } from "./focus";
@@ -152,6 +153,10 @@ function computeLayout(groups: Group[], props: SizedProps, pitch: number) {
 function GroupBoard(board: Board) {
   const { group, logs, highlight, width, height, top, bottom, left, column, columnX, ringX, rowY } = board;
   const lastOwners = useLastOwners(board);
+  const route: MessageRoute = (client, _, message) => {
+    const index = group.members.findIndex((member) => memberId(group, member) === client);
+    return index >= 0 && isGroupApi(message) ? `M${ringX} ${rowY(index)}V${bottom - 20}` : null;
+  };
   const hasSlider = useCommands("processing") && board.hasCoordinator && !isSmall(width);
   return (
     <>
@@ -200,6 +205,7 @@ function GroupBoard(board: Board) {
           width={hasSlider ? width - SLIDER_WIDTH - 16 : width}
         />
       )}
+      {board.hasCoordinator && board.passed && <Messages view={board.passed} route={route} />}
       {hasSlider && (
         <Controls>
           <ProcessingSlider group={group} x={width - SLIDER_WIDTH - 8} y={bottom - 20} />

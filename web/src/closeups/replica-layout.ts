@@ -4,6 +4,7 @@ import type { TopicPartition } from "../cluster/entities";
 import type { Broker, Event, Replica } from "../contract";
 import { clamp, type Box } from "../marks/geometry";
 import { ofKind } from "../simulation/view";
+import { SECOND } from "../text/format";
 import { layoutAxis } from "./axis";
 import { CHOICES_HEIGHT, findCell, logsOf, type CloseUpProps } from "./focus";
 import { POINTER_HEIGHT } from "./progress";
@@ -62,7 +63,10 @@ export function layoutReplicas(props: ReplicasProps, log: TopicPartition, width:
   const tracked = findCell(partition, highlight);
   const spans = rows.flatMap(({ replica, broker }) => unreplicatedSpan(partition, replica, broker) ?? []);
   const truncation = ofKind(past, "log.truncated").findLast(
-    ({ d, t_us }) => d.part === log.part && t_us === props.t_us,
+    ({ d, t_us }) =>
+      d.part === log.part &&
+      props.t_us - t_us < SECOND &&
+      partition.replicas.some(({ id, leo }) => id === d.broker && leo === d.to),
   );
   const logEnds = partition.replicas.map(({ leo }) => leo ?? 0);
   // After a loss, the consumer's position can be beyond the end of every log.

@@ -4,8 +4,10 @@ import { areSeparated, canReplicate } from "../cluster/entities";
 import type { Cell, Event } from "../contract";
 import { FLIGHT_MS, type Flight } from "../marks/flights";
 import { fit, textWidth } from "../marks/measure";
+import type { MessageRoute } from "../marks/messages";
 import { cellPath } from "../marks/strip";
 import { cellBox, cellMiddle } from "./cells";
+import { producerPath } from "./replica-producer";
 import { FOLLOWER_HEIGHT, LEADER_HEIGHT, type Layout, type Row } from "./replica-layout";
 
 /** The height that a label between two rows needs. */
@@ -104,6 +106,20 @@ function replicationPath({ part, rows, tracked, axis }: Layout, event: Event) {
   const isTracked = tracked && event.recs.some((rec) => rec === tracked.rec);
   return { x: cellMiddle(axis, isTracked ? tracked.offset : event.d.leo - 1), from: from.y, to: to.y, isTracked };
 }
+
+export const routeIn =
+  (layout: Layout): MessageRoute =>
+  (client, server, { api }) => {
+    const { rows, leader, partition, axis, producer, group, ringX, bottom, footer, hide } = layout;
+    const [from, to] = [client, server].map((id) => rows.find(({ replica }) => id === `broker:${replica.id}`));
+    if (server.startsWith("ctrl:"))
+      return from && !hide.includes("controlRoles") ? `M${ringX} ${from.y}V${footer}` : null;
+    if (to && producer && client === `prod:${producer.id}`) return producerPath(layout, to);
+    if (!to || to !== leader || api !== "Fetch") return null;
+    if (group && client.startsWith(`cons:${group.id}/`)) return `M${axis.x(partition.hw) - 1} ${bottom + 12}V${to.y}`;
+    const x = cellMiddle(axis, Math.max(0, partition.leo - 1));
+    return from && canReplicate(from.broker, to.broker) ? `M${x} ${from.y}V${to.y}` : null;
+  };
 
 export function replicationFlight(layout: Layout, event: Event): Flight | null {
   const hop = replicationPath(layout, event);

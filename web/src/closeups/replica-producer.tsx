@@ -5,11 +5,13 @@ import { DisconnectMark } from "../marks/shapes";
 import { ofKind } from "../simulation/view";
 import { duration, number, SECOND } from "../text/format";
 import { faultCaption } from "../text/names";
-import type { Layout } from "./replica-layout";
+import type { Layout, Row } from "./replica-layout";
 import { isStaleLeader } from "./replica-status";
 
 /** The x coordinate of the producer's connection, which runs down the left margin. */
 const CONNECTION_X = -10;
+
+export const producerPath = ({ head }: Layout, to: Row) => `M-4 ${head + 9}q-6 0-6 8V${to.y - 8}q0 8 10 8`;
 
 /** Draws the producer above the replicas, connected to the broker that it believes is the leader. */
 export function ReplicaProducer(layout: Layout & { producer: Producer }) {
@@ -33,7 +35,7 @@ export function ReplicaProducer(layout: Layout & { producer: Producer }) {
       {target?.broker?.is_running && (
         <path
           class={isTrackedInFlight || highlight === id ? "highlight" : "bracket"}
-          d={`M-4 ${head + 9}q-6 0-6 8V${target.y - 8}q0 8 10 8`}
+          d={producerPath(layout, target)}
         />
       )}
       {target?.broker?.is_running && producer.faults.length > 0 && (

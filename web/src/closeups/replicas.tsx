@@ -5,6 +5,7 @@ import { Drawing, Selectable, Sized } from "../marks/drawing";
 import { Flights } from "../marks/flights";
 import { clamp } from "../marks/geometry";
 import { textWidth } from "../marks/measure";
+import { Messages } from "../marks/messages";
 import { DecisionArrow, MachineBox } from "../marks/shapes";
 import { cellPath } from "../marks/strip";
 import { isMotionReduced } from "../shell/preferences";
@@ -16,7 +17,7 @@ import { Choices, focusLog, useSubjects } from "./focus";
 import { HeartbeatReceiver } from "./heartbeat-receiver";
 import { Pointer, positionName } from "./progress";
 import { FOLLOWER_HEIGHT, layoutReplicas, type Layout, type ReplicasProps, type Row } from "./replica-layout";
-import { fetchFlight, NetworkPartitions, replicationFlight, TrackedRecordPath } from "./replica-links";
+import { fetchFlight, NetworkPartitions, replicationFlight, routeIn, TrackedRecordPath } from "./replica-links";
 import { ReplicaProducer } from "./replica-producer";
 import { ReplicaRow } from "./replica-row";
 import "./closeups.css";
@@ -71,6 +72,7 @@ function Picture(layout: Layout) {
       {tracked && leader?.broker?.is_running && <TrackedRecordPath {...layout} tracked={tracked} leader={leader} />}
       {passed && <Flights view={passed} route={(event) => replicationFlight(layout, event)} />}
       {passed && <Flights view={passed} route={(event) => fetchFlight(layout, event)} />}
+      {passed && <Messages view={passed} rec={tracked?.rec} route={routeIn(layout)} />}
     </Drawing>
   );
 }
@@ -160,7 +162,7 @@ function Isr({ topic, partition, rows, right, width, top, bottom }: Layout) {
   );
 }
 
-/** Outlines the records that a follower has just truncated. They remain visible while playback is at the truncation. */
+/** Outlines the records that a follower has just truncated. They remain visible until it fetches again. */
 function Truncated({ passed, part, rows, axis, truncation }: Layout) {
   const justPassed = passed && !passed.isJump ? ofKind(passed.events, "log.truncated") : [];
   return (

@@ -16,6 +16,8 @@ import { columnOf, rowOf, type ClusterLayout } from "./layout";
 export const BUSY_RATE = 20;
 /** A stream processor's output line ends this far below the lines on which consumers read from the same broker. */
 const OUTPUT_DROP = 14;
+/** A producer's lines start after the switch that cuts them. */
+const SWITCH_WIDTH = 11;
 
 export const isOnline = (faults: ActiveFault[]) => !faults.some(({ fault }) => endsProcess(fault)) && !isCutOff(faults);
 const hasCut = (faults: ActiveFault[]) => faults.some(({ fault }) => fault === "cut" || fault === "deaf");
@@ -47,15 +49,30 @@ export function consumerPort({ groups }: ClusterLayout, id: Id, topic?: string) 
 export function writePath(layout: ClusterLayout, producer: string, broker: number | null): string | undefined {
   const [from, to] = [layout.producers.find((place) => place.producer.id === producer), reachableRow(layout, broker)];
   if (!from || !to || !isOnline(from.producer.faults)) return undefined;
-  if (!layout.isStacked) return curve({ x: from.x + from.width, y: from.y }, { x: to.box.x, y: to.y });
+  if (!layout.isStacked) return curve({ x: from.x + from.width + SWITCH_WIDTH, y: from.y }, { x: to.box.x, y: to.y });
   const start = from.x === 0 ? `M-4 ${from.y - 6}` : `M${from.x + 24} ${from.y + 39}H-4`;
   return `${start}q-6 0-6 10V${to.y - 10}q0 10 10 10`;
 }
 
-/** Returns the SVG path from a broker to a consumer, or `undefined` in the stacked layout. */
-export function readPath(layout: ClusterLayout, broker: number | null, consumer: Id, part: Part): string | undefined {
-  const [from, to] = [reachableRow(layout, broker), consumerPort(layout, consumer, columnOf(layout, part)?.topic.id)];
-  return from && to && curve({ x: from.box.x + from.box.width, y: from.y }, to);
+/** Returns the SVG path between a broker and a consumer. In the stacked layout it runs beside the partition's column. */
+export function readPath(
+  layout: ClusterLayout,
+  broker: number | null,
+  consumer: Id,
+  part: Part,
+  direction: "to the consumer" | "to the broker" = "to the consumer",
+): string | undefined {
+  const [row, column] = [reachableRow(layout, broker), columnOf(layout, part)];
+  if (!row || !column) return undefined;
+  const ordered = <T,>(atBroker: T, atConsumer: T): [T, T] =>
+    direction === "to the broker" ? [atConsumer, atBroker] : [atBroker, atConsumer];
+  if (layout.isStacked) {
+    const place = layout.groups.find(({ group }) => group.members.some((it) => memberId(group, it) === consumer));
+    const [from, to] = ordered(row.y, (place?.y ?? 0) + 14);
+    return place && `M${column.x - 1} ${from}h-4V${to}h4`;
+  }
+  const port = consumerPort(layout, consumer, column.topic.id);
+  return port && curve(...ordered({ x: row.box.x + row.box.width, y: row.y }, port));
 }
 
 /** Returns the SVG path from a stream processor to a broker, or `undefined` in the stacked layout. */

@@ -10,6 +10,7 @@ import type {
   GroupRole,
   Id,
   Member,
+  Message,
   Part,
   Partition,
   Producer,
@@ -112,6 +113,9 @@ const isResponsive = ({ is_running, faults }: Broker) =>
 /** Returns whether one broker can currently fetch from the other. */
 export const canReplicate = (a?: Broker, b?: Broker) =>
   a !== undefined && b !== undefined && isResponsive(a) && isResponsive(b) && !areSeparated(a, b);
+
+/** Returns whether a consumer's message is for the group coordinator. */
+export const isGroupApi = ({ api }: Message) => /Group|Heartbeat|OffsetCommit|OffsetFetch/.test(api);
 
 export function lagCaption({ lag, commit, offsets }: Group): string {
   // In a real cluster (where `commit` is `null`), committed offsets are the only evidence of progress. If the group has

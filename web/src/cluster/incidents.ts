@@ -1,6 +1,7 @@
 // Narration for faults and their consequences. An event is narrated only while the state still agrees with it.
 
 import type { Details, Event, EventOf, Filter, Id, State } from "../contract";
+import { messageName } from "../simulation/message-id";
 import { count, duration, list, number, SECOND } from "../text/format";
 import { findPartition, lookUp } from "./entities";
 import { faultyEntities, narrateFault } from "./fault-narration";
@@ -36,7 +37,7 @@ const KINDS: (keyof Details)[] = [
  * The event kinds that result directly from user actions. Such an event always replaces the current narration, and is
  * in turn replaced by the next incident.
  */
-const CAUSES: (keyof Details)[] = ["fault.injected", "fault.cleared", "command.rejected"];
+const CAUSES: (keyof Details)[] = ["fault.injected", "fault.cleared", "message.dropped", "command.rejected"];
 /** The errors that recur whenever a client retries. Only the first of a series is an incident. */
 const RECURRING: (keyof Details)[] = ["schema.unavailable", "schema.rejected", "consumer.poisoned"];
 const SAME_INCIDENT_US = SECOND / 2;
@@ -89,6 +90,15 @@ export function narrateIncident(event: Event, state: State): Narration | null {
     }
     case "fault.cleared":
       return narrateHealing(event.d.target, state);
+    case "message.dropped": {
+      const { from, to, is_response } = event.d;
+      const client = is_response ? to : from;
+      return makeNarration(
+        client,
+        `The connection breaks, and the ${messageName(event.d)} to ${titleOf(state, to)} is lost.`,
+        `${titleOf(state, client)} has to reconnect. It cannot tell whether its request was processed.`,
+      );
+    }
     case "command.rejected":
       return makeNarration(null, "The command was rejected.", event.d.reason);
     default:

@@ -15,6 +15,8 @@ export interface Layer {
   tracked: Event[];
   /** The tracked record's latest event, whose animation may still be running. */
   latestEvent?: Event;
+  /** Whether the tracked record travels in a drawn message, so that it needs no other mark between its cells. */
+  isInFlight?: boolean;
 }
 
 export const withHighlight = (appearance: string, isHighlighted: boolean) =>

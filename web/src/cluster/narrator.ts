@@ -13,7 +13,7 @@ export const ROUND_US = 8 * SECOND;
 /**
  * How long each kind of narration is shown, in simulated time. A fault's narration lasts longer than a session timeout.
  */
-const DISPLAY_US = { record: SECOND / 2, incident: 4 * SECOND, fault: 11 * SECOND };
+const DISPLAY_US = { record: 1.5 * SECOND, incident: 4 * SECOND, fault: 11 * SECOND };
 const LISTED: Filter[] = [{ level: "notice" }, { kinds: [...JOURNEY_KINDS] }];
 const NOTABLE_EVENTS: Filter[] = [...INCIDENTS, { kinds: ["producer.redirected"] }];
 export const HOLD_MS = { record: 2800, incident: 3600 };

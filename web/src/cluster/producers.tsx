@@ -51,7 +51,7 @@ function ProducerControls({ layout, place: { producer, x, y, width, lines } }: L
     <Controls>
       {slider && <RateSlider {...slider} producer={producer} />}
       {!layout.isStacked && (
-        <LinkSwitch x={x + width + 6} y={y} fault="cut" target={`prod:${producer.id}`} faults={producer.faults} />
+        <LinkSwitch x={x + width + 2} y={y} fault="cut" target={`prod:${producer.id}`} faults={producer.faults} />
       )}
     </Controls>
   );

@@ -1,13 +1,15 @@
 import type { Event, State } from "../contract";
 import { Drawing, Sized } from "../marks/drawing";
 import { Flights } from "../marks/flights";
-import type { View } from "../simulation/view";
+import { Messages, visibleMessages } from "../marks/messages";
+import { isSlowMotion, type Passed } from "../simulation/view";
 import { ConnectionLines } from "./connections";
 import { Groups } from "./groups";
 import { Headings } from "./headings";
 import { Producers } from "./producers";
 import { SchemaRegistry } from "./registry";
 import { Footer, layoutFooter } from "./footer";
+import { routeIn } from "./message-routes";
 import { fetchOf, flightOf, TrackedRecordOverlay } from "./tracked-record";
 import { journeyOf } from "./journey";
 import { Brokers, Replicas } from "./matrix";
@@ -21,7 +23,7 @@ export interface ClusterStageProps {
   /** The tracked record's events so far. */
   tracked?: Event[];
   /** The events since the previous frame, which drive the animations. */
-  passed?: Pick<View, "events" | "isJump">;
+  passed?: Passed;
   hide?: HiddenPart[];
 }
 
@@ -34,9 +36,11 @@ export function ClusterStage({ state, t_us, highlight, tracked = [], passed, hid
         ? Number(highlight.slice(4))
         : undefined;
   const latestEvent =
-    passed && !passed.isJump
+    passed && !passed.isJump && !isSlowMotion(passed)
       ? passed.events.findLast(({ recs }) => rec !== undefined && recs.includes(rec))
       : undefined;
+  const isInFlight =
+    (passed && isSlowMotion(passed)) || visibleMessages(passed).some(({ recs }) => recs.some((it) => it === rec));
   return (
     <Sized>
       {(width, height) => {
@@ -46,6 +50,7 @@ export function ClusterStage({ state, t_us, highlight, tracked = [], passed, hid
           state,
           t_us,
           latestEvent,
+          isInFlight,
           highlight: highlight ?? null,
           journey: rec === undefined ? null : journeyOf(rec, tracked),
           tracked: tracked.filter(({ recs }) => rec !== undefined && recs.includes(rec)),
@@ -66,6 +71,7 @@ export function ClusterStage({ state, t_us, highlight, tracked = [], passed, hid
             </g>
             {passed && <Flights view={passed} route={(event) => flightOf(event, layer, footer)} />}
             {passed && <Flights view={passed} route={(event) => fetchOf(event, layer)} />}
+            {passed && <Messages view={passed} rec={rec} route={routeIn(layer, footer)} />}
           </Drawing>
         );
       }}

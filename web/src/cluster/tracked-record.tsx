@@ -25,11 +25,11 @@ const pathOfWrite = (
 ) => (node.startsWith("cons:") ? outputPath(layout, node, broker) : writePath(layout, d.prod, broker));
 
 export function TrackedRecordOverlay({ footer, ...layer }: Layer & { footer: FooterLayout }) {
-  const { layout, journey, latestEvent } = layer;
+  const { layout, journey, latestEvent, isInFlight } = layer;
   if (!journey) return null;
   const { request, acked, failed, stored, reads, redirected, isAwaitingRetry } = journey;
   const requestPath = request && pathOfWrite(layout, request, request.d.to);
-  const arrival = requestPath && !stored && !failed && !isAwaitingRetry && rowOf(layout, request.d.to);
+  const arrival = requestPath && !isInFlight && !stored && !failed && !isAwaitingRetry && rowOf(layout, request.d.to);
   const commit = trackedCommit(layer);
   const committed = commit && commitPath(layout, footer, commit.group, commit.member);
   return (
@@ -51,11 +51,10 @@ export function TrackedRecordOverlay({ footer, ...layer }: Layer & { footer: Foo
       {layout.columns.map((column) => (
         <ReplicaLinks {...layer} column={column} journey={journey} />
       ))}
-      {committed ? (
-        <path class="highlight" data-word="Committed offset" d={`${committed}m-5-4.5 5 4.5-5 4.5`} />
-      ) : (
-        reads.map((read) => <path class="highlight" d={pathOfRead(layout, read)} />)
-      )}
+      {(committed ? reads.slice(-1) : reads).map((read) => (
+        <path class="highlight" d={pathOfRead(layout, read)} />
+      ))}
+      {committed && <path class="highlight" data-word="Committed offset" d={`${committed}m-5-4.5 5 4.5-5 4.5`} />}
     </g>
   );
 }
@@ -83,7 +82,13 @@ function Name({ layout: { matrix, rowGap }, x, y, name }: Point & { layout: Clus
  * Draws a solid line from the leader's cell to each replica that has the record, and a dotted line to each in-sync
  * follower that is about to fetch it. No line leads to or from a broker that cannot replicate.
  */
-function ReplicaLinks({ layout, column, journey, latestEvent }: Layer & { column: Column; journey: Journey }) {
+function ReplicaLinks({
+  layout,
+  column,
+  journey,
+  latestEvent,
+  isInFlight,
+}: Layer & { column: Column; journey: Journey }) {
   const { partition } = column;
   const cellOn = (broker: number | null) =>
     partition.replicas.find(({ id }) => id === broker)?.tail.find(({ rec }) => rec === journey.rec);
@@ -112,7 +117,7 @@ function ReplicaLinks({ layout, column, journey, latestEvent }: Layer & { column
         <path class="highlight-open" d={`${cellPath({ ...openCell, y: row.y - openCell.height / 2 }, true)}z`} />
       ))}
       <g key={pending.length} class={latestEvent?.kind === "log.copied" ? "after-flight" : ""}>
-        {next && layout.rowGap >= NAMED_GAP && <Token x={x} y={y} />}
+        {next && !isInFlight && layout.rowGap >= NAMED_GAP && <Token x={x} y={y} />}
         <Name layout={layout} x={x} y={y} name={journey.name} />
       </g>
     </>

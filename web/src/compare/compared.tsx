@@ -1,5 +1,5 @@
-// Shows two runs at the same simulated time, one above the other. Their most severe difference is narrated and
-// highlighted.
+// Shows two runs at the same simulated time, one above the other. Without a scenario's story, their most severe
+// difference is narrated and highlighted.
 
 import type { ComponentType } from "preact";
 import { ConsumerResults } from "../closeups/results";
@@ -13,7 +13,7 @@ import { SelectionContext } from "../marks/drawing";
 import { HalfHeight } from "../marks/height";
 import { Section } from "../panel/facts";
 import { isTextMode } from "../shell/preferences";
-import type { NarrationText } from "../text/format";
+import { duration, type NarrationText } from "../text/format";
 import type { Player } from "../simulation/player";
 import { comparisonVariantsOf } from "../simulation/variants";
 import type { Comparison, StageProps, View } from "../simulation/view";
@@ -29,11 +29,10 @@ function between({ own, other, otherShortlyAfter }: Comparison): Difference[] {
 
 const sentences = ({ own, other }: Difference): NarrationText => [`Above, ${own}.`, `Below, ${other}.`];
 
-/** At a scenario's step, the step's text takes precedence over a minor difference. It describes the upper run. */
-export function narrateComparison(comparison: Comparison, { event, state }: View): NarrationText {
-  const [mostSevere] = between(comparison);
-  const step = event.kind === "scenario.step" && state.narration?.text;
-  if (step && (mostSevere?.isMinor ?? true)) return [`Above: ${step[0]}`, step[1]];
+/** A scenario keeps its story, which describes the upper run. The captions of the drawings then give the difference. */
+export function narrateComparison(comparison: Comparison, { state }: View): NarrationText {
+  const [[mostSevere], story] = [between(comparison), state.narration?.text];
+  if (story) return [`Above: ${story[0]}`, story[1]];
   return mostSevere
     ? sentences(mostSevere)
     : [
@@ -60,18 +59,30 @@ interface TwoStagesProps {
 
 export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
   const { otherVariant, own, other } = comparison;
-  const highlight = between(comparison)[0]?.highlight ?? null;
-  const hide: HiddenPart[] = ["controlRoles"];
+  const [difference] = between(comparison);
+  const step = view.state.narration?.text ? view.state.narration : null;
+  const note = (claim?: string) => step && claim && <small>{claim.replace(/^the\b/, "The")}.</small>;
+  const hide: HiddenPart[] = /^(ctrl|coordinator|txn|registry)/.test(step?.highlight ?? "") ? [] : ["controlRoles"];
   if (player.setup?.spec.stage === "groups") hide.push("producers");
   const stage = (frame: Frame, events: Event[]) => {
     if (isTextMode.value) return <ClusterTables state={frame.state} />;
-    const shown: View = { ...frame, events, pastEvents: [], rec: null, isJump: view.isJump };
+    const shown: View = { ...frame, events, pastEvents: [], rec: null, isJump: view.isJump, speed: view.speed };
+    // Each run highlights the subject of its own step, which may be a different broker.
+    const isAtStep = step && frame.state.narration?.id === step.id;
+    const highlight = (isAtStep ? frame.state.narration?.highlight : difference?.highlight) ?? null;
     return (
       <HalfHeight>
         {Stage ? (
           <Stage view={shown} highlight={highlight} />
         ) : (
-          <ClusterStage state={frame.state} t_us={frame.t_us} highlight={highlight} passed={shown} hide={hide} />
+          <ClusterStage
+            state={frame.state}
+            t_us={frame.t_us}
+            highlight={highlight}
+            tracked={frame.tracked}
+            passed={shown}
+            hide={hide}
+          />
         )}
       </HalfHeight>
     );
@@ -85,7 +96,7 @@ export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
       <section class="compared" aria-label={`Above: ${otherVariant.ownName}`}>
         <header>
           <p>
-            Above: <b>{otherVariant.ownName}</b>.
+            Above: <b>{otherVariant.ownName}</b>. {note(difference?.own)}
           </p>
           <ConsumerResults state={own.state} />
         </header>
@@ -101,7 +112,7 @@ export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
               choices={choices}
               onChange={(id) => player.compare(id || null)}
             />
-            .
+            {other.t_us > own.t_us && `, ${duration(other.t_us - own.t_us)} later`}. {note(difference?.other)}
           </p>
           <ConsumerResults state={other.state} />
         </header>

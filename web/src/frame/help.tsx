@@ -15,6 +15,7 @@ const KEYS = {
   "Move in the drawing or timeline": "← ↑ ↓ →",
   "Select or deselect": "Enter Esc",
   "Break something": "F",
+  "Inspect or drop a message": "M",
   "Show the cause of the last event": "W",
   "Search events": "/",
   "Compare two runs": "C",

@@ -17,7 +17,7 @@ function PlayButton({ player }: { player: Player }) {
 export function PlaybackControls({ player, children }: { player: Player; children?: ComponentChildren }) {
   const paces = PACES.map((pace) => ({
     label: paceName(pace),
-    note: pace === "narrated" ? "pauses briefly at each narrated event" : undefined,
+    note: pace === "narrated" ? "slow motion at each narrated event" : undefined,
     isChosen: pace === player.pace.value,
     run: () => (player.pace.value = pace),
   }));
@@ -29,8 +29,9 @@ export function PlaybackControls({ player, children }: { player: Player; childre
       <span class="clock" role="timer" data-testid="clock">
         {clock(player.view.value?.t_us ?? 0)}
       </span>
-      <Menu appearance="quiet" items={paces}>
-        Pace: {paceName(player.pace.value)}
+      <Menu appearance="quiet" name={`Pace: ${paceName(player.pace.value)}`} items={paces}>
+        <span class="not-on-phones">Pace: </span>
+        {paceName(player.pace.value)}
       </Menu>
       {children}
     </div>

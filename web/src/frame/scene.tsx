@@ -1,5 +1,5 @@
 import type { ComponentChildren, ComponentType } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ConsumerResults } from "../closeups/results";
 import { ClusterTables } from "../cluster/tables";
 import { FurtherDifferences, narrateComparison, TwoStages } from "../compare/compared";
@@ -12,6 +12,7 @@ import { ColorKey } from "../panel/color-key";
 import { Glossary } from "../panel/glossary";
 import { EventLog } from "../panel/event-log";
 import { Ledger } from "../panel/ledger";
+import { MessageMenu } from "../panel/message";
 import { Metrics } from "../panel/metrics";
 import { SelectionDetails } from "../panel/selection";
 import { RunActions, RunControls } from "../panel/run-controls";
@@ -19,7 +20,7 @@ import { isTextMode } from "../shell/preferences";
 import { route } from "../shell/route";
 import { IS_SITE } from "../shell/site";
 import { summaryOf } from "../shell/summaries";
-import type { NarrationText } from "../text/format";
+import { withoutAmounts, type NarrationText } from "../text/format";
 import { GLOSSARY, termOf } from "../text/glossary";
 import { commandsFor } from "../simulation/change";
 import type { Player } from "../simulation/player";
@@ -65,9 +66,11 @@ export interface SceneProps {
 export function Scene(props: SceneProps) {
   const { player, title, narration, stage, settings } = props;
   const [view, failure] = [player.view.value, player.failure.value];
+  player.narration = narration;
   const opening = useLoadingNarration(failure !== null);
   const word = termOf(player.selected.value);
   const narrate = (view: View) => (view.comparison ? narrateComparison(view.comparison, view) : narration(view));
+  const text = useSteadyAmounts(view ? narrate(view) : opening, Boolean(view?.speed) && view?.stopped !== "event");
   const sendCommands = useMemo(() => commandsFor(player), [player]);
   useSceneKeys(player);
   useEffect(prepareFonts, []);
@@ -79,7 +82,7 @@ export function Scene(props: SceneProps) {
         isBusy={(!view && !failure) || player.isBusy.value}
         hasEnded={Boolean(view?.state.ending)}
         tools={view && <CopyLink player={player} />}
-        text={word ? [`${word}.`, GLOSSARY[word].meaning] : view ? narrate(view) : opening}
+        text={word ? [`${word}.`, GLOSSARY[word].meaning] : text}
         notice={<Notice player={player} />}
         stage={
           !view ? (
@@ -122,6 +125,15 @@ function useLoadingNarration(hasFailed: boolean): NarrationText {
   return page ? [`${page.title}.`, page.summary] : [isSlow ? "Starting the simulation." : "", ""];
 }
 
+/** While `isRunning`, updates the amounts in a narration only once per second, so that it can be read. */
+function useSteadyAmounts(text: NarrationText, isRunning: boolean): NarrationText {
+  const shown = useRef({ text, since: 0 });
+  const isSame = withoutAmounts(text) === withoutAmounts(shown.current.text);
+  if (!isRunning || !isSame || performance.now() - shown.current.since >= 1000)
+    shown.current = { text, since: performance.now() };
+  return shown.current.text;
+}
+
 function Notice({ player }: { player: Player }) {
   const [failure, hasStarted] = [player.failure.value, player.view.value !== null];
   if (!failure) return <div role="status">{player.notice.value && <p class="notice">{player.notice.value}</p>}</div>;
@@ -147,8 +159,8 @@ function Time({ player, time, controls, faults }: SceneProps) {
       <PlaybackControls player={player}>
         {view && controls?.(view)}
         {items.length > 0 && (
-          <Menu appearance="button push" shortcut="F" items={items}>
-            Break something
+          <Menu appearance="button push" name="Break something" shortcut="F" items={items}>
+            Break<span class="not-on-phones"> something</span>
           </Menu>
         )}
       </PlaybackControls>
@@ -174,6 +186,7 @@ function Panel({ player, view, panel, extras, hasLedger = true }: SceneProps & {
       {hasLedger && <Ledger state={state} />}
       {view.comparison && <FurtherDifferences comparison={view.comparison} />}
       <Metrics state={state} t_us={t_us} />
+      <MessageMenu player={player} />
       <EventLog player={player} view={view} />
       {extras?.(view)}
       <RunControls player={player} view={view} />

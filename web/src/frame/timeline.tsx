@@ -1,9 +1,11 @@
+import type { ComponentChildren } from "preact";
 import type { Frame } from "../contract";
 import { useWidth } from "../marks/drawing";
 import { clamp } from "../marks/geometry";
 import { textWidth } from "../marks/measure";
 import { SECOND, seconds } from "../text/format";
 import type { Player } from "../simulation/player";
+import { GRID_US, linearScale, type TimeScale } from "./time-scale";
 
 type Flag = Frame["flags"][number];
 
@@ -15,35 +17,43 @@ const KEY_SECONDS: Record<string, number> = {
   PageUp: 10,
   PageDown: -10,
 };
-/** Dragging snaps to tenths of a second, so that the user can return to the same time. */
-const GRID_US = SECOND / 10;
 const NAMES_FROM_WIDTH = 600;
 
-export function Timeline({ player }: { player: Player }) {
+interface TimelineProps {
+  player: Player;
+  /** Default: proportional to time. */
+  scale?: TimeScale;
+  /** Buttons that are spread evenly over the track. */
+  children?: ComponentChildren;
+}
+
+export function Timeline({ player, scale: customScale, children }: TimelineProps) {
   const [ref, width] = useWidth<HTMLDivElement>();
-  const { t_us = 0, recorded_us = 0, flags = [], fault_spans = [] } = player.view.value ?? {};
+  const { t_us = 0, seq, recorded_us = 0, flags = [], fault_spans = [] } = player.view.value ?? {};
   const length_us = player.length_us.value;
-  const x = (at_us: number) => Math.round((at_us / length_us) * width);
+  const scale = customScale ?? linearScale(length_us);
+  const x = (at_us: number, seq?: number) => Math.round(scale.positionOf(at_us, seq) * width);
+  const handle = player.seekTarget.value ?? { t_us, seq };
   const hasNames = width >= NAMES_FROM_WIDTH;
   const y = hasNames ? 28 : 16;
-  const end = `${Math.round(length_us / SECOND)} s`;
+  const end = customScale ? "" : `${Math.round(length_us / SECOND)} s`;
   const drag = (event: PointerEvent) => {
     const slider = event.currentTarget as Element;
     if (event.type === "pointerdown" && event.button === 0) slider.setPointerCapture(event.pointerId);
     if (!slider.hasPointerCapture(event.pointerId)) return;
     const share = clamp((event.clientX - slider.getBoundingClientRect().left) / width, 0, 1);
-    void player.seek(Math.round((share * length_us) / GRID_US) * GRID_US);
+    void player.seek(scale.timeAt(share));
   };
   const goTo = (flag: Flag) => (event: PointerEvent) => {
     event.stopPropagation();
     void player.seek(flag.t_us, flag.seq);
   };
   return (
-    <div ref={ref}>
+    <div class="timeline" ref={ref}>
       <svg
         class="time"
         width="100%"
-        height={y + (hasNames ? 10 : 14)}
+        height={y + (hasNames && !children ? 10 : 14)}
         role="slider"
         tabindex={0}
         aria-label="Time"
@@ -56,7 +66,7 @@ export function Timeline({ player }: { player: Player }) {
         onKeyDown={(event) => moveByKey(player, event)}
       >
         <line class="ahead" x2={width} y1={y} y2={y} />
-        <line x2={x(t_us)} y1={y} y2={y} />
+        <line x2={x(t_us, seq)} y1={y} y2={y} />
         {fault_spans.map(({ from_us, until_us }) => (
           <line class="fault-span" x1={x(from_us)} x2={x(until_us ?? recorded_us)} y1={y} y2={y} />
         ))}
@@ -76,8 +86,9 @@ export function Timeline({ player }: { player: Player }) {
             {end}
           </text>
         )}
-        <circle cx={x(t_us)} cy={y} r={7} />
+        <circle cx={x(handle.t_us, handle.seq)} cy={y} r={7} />
       </svg>
+      {children}
     </div>
   );
 }

@@ -6,11 +6,13 @@ import { Buttons } from "../controls/action";
 import { IconButton } from "../controls/icon";
 import { Menu } from "../controls/menu";
 import { clearSelection } from "../marks/drawing";
+import { queryOf } from "../simulation/message-id";
 import { nameOf } from "../text/names";
 import type { Player } from "../simulation/player";
 import { actionsFor, compatibilityMenu } from "./actions";
 import { describe } from "./describe";
 import { Facts } from "./facts";
+import { MessageDetails } from "./message";
 import { LatestRecords, RecordDetails } from "./record";
 
 /**
@@ -31,7 +33,7 @@ export function SelectionDetails({
   const header = useRef<HTMLElement>(null);
   // Scroll the details into view: the panel may be scrolled, or positioned below the stage.
   useEffect(() => {
-    if (document.activeElement?.closest(".pick") || id?.startsWith("rec:"))
+    if (document.activeElement?.closest(".pick") || /^(rec|msg):/.test(id ?? ""))
       header.current?.parentElement?.scrollIntoView({ block: "nearest" });
   }, [id]);
   if (id === null) return <p class="hint">Select any component.</p>;
@@ -47,6 +49,14 @@ export function SelectionDetails({
       <section aria-label="Selection">
         {heading("Record")}
         <RecordDetails rec={Number(name)} state={state} player={player} />
+      </section>
+    );
+  const query = queryOf(id);
+  if (query && player)
+    return (
+      <section aria-label="Selection">
+        {heading("Message")}
+        <MessageDetails key={id} query={query} player={player} />
       </section>
     );
   const replica = log?.partition.replicas.find(({ id }) => id === (broker?.id ?? log.partition.leader));

@@ -9,14 +9,11 @@ export const connect = () => new Connection(IS_SITE ? openWorker : openSocket);
 
 export type Move = Operations["go"][0];
 
-/**
- * Moves the simulation to a position. A long `go` request returns early, so it is repeated until the position is
- * reached or `isCurrent` returns false.
- */
-export async function goTo(sendRequest: SendRequest, move: Move, isCurrent = () => true): Promise<Frame> {
+/** Moves the simulation to a position. A long `go` request returns early, so it is repeated. */
+export async function goTo(sendRequest: SendRequest, move: Move): Promise<Frame> {
   for (;;) {
     const { frame } = await sendRequest("go", move);
-    if (frame.stopped !== "busy" || !isCurrent()) return frame;
+    if (frame.stopped !== "busy") return frame;
   }
 }
 

@@ -1,16 +1,17 @@
 import { computed, signal } from "@preact/signals";
 import type { Command, Event, Filter, Frame, Id, Rec, Run, Spec } from "../contract";
 import { isGuided } from "../shell/preferences";
-import { clock, duration, messageOf, SECOND } from "../text/format";
+import { clock, duration, messageOf, SECOND, withoutAmounts, type NarrationText } from "../text/format";
 import { RejectedError, type SendRequest } from "./transport";
 import { goTo, type Move } from "./connect";
 import { comparisonVariantsOf, ComparisonRunner } from "./variants";
-import type { PlaybackConfig, View } from "./view";
+import { isSlowMotion, type PlaybackConfig, type View } from "./view";
+import { advanceToStep, shouldCatchUp, skipFlash, SlowMotion, type Story } from "./slow-motion";
 import { Simulation, type Snapshot } from "./simulation";
 
-/** Simulated seconds per real second, or "narrated" to hold (pause briefly) at each narration step. */
+/** Simulated seconds per real second, or "narrated" to hold (go into slow motion) at each narration step. */
 export type Pace = "narrated" | number;
-export const SPEEDS = [0.1, 0.25, 0.5, 1, 2, 5, 10, 100, Infinity];
+export const SPEEDS = [0.001, 0.01, 0.1, 0.25, 0.5, 1, 2, 5, 10, 100, Infinity];
 
 /** Resolves to `null` on success, or to an error message. */
 export type ActionResult = Promise<string | null>;
@@ -41,6 +42,8 @@ export class Player {
   /** An informational message, cleared by the user's next action. */
   readonly notice = signal<string | null>(null);
   readonly isBusy = computed(() => this.pending.value > 0);
+  /** The position that a seek is moving to. */
+  readonly seekTarget = signal<Move | null>(null);
   /** The length of the timeline. It grows in increments of 30 s. */
   readonly length_us = computed(() => {
     const [planned, recorded] = [this.setup?.spec.duration_us || 60 * SECOND, this.view.value?.recorded_us ?? 0];
@@ -49,16 +52,24 @@ export class Player {
 
   /** The scene's built-in spec, which links can omit. */
   sceneSpec?: Spec;
+  /** The scene's narration. Narrated playback leaves it unchanged for as long as it holds. */
+  narration?: (view: View) => NarrationText;
 
   private readonly sim: Simulation;
+  private readonly slowMotion: SlowMotion;
   private readonly comparisonRunner = new ComparisonRunner();
   private otherVariantId: string | null = null;
   private readonly pending = signal(0);
   private queue: Promise<unknown> = Promise.resolve();
   private isClosed = false;
   private isTicking = false;
-  private holdUntil = 0;
-  private lastSeek: Move | null = null;
+  private readonly story: Story = {
+    filters: (view) =>
+      this.pace.value === "narrated" || this.playback.pausesAt ? this.narrationSteps(view) : undefined,
+    isStep: (view) =>
+      (this.pace.value === "narrated" && this.hold(view) > 0) || Boolean(this.playback.pausesAt?.(view)),
+    headline: (view) => withoutAmounts(this.narration?.(view) ?? ["", ""]),
+  };
   /** The position before each recent call of `step`, so that `back` can return to it exactly. */
   private stepOrigins: Move[] = [];
 
@@ -67,6 +78,7 @@ export class Player {
       playback,
       (t_us) => (this.notice.value = `The idle simulation was closed, and has been restored at ${clock(t_us)}.`),
     );
+    this.slowMotion = new SlowMotion(this.sim, this.story);
   }
 
   get setup() {
@@ -95,7 +107,7 @@ export class Player {
           await this.startAt(before, { t_us: before.t_us, seq: before.seq });
         throw error;
       }
-      this.holdUntil = 0;
+      this.slowMotion.holdFor(0);
     });
   }
 
@@ -127,7 +139,7 @@ export class Player {
 
   /** Starts playback. At the narrated pace, first holds for `hold_ms`. */
   play(hold_ms = 0) {
-    this.holdUntil = performance.now() + hold_ms;
+    this.slowMotion.holdFor(hold_ms);
     this.notice.value = null;
     this.isPlaying.value = true;
     if (!this.isTicking) void this.runTickLoop();
@@ -136,7 +148,7 @@ export class Player {
   pause() {
     if (!this.isPlaying.value) return;
     this.isPlaying.value = false;
-    void this.runAction(async () => void (this.view.value &&= { ...this.view.value, isJump: true }));
+    void this.runAction(async () => void (this.view.value &&= { ...this.view.value, isJump: true, speed: 0 }));
   }
 
   /** Pauses and waits for all queued actions. */
@@ -150,14 +162,18 @@ export class Player {
     else this.play();
   }
 
-  /** Pauses and moves to a position. If several seeks are queued, only the last one runs. */
+  /** Pauses and moves to a position, showing the progress of a long move. A later seek cancels this one. */
   seek(t_us: number, seq?: number): ActionResult {
-    const move = (this.lastSeek = { t_us: Math.max(0, Math.round(t_us)), seq });
-    const isCurrent = () => this.lastSeek === move;
+    const move = (this.seekTarget.value = { t_us: Math.max(0, Math.round(t_us)), seq });
+    const isCurrent = () => this.seekTarget.peek() === move;
     this.pause();
     return this.runAction(async () => {
-      if (isCurrent()) await this.show(await goTo(this.sim.sendRequest, move, isCurrent), true);
-    });
+      for (let isDone = false; !isDone && isCurrent();) {
+        const { frame } = await this.sim.sendRequest("go", move);
+        await this.show(frame, true);
+        isDone = frame.stopped !== "busy";
+      }
+    }).finally(() => isCurrent() && (this.seekTarget.value = null));
   }
 
   /** Moves by `by_us`, stopping early at the first event that matches `stop`. Does not change `isPlaying`. */
@@ -193,10 +209,12 @@ export class Player {
   /** Executes commands at the current time, stopping at the first rejection. Does not change `isPlaying`. */
   command(...commands: Command[]): ActionResult {
     return this.runAction(async () => {
+      const view = this.view.value;
+      // A message can be dropped only while it is in flight.
+      if (view && shouldCatchUp(view) && commands[0]?.type !== "drop")
+        await this.show(await goTo(this.sim.sendRequest, { t_us: view.recorded_us }), false);
       for (const cmd of commands) await this.show(await this.sim.command(cmd), false);
-      this.holdUntil = commands.some(({ type }) => type === "fault" || type === "heal")
-        ? performance.now() + HOLD_MS
-        : 0;
+      this.slowMotion.holdFor(commands.some(({ type }) => type === "fault" || type === "heal") ? HOLD_MS : 0);
     });
   }
 
@@ -294,27 +312,25 @@ export class Player {
   }
 
   private async tick(elapsed_ms: number) {
-    const pace = this.pace.value;
-    let view = this.view.value;
-    if (!view || !this.isPlaying.value || (pace === "narrated" && performance.now() < this.holdUntil)) return;
-    const speed = pace === "narrated" ? (this.playback.speed?.(view) ?? 1) : pace;
-    const t_us = view.t_us + Math.ceil(Math.min(Math.max(elapsed_ms, 1) * 1000 * speed, MAX_TICK_US));
-    const events: Event[] = [];
-    do {
-      const stop: Filter[] | undefined =
-        pace === "narrated" || this.playback.pausesAt ? this.narrationSteps(view) : undefined;
-      view = await this.sim.view((await this.sim.sendRequest("go", { t_us, stop })).frame, false);
-      events.push(...view.events);
-    } while (view.stopped === "event" && !this.holdAt(view));
-    await this.publish({ ...view, events });
-  }
-
-  /** Pauses or holds at a narration step as the playback config specifies. Returns whether the tick should end. */
-  private holdAt(view: View): boolean {
-    const hold_ms = this.pace.value === "narrated" ? this.hold(view) : 0;
-    this.holdUntil = performance.now() + hold_ms;
+    const [from, pace] = [this.view.value, this.pace.value];
+    if (!from || !this.isPlaying.value) return;
+    const elapsed_us = Math.max(elapsed_ms, 1) * 1000;
+    if (pace === "narrated" && this.slowMotion.isHolding) {
+      const next = await this.slowMotion.advance(from, elapsed_us);
+      return next && this.publish(next, next.speed);
+    }
+    const speed = pace === "narrated" ? (this.playback.speed?.(from) ?? 1) : pace;
+    const t_us = from.t_us + Math.ceil(Math.min(elapsed_us * speed, MAX_TICK_US));
+    let view = await advanceToStep(this.sim, this.story, from, t_us);
+    if (pace === "narrated") view = await skipFlash(this.sim, this.story, from, view);
+    if (view.stopped !== "event") return this.publish(view, speed);
+    const hold_ms = pace === "narrated" ? this.hold(view) : 0;
+    this.slowMotion.holdFor(hold_ms);
     if (this.playback.pausesAt?.(view) || (hold_ms > 0 && isGuided.value)) this.isPlaying.value = false;
-    return hold_ms > 0 || !this.isPlaying.value;
+    // A step counts as slow motion if slow motion leads to it or follows it, so that no message is animated twice.
+    const before = isSlowMotion(from) ? from.speed : 0;
+    const after = this.isPlaying.value ? await this.slowMotion.speedFrom(view) : 0;
+    await this.publish(view, Math.min(speed, before || speed, after || speed));
   }
 
   private narrationSteps(view: View): Filter[] {
@@ -347,8 +363,9 @@ export class Player {
     return undefined;
   }
 
-  private async publish(view: View) {
-    this.view.value = { ...view, comparison: await this.comparisonAt(view) };
+  private async publish(view: View, speed = this.view.value?.speed || 1) {
+    const comparison = await this.comparisonAt(view);
+    this.view.value = { ...view, comparison, speed: this.isPlaying.value ? speed : 0 };
     this.failure.value = null;
     this.stepOrigins = [];
     if (view.stopped === "limit") {
@@ -361,7 +378,9 @@ export class Player {
   private runAction(task: () => Promise<void>): ActionResult {
     this.notice.value = null;
     this.pending.value = this.pending.peek() + 1;
-    return this.enqueue(task).finally(() => this.pending.value--);
+    // The action may move the run, which makes the plan for slow motion obsolete.
+    const action = () => task().finally(() => this.slowMotion.forgetPlan());
+    return this.enqueue(action).finally(() => this.pending.value--);
   }
 
   private enqueue(task: () => Promise<void>): ActionResult {

@@ -8,6 +8,8 @@ import { variantOf, Simulation, type Setup } from "./simulation";
 import type { Comparison, ComparisonVariant } from "./view";
 
 const LOOKAHEAD_US = 50_000;
+/** If two runs start a step within this time, they differ only in the timing of their messages. */
+const SAME_STEP_US = 500_000;
 
 /** Returns the scenario's other variants, the run without its last setting change, and the run without any commands. */
 export function comparisonVariantsOf(setup: Setup | null): ComparisonVariant[] {
@@ -42,11 +44,22 @@ export class ComparisonRunner {
     const { t_us } = now;
     if (JSON.stringify(otherVariant.run) !== JSON.stringify(this.sim.setup.value?.run))
       await this.sim.begin(otherVariant.run);
-    const other = await goTo(this.sim.sendRequest, { t_us });
-    if (other.t_us < t_us) throw new Error("The other run has reached its limit.");
+    const atSameTime = await goTo(this.sim.sendRequest, { t_us });
+    if (atSameTime.t_us < t_us) throw new Error("The other run has reached its limit.");
+    const other = await this.alignWithStep(atSameTime, now);
     // `now` may lie between two events with the same timestamp, so peek at the frame after the last event at that time.
-    const [own, soon] = await Promise.all([peek(first, now, t_us), peek(this.sim, other, t_us + LOOKAHEAD_US)]);
+    const [own, soon] = await Promise.all([peek(first, now, t_us), peek(this.sim, other, other.t_us + LOOKAHEAD_US)]);
     return { otherVariant, own, other, otherShortlyAfter: soon.state };
+  }
+
+  /** Moves the other run on to the step that `own` has just reached, if it gets there soon. */
+  private async alignWithStep(other: Frame, own: Frame): Promise<Frame> {
+    const step = own.state.narration;
+    if (!step || step.id === other.state.narration?.id || own.t_us > step.t_us + SAME_STEP_US) return other;
+    const stop = [{ kinds: ["scenario.step"], d: { id: step.id } }];
+    const found = await goTo(this.sim.sendRequest, { t_us: step.t_us + SAME_STEP_US, stop });
+    const aligned = await goTo(this.sim.sendRequest, { t_us: found.stopped === "event" ? found.t_us : other.t_us });
+    return { ...aligned, events: other.events };
   }
 
   disconnect() {

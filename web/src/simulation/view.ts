@@ -11,9 +11,17 @@ export interface View extends Frame {
   rec: Rec | null;
   /** The position was reached by a jump instead of by playing or stepping forward, so nothing is animated. */
   isJump: boolean;
+  /** Simulated seconds per real second, or 0 while paused. Only a `Player` sets it. */
+  speed?: number;
   /** Set while the run is compared with another variant. */
   comparison?: Comparison;
 }
+
+/** The parts of a view that drive a drawing's animations. */
+export type Passed = Pick<View, "t_us" | "events" | "messages" | "isJump" | "speed">;
+
+/** Returns whether playback is slow enough to follow a single message, which takes about 1.5 ms. */
+export const isSlowMotion = ({ speed = 0 }: Passed) => speed > 0 && speed <= 0.01;
 
 export interface ComparisonVariant {
   /** The value of the `vs` parameter in links. */
@@ -24,7 +32,10 @@ export interface ComparisonVariant {
   run: Run;
 }
 
-/** Two runs at the same simulated time, each positioned after its last event with that timestamp. */
+/**
+ * Two runs at the same simulated time, each positioned after its last event with that timestamp. If the other run starts
+ * the current scenario step slightly later, it is positioned at that step.
+ */
 export interface Comparison {
   otherVariant: ComparisonVariant;
   own: Frame;
@@ -49,7 +60,7 @@ export interface StageProps {
 /** Configures how a scene is played. */
 export interface PlaybackConfig {
   /**
-   * The events at which narrated playback holds (pauses briefly) and at which stepping stops. Default: level "notice".
+   * The events at which narrated playback holds (goes into slow motion) and at which stepping stops. Default: level "notice".
    */
   narrationSteps?(view: View): Filter[];
   /**

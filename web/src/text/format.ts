@@ -24,6 +24,8 @@ export const clock = (t_us: number) => `${seconds(t_us)} s`;
 /** Formats a list: `P0, P1 and P2`. */
 export const list = (items: string[]) => LIST.format(items);
 export const capitalize = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+/** Removes the amounts from a narration. The numbers in names, such as `Broker 2` and `P1`, remain. */
+export const withoutAmounts = (text: NarrationText) => text.join(" ").replace(/(?<!Broker )\b\d[\d,.]*( m?s\b)?/g, "");
 /** Returns the message of a thrown value. */
 export const messageOf = (error: unknown) => (error instanceof Error ? error.message : String(error));
 

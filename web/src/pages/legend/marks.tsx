@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { Cell } from "../../contract";
 import { LostCell } from "../../marks/cell";
+import { ENVELOPE } from "../../marks/messages";
 import { DecisionArrow, Diamond, Chip, MachineBox, RegistryMark, Ring, ConnectionLine } from "../../marks/shapes";
 import { Strip, type StripProps } from "../../marks/strip";
 import { isMarker, LsoLine } from "../../marks/transaction";
@@ -293,6 +294,15 @@ export const MARKS: Record<string, Mark[]> = {
       name: "Fetch or schema request",
       meaning: "A follower fetches from its leader, or a client calls the Schema Registry.",
       picture: <circle class="request" cx={8} cy={32} r={3} />,
+    },
+    {
+      name: "Message",
+      meaning: "A Kafka request or response in flight, shown in slow motion and while paused.",
+      picture: (
+        <g class="message" transform="translate(10 32)">
+          <path d={ENVELOPE} />
+        </g>
+      ),
     },
     {
       name: "Request and ack",

@@ -102,7 +102,8 @@ export default function Page() {
     <Scene
       player={player}
       title="Producing"
-      narration={narrate}
+      // The first record is sent as the page opens, so the instruction would only flash.
+      narration={(view) => (view.state.ledger.sent === 0 && player.isBusy.value ? ["", ""] : narrate(view))}
       stage={(view) => <Stage view={view} />}
       settings={({ state: { producers, topics } }) =>
         producers[0] &&

@@ -33,11 +33,15 @@ function contentsOf({ x, y, width, height }: Box) {
 }
 
 /** Returns the path along which the tracked record is replicated to `broker`. */
-export function replicationPath(layout: Layout, broker: number): string | null {
+export function replicationPath(layout: Layout, broker: number, isRequest = false): string | null {
   const partition = layout.progress.log?.partition;
   if (!partition) return null;
   const { x, y } = contentsOf(followerBox(layout, partition, broker));
-  return line({ x: layout.leader.x + layout.leader.width - PADDING, y }, { x: x + PADDING, y });
+  const [leader, follower] = [
+    { x: layout.leader.x + layout.leader.width - PADDING, y },
+    { x: x + PADDING, y },
+  ];
+  return isRequest ? line(follower, leader) : line(leader, follower);
 }
 
 export function Replicas(props: Props) {

@@ -1,4 +1,5 @@
 import { Drawing, Sized } from "../../marks/drawing";
+import { Messages, type MessageRoute } from "../../marks/messages";
 import { Flights, type Flight } from "../../marks/flights";
 import type { Event } from "../../contract";
 import { fit, textWidth } from "../../marks/measure";
@@ -47,6 +48,7 @@ function Pipeline(layout: Layout) {
       <ProducerCaption {...layout} />
       <TopicCaption {...layout} />
       <Flights view={view} route={(event) => route(layout, event)} />
+      <Messages view={view} rec={layout.progress.rec} route={messageRoute(layout)} />
     </Drawing>
   );
 }
@@ -71,6 +73,17 @@ function Headings(layout: Layout) {
     </>
   );
 }
+
+/** Draws only the messages between the producer, the tracked record's leader and its followers. */
+const messageRoute =
+  (layout: Layout): MessageRoute =>
+  (client, server, { api }) => {
+    const partition = layout.progress.log?.partition;
+    if (!partition) return null;
+    if (api === "Produce") return senderPath(layout, partition.id);
+    const follower = partition.replicas.find(({ id }) => client === `broker:${id}`);
+    return follower && server === `broker:${partition.leader}` ? replicationPath(layout, follower.id, true) : null;
+  };
 
 function route(layout: Layout, event: Event): Flight | null {
   const isTracked = event.recs.includes(layout.progress.rec);

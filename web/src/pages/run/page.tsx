@@ -10,8 +10,8 @@ import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
 import type { View } from "../../simulation/view";
 import { variantOf } from "../../simulation/simulation";
-import { Guess, NarrationHistory, StepButtons } from "./steps";
-import { PLAYBACK, readingTime, STAGES, narrate } from "./playback";
+import { Guess, NarrationHistory, StepTimeline } from "./steps";
+import { PLAYBACK, readingTime, stageOf, narrate } from "./playback";
 import { Expectations, Next, Results } from "./ending";
 import { useOutcomes } from "./outcomes";
 import "./run.css";
@@ -21,7 +21,7 @@ const begin = (player: Player) => player.play(player.view.value ? readingTime(pl
 export default function Page({ slug = "kafka-101" }: PageProps) {
   const player = useScenePlayer({ v: 1, scenario: slug }, PLAYBACK, begin);
   const spec = player.setup?.spec;
-  const Stage = STAGES[`../${spec?.stage ?? "cluster"}/stage.tsx`]?.default;
+  const Stage = stageOf(spec?.stage, player.view.value);
   // In a comparison, a key skew scenario uses its usual drawing, which is small enough to show once for each run.
   const isAboutSkew = spec?.stage === "groups" && spec.producers?.some(({ keys }) => keys?.dist === "hot");
   const narration = (view: View): NarrationText =>
@@ -34,6 +34,7 @@ export default function Page({ slug = "kafka-101" }: PageProps) {
       stage={(view) => Stage && <Stage view={view} highlight={narrate(view).highlight} />}
       comparedStage={isAboutSkew ? Stage : undefined}
       settings={(view) => <Progress player={player} view={view} />}
+      time={(view) => <StepTimeline player={player} view={view} />}
       panel={(view) => <ScenarioPanel player={player} view={view} />}
     />
   );
@@ -45,7 +46,7 @@ async function playVariant(player: Player, variant: string) {
   return errorMessage;
 }
 
-/** The text below the drawing, which gives the scenario's name, current step and variant. */
+/** The text below the drawing, which gives the scenario's name and variant. */
 function Progress({ player, view }: { player: Player; view: View }) {
   const { state, comparison, t_us } = view;
   if (!player.setup) return null;
@@ -57,8 +58,7 @@ function Progress({ player, view }: { player: Player; view: View }) {
   const isDiverged = !state.narration?.text && player.setup.run.commands?.some(({ at_us }) => at_us <= t_us);
   return (
     <>
-      <b>{name}</b> <StepButtons player={player} view={view} steps={narrated} reached={reached} />{" "}
-      {state.ending && "Finished. "}
+      <b>{name}.</b> {state.ending && "Finished. "}
       {variants.length > 1 && (
         <>
           Variant:{" "}

@@ -4,15 +4,35 @@ import { clusterPlayback, narrateCluster } from "../../cluster/narrator";
 import type { Ending, Filter } from "../../contract";
 import { clamp } from "../../marks/geometry";
 import { SECOND, type NarrationText } from "../../text/format";
+import { splitId } from "../../text/names";
 import { ofKind, type PlaybackConfig, type StageProps, type View } from "../../simulation/view";
 
 /** Each scene's drawing component and the past events that it needs. A spec's `stage` field selects the scene. */
-export const STAGES = import.meta.glob<{ default: ComponentType<StageProps> } & Pick<PlaybackConfig, "historyQueries">>(
+const STAGES = import.meta.glob<{ default: ComponentType<StageProps> } & Pick<PlaybackConfig, "historyQueries">>(
   "../*/stage.tsx",
   {
     eager: true,
   },
 );
+
+/** The kinds of entity that a scene's drawing leaves out. */
+const OMITTED: Record<string, string[]> = {
+  groups: ["broker", "rep", "ctrl", "prod", "txn", "registry"],
+  offsets: ["broker", "rep", "ctrl", "prod", "registry"],
+  pipeline: ["broker", "rep", "ctrl"],
+  produce: ["ctrl", "group", "cons", "txn"],
+  replication: ["cons", "txn", "registry"],
+};
+
+/**
+ * Returns a scenario's drawing. If the run has left its script, and the narration is about something that this drawing
+ * leaves out, returns the drawing of the whole cluster instead.
+ */
+export function stageOf(scene = "cluster", view?: View | null) {
+  const subject = view && !view.state.narration?.text && narrate(view).highlight;
+  const isOmitted = subject && OMITTED[scene]?.includes(splitId(subject)[0]);
+  return STAGES[`../${isOmitted ? "cluster" : scene}/stage.tsx`]?.default;
+}
 
 export const LAG_SAMPLES = { list: [{ kinds: ["lag.sampled"] }], limit: 2000 };
 const SCENARIO_STEPS: Filter[] = [{ kinds: ["scenario."] }];
@@ -59,7 +79,7 @@ export const PLAYBACK: PlaybackConfig = {
     const { t_us, state } = view;
     return state.ending
       ? 1
-      : clamp((t_us - (state.narration?.t_us ?? 0)) / (2 * SECOND), 1, isInterrupted(view) ? 2 : 8);
+      : clamp((t_us - (state.narration?.t_us ?? 0)) / (3 * SECOND), 1, isInterrupted(view) ? 2 : 4);
   },
   pausesAt: ({ event }) => event.kind === "scenario.ended",
   historyQueries: [

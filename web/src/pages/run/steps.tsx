@@ -1,6 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
 import type { Step } from "../../contract";
 import { Menu } from "../../controls/menu";
+import { stepScale } from "../../frame/time-scale";
+import { Timeline } from "../../frame/timeline";
 import { seconds } from "../../text/format";
 import type { Player } from "../../simulation/player";
 import { ofKind, type View } from "../../simulation/view";
@@ -38,25 +40,30 @@ export function Guess({ player, steps, now }: { player: Player; steps: Step[]; n
   );
 }
 
-/** A button for each narrated step. The timeline cannot show them, because many lie only milliseconds apart. */
-export function StepButtons(props: { player: Player; view: View; steps: Step[]; reached: number }) {
-  const { player, view, steps, reached } = props;
+/** A timeline on which the narrated steps are evenly spaced, because many lie only milliseconds apart. */
+export function StepTimeline({ player, view }: { player: Player; view: View }) {
+  const ids = (player.setup?.spec.steps ?? []).flatMap(({ id, text }) => (text ? id : []));
+  if (ids.length === 0) return <Timeline player={player} />;
+  const current = ids.indexOf(view.state.narration?.id ?? "");
   const goTo = (id: string) => {
-    const past = ofKind(view.pastEvents, "scenario.step").find(({ d }) => d.id === id);
-    return past ? player.seek(past.t_us, past.seq) : player.step([{ kinds: ["scenario.step"], d: { id } }]);
+    const recorded = view.steps.find((step) => step.id === id);
+    return recorded ? player.seek(recorded.t_us, recorded.seq) : player.step([{ kinds: ["scenario.step"], d: { id } }]);
   };
   return (
-    <span class="step-buttons" role="group" aria-label="Steps">
-      {steps.map(({ id }, index) => (
-        <button
-          aria-label={`Step ${index + 1} of ${steps.length}`}
-          aria-current={index + 1 === reached && "step"}
-          onClick={() => goTo(id)}
-        >
-          {index + 1}
-        </button>
-      ))}
-    </span>
+    <Timeline player={player} scale={stepScale(ids, view)}>
+      <div class="step-buttons" role="group" aria-label="Steps">
+        {ids.map((id, index) => (
+          <button
+            class={index < current ? "reached" : undefined}
+            aria-label={`Step ${index + 1} of ${ids.length}`}
+            aria-current={index === current && "step"}
+            onClick={() => goTo(id)}
+          >
+            {index + 1}
+          </button>
+        ))}
+      </div>
+    </Timeline>
   );
 }
 
