@@ -35,7 +35,7 @@ test("the cluster scene shows every component, with arrow key navigation and glo
   for (const name of names) expect(spoken).toContain(`button "${name}`);
   for (const words of ["Producers", "Kafka cluster", "Consumer groups", "ISR", "high watermark", "LEO", "stand-in"])
     await expect(page.locator(".drawing")).toContainText(words);
-  const reached = await page.locator('.drawing [tabindex="0"]').evaluate((first) => {
+  const reached = await page.locator('.drawing .pick[tabindex="0"]').evaluate((first) => {
     const seen = new Set([first]);
     for (const from of seen) {
       for (const key of ["ArrowLeft", "ArrowRight", "ArrowUp", "ArrowDown"]) {

@@ -8,13 +8,13 @@ test.use({ contextOptions: { reducedMotion: "reduce" } });
 
 const power = (shown: Locator, name: string) => shown.getByRole("switch", { name: `Power of ${name}` }).click();
 
-test("the first screen is one log, to which Send appends a record that can be inspected", async ({ page }) => {
+test("the first screen is one log, to which Send appends records that can be inspected", async ({ page }) => {
   await page.setViewportSize({ width: 1280, height: 720 });
   await page.goto("learn");
   const shown = await figure(page, "One log");
   await expect(page.getByRole("link", { name: "See all of it at once" })).toBeInViewport();
-  await shown.getByRole("button", { name: "Send" }).click();
-  await expect(caption(shown)).toContainText("The log holds four records");
+  await shown.getByRole("button", { name: "Send" }).click({ clickCount: 3 });
+  await expect(caption(shown)).toContainText("The log holds six records");
   await shown.locator(".cell").first().click();
   await expect(shown.getByRole("region", { name: "Selection" })).toContainText(/Key.*shopper-\d.*Value/);
   await expectAccessible(page);

@@ -5,6 +5,7 @@ import { Controls, DrawnButton } from "../marks/controls";
 import { Drawing, Selectable, Sized } from "../marks/drawing";
 import { Flights } from "../marks/flights";
 import { curve, type Point } from "../marks/geometry";
+import { Messages } from "../marks/messages";
 import { MachineBox } from "../marks/shapes";
 import { Strip } from "../marks/strip";
 import { count } from "../text/format";
@@ -41,6 +42,14 @@ export function Connections({ moment, highlight }: DrawingProps) {
             {partitions.map((partition) => (
               <Connection {...{ producer, partition, start, highlight }} end={end(partition.id)} width={width - left} />
             ))}
+            <Messages
+              view={moment}
+              rec={moment.rec}
+              route={(client, server) => {
+                const led = partitions.find(({ leader }) => `broker:${leader}` === server);
+                return led && client === `prod:${producer.id}` ? curve(start, end(led.id)) : null;
+              }}
+            />
             <Flights
               view={moment}
               route={({ kind, d }) =>

@@ -3,6 +3,7 @@ import { Drawing, Selectable, Sized } from "../marks/drawing";
 import { Flights } from "../marks/flights";
 import { curve, range } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
+import { Messages } from "../marks/messages";
 import { Strip } from "../marks/strip";
 import { count, number } from "../text/format";
 import { faultCaption, partitionOf, splitId } from "../text/names";
@@ -81,6 +82,14 @@ function Picture({ moment, highlight, width, showsFormula, showsSegments }: Logs
         />
       ))}
       {showsFormula && <PartitionFormula moment={moment} x={isNarrow ? 0 : x} y={height - 24} />}
+      <Messages
+        view={moment}
+        rec={moment.rec}
+        route={(_, server, { api }) => {
+          const batch = producers[0]?.batches.find(({ to }) => `broker:${to}` === server);
+          return batch && api === "Produce" ? pathTo(places, partitionOf(batch.part), isNarrow) : null;
+        }}
+      />
       <Flights
         view={moment}
         route={({ kind, d }) =>
@@ -171,7 +180,7 @@ function Log({
       label={`${name} ${host}, ${count(leo - start, "record")}`}
       box={{ x: x - 6, y: y - 38, width: CELLS * pitch + 8, height: 74 }}
     >
-      <text x={x} y={y - 22}>
+      <text x={x} y={y - 24}>
         <tspan class={isHighlighted ? "label strong now" : "label strong"}>{name}</tspan> {host}
         {`, log end offset ${leo}`}
       </text>

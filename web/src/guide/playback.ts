@@ -102,6 +102,14 @@ export class Playback {
         // Defer the call, so that this effect does not depend on the signals that the player reads.
         queueMicrotask(() => (!isInView ? player?.suspend() : isPlaying ? player?.play() : player?.pause()));
       }),
+      // The player also pauses by itself, for example when the reader inspects a message.
+      effect(() => {
+        let isInitial = true;
+        return this.player.value?.isPlaying.subscribe((isPlaying) => {
+          if (!isInitial && this.isLive.value && this.isInView.value) this.isPlaying.value = isPlaying;
+          isInitial = false;
+        });
+      }),
       this.selected.subscribe((id) => id !== null && this.inspect()),
       // The details of a selection can move the player or give it a command.
       effect(() => {
@@ -190,8 +198,9 @@ export class Playback {
   }
 
   private release() {
-    this.player.value?.close();
+    const player = this.player.value;
     [this.selected.value, this.player.value, this.rejection.value, this.isLive.value] = [null, null, null, false];
+    player?.close();
   }
 }
 

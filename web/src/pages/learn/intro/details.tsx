@@ -7,13 +7,17 @@ import { clearSelection } from "../../../marks/drawing";
 import { KeyName } from "../../../marks/key";
 import { Facts } from "../../../panel/facts";
 import { LatestRecords } from "../../../panel/record";
+import { SelectionDetails } from "../../../panel/selection";
+import { queryOf } from "../../../simulation/message-id";
 import type { Player } from "../../../simulation/player";
 import { ofKind } from "../../../simulation/view";
 import { nameOf } from "../../../text/names";
 
 /** Describes the selection without the terms of the simulator's panel, most of which the reader has not met yet. */
-export function PlainDetails({ state, selected, player }: DetailsProps) {
+export function PlainDetails(props: DetailsProps) {
+  const { state, selected, player } = props;
   const id = selected.value ?? "";
+  if (queryOf(id)) return <SelectionDetails {...props} />;
   const { kind, name, log, broker, producer, group, member } = lookUp(state, id);
   const replica = log?.partition.replicas.find((it) => it.id === broker?.id);
   return (

@@ -63,7 +63,8 @@ function Picture(props: SketchPart) {
           </text>
         </g>
       )}
-      <Flights view={moment} route={(event) => flightOf(event, moment, layout)} />
+      {/* This drawing has no envelopes, so it keeps its flights in slow motion. */}
+      <Flights view={{ ...moment, speed: undefined }} route={(event) => flightOf(event, moment, layout)} />
     </Drawing>
   );
 }
