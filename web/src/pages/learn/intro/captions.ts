@@ -74,7 +74,7 @@ export function failover({ state, partition, pastEvents }: Moment): string {
   if (leader === null)
     return "No broker that is sure to have every acknowledged record is available, so there is no leader.";
   if (unnoticed.length > 0)
-    return `${areOff(unnoticed)}, but the controller does not know yet. New records get no ack until the ring is empty.`;
+    return `${areOff(unnoticed)}, but the controller does not know yet. New records wait until the ring is empty.`;
   const election = lastOf(pastEvents, "leader.elected");
   const who = election ? `The controller elected Broker ${leader} as the leader.` : `Broker ${leader} is the leader.`;
   const lost = spelledCount(state.ledger.lost_acked, "acknowledged record has", "acknowledged records have");
@@ -94,7 +94,7 @@ export function group({ group }: Moment): string {
   const unnoticed = members.filter((member) => isOff(member) && offsets.some(({ owner }) => owner === member.id));
   if (running.length === 0) return "No consumer is running. The records wait in their partitions.";
   if (unnoticed.length > 0)
-    return `The heartbeats of ${list(unnoticed.map(({ id }) => id))} have stopped. The group waits until the ring is empty.`;
+    return `The heartbeats of ${list(unnoticed.map(({ id }) => id))} have stopped. The group waits for an empty ring.`;
   if (rebalance?.ended_us === null) return "The group is rebalancing: it divides the partitions among its consumers.";
   const sharing = `${capitalize(spelledCount(running.length, "consumer reads", "consumers share"))} three partitions.`;
   return idle > 0 ? `${sharing} That leaves ${spellOut(idle)} with nothing to do.` : sharing;

@@ -56,14 +56,13 @@ export const LIFECYCLE: Script = {
     {
       until: 100_000,
       highlight: ({ partition }) => `rep:${part}@${partition(1).leader}`,
-      text: ({ partition }) =>
-        `The session expires. The controller elects Broker ${partition(1).leader}, which has every acknowledged record.`,
+      text: ({ partition }) => `Its ring runs empty. The controller elects Broker ${partition(1).leader} from the ISR.`,
     },
     {
       do: [heal("broker:2"), set("prod:checkout", "rate", 2)],
       until: ({ state }) => state.topics[0]?.partitions.every(({ isr }) => isr.length === 3) ?? false,
       highlight: "broker:2",
-      text: "Broker 2 restarts, catches up and rejoins every ISR. Orders keep coming, and the cluster is yours to break.",
+      text: "Broker 2 restarts, catches up and rejoins every ISR. Now the cluster is yours to break.",
     },
   ],
 };
