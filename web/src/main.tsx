@@ -9,7 +9,8 @@ import { startWorker } from "./simulation/worker";
 const PAGES_WITHOUT_ENGINE = [null, "live", "learn", "legend"];
 
 // Start loading the engine first, because it takes the longest.
-if (IS_SITE && !PAGES_WITHOUT_ENGINE.includes(route.page)) startWorker();
+const isList = route.page === "challenges" && !route.slug;
+if (IS_SITE && !isList && !PAGES_WITHOUT_ENGINE.includes(route.page)) startWorker();
 
 void loadPage()
   .catch((error: unknown) => (

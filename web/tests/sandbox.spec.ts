@@ -1,6 +1,18 @@
 import type { Spec } from "../src/contract";
 import { expectCleanLayout } from "./harness/layout";
-import { advance, choose, click, fragment, open, press, section, narration, entity } from "./harness/scene";
+import {
+  advance,
+  choose,
+  click,
+  clock,
+  fragment,
+  open,
+  press,
+  section,
+  narration,
+  entity,
+  stepUntil,
+} from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test("the settings change partitions, replication factor, acks and consumers", async ({ page }) => {
@@ -14,6 +26,7 @@ test("the settings change partitions, replication factor, acks and consumers", a
   await choose(page, /^Consumers/, "5 consumers");
   await choose(page, /^Replication factor/, "2");
   await expect(entity(page, /^P\d on Broker/)).toHaveCount(8);
+  await advance(page, 10);
   await expect(entity(page, /^billing C\d, idle/)).toHaveCount(1);
   await expect(narration(page)).toContainText("one idle consumer");
   await choose(page, /^acks/, "acks=1");
@@ -31,6 +44,20 @@ test("the settings change partitions, replication factor, acks and consumers", a
   await advance(page, 1);
   await expect(entity(page, "Broker 2, crashed")).toBeVisible();
   await expectCleanLayout(page);
+});
+
+test("replicas move to an added broker and off a removed one, in the same run", async ({ page }) => {
+  await open(page, "explore/sandbox?t=5");
+  await choose(page, /^Brokers/, "4 brokers");
+  await advance(page, 1);
+  await entity(page, /^Broker 4/).press("Enter");
+  await click(page, "Move a replica here");
+  await stepUntil(page, /is now assigned to Brokers \d, \d and 4/);
+  await choose(page, /^Brokers/, "2 brokers");
+  await advance(page, 2);
+  await expect(entity(page, /^Broker \d/)).toHaveCount(2);
+  await expect(entity(page, /^P\d on Broker/)).toHaveCount(6);
+  await expect(clock(page)).toHaveText(/^8\./);
 });
 
 test("changes that Kafka does not support are rejected with a reason", async ({ page }) => {
@@ -87,8 +114,9 @@ test("the menu and the narration explain how Ottla and Kafka differ when a broke
 
 test("the pipeline preset rejects an incompatible schema, and recovers from a poison pill", async ({ page }) => {
   await open(page, "explore/sandbox?variant=pipeline&t=3");
-  // Changing the replication factor restarts the run. The new run must still have all of the pipeline's components.
-  await choose(page, /^Replication factor/, "2");
+  // Changing the controllers restarts the run. The new run must still have all of the pipeline's components.
+  await page.getByText("More settings").click();
+  await choose(page, /^Controllers/, /^3/);
   await advance(page, 3);
   const select = (id: string) => page.locator(`.stage [data-id="${id}"]`).first().press("Enter");
   await select("prod:orders-db");

@@ -1,9 +1,9 @@
 import { useContext, useLayoutEffect, useRef } from "preact/hooks";
-import { PowerSwitch, ProcessingSlider } from "../cluster/controls";
+import { LinkSwitch, PowerSwitch, ProcessingSlider } from "../cluster/controls";
 import { isGroupApi, memberId, type TopicPartition } from "../cluster/entities";
 import type { Group, GroupOffset, Id, Member, PartitionMove } from "../contract";
 import { useCommands } from "../controls/commands";
-import { Controls, SLIDER_WIDTH } from "../marks/controls";
+import { BUTTON_PITCH, Controls, SLIDER_WIDTH } from "../marks/controls";
 import { Drawing, Selectable, SelectionContext, Sized } from "../marks/drawing";
 import { clamp } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
@@ -191,6 +191,15 @@ function GroupBoard(board: Board) {
                 x={width - 20}
                 y={rowY(index)}
               />
+              {column >= SWITCH_FROM_COLUMN + BUTTON_PITCH && (
+                <LinkSwitch
+                  fault="cut"
+                  target={memberId(group, member)}
+                  faults={member.faults}
+                  x={width - 20 - BUTTON_PITCH}
+                  y={rowY(index)}
+                />
+              )}
             </Controls>
           )}
         </g>

@@ -1,6 +1,7 @@
 // The remark beside a replica's log. It explains why that log differs from those of the other replicas.
 
 import { replicaLag } from "../cluster/entities";
+import type { DamageStatus } from "../contract";
 import { fit, textWidth } from "../marks/measure";
 import { Ring } from "../marks/shapes";
 import { lastOf, ofKind } from "../simulation/view";
@@ -11,6 +12,12 @@ import { behindFor, hasLostDisk, pendingReplicas, unreplicatedSpan } from "./rep
 
 /** How long a row keeps showing its remark about an event. */
 const RECENT_EVENT_US = 5 * SECOND;
+
+const DAMAGE_DETAILS: Record<DamageStatus, string> = {
+  undetected: "not detected yet",
+  repairing: "asking the other replicas",
+  unrepairable: "no intact copy",
+};
 
 interface Remark {
   /** Alternative captions, longest first. */
@@ -28,11 +35,19 @@ export function remarkOn(row: RowProps): Remark | null {
   if (alone && alone.lostTo > alone.from) return { words: ["acknowledged, then lost", "lost"], isBad: true };
   if (alone) return { words: ["not replicated", "unreplicated"], isBad: true };
   if (hasLostDisk(broker)) return { words: ["log lost with the disk", "log lost"], isBad: true };
+  if (broker?.faults.some(({ fault }) => fault === "power_loss") && replicaLag(partition, replica) > 0)
+    return { words: ["unflushed records lost", "unflushed, lost", "lost"], isBad: true };
+  if (replica.damage) {
+    const words = [`offset ${number(replica.damage.from)} is corrupt`, "corrupt"];
+    return { words, detail: DAMAGE_DETAILS[replica.damage.status], isBad: true };
+  }
+  const source = lastOf(recentEvents(row), "log.repaired")?.d.source;
+  if (source) return { words: [`repaired from Broker ${source}`, "repaired"], detail: "Ottla only" };
   return partition.leader === replica.id ? leaderRemark(row) : followerRemark(row);
 }
 
 const recentEvents = ({ past, t_us, part, replica }: RowProps) =>
-  ofKind(past, "log.truncated", "log.deduplicated", "isr.expanded").filter(
+  ofKind(past, "log.truncated", "log.deduplicated", "log.repaired", "isr.expanded").filter(
     (event) =>
       event.t_us > Math.max(0, t_us - RECENT_EVENT_US) && event.d.part === part && event.d.broker === replica.id,
   );

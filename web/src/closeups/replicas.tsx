@@ -19,6 +19,7 @@ import { Pointer, positionName } from "./progress";
 import { FOLLOWER_HEIGHT, layoutReplicas, type Layout, type ReplicasProps, type Row } from "./replica-layout";
 import { fetchFlight, NetworkPartitions, replicationFlight, routeIn, TrackedRecordPath } from "./replica-links";
 import { ReplicaProducer } from "./replica-producer";
+import { Repairs } from "./replica-repair";
 import { ReplicaRow } from "./replica-row";
 import "./closeups.css";
 import "./replicas.css";
@@ -52,6 +53,7 @@ function Picture(layout: Layout) {
         <ReplicaRow key={row.replica.id} {...layout} {...row} isHighlighted={isHighlighted(layout, row)} />
       ))}
       <Truncated {...layout} />
+      <Repairs {...layout} />
       <Isr {...layout} />
       <HighWatermark {...layout} />
       <ConsumerPosition {...layout} />

@@ -6,6 +6,7 @@ import { count, duration, list, number, SECOND } from "../text/format";
 import { findPartition, lookUp } from "./entities";
 import { faultyEntities, narrateFault } from "./fault-narration";
 import { narrateRedirect } from "./journey";
+import { narrateReplicaChange } from "./replica-narration";
 import { makeNarration, narrateConsumerError, type Narration } from "./status-narration";
 import { groupTitle, partTitle, titleOf } from "./titles";
 
@@ -30,6 +31,11 @@ const KINDS: (keyof Details)[] = [
   "ctrl.resigned",
   "ctrl.elected",
   "leader.elected",
+  "reassignment.started",
+  "reassignment.finished",
+  "log.damage_found",
+  "log.repaired",
+  "log.unrepairable",
   "part.offline",
   "loss.detected",
 ];
@@ -37,7 +43,13 @@ const KINDS: (keyof Details)[] = [
  * The event kinds that result directly from user actions. Such an event always replaces the current narration, and is
  * in turn replaced by the next incident.
  */
-const CAUSES: (keyof Details)[] = ["fault.injected", "fault.cleared", "message.dropped", "command.rejected"];
+const CAUSES: (keyof Details)[] = [
+  "fault.injected",
+  "fault.cleared",
+  "message.dropped",
+  "log.corrupted",
+  "command.rejected",
+];
 /** The errors that recur whenever a client retries. Only the first of a series is an incident. */
 const RECURRING: (keyof Details)[] = ["schema.unavailable", "schema.rejected", "consumer.poisoned"];
 const SAME_INCIDENT_US = SECOND / 2;
@@ -105,6 +117,7 @@ export function narrateIncident(event: Event, state: State): Narration | null {
       return (
         narrateControlPlane(event, state) ??
         narratePartition(event, state) ??
+        narrateReplicaChange(event, state) ??
         narrateGroup(event, state) ??
         narrateSchema(event, state) ??
         narrateTransaction(event, state)
@@ -192,13 +205,15 @@ function narratePartition(event: Event, state: State): Narration | null {
           ? `The ISR is below min.insync.replicas=${topic.min_isr}, so acks=all writes are rejected.`
           : "The high watermark no longer waits for that replica.",
       );
-    case "isr.expanded":
+    case "isr.expanded": {
       if (!partition.isr.includes(event.d.broker)) return null;
+      const isNew = partition.adding.includes(event.d.broker);
       return makeNarration(
         `rep:${part}@${event.d.broker}`,
-        `Broker ${event.d.broker} has rejoined the ISR of ${name}.`,
-        "It caught up with the leader, so it is eligible for election again.",
+        `Broker ${event.d.broker} has ${isNew ? "joined" : "rejoined"} the ISR of ${name}.`,
+        "It caught up with the leader, so it is eligible for election.",
       );
+    }
     case "log.truncated":
       if (event.d.fault) return narrateBrokerFault(event.d.broker, state);
       return makeNarration(
@@ -225,6 +240,8 @@ function narrateBrokerFault(broker: number, state: State): Narration | null {
 }
 
 function explainElection({ d }: EventOf<"leader.elected">, state: State): string {
+  if (state.brokers.some(({ id, is_running }) => id === d.to && !is_running))
+    return "It is down too, but the controller will notice only when its session expires.";
   if (!d.clean) return "The election was unclean: any records the new leader lacked are lost.";
   const former = state.brokers.find(({ id }) => id === d.from);
   return former?.faults.some(({ fault }) => fault === "kill" || fault === "wipe")

@@ -2,7 +2,7 @@
 
 import { useContext } from "preact/hooks";
 import type { Replica } from "../contract";
-import { LostCell } from "../marks/cell";
+import { Crack, LostCell } from "../marks/cell";
 import { Selectable, SelectionContext } from "../marks/drawing";
 import { range } from "../marks/geometry";
 import { fit } from "../marks/measure";
@@ -115,6 +115,10 @@ export function replicaCaption(layout: ClusterLayout, column: Column, replica: R
   const diverged = (replica.leo ?? 0) - (replica.diverges_at ?? Infinity);
   const details =
     role === "leader" ? leaderCaptions(layout, column) : diverged > 0 ? [`must truncate ${diverged}`] : [];
+  const { adding, removing } = column.partition;
+  if (replica.damage) details.unshift(`corrupt at ${number(replica.damage.from)}`, "corrupt");
+  if (adding.includes(replica.id)) details.unshift("being added", "adding");
+  if (removing.includes(replica.id)) details.unshift(`${role}, leaving`, "leaving");
   const names = [...details, role, SHORT_ROLES[role]];
   const hasEnd = layout.columnWidth >= WIDE_COLUMN && replica.leo !== null && !layout.hide.includes("leo");
   return fit(hasEnd ? [`${names[0]}, LEO ${number(replica.leo)}`, ...names] : names, layout.columnWidth - 4);
@@ -181,6 +185,10 @@ function ReplicaStrip({
       {lost.map(({ offset }) => (
         <LostCell {...boxOf(offset)} />
       ))}
+      {replica.damage &&
+        range(Math.max(from, replica.damage.from), Math.min(leo, replica.damage.to)).map((offset) => (
+          <Crack {...boxOf(offset)} />
+        ))}
       {diverged.length > 0 && (
         <path class="orphan on-disk" d={diverged.map((offset) => `${cellPath(boxOf(offset))}z`).join("")} />
       )}

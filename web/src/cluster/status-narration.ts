@@ -72,7 +72,9 @@ function narrateRecovery(state: State): Narration | null {
       `Broker ${fenced.id} is fenced.`,
       "The broker is unfenced once it has caught up with the metadata log.",
     );
-  const under = partitionsOf(state).filter(({ partition }) => partition.isr.length < partition.replicas.length);
+  const under = partitionsOf(state).filter(
+    ({ partition: { isr, adding, replicas } }) => isr.length + adding.length < replicas.length,
+  );
   if (under.length === 0) return null;
   return makeNarration(
     highlightOf(under),

@@ -60,6 +60,8 @@ export interface SceneProps {
   extras?: Slot;
   /** Whether the panel shows the `Ledger`. Default: true. */
   hasLedger?: boolean;
+  /** Whether the panel starts with the glossary while nothing is selected. Default: true. */
+  hasGlossary?: boolean;
 }
 
 /** A complete page driven by a `Player`. */
@@ -168,17 +170,19 @@ function Time({ player, time, controls, faults }: SceneProps) {
   );
 }
 
-function Panel({ player, view, panel, extras, hasLedger = true }: SceneProps & { view: View }) {
+function Panel({ player, view, panel, extras, hasLedger = true, hasGlossary = true }: SceneProps & { view: View }) {
   // When comparing runs, use the comparison's state (after the last event at this time), so that the panel matches the
   // drawing.
   const [{ state, t_us }, selected] = [view.comparison?.own ?? view, player.selected.value];
   return (
     <>
       {selected === null || termOf(selected) ? (
-        <>
-          <Glossary player={player} view={view} />
-          <ColorKey />
-        </>
+        hasGlossary && (
+          <>
+            <Glossary player={player} view={view} />
+            <ColorKey />
+          </>
+        )
       ) : (
         <SelectionDetails state={state} t_us={t_us} selected={player.selected} player={player} />
       )}

@@ -110,6 +110,17 @@ function symbolOf({ x, y, width, height }: Box, txn: Cell["txn"]): string | null
 const crossPath = ({ x, y, width, height }: Box, arm: number) =>
   `M${x + width / 2 - arm} ${y + height / 2 - arm}l${2 * arm} ${2 * arm}m0 ${-2 * arm}l${-2 * arm} ${2 * arm}`;
 
+/** Draws a crack over a record that is corrupt on disk. */
+export function Crack({ x, y, width, height }: Box) {
+  const [step, arm] = [height / 4, Math.min(6, width / 4)];
+  return (
+    <g class="crack">
+      <rect x={x} y={y} width={width} height={height} rx={2.5} />
+      <path d={`M${x + width - arm} ${y}l${-arm} ${step * 1.5}l${arm} ${step}l${-arm} ${step * 1.5}`} />
+    </g>
+  );
+}
+
 /** A record that was acknowledged and then lost. */
 export function LostCell(box: Box) {
   return (

@@ -9,6 +9,7 @@ import { change } from "../simulation/change";
 import { endsProcess, nameOf } from "../text/names";
 import type { Player } from "../simulation/player";
 import { faultsOf, type CommandOption } from "./faults";
+import { replicaActions } from "./replica-actions";
 
 export { faultsOf };
 
@@ -17,7 +18,12 @@ export const bind = (player: Player, options: CommandOption[]): Action[] =>
 
 /** Returns the panel's buttons for an entity: its regular actions, then the first two options from `faultsOf`. */
 export function actionsFor(id: Id, state: State, player: Player): Action[] {
-  return bind(player, [...changes(id, state), ...sendsTo(id, state), ...faultsOf(id, state).slice(0, 2)]);
+  return bind(player, [
+    ...changes(id, state),
+    ...sendsTo(id, state),
+    ...replicaActions(id, state),
+    ...faultsOf(id, state).slice(0, 2),
+  ]);
 }
 
 const COMPATIBILITY_LEVELS: Record<Compatibility, string> = {

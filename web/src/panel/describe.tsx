@@ -13,7 +13,7 @@ import {
 import { groupTitle, producerTitle } from "../cluster/titles";
 import type { Broker, Config, Group, Id, Member, Producer, State, Topic } from "../contract";
 import { capitalize, count, duration, number } from "../text/format";
-import { faultCaption, nameOf, partName, SCHEMA_FIELDS } from "../text/names";
+import { brokerNames, faultCaption, nameOf, partName, SCHEMA_FIELDS } from "../text/names";
 import { describeRegistry, describeTransaction, pipelineFacts, StandIn, summarizeRole } from "./describe-pipeline";
 import { brokerName, wrappable, type Description, type Fact } from "./facts";
 
@@ -84,6 +84,7 @@ function describePartition({ part, topic, partition }: TopicPartition, state: St
       { name: "High watermark", value: partition.hw, appearance: "sum" },
       hasTransactions && { name: "Last stable offset (LSO)", value: partition.lso },
       { name: "ISR", note: "brokers", value: partition.isr.toSorted((a, b) => a - b).join(", ") || "none" },
+      own?.flushed !== undefined && { name: "Flushed up to offset", value: own.flushed },
       partition.start > 0 && { name: "Log start offset", value: partition.start },
     ],
     more: `LEO is the log end offset. Consumers read up to the high watermark${hasTransactions ? ", or up to the LSO with read_committed" : ""}.`,
@@ -232,7 +233,7 @@ function describeController(state: State): Description {
         : logs.map(({ part, partition }) => ({
             name: partName(part),
             note: `leader: ${brokerName(partition.leader)}`,
-            value: `ISR ${partition.isr.join(", ") || "empty"}${partition.elr.length > 0 ? `; ELR ${partition.elr.join(", ")}` : ""}`,
+            value: `ISR: ${partition.isr.length > 0 ? brokerNames(partition.isr) : "empty"}${partition.elr.length > 0 ? `; ELR: ${brokerNames(partition.elr)}` : ""}`,
           }))),
     ],
     list: {

@@ -4,6 +4,7 @@ import type { Run } from "../contract";
 import { useActionError } from "../controls/action";
 import { useKeys } from "../controls/keys";
 import { Menu } from "../controls/menu";
+import { challenges } from "../shell/challenges";
 import { REPOSITORY } from "../shell/site";
 import { readRunFile, writeLink } from "../simulation/permalink";
 import type { Player } from "../simulation/player";
@@ -126,7 +127,9 @@ function Seed({ player, t_us }: { player: Player; t_us: number }) {
 
 /** Opens a run in the current scene if it belongs there. Otherwise opens its scenario page or the sandbox. */
 async function openRun(player: Player, run: Run) {
-  const path = run.scenario ? `explore/run/${encodeURIComponent(run.scenario)}` : "explore/sandbox";
+  const path =
+    challenges().find(({ slug }) => slug === run.scenario)?.path ??
+    (run.scenario ? `explore/run/${encodeURIComponent(run.scenario)}` : "explore/sandbox");
   if (!run.scenario && !run.spec) return "This run file contains neither a scenario nor a spec.";
   player.pause();
   const isSceneRun = run.spec?.name !== undefined && run.spec.name === player.sceneSpec?.name;

@@ -15,6 +15,7 @@ const PAGES = Object.entries({
   pipeline: "Transactions",
   lifecycle: "One record",
   sandbox: "Sandbox",
+  challenges: "Challenges",
   legend: "Legend",
 });
 
@@ -34,9 +35,10 @@ export function Bar({ children }: { children?: ComponentChildren }) {
           </a>
         )}
         <PageLink page="learn" href="learn" name="Guide" />
-        <a href="explore" aria-current={isInSimulator || undefined}>
+        <a href="explore" aria-current={(isInSimulator && route.page !== "challenges") || undefined}>
           Simulator
         </a>
+        <PageLink page="challenges" href="explore/challenges" name="Challenges" />
       </nav>
       {children}
       <button onClick={isDark.toggle}>{isDark.value ? "Light" : "Dark"}</button>

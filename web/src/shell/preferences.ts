@@ -24,7 +24,7 @@ function preference(name: string, [on, off]: [string, string], query = "not all"
 }
 
 /** The browser may block storage, in which case a preference lasts only for this page. */
-function withStorage<T>(use: (storage: Storage) => T): T | null {
+export function withStorage<T>(use: (storage: Storage) => T): T | null {
   try {
     return use(localStorage);
   } catch {

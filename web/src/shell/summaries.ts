@@ -1,6 +1,7 @@
 // The pages of the static site, with the text of their link previews.
 
 import { CHAPTERS } from "../pages/learn/chapters";
+import { challenges } from "./challenges";
 import { parseRoute } from "./route";
 import { scenarios } from "./scenarios";
 
@@ -20,6 +21,11 @@ const SCENES: [page: string, title: string, summary: string][] = [
   ["pipeline", "Transactions", "See what markers and isolation levels do when a stream processor crashes."],
   ["lifecycle", "One record", "Follow one record from send() to the offset commit, next to the client code."],
   ["sandbox", "Sandbox", "Configure a Kafka cluster, break it, and rewind."],
+  [
+    "challenges",
+    "Kafka challenges",
+    "Eight production incidents to cause or to prevent, judged by a real Kafka engine.",
+  ],
   ["legend", "Legend", "The meaning of each mark in the simulator’s drawings."],
 ];
 
@@ -27,6 +33,7 @@ export const summaries = (): PageSummary[] => [
   ...CHAPTERS.map(({ slug, title, summary }, index) => ({ path: index === 0 ? "" : `learn/${slug}`, title, summary })),
   ...SCENES.map(([page, title, summary]) => ({ path: `explore/${page}`, title, summary })),
   ...scenarios().map(({ slug, name, summary }) => ({ path: `explore/run/${slug}`, title: name, summary })),
+  ...challenges().map(({ path, name, summary }) => ({ path, title: name, summary })),
 ];
 
 export const summaryOf = ({ page, slug }: ReturnType<typeof parseRoute>) =>

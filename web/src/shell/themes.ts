@@ -6,7 +6,10 @@ export const THEMES = [
   },
   { name: "Producers and keys", slugs: ["idempotent-retry", "add-partitions", "mixed-partitioners"] },
   { name: "Consumers", slugs: ["rebalance-storm", "slow-consumer", "rack-aware"] },
-  { name: "Replication and durability", slugs: ["isr-of-one", "min-insync", "unclean-election", "zombie-leader"] },
+  {
+    name: "Replication and durability",
+    slugs: ["isr-of-one", "min-insync", "unclean-election", "zombie-leader", "self-repair"],
+  },
   { name: "Transactions and exactly-once", slugs: ["eos", "eos-boundary", "hanging-tx"] },
   { name: "Schemas", slugs: ["schema-break", "poison-pill"] },
   { name: "Retention and operations", slugs: ["retention", "compaction", "controller-failover", "rolling-restart"] },

@@ -1,12 +1,15 @@
-//! The built-in scenarios. Each is a file in `scenarios/` that `ottla sim check` accepts unmodified.
+//! The built-in scenarios and challenges. Each scenario is a file in `scenarios/` that `ottla sim check` accepts
+//! unmodified. The challenges are in `challenges/`.
 
 use crate::contract::Spec;
 
 macro_rules! files {
-    ($($slug:literal),* $(,)?) => { &[$(($slug, include_str!(concat!("../scenarios/", $slug, ".json")))),*] };
+    ($dir:literal: $($slug:literal),* $(,)?) => {
+        &[$(($slug, include_str!(concat!("../", $dir, "/", $slug, ".json")))),*]
+    };
 }
 
-const FILES: &[(&str, &str)] = files![
+const FILES: &[(&str, &str)] = files!["scenarios":
     "kafka-101",
     "consumer-crash",
     "broker-crash",
@@ -23,6 +26,7 @@ const FILES: &[(&str, &str)] = files![
     "min-insync",
     "unclean-election",
     "zombie-leader",
+    "self-repair",
     "eos",
     "eos-boundary",
     "hanging-tx",
@@ -34,15 +38,32 @@ const FILES: &[(&str, &str)] = files![
     "rolling-restart",
 ];
 
+const CHALLENGES: &[(&str, &str)] = files!["challenges":
+    "lose-an-ack",
+    "charge-twice",
+    "reorder-a-key",
+    "stall-a-producer",
+    "survive-the-sale",
+    "survive-a-blackout",
+    "end-the-rebalances",
+    "invoice-once",
+];
+
 /// Returns every scenario with its slug, in menu order.
 pub fn all() -> impl Iterator<Item = (&'static str, Spec)> {
     FILES.iter().map(|(slug, json)| (*slug, parse(json)))
 }
 
-/// Returns the scenario with the given slug.
+/// Returns every challenge with its slug.
+#[cfg(test)]
+pub(crate) fn challenges() -> impl Iterator<Item = (&'static str, Spec)> {
+    CHALLENGES.iter().map(|(slug, json)| (*slug, parse(json)))
+}
+
+/// Returns the scenario or challenge with the given slug.
 #[must_use]
 pub fn find(slug: &str) -> Option<Spec> {
-    FILES.iter().find(|(known, _)| *known == slug).map(|(_, json)| parse(json))
+    FILES.iter().chain(CHALLENGES).find(|(known, _)| *known == slug).map(|(_, json)| parse(json))
 }
 
 fn parse(json: &str) -> Spec {

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from "preact";
 import type { Cell } from "../../contract";
-import { LostCell } from "../../marks/cell";
+import { Crack, LostCell } from "../../marks/cell";
 import { ENVELOPE } from "../../marks/messages";
 import { DecisionArrow, Diamond, Chip, MachineBox, RegistryMark, Ring, ConnectionLine } from "../../marks/shapes";
 import { Strip, type StripProps } from "../../marks/strip";
@@ -403,6 +403,16 @@ export const MARKS: Record<string, Mark[]> = {
         <>
           <Leader end={4} />
           <LostCell x={104} y={19} width={24} height={26} />
+        </>
+      ),
+    },
+    {
+      name: "Corrupt",
+      meaning: "The record’s batch is damaged on this replica’s disk, so its CRC is wrong.",
+      picture: (
+        <>
+          <Leader end={4} />
+          <Crack x={52} y={19} width={24} height={26} />
         </>
       ),
     },

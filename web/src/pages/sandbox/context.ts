@@ -18,6 +18,8 @@ import type {
 import type { Action } from "../../controls/action";
 import { range } from "../../marks/geometry";
 import { CANNOT_REMOVE_PARTITIONS } from "../../controls/choices";
+import { bind } from "../../panel/actions";
+import { spread } from "../../panel/replica-actions";
 import { nameOf } from "../../text/names";
 import { change, setter } from "../../simulation/change";
 import type { ActionResult, Player } from "../../simulation/player";
@@ -37,7 +39,7 @@ export interface SandboxContext {
   group?: Group;
   set(target: Id, key: string): (value: string | number | boolean | Keys) => ActionResult;
   /** Applies a change that a running cluster does not support, by restarting the run with the updated topology. */
-  rebuild(change: { cluster?: Partial<Spec["cluster"]>; rf?: number }): ActionResult;
+  rebuild(change: { cluster: Partial<Spec["cluster"]> }): ActionResult;
 }
 
 export function sandboxContextOf(player: Player): SandboxContext | null {
@@ -56,12 +58,12 @@ export function sandboxContextOf(player: Player): SandboxContext | null {
     producer: selected.producer ?? state.producers.find((producer) => producer.topic === topic?.id),
     group: selected.group ?? state.groups.find((group) => group.topic === topic?.id),
     set: (target, key) => setter(player, target, key),
-    rebuild({ rf, ...requested }) {
+    rebuild(requested) {
       const cluster = {
         ...setup.spec.cluster,
         brokers: state.brokers.length,
         ...requested.cluster,
-        config: { ...setup.spec.cluster.config, ...requested.cluster?.config },
+        config: { ...setup.spec.cluster.config, ...requested.cluster.config },
       };
       const racks = cluster.racks ?? [];
       const spec: Spec = {
@@ -80,7 +82,7 @@ export function sandboxContextOf(player: Player): SandboxContext | null {
         topics: state.topics.map((each) => ({
           id: each.id,
           partitions: each.partitions.length,
-          rf: Math.min(cluster.brokers, (each === topic && rf) || each.rf),
+          rf: Math.min(cluster.brokers, each.rf),
           config: each.config,
         })),
         registry: state.registry ? { compatibility: state.registry.compatibility } : undefined,
@@ -130,6 +132,7 @@ function freeName(names: string[], taken: { id: string }[]): string {
 }
 
 export function additions({ player, state, limits, topic, producer, group }: SandboxContext): Action[] {
+  const broker = lookUp(state, player.selected.value ?? "").broker;
   type Kind = "brokers" | "topics" | "producers" | "groups";
   const full = (kind: Kind) =>
     state[kind].length >= limits[kind] ? `A run has at most ${limits[kind]} ${kind}.` : undefined;
@@ -145,7 +148,7 @@ export function additions({ player, state, limits, topic, producer, group }: San
     run: () => change(player, { type: "remove", target }),
   });
   return [
-    add("brokers", "it starts empty: existing partitions do not move to it", { type: "add", what: "broker" }),
+    add("brokers", "it stays empty until replicas are reassigned to it", { type: "add", what: "broker" }),
     add("topics", "select it to add producers and consumer groups", {
       type: "add",
       what: "topic",
@@ -184,6 +187,8 @@ export function additions({ player, state, limits, topic, producer, group }: San
       disabled: full("groups"),
       run: () => addLateGroup(player, { id: freeName(["audit"], state.groups), topic: topic.id, members: 1 }),
     },
+    topic && state.brokers.length > topic.rf ? bind(player, [spread(topic)]) : undefined,
+    broker && remove(`broker:${broker.id}`, "its replicas are first reassigned to the other brokers"),
     producer && remove(`prod:${producer.id}`, "its records stay in the log"),
     group && remove(`group:${group.id}`, "the records stay in the log"),
     topic && {

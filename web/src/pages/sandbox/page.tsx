@@ -1,5 +1,7 @@
+import { partitionsOf } from "../../cluster/entities";
 import { clusterPlayback, narrateCluster } from "../../cluster/narrator";
 import { ClusterStage } from "../../cluster/stage";
+import type { State } from "../../contract";
 import { Buttons } from "../../controls/action";
 import { Menu } from "../../controls/menu";
 import { Scene } from "../../frame/scene";
@@ -13,8 +15,15 @@ import { SettingsSentence } from "./settings";
 
 const CLUSTER_PLAYBACK = clusterPlayback();
 const PLAYBACK = { ...CLUSTER_PLAYBACK, historyQueries: CLUSTER_PLAYBACK.historyQueries?.concat(LATE_GROUP_HISTORY) };
-const narrate = (view: View) =>
-  narrateLateGroup(view) ?? narrateCluster(view, "Change any underlined setting below, or break something.");
+const narrate = (view: View) => narrateLateGroup(view) ?? narrateCluster(view, invitation(view.state));
+
+function invitation(state: State): string {
+  const used = partitionsOf(state).flatMap(({ partition }) => partition.replicas.map(({ id }) => id));
+  const empty = state.brokers.find(({ id, is_draining }) => !is_draining && !used.includes(id));
+  return empty && used.length > 0
+    ? `Replicas never move on their own. Select Broker ${empty.id} to move one there.`
+    : "Change any underlined setting below, or break something.";
+}
 
 export default function Page() {
   const player = useScenePlayer({ v: 1, spec: SANDBOX_SPEC }, PLAYBACK);

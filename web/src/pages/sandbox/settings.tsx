@@ -9,8 +9,6 @@ import { variantOf } from "../../simulation/simulation";
 import { producerSpecOf, type SandboxContext } from "./context";
 import { MANY_KEYS, PRESETS, SANDBOX_SPEC } from "./presets";
 
-const RESTART_NOTE = "restarts the run";
-
 const ACKS_BY_NAME = ACKS.map(({ value, label }) => ({ value, label: `acks=${value}`, note: `waits for ${label}` }));
 
 const KEYS: Record<Keys["dist"], { label: string; keys: Keys }> = {
@@ -33,15 +31,18 @@ export function SettingsSentence(sandbox: SandboxContext) {
   );
 }
 
-function ClusterSettings({ player, state, limits, rebuild }: SandboxContext) {
-  const now = state.brokers.length;
+function ClusterSettings({ player, state, limits }: SandboxContext) {
+  const staying = state.brokers.filter(({ is_draining }) => !is_draining);
+  const now = staying.length;
   const resize = (brokers: number) =>
-    brokers < now
-      ? rebuild({ cluster: { brokers } })
-      : change(player, ...range(now, brokers).map((): Command => ({ type: "add", what: "broker" })));
+    change(
+      player,
+      ...range(now, Math.max(now, brokers)).map((): Command => ({ type: "add", what: "broker" })),
+      ...staying.slice(brokers).map(({ id }): Command => ({ type: "remove", target: `broker:${id}` })),
+    );
   const choices = amounts(1, limits.brokers, "broker").map((choice) => ({
     ...choice,
-    note: choice.value < now ? RESTART_NOTE : undefined,
+    note: choice.value < now ? "first reassigns the replicas of the others" : undefined,
   }));
   return (
     <>
@@ -86,11 +87,11 @@ function Subject({
 }
 
 function TopicSettings(sandbox: SandboxContext & { topic: Topic }) {
-  const { state, limits, topic, set, rebuild } = sandbox;
+  const { player, state, limits, topic, set } = sandbox;
   const [target, now] = [`topic:${topic.id}`, topic.partitions.length];
   const factors = range(1, limits.rf + 1).map((value) => ({
     value,
-    note: value === topic.rf ? undefined : RESTART_NOTE,
+    note: value === topic.rf ? undefined : "reassigns the partitions",
     disabled: value > state.brokers.length ? "The replication factor cannot exceed the number of brokers." : undefined,
   }));
   return (
@@ -103,8 +104,13 @@ function TopicSettings(sandbox: SandboxContext & { topic: Topic }) {
         onChange={set(target, "partitions")}
       />
       , replication factor{" "}
-      <Setting name="Replication factor" value={topic.rf} choices={factors} onChange={(rf) => rebuild({ rf })} /> and
-      min.insync.replicas{" "}
+      <Setting
+        name="Replication factor"
+        value={topic.rf}
+        choices={factors}
+        onChange={(rf) => change(player, { type: "reassign", target, rf })}
+      />{" "}
+      and min.insync.replicas{" "}
       <Setting
         name="min.insync.replicas"
         value={String(topic.min_isr)}

@@ -36,7 +36,7 @@ fn is_route(path: &str) -> bool {
         ["topics" | "groups" | "brokers" | "transactions" | "schemas" | "security" | "connect" | "topology", ..] => {
             true
         }
-        ["explore" | "learn", slug] | ["explore", "run", slug] => {
+        ["explore" | "learn", slug] | ["explore", "run" | "challenges", slug] => {
             slug.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
         }
         _ => false,

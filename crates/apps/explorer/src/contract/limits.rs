@@ -112,6 +112,7 @@ impl Spec {
             step.text.iter().flatten().chain(&step.highlight).try_for_each(|text| check_text("a sentence", text))?;
         }
         self.results.iter().try_for_each(|result| check_text("a result", &result.value))?;
+        self.expect.iter().flat_map(|it| &it.otherwise).try_for_each(|text| check_text("a sentence", text))?;
         self.cluster.check()
     }
 }

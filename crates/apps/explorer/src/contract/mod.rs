@@ -5,6 +5,7 @@
 //!
 //! Times are in µs since the start of the run. End offsets are exclusive.
 
+mod challenge;
 mod command;
 mod describe;
 mod error;
@@ -25,6 +26,7 @@ mod spec;
 mod state;
 mod transaction;
 
+pub use challenge::{Challenge, ChallengeOption};
 pub(crate) use command::present;
 pub use command::{ActiveFault, Addition, Author, Command, Fault, Peers, SeekTo, TimedCommand};
 pub(crate) use describe::format_thousands;

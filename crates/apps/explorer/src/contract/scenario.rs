@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::challenge::Challenge;
 use super::command::{Command, TimedCommand};
 use super::error::{Code, RequestError};
 use super::filter::Filter;
@@ -51,6 +52,8 @@ pub struct Spec {
     /// The first variant is the default.
     #[serde(default)]
     pub variants: Vec<Variant>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub challenge: Option<Challenge>,
 }
 
 /// The view in which the page displays the simulation.
@@ -127,6 +130,9 @@ pub struct Expectation {
     pub that: String,
     /// A human-readable description of the condition.
     pub description: String,
+    /// A sentence that explains a failure. It may contain placeholders.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub otherwise: Option<String>,
     /// Restricts the expectation to these variants. Empty means all variants.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only: Vec<String>,

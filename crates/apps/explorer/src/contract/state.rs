@@ -177,7 +177,6 @@ pub struct Replica {
     /// The offset below which the records are flushed to disk. Absent for the live cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flushed: Option<i64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub damage: Option<Damage>,
     /// When the leader last saw this follower fully caught up.
     pub caught_up_us: Option<u64>,
@@ -365,7 +364,7 @@ pub struct ExpectationResult {
     pub that: String,
     pub description: String,
     pub holds: bool,
-    /// The value on the left side of the condition.
+    /// The expectation's `otherwise` if it has one, and else the value on the left side of the condition.
     pub found: String,
 }
 

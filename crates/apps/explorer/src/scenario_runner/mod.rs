@@ -9,9 +9,13 @@ use std::collections::VecDeque;
 use self::expression::{Condition, Scope};
 pub(crate) use self::narration::refresh as refresh_narration;
 use crate::contract::{
-    Command, Detail, Expectation, ExpectationResult, Id, RequestError, ResultValue, Seq, Spec, State, Step, Trigger,
+    Challenge, Command, Detail, Expectation, ExpectationResult, Id, RequestError, ResultValue, Seq, Spec, State, Step,
+    Trigger,
 };
 use crate::recording::Recording;
+
+/// The interval at which a challenge's goals are checked.
+const JUDGE_EVERY_US: u64 = 250_000;
 
 #[derive(Debug, Default)]
 pub(crate) struct ScenarioRunner {
@@ -19,9 +23,12 @@ pub(crate) struct ScenarioRunner {
     steps: VecDeque<Step>,
     expect: Vec<Expectation>,
     results: Vec<ResultValue>,
-    /// The earliest time at which the scenario can end; `None` once it has ended, or if the spec has neither steps nor
-    /// expectations.
+    /// The earliest time at which a scenario can end, or the time at which a challenge is lost. `None` once the run
+    /// has ended, or if the spec has neither steps nor expectations.
     ends_us: Option<u64>,
+    challenge: Option<Challenge>,
+    /// The number of commands that the user has given.
+    moves_made: usize,
     /// When the previous step started.
     since_us: u64,
     /// The last event checked against a trigger.
@@ -55,24 +62,46 @@ impl ScenarioRunner {
         for condition in triggers.chain(spec.expect.iter().map(|it| &it.that)) {
             Condition::parse(condition)?;
         }
-        let ends_us =
-            if spec.steps.is_empty() { (!spec.expect.is_empty()).then_some(spec.duration_us) } else { Some(0) };
+        let is_timed = spec.steps.is_empty() || spec.challenge.is_some();
+        let ends_us = if is_timed { (!spec.expect.is_empty()).then_some(spec.duration_us) } else { Some(0) };
         let (steps, expect, results) = (spec.steps.clone().into(), spec.expect.clone(), spec.results.clone());
-        Ok(Self { steps, expect, results, ends_us, seen, ..Self::default() })
+        Ok(Self { steps, expect, results, ends_us, challenge: spec.challenge.clone(), seen, ..Self::default() })
     }
 
     pub(crate) const fn work(&self) -> u64 {
         self.work
     }
 
+    /// Counts a valid command from the user as a move, unless the rules of a challenge forbid it. Once the challenge
+    /// has ended, everything is allowed.
+    pub(crate) fn make_move(&mut self, command: &Command, state: &State) -> Result<(), RequestError> {
+        if let Some(challenge) = self.challenge.as_ref().filter(|_| self.ends_us.is_some()) {
+            challenge.check_move(command, self.moves_made, state)?;
+        }
+        self.moves_made += 1;
+        Ok(())
+    }
+
     /// Starts the next step if its trigger has fired. A step without an event trigger starts only on a tick.
     pub(crate) fn next_step(&mut self, is_tick: bool, recording: &mut Recording) -> Option<StartedStep> {
-        if self.steps.is_empty() && self.ends_us.take_if(|at| *at <= recording.now).is_some() {
+        if self.is_over(is_tick, recording) {
             self.end(recording);
         }
         let trigger = self.check_trigger(is_tick, recording)?;
         self.since_us = recording.now;
         Some(StartedStep { step: self.steps.pop_front()?, trigger })
+    }
+
+    fn is_over(&mut self, is_tick: bool, recording: &Recording) -> bool {
+        let Some(is_due) = self.ends_us.map(|at| at <= recording.now) else { return false };
+        if self.challenge.is_none() {
+            return is_due && self.steps.is_empty();
+        }
+        if is_due || !(is_tick && self.steps.is_empty() && recording.now.is_multiple_of(JUDGE_EVERY_US)) {
+            return is_due;
+        }
+        self.work += state_scan_cost(recording.state());
+        check_expectations(&self.expect, &Scope::of(recording.state(), recording.now)).iter().all(|goal| goal.holds)
     }
 
     fn check_trigger(&mut self, is_tick: bool, recording: &Recording) -> Option<Scope> {
@@ -100,16 +129,23 @@ impl ScenarioRunner {
         (filter.is_none() && holds(&scope)).then_some(scope)
     }
 
-    fn end(&self, recording: &mut Recording) {
+    fn end(&mut self, recording: &mut Recording) {
+        self.ends_us = None;
+        self.steps.clear();
         let scope = Scope::of(recording.state(), recording.now);
-        let verdict = |Expectation { that, description, .. }: &Expectation| {
-            let (holds, found) = scope.evaluate(that);
-            ExpectationResult { that: that.clone(), description: description.clone(), holds, found }
-        };
         let result = |it: &ResultValue| ResultValue { label: it.label.clone(), value: scope.interpolate(&it.value) };
-        let (expect, results) = (self.expect.iter().map(verdict).collect(), self.results.iter().map(result).collect());
+        let (expect, results) = (check_expectations(&self.expect, &scope), self.results.iter().map(result).collect());
         recording.record(Id::Cluster, Detail::ScenarioEnded { expect, results });
     }
+}
+
+fn check_expectations(expect: &[Expectation], scope: &Scope) -> Vec<ExpectationResult> {
+    let check = |Expectation { that, description, otherwise, .. }: &Expectation| {
+        let (holds, found) = scope.evaluate(that);
+        let found = otherwise.as_ref().map_or(found, |text| scope.interpolate(text));
+        ExpectationResult { that: that.clone(), description: description.clone(), holds, found }
+    };
+    expect.iter().map(check).collect()
 }
 
 /// Estimates the cost of serializing the whole state, measured in simulation steps.

@@ -30,7 +30,12 @@ pub(super) fn start(step: Step, trigger: &Scope, state: &State, t_us: u64) -> Op
     // Fall back to the state before the commands if a placeholder no longer resolves. For example, if the commands
     // crashed the active controller, highlight the controller that was active before.
     let highlight = highlight.map(|it| trigger.interpolate_id(&scope.interpolate_id(&it)));
-    Some(Detail::ScenarioStep { id, text: fill_in(&script, highlight.as_deref(), &scope, state), highlight, script })
+    Some(Detail::ScenarioStep {
+        id,
+        text: fill_in(&script, highlight.as_deref(), t_us, &scope, state),
+        highlight,
+        script,
+    })
 }
 
 /// Returns whether a value is a scalar or a short list of scalars, such as an ISR. The recording keeps every binding,
@@ -44,14 +49,22 @@ fn is_small(value: &Value) -> bool {
 pub(crate) fn refresh(state: &mut State, t_us: u64) {
     let Some(mut narration) = state.narration.take() else { return };
     let scope = Scope::of(state, t_us).with_bindings(narration.script.bindings.clone());
-    narration.text = fill_in(&narration.script, narration.highlight.as_deref(), &scope, state);
+    narration.text = fill_in(&narration.script, narration.highlight.as_deref(), narration.t_us, &scope, state);
     state.narration = Some(narration);
 }
 
-fn fill_in(script: &Script, highlight: Option<&str>, scope: &Scope, state: &State) -> Option<[String; 2]> {
+fn fill_in(
+    script: &Script,
+    highlight: Option<&str>,
+    started_us: u64,
+    scope: &Scope,
+    state: &State,
+) -> Option<[String; 2]> {
     let mut paths = script.text.iter().flat_map(|sentence| placeholders(sentence));
-    // Hide the narration while a user-injected fault is active, because the fault may make the text untrue.
-    let holds = state.faults().all(|(_, fault)| fault.by == Author::Scenario)
+    // Hide the narration while a user-injected fault is active, because the fault may make the text untrue. The story
+    // continues with the next step once a stopped broker is fenced: the preconditions can then see all the effects.
+    let is_gone = |id: &Id| state.brokers.iter().any(|it| *id == Id::Broker(it.id) && it.is_fenced && !it.is_running);
+    let holds = state.faults().all(|(id, it)| it.by == Author::Scenario || (is_gone(&id) && it.since_us < started_us))
         && highlight.and_then(Id::parse).is_none_or(|id| state.has(&id))
         && paths.all(|path| scope.get(path).is_some_and(|value| !value.is_null()))
         && script.requires.iter().all(|condition| scope.evaluate(condition).0);

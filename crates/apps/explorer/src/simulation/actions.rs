@@ -52,6 +52,9 @@ pub(super) enum Action {
 impl Simulation {
     pub(super) fn execute(&mut self, command: &Command, by: Author) -> Result<(), RequestError> {
         let action = self.validate(command, by)?;
+        if by == Author::You {
+            self.scenario.make_move(command, self.recording.state())?;
+        }
         let has_own_event =
             matches!(&action, Action::Heal(faulty) if !faulty.is_empty()) || matches!(action, Action::Fault(..));
         if !has_own_event {

@@ -1,6 +1,7 @@
 //! End-to-end tests through the player and the session.
 
 mod builtin_scenarios;
+mod challenges;
 mod commands;
 mod consumers;
 mod defaults;

@@ -1,0 +1,63 @@
+// The state of the user's attempt at a challenge, and what the page lets the user do. The simulation enforces the rules.
+
+import { memberId } from "../../cluster/entities";
+import type { Challenge, Fault, Id, State } from "../../contract";
+import type { ControlKind } from "../../controls/commands";
+import { faultsOf, type CommandOption } from "../../panel/faults";
+import type { Player } from "../../simulation/player";
+import type { View } from "../../simulation/view";
+
+export interface Attempt {
+  player: Player;
+  view: View;
+  challenge: Challenge;
+  slug: string;
+  /** `Infinity` if the number of moves is not limited. */
+  movesLeft: number;
+  /** Whether the run replays the built-in solution. */
+  isSolution: boolean;
+  isWon: boolean;
+}
+
+export function attemptOf(player: Player, view: View): Attempt | null {
+  const { spec: { challenge } = {}, run: { scenario = "", commands = [] } = {} } = player.setup ?? {};
+  if (!challenge) return null;
+  return {
+    player,
+    view,
+    challenge,
+    slug: scenario,
+    movesLeft: (challenge.moves ?? Infinity) - commands.filter(({ at_us }) => at_us <= view.t_us).length,
+    isSolution: commands.length > 0 && commands.every(({ at_us }, index) => at_us === challenge.solution[index]?.at_us),
+    isWon: view.state.ending?.expect.every(({ holds }) => holds) ?? false,
+  };
+}
+
+export async function watchSolution({ player, challenge }: Attempt) {
+  const errorMessage = await player.restart({ commands: challenge.solution, seed: undefined });
+  if (!errorMessage) player.play();
+  return errorMessage;
+}
+
+export function startOver({ player }: Attempt) {
+  player.pause();
+  return player.restart();
+}
+
+export function allowedControls({ broker_faults = [], consumer_faults = [] }: Partial<Challenge> = {}): ControlKind[] {
+  return [
+    ...(broker_faults.includes("crash") ? (["brokerPower"] as const) : []),
+    ...(consumer_faults.includes("crash") ? (["consumerPower"] as const) : []),
+    ...([...broker_faults, ...consumer_faults].includes("cut") ? (["links"] as const) : []),
+  ];
+}
+
+export function allowedFaults({ broker_faults = [], consumer_faults = [] }: Challenge, state: State): CommandOption[] {
+  const among = (allowed: Fault[]) => (id: Id) =>
+    faultsOf(id, state).filter(({ cmd }) => (cmd.type === "fault" ? allowed.includes(cmd.fault) : allowed.length > 0));
+  const consumers = state.groups.flatMap((group) => group.members.map((member) => memberId(group, member)));
+  return [
+    ...state.brokers.map(({ id }) => `broker:${id}`).flatMap(among(broker_faults)),
+    ...consumers.flatMap(among(consumer_faults)),
+  ];
+}
