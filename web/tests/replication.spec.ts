@@ -54,7 +54,7 @@ test("a stalled follower holds back the high watermark until it leaves the ISR",
   await choose(page, "Break something", "Isolate a follower");
   await advance(page, 4);
   await expect(narration(page)).toContainText("The high watermark waits for Broker 3");
-  await expect(entity(page, "on Broker 1").locator('[fill="url(#hatch)"]')).toBeVisible();
+  await expect(entity(page, "on Broker 1").locator('[fill="url(#hatch)"]').first()).toBeVisible();
   const held = await read("hw");
   expect(await read("leo-1")).toBeGreaterThan(held);
   expect(await read("position")).toBe(held);

@@ -180,7 +180,7 @@ test("a record shows its content and journey, by mouse and by keyboard", async (
   await open(page, "explore/run/kafka-101?act=committed&t=0");
   const selection = section(page, "Selection");
   await page.locator(".stage .cell").first().click();
-  await expect(selection).toContainText(/Key\s*user-42.*Partition\s*P1.*Offset\s*0.*Value.*Journey.*appended/);
+  await expect(selection).toContainText(/Key\s*user-42.*Value.*Partition\s*P1.*Offset\s*0.*Journey.*appended/);
   await expect(page.locator(".cell.is-selected")).toHaveCount(3);
   await expectCleanLayout(page);
   await entity(page, /^P1 on Broker 3/).press("Enter");

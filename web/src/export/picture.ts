@@ -3,10 +3,10 @@ const MARGIN = 24;
 const NOT_XML = /[^\t\n\r -\ufffd]/g;
 
 /** CSS properties that are copied to attributes, because the exported file has no style sheets. */
-const PAINT =
-  "fill fill-opacity stroke stroke-width stroke-dasharray stroke-dashoffset stroke-linecap stroke-linejoin opacity".split(
-    " ",
-  );
+const PAINT = [
+  ..."fill fill-opacity opacity paint-order".split(" "),
+  ..."stroke stroke-width stroke-dasharray stroke-dashoffset stroke-linecap stroke-linejoin".split(" "),
+];
 const TYPE = "font-family font-size font-weight text-anchor text-decoration".split(" ");
 
 /** Returns the stage's drawings, stacked vertically, as an SVG document in the current theme. */

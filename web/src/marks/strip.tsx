@@ -91,7 +91,7 @@ const HighlightFrame = ({ x, y, width, height }: Box) => (
   <rect class="highlight-frame" x={x - 0.75} y={y - 1} width={width + 1.5} height={height + 2} rx={3.5} />
 );
 
-/** Numbers every cell. If the numbers are wider than the cells, numbers only the last one and, if it fits, the first. */
+/** Numbers every cell or, if the numbers are too wide, only the last one and perhaps the first. */
 function Numbers({ offsets, boxOf }: { offsets: number[]; boxOf: (offset: number) => Box }) {
   const [first, last] = [offsets[0] ?? 0, offsets.at(-1) ?? 0];
   const width = textWidth(String(last), "offset");

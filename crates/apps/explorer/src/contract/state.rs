@@ -185,8 +185,8 @@ pub struct Replica {
     pub diverges_at: Option<i64>,
     /// The base offsets of the log's segments.
     pub segments: Vec<i64>,
-    /// The last 12 records, oldest first, or up to 48 on a leader in a topic with few partitions. Compaction leaves gaps
-    /// in the offsets. Empty for the live cluster.
+    /// The last 12 records, oldest first, or up to 48 on a leader in a topic with few partitions. Compaction leaves
+    /// gaps in the offsets. Empty for the live cluster.
     pub tail: Vec<Cell>,
     /// The last 12 records that compaction has removed from `tail`, oldest first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
