@@ -103,7 +103,8 @@ export function layoutCluster(state: State, availableWidth: number, height: numb
   );
   const width = Math.max(availableWidth, left + headWidth + columnWidth * logs.length + 2 + right);
   const stripWidth = columnWidth - (columnWidth > 100 ? 16 : 8);
-  const cells = clamp(Math.floor(stripWidth / (stripWidth > 160 ? 22 : 16)), 3, 12);
+  // The narrowest columns have only two cells, so that each still has room for its letter.
+  const cells = clamp(Math.floor(stripWidth / (stripWidth > 160 ? 22 : 16)), stripWidth < 39 ? 2 : 3, 12);
   const columns = logs.map((log, index) => {
     const end = Math.max(log.partition.leo, ...log.partition.replicas.map(({ leo }) => leo ?? 0));
     return { ...log, x: left + headWidth + index * columnWidth, first: Math.max(0, end - cells) };
