@@ -54,7 +54,7 @@ export function writePath(layout: ClusterLayout, producer: string, broker: numbe
   return `${start}q-6 0-6 10V${to.y - 10}q0 10 10 10`;
 }
 
-/** Returns the SVG path between a broker and a consumer. In the stacked layout it runs beside the partition's column. */
+/** Returns the SVG path between a broker and a consumer. In the stacked layout it runs beside the column. */
 export function readPath(
   layout: ClusterLayout,
   broker: number | null,

@@ -33,8 +33,8 @@ export interface ComparisonVariant {
 }
 
 /**
- * Two runs at the same simulated time, each positioned after its last event with that timestamp. If the other run starts
- * the current scenario step slightly later, it is positioned at that step.
+ * Two runs at the same simulated time, each positioned after its last event with that timestamp. If the other run
+ * starts the current scenario step slightly later, it is positioned at that step.
  */
 export interface Comparison {
   otherVariant: ComparisonVariant;
@@ -60,7 +60,8 @@ export interface StageProps {
 /** Configures how a scene is played. */
 export interface PlaybackConfig {
   /**
-   * The events at which narrated playback holds (goes into slow motion) and at which stepping stops. Default: level "notice".
+   * The events at which narrated playback holds (goes into slow motion) and at which stepping stops.
+   * Default: level "notice".
    */
   narrationSteps?(view: View): Filter[];
   /**
