@@ -138,7 +138,7 @@ test("without an unclean election the partition is offline; with one, records ar
     section(page, `Below: ${variantName("unclean-election", "elect")}`)
       .locator(".now")
       .first(),
-  ).toHaveText("P0");
+  ).toHaveText("Broker 1");
   await expectCleanLayout(page);
   await choose(page, /^Compared with/, "stop comparing");
   await choose(page, /^Variant/, variantName("unclean-election", "elect"));
