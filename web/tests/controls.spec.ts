@@ -38,6 +38,7 @@ test("a message in flight shows its fields, and a link replays its drop", async 
   await expectAccessible(page);
   await click(page, "Drop this message");
   await expect(selection).toContainText("Dropped at");
+  await expect(narration(page)).toContainText("The connection breaks");
   await advance(page, 1);
   await waitForAddress(page);
   await page.reload();

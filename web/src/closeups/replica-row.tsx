@@ -62,7 +62,7 @@ export function ReplicaRow(row: RowProps & { isHighlighted: boolean }) {
           </tspan>
         </text>
       </Selectable>
-      {broker && <BrokerSwitches broker={broker} box={box} name={{ x, y: top - 4 }} />}
+      {broker && <BrokerSwitches broker={broker} box={box} name={{ x: isSmall ? x + 12 : x, y: top - 4 }} />}
     </>
   );
 }

@@ -1,4 +1,5 @@
 import type { Producer } from "../contract";
+import { useCommands } from "../controls/commands";
 import { Controls, SLIDER_WIDTH } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
 import { fit, textWidth } from "../marks/measure";
@@ -11,6 +12,7 @@ import { LinkSwitch, RateSlider } from "./controls";
 import { producerCaption, SOURCE_ROLE } from "./entities";
 import { AreaHeading } from "./headings";
 import { withHighlight, type Layer } from "./layer";
+import type { ClusterLayout } from "./layout";
 
 interface Caption {
   appearance?: string;
@@ -42,11 +44,14 @@ export function Producers(layer: Layer) {
   );
 }
 
-/** Draws the switch of the producer's links, and a slider for its rate if there is room. */
-function ProducerControls({ layout, place: { producer, x, y, width, lines } }: Layer & { place: ProducerLayout }) {
-  const slider = layout.isStacked
+/** Returns the place of a producer's rate slider, or `false` if there is no room for it. */
+const sliderOf = (layout: ClusterLayout, { producer, x, y, lines }: ProducerLayout) =>
+  layout.isStacked
     ? layout.producers.length === 1 && { x: layout.width - SLIDER_WIDTH, y: y + LINE_HEIGHT + 2 }
     : lines > 3 && !producer.source && { x, y: y + 3 * LINE_HEIGHT + 3 };
+
+function ProducerControls({ layout, place }: Layer & { place: ProducerLayout }) {
+  const [{ producer, x, y, width }, slider] = [place, sliderOf(layout, place)];
   return (
     <Controls>
       {slider && <RateSlider {...slider} producer={producer} />}
@@ -61,7 +66,8 @@ function ProducerLabel({ place, ...layer }: Layer & { place: ProducerLayout }) {
   const { producer, x, y, width } = place;
   const [id, caption] = [`prod:${producer.id}`, producerCaption(producer)];
   const batch = heldBatch(producer, layer);
-  const status = statusOf(producer, layer);
+  const hasSlider = useCommands("rate") && sliderOf(layer.layout, place);
+  const status = statusOf(producer, layer) ?? (hasSlider ? null : rateOf(producer));
   const notes: Caption[] = [
     ...(producer.source
       ? [{ alternatives: ["Kafka Connect source"] }, { alternatives: ["connector (stand-in)"] }]
@@ -74,9 +80,10 @@ function ProducerLabel({ place, ...layer }: Layer & { place: ProducerLayout }) {
     caption,
     faultCaption(producer.faults),
   ];
-  // A long name gets a smaller font, and its batch extends onto the connection line.
   const font = textWidth(producer.id, "name") <= width ? "name" : "strong";
-  const batchX = x + width - Math.max(0, batch.length - (font === "name" ? 0 : 1)) * BATCH_PITCH;
+  // In the wide layout, the batch waits above the switch of the producer's links.
+  const { isStacked } = layer.layout;
+  const batchX = x + width + (isStacked ? 0 : 9) - batch.length * BATCH_PITCH;
   return (
     <Selectable
       id={id}
@@ -89,14 +96,14 @@ function ProducerLabel({ place, ...layer }: Layer & { place: ProducerLayout }) {
         x={x}
         y={y + 5}
       >
-        {fit(producer.id, batchX - x, font)}
+        {fit(producer.id, isStacked ? batchX - x : width, font)}
       </text>
       {batch.map((rec, index) => (
         <rect
           class={rec === layer.journey?.rec ? "highlight-fill" : "record"}
           data-word="Batch"
           x={batchX + index * BATCH_PITCH}
-          y={y - 6.5}
+          y={y - (isStacked ? 6.5 : 24)}
           width={BATCH_PITCH - 1}
           height={BATCH_PITCH - 1}
         />
@@ -130,8 +137,11 @@ function statusOf(producer: Producer, layer: Layer): Caption | null {
     return { appearance: "bad", alternatives: [producer.error.toLowerCase().replaceAll("_", " "), "send error"] };
   const oldest = producer.batches[0];
   if (oldest && layer.t_us - oldest.opened_us > SECOND) return { alternatives: waiting(layer.t_us - oldest.opened_us) };
-  return producer.rate >= BUSY_RATE ? { alternatives: [`${number(producer.rate)} records/s`] } : null;
+  return null;
 }
+
+const rateOf = ({ rate }: Producer): Caption | null =>
+  rate >= BUSY_RATE ? { alternatives: [`${number(rate)} records/s`] } : null;
 
 const waiting = (us: number) => [`no ack after ${duration(us)}`, "no ack yet"];
 

@@ -5,7 +5,7 @@ import type { Ending, Filter } from "../../contract";
 import { clamp } from "../../marks/geometry";
 import { SECOND, type NarrationText } from "../../text/format";
 import { splitId } from "../../text/names";
-import { ofKind, type PlaybackConfig, type StageProps, type View } from "../../simulation/view";
+import { lastOf, ofKind, type PlaybackConfig, type StageProps, type View } from "../../simulation/view";
 
 /** Each scene's drawing component and the past events that it needs. A spec's `stage` field selects the scene. */
 const STAGES = import.meta.glob<{ default: ComponentType<StageProps> } & Pick<PlaybackConfig, "historyQueries">>(
@@ -42,11 +42,17 @@ const DERIVED = clusterPlayback();
 /** Returns the current step's narration if it still applies. Otherwise derives a narration from the frame. */
 export function narrate(view: View): Narration {
   const { text, highlight = null } = view.state.narration ?? {};
-  if (text) return { text, highlight };
+  if (text && !hasJustDropped(view)) return { text, highlight };
   const { ending } = view.state;
   return ending && view.event.kind === "scenario.ended"
     ? { text: narrateEnding(ending), highlight: null }
     : narrateCluster(view, "Select any component to inspect it.");
+}
+
+/** Whether the user has just dropped a message. That leaves no active fault, so the step's text may still be true. */
+function hasJustDropped({ pastEvents, state, t_us }: View): boolean {
+  const drop = lastOf(pastEvents, "message.dropped");
+  return drop?.d.by === "you" && drop.t_us >= Math.max(state.narration?.t_us ?? 0, t_us - SECOND);
 }
 
 /** Sums up a run that has left its script. */
