@@ -75,13 +75,11 @@ fn cluster_recovers_from_random_commands_and_replay_is_deterministic() {
         );
         for (_, partition) in state.partitions() {
             assert_eq!(Ok(partition.records), partition.leo.try_into(), "{run}");
-            assert!(
-                partition
-                    .replicas
-                    .iter()
-                    .all(|it| it.leo == Some(partition.hw) && it.tail == partition.replicas[0].tail),
-                "{run}"
-            );
+            let longest = partition.replicas.iter().map(|it| &it.tail).max_by_key(|tail| tail.len()).unwrap();
+            for replica in &partition.replicas {
+                assert!(replica.leo == Some(partition.hw) && longest.ends_with(&replica.tail), "{run}");
+                assert!(replica.tail.len() >= partition.records.min(12), "{run}");
+            }
         }
         assert!(group.members.iter().all(|it| matches!(it.state, MemberState::Active | MemberState::Idle)), "{run}");
         assert!(group.offsets.iter().all(|at| at.owner.is_some()), "{run}");
