@@ -27,6 +27,7 @@ test("every page works under a proxy prefix and makes no requests outside it", a
     "One record",
     "Sandbox",
     "Legend",
+    "Challenges",
     "Guide",
     "Console",
   ]) {

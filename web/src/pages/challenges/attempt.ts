@@ -1,4 +1,4 @@
-// The state of the user's attempt at a challenge, and what the page lets the user do. The simulation enforces the rules.
+// The user's attempt at a challenge, and the controls that the page offers. The simulation enforces the rules.
 
 import { memberId } from "../../cluster/entities";
 import type { Challenge, Fault, Id, State } from "../../contract";
@@ -6,6 +6,9 @@ import type { ControlKind } from "../../controls/commands";
 import { faultsOf, type CommandOption } from "../../panel/faults";
 import type { Player } from "../../simulation/player";
 import type { View } from "../../simulation/view";
+import { SECOND } from "../../text/format";
+
+const MOVE_SHOWN_US = 1.5 * SECOND;
 
 export interface Attempt {
   player: Player;
@@ -31,6 +34,12 @@ export function attemptOf(player: Player, view: View): Attempt | null {
     isSolution: commands.length > 0 && commands.every(({ at_us }, index) => at_us === challenge.solution[index]?.at_us),
     isWon: view.state.ending?.expect.every(({ holds }) => holds) ?? false,
   };
+}
+
+/** Returns the option that was chosen within the last moments, if any. */
+export function recentOption({ player, view: { t_us }, challenge }: Attempt) {
+  const move = player.setup?.run.commands?.findLast(({ at_us }) => at_us <= t_us && t_us < at_us + MOVE_SHOWN_US);
+  return move && challenge.options?.find(({ cmd }) => JSON.stringify(cmd) === JSON.stringify(move.cmd));
 }
 
 export async function watchSolution({ player, challenge }: Attempt) {

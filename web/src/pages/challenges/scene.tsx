@@ -11,7 +11,7 @@ import { useScenePlayer } from "../../simulation/use-player";
 import type { PlaybackConfig, View } from "../../simulation/view";
 import { count, SECOND } from "../../text/format";
 import { narrate as narrateScenario, PLAYBACK as SCENARIO_PLAYBACK, stageOf } from "../run/playback";
-import { allowedControls, allowedFaults, attemptOf, startOver, type Attempt } from "./attempt";
+import { allowedControls, allowedFaults, attemptOf, recentOption, startOver, type Attempt } from "./attempt";
 import { Briefing } from "./briefing";
 import { markSolved } from "./progress";
 
@@ -47,10 +47,13 @@ export function ChallengeScene({ slug }: { slug: string }) {
   );
 }
 
-function narrate({ player, view, challenge, isSolution }: Attempt): Narration {
+function narrate(attempt: Attempt): Narration {
+  const { player, view, challenge, isSolution } = attempt;
   const { name = "", summary = "" } = player.setup?.spec ?? {};
   const { ending } = view.state;
   if (!ending) {
+    const option = recentOption(attempt);
+    if (option) return makeNarration(null, `${isSolution ? "The solution’s" : "Your"} move:`, `${option.label}.`);
     // While nothing notable is happening, repeat the task instead of describing the cluster.
     const current = narrateScenario(view);
     const isQuiet = view.t_us === 0 || current.text[0] === narrateOverview(view.state, "")[0];
