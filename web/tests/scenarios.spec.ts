@@ -106,8 +106,10 @@ test("if Broker 2 crashes at the start, the Kafka 101 narration adapts and never
     await press(page, ".");
     await expect(narration(page)).not.toContainText(/all three|three (in-sync )?(replicas|brokers) have/i);
   }
-  await expect(narration(page)).toContainText("The scenario has ended");
-  await click(page, "Start over");
+  // The story has continued, because Broker 2 was fenced.
+  await expect(narration(page)).toContainText("Order is guaranteed within a partition");
+  await page.getByRole("link", { name: "Start over" }).click();
+  await waitForIdle(page);
   await expect(narration(page)).toHaveText(opening);
   await expect(page.locator(".rule")).not.toContainText("text is paused");
 });

@@ -107,6 +107,7 @@ impl Recording {
             LogDeleted { part, .. } => self.latest(&partition_id(part), is!(ReassignmentFinished)),
             Removed { target: Id::Broker(_) } => self.latest(&subject, is!(BrokerDraining)),
             Flushed { .. } => self.recent(&subject, is!(Appended | Copied | Marked)),
+            NodeFailed { reason } if reason == "CORRUPT_MESSAGE" => self.latest(&Id::Cluster, is!(Unrepairable)),
             DamageFound { .. } => self.latest(&subject, is!(Corrupted)),
             Repaired { .. } | Unrepairable { .. } => self.latest(&subject, is!(DamageFound)),
             Truncated { part, .. } | Lost { part, acked: true, .. } => {
