@@ -16,7 +16,7 @@ export interface Document {
   assets: string[];
   /** The prerendered page. */
   html?: string;
-  /** The narration of a scenario, for readers without JavaScript. */
+  /** The text of a scenario or a challenge, for readers without JavaScript. */
   transcript?: string[];
   /** The public URLs of the page and of the site, if they are known. */
   urls?: { page: string; site: string };

@@ -4,7 +4,7 @@ import { playScenario } from "../src/simulation/connect";
 import { ofKind } from "../src/simulation/view";
 import { fillDocument } from "./document";
 import { connectToEngine } from "./engine";
-import { buildRenderer } from "./renderer";
+import { buildRenderer, type Renderer } from "./renderer";
 
 /** The other paths of a page. */
 const ALIASES: Record<string, string[]> = {
@@ -23,7 +23,7 @@ export async function routeFiles(bundle: Rollup.OutputBundle, site?: URL): Promi
     const { route, render } = rendererAt(directory(path));
     const urls = site && { site: site.href, page: site.href + directory(path) };
     const page = { title: documentTitle(title), description: summary, assets: assetsOf(bundle, route.page), urls };
-    const content = { html: await render(), transcript: route.page === "run" ? await transcriptOf(route.slug) : [] };
+    const content = { html: await render(), transcript: await transcriptOf(route) };
     for (const dir of [path, ...(ALIASES[path] ?? [])].map(directory)) {
       files[`${dir}index.html`] = fillDocument(template, { ...page, ...content, base: baseOf(dir) });
       // An embedded page is not prerendered, because its query string selects what it shows.
@@ -61,9 +61,12 @@ function assetsOf(bundle: Rollup.OutputBundle, page: string | null): string[] {
   return [...collect(own, new Set(loaded))].slice(loaded.size);
 }
 
-/** Plays a scenario, and returns the narration of its steps. */
-async function transcriptOf(scenario?: string): Promise<string[]> {
+/** Returns the text that a page gets from the engine: a challenge's brief and goals, or a scenario's narration. */
+async function transcriptOf({ page, slug: scenario }: Renderer["route"]): Promise<string[]> {
+  if (!scenario || page === "learn") return [];
   const { sendRequest } = connectToEngine();
+  const { challenge, expect = [] } = (await sendRequest("init", { run: { v: 1, scenario } })).spec;
+  if (challenge) return [challenge.brief, ...expect.map(({ description }) => `Goal: ${description}`)];
   await playScenario(sendRequest, { v: 1, scenario });
   const { events } = await sendRequest("events", { list: [{ kinds: ["scenario.step"] }], limit: 200 });
   return ofKind(events, "scenario.step").flatMap(({ d }) => (d.text ? [d.text.join(" ")] : []));

@@ -97,12 +97,14 @@ test("every page has its own title and description, and links only to files that
 test.describe("without JavaScript", () => {
   test.use({ javaScriptEnabled: false });
 
-  test("chapters and scenarios are readable", async ({ page }) => {
+  test("chapters, scenarios and challenges are readable", async ({ page }) => {
     await page.goto("learn/fsync");
     await expect(page.getByText("On how many disks is the record now?")).toBeVisible();
     await page.goto("explore/run/broker-crash");
     await expect(page.getByRole("heading", { level: 1 })).toContainText("Broker crash");
-    expect(await page.locator(".transcript").innerText()).toMatch(/Broker \d is the new leader/);
+    expect(await page.locator(".transcript").innerText()).toMatch(/elected Broker \d from the ISR/);
+    await page.goto("explore/challenges/lose-an-ack");
+    expect(await page.locator(".transcript").innerText()).toContain("Goal: An acknowledged record is lost.");
   });
 });
 

@@ -5,7 +5,7 @@ import type { Player } from "../simulation/player";
 
 /** A link longer than this gets a warning, because email and chat clients may truncate it. */
 const LONG_LINK = 2000;
-const EMBEDDED_HEIGHT = 720;
+const EMBEDDED_HEIGHT = 920;
 
 export function CopyLink({ player }: { player: Player }) {
   useKeys({ l: () => copyLink(player) });

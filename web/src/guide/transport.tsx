@@ -1,6 +1,7 @@
 import { useActionError } from "../controls/action";
 import { IconButton } from "../controls/icon";
 import { clamp, range } from "../marks/geometry";
+import { IS_EMBEDDED } from "../shell/route";
 import { writeLink } from "../simulation/permalink";
 import { clock, SECOND } from "../text/format";
 import type { Playback } from "./playback";
@@ -22,7 +23,8 @@ const KEY_STEPS: Record<string, number> = {
 export function Transport({ playback }: { playback: Playback }) {
   const [attempt, errorMessage] = useActionError();
   const moment = playback.shown.value?.moment;
-  const open = async () => location.assign(await writeLink("explore/sandbox", playback.saved() ?? {}));
+  const open = async () =>
+    void window.open(await writeLink("explore/sandbox", playback.saved() ?? {}), IS_EMBEDDED ? "_blank" : "_self");
   return (
     <div class="figure-transport">
       <IconButton name={playback.isPlaying.value ? "Pause" : "Play"} onClick={() => playback.toggle()} />

@@ -4,7 +4,7 @@ import { useTitle } from "../../shell/route";
 import { isSolved } from "./progress";
 
 export function ChallengeList() {
-  useTitle("Challenges");
+  useTitle("Kafka challenges");
   const all = challenges();
   return (
     <>

@@ -6,6 +6,8 @@ import { ControlKindsContext } from "../../controls/commands";
 import { Scene } from "../../frame/scene";
 import { bind } from "../../panel/actions";
 import { challenges } from "../../shell/challenges";
+import { route } from "../../shell/route";
+import { summaryOf } from "../../shell/summaries";
 import { change } from "../../simulation/change";
 import { useScenePlayer } from "../../simulation/use-player";
 import type { PlaybackConfig, View } from "../../simulation/view";
@@ -35,7 +37,7 @@ export function ChallengeScene({ slug }: { slug: string }) {
     <ControlKindsContext.Provider value={useMemo(() => allowedControls(spec?.challenge), [spec])}>
       <Scene
         player={player}
-        title={spec?.name ?? "Challenge"}
+        title={spec?.name ?? summaryOf(route)?.title ?? "Challenge"}
         narration={(view) => narration(view).text}
         stage={(view) => Stage && <Stage view={view} highlight={narration(view).highlight} />}
         settings={() => attempt && <Moves {...attempt} />}

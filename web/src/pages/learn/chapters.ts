@@ -57,7 +57,7 @@ export const CHAPTERS = [
   },
   {
     slug: "retention",
-    title: "Retention",
+    title: "Retention and replay",
     summary: "Kafka deletes old segments whether or not they were read. Until then, you can replay them.",
   },
   {

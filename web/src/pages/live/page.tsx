@@ -1,5 +1,6 @@
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
+import { IS_SITE } from "../../shell/site";
 import { LiveCluster } from "./cluster";
 import { Feed } from "./feed";
 import { Landing } from "./landing";
@@ -8,7 +9,8 @@ import { assessHealth } from "./health";
 import "./live.css";
 
 const feed = new Feed();
-void feed.run();
+// The static site has no node, but its build evaluates every page.
+if (!IS_SITE) void feed.run();
 
 /** Shows the landing section. If the live cluster has topics or problems, shows the cluster above that section. */
 export default function Page() {
