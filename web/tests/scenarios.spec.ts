@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import type { Spec } from "../src/contract";
 import { THEMES } from "../src/shell/themes";
 import { expectCleanLayout, findViewportProblems } from "./harness/layout";
-import { choose, click, open, press, section, narration, entity, waitForIdle } from "./harness/scene";
+import { choose, open, press, section, narration, entity, waitForIdle } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 const FIRST = THEMES[0]!.slugs;
