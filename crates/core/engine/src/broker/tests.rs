@@ -346,6 +346,7 @@ fn follower_reports_a_deleted_offset_only_to_a_consumer_that_knows_the_leader() 
     let mut f = Fixture::new(&[2, 1]);
     let fetch = f.call();
     f.respond_to_fetch(&fetch, partition_data(10, 5));
+    f.report(DiskReport::LogStartAdvanced(f.log, Ok(Offset::new(5))));
     assert_eq!(consumer_fetch_error(&mut f.cluster, 0, 3), ErrorCode::OffsetOutOfRange.code());
     assert_eq!(consumer_fetch_error(&mut f.cluster, -1, 3), ErrorCode::NotLeaderOrFollower.code());
 }
