@@ -13,10 +13,11 @@ use crate::workspace::Workspace;
 
 const MIN_NODE_VERSION: u32 = 20;
 const WASM_TARGET: &str = "wasm32-unknown-unknown";
-/// The bundle's inputs, relative to `web/`. The scenario files are included, because the menus show the scenarios'
+/// The bundle's inputs, relative to `web/`. The scenario and challenge files are included, because the menus show their
 /// titles.
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 8] = [
     "src",
+    "../crates/apps/explorer/challenges",
     "../crates/apps/explorer/scenarios",
     "index.html",
     "package.json",
