@@ -57,7 +57,7 @@ export function RecordDetails({ rec, state, player }: { rec: Rec; state: State; 
   );
 }
 
-/** Returns a record's send, its appends and its latest events. During playback they are fetched once per simulated second. */
+/** Returns a record's send, appends and latest events. During playback they are fetched once per simulated second. */
 function useEvents(player: Player, rec: Rec): Event[] {
   const [found, setFound] = useState<Event[]>([]);
   const { t_us = 0, seq = 0 } = player.view.value ?? {};

@@ -10,7 +10,7 @@ export const THEMES = [
     name: "Replication and durability",
     slugs: ["isr-of-one", "min-insync", "unclean-election", "zombie-leader", "self-repair"],
   },
-  { name: "Transactions and exactly-once", slugs: ["eos", "eos-boundary", "hanging-tx"] },
   { name: "Schemas", slugs: ["schema-break", "poison-pill"] },
+  { name: "Transactions and exactly-once", slugs: ["eos", "eos-boundary", "hanging-tx"] },
   { name: "Retention and operations", slugs: ["retention", "compaction", "controller-failover", "rolling-restart"] },
 ];

@@ -180,7 +180,7 @@ export function Introduction() {
       <p>
         We have seen this problem before, and the same trick works. The consumers form a <dfn>consumer group</dfn>, and
         send heartbeats to one of the brokers, their <dfn>group coordinator</dfn>. Whenever one joins, leaves or falls
-        silent, the group <dfn>rebalances</dfn>: it divides the partitions anew. Switch a consumer off, or add and
+        silent, the group <dfn>rebalances</dfn>: it divides the partitions again. Switch a consumer off, or add and
         remove some with + and −.
       </p>
       <Design
