@@ -60,6 +60,14 @@ test("replicas move to an added broker and off a removed one, in the same run", 
   await expect(clock(page)).toHaveText(/^8\./);
 });
 
+test("a reassignment that keeps the leader is not narrated as an election", async ({ page }) => {
+  await open(page, "explore/sandbox?t=5");
+  await press(page, " ");
+  await choose(page, /^Replication factor/, "2");
+  await expect(narration(page)).toContainText(/is the new leader|is now assigned to/);
+  expect(await narration(page).innerText()).toContain("is now assigned to");
+});
+
 test("changes that Kafka does not support are rejected with a reason", async ({ page }) => {
   await open(page, "explore/sandbox?t=0");
   for (const [word, reason] of [

@@ -66,6 +66,8 @@ export function leadingIncident(events: Event[]): Event | undefined {
   let isRedirectPending = false;
   const lastSeen = new Map<string, number>();
   for (const event of events) {
+    // A reassignment can raise the leader epoch without changing the leader.
+    if (event.kind === "leader.elected" && event.d.from === event.d.to) continue;
     if (RECURRING.includes(event.kind)) {
       const series = `${event.kind} ${event.node}`;
       const isRepeat = event.t_us - (lastSeen.get(series) ?? -Infinity) < SAME_SERIES_US;
@@ -107,8 +109,8 @@ export function narrateIncident(event: Event, state: State): Narration | null {
       const client = is_response ? to : from;
       return makeNarration(
         client,
-        `The connection breaks, and the ${messageName(event.d)} to ${titleOf(state, to)} is lost.`,
-        `${titleOf(state, client)} has to reconnect. It cannot tell whether its request was processed.`,
+        `The connection breaks, and the ${messageName(event.d)} is lost.`,
+        `${titleOf(state, client)} cannot tell if its request was processed.`,
       );
     }
     case "command.rejected":
@@ -203,7 +205,9 @@ function narratePartition(event: Event, state: State): Narration | null {
         `Broker ${event.d.broker} was removed from the ISR of ${name}.`,
         partition.isr.length < Math.min(topic.min_isr, topic.rf)
           ? `The ISR is below min.insync.replicas=${topic.min_isr}, so acks=all writes are rejected.`
-          : "The high watermark no longer waits for that replica.",
+          : partition.isr.length === 1
+            ? "The leader is alone in the ISR, so the high watermark waits for no follower."
+            : "The high watermark no longer waits for that replica.",
       );
     case "isr.expanded": {
       if (!partition.isr.includes(event.d.broker)) return null;
