@@ -2,7 +2,7 @@
 // is provided.
 
 import type { ActiveFault, Broker, Command, Fault, Group, Id, Producer } from "../contract";
-import { PROCESSING_TIMES } from "../controls/choices";
+import { PROCESSING_TIMES_US } from "../controls/choices";
 import { useCommands, type ControlKind } from "../controls/commands";
 import { BUTTON_PITCH, Controls, DrawnButton, DrawnSlider } from "../marks/controls";
 import type { Box, Point } from "../marks/geometry";
@@ -141,7 +141,7 @@ export function ProcessingSlider({ group: { id, process_us }, ...at }: Point & {
         {...at}
         name={`Work per record of ${id}`}
         value={process_us ?? 0}
-        values={PROCESSING_TIMES.map(({ value }) => value)}
+        values={PROCESSING_TIMES_US}
         format={(value) => `${duration(value)}/rec.`}
         onChange={(value) => send({ type: "set", target: `group:${id}`, key: "process_us", value })}
       />

@@ -32,10 +32,13 @@ export const partitionCounts = (now: number, max = MAX_LISTED) =>
     disabled: choice.value < now ? CANNOT_REMOVE_PARTITIONS : undefined,
   }));
 
-export const PROCESSING_TIMES = [2_000, 50_000, 200_000, 500_000, 1_000_000, 2_000_000].map((value) => ({
-  value,
-  label: duration(value),
-}));
+export const PROCESSING_TIMES_US = [2_000, 50_000, 200_000, 500_000, 1_000_000, 2_000_000];
+
+/** Includes `now_us`, because a run that was opened from a figure or a file can have any processing time. */
+export const processingTimes = (now_us: number) =>
+  [...new Set([...PROCESSING_TIMES_US, now_us])]
+    .sort((a, b) => a - b)
+    .map((value) => ({ value, label: duration(value) }));
 
 /** Builds the choices for a config whose name ends in `.ms`. */
 export const milliseconds = (...values: number[]) =>

@@ -1,6 +1,6 @@
 import { assignorOf } from "../../closeups/member-status";
 import type { Command, Group, State } from "../../contract";
-import { amounts, milliseconds, partitionCounts, PROCESSING_TIMES } from "../../controls/choices";
+import { amounts, milliseconds, partitionCounts, processingTimes } from "../../controls/choices";
 import { Menu } from "../../controls/menu";
 import { Setting } from "../../controls/setting";
 import { duration } from "../../text/format";
@@ -48,7 +48,7 @@ export function SettingsSentence({ group, player }: { group: Group; player: Play
         <Setting
           name="Processing time"
           value={group.process_us ?? 0}
-          choices={PROCESSING_TIMES}
+          choices={processingTimes(group.process_us ?? 0)}
           onChange={set("process_us")}
         />{" "}
         per record. The session timeout is{" "}

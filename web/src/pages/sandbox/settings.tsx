@@ -1,6 +1,6 @@
 import { groupKind } from "../../cluster/titles";
 import type { Command, Group, Keys, Producer, Topic } from "../../contract";
-import { ACKS, amounts, COMMITS, partitionCounts, PROCESSING_TIMES } from "../../controls/choices";
+import { ACKS, amounts, COMMITS, partitionCounts, processingTimes } from "../../controls/choices";
 import { Setting } from "../../controls/setting";
 import { range } from "../../marks/geometry";
 import { count } from "../../text/format";
@@ -177,7 +177,7 @@ function GroupSettings(sandbox: SandboxContext & { group: Group }) {
       <Setting
         name="Processing time"
         value={group.process_us ?? 0}
-        choices={PROCESSING_TIMES}
+        choices={processingTimes(group.process_us ?? 0)}
         onChange={set(target, "process_us")}
       />{" "}
       per record and commits{" "}
