@@ -30,7 +30,7 @@ test("a wrong move loses with a reason, and the hints lead to the solution", asy
   await open(page, "explore/challenges/survive-a-blackout");
   expect(await findViewportProblems(page)).toEqual([]);
   await click(page, "min.insync.replicas=3");
-  await expect(narration(page)).toHaveText("Your move: min.insync.replicas=3.");
+  await expect(narration(page)).toHaveText("You chose: min.insync.replicas=3.");
   await expect(page.getByRole("button", { name: "flush.messages=1" })).toBeDisabled();
   await click(page, "Skip to the verdict");
   await expect(narration(page)).toHaveText(/Not solved.*6 acknowledged records/);

@@ -1,6 +1,7 @@
 // The user's attempt at a challenge, and the controls that the page offers. The simulation enforces the rules.
 
 import { memberId } from "../../cluster/entities";
+import { leadingIncident } from "../../cluster/incidents";
 import type { Challenge, Fault, Id, State } from "../../contract";
 import type { ControlKind } from "../../controls/commands";
 import { faultsOf, type CommandOption } from "../../panel/faults";
@@ -36,10 +37,11 @@ export function attemptOf(player: Player, view: View): Attempt | null {
   };
 }
 
-/** Returns the option that was chosen within the last moments, if any. */
-export function recentOption({ player, view: { t_us }, challenge }: Attempt) {
+/** Returns the option that was chosen within the last moments, unless an incident has happened since. */
+export function recentOption({ player, view: { t_us, pastEvents }, challenge }: Attempt) {
   const move = player.setup?.run.commands?.findLast(({ at_us }) => at_us <= t_us && t_us < at_us + MOVE_SHOWN_US);
-  return move && challenge.options?.find(({ cmd }) => JSON.stringify(cmd) === JSON.stringify(move.cmd));
+  if (!move || (leadingIncident(pastEvents)?.t_us ?? 0) > move.at_us) return;
+  return challenge.options?.find(({ cmd }) => JSON.stringify(cmd) === JSON.stringify(move.cmd));
 }
 
 export async function watchSolution({ player, challenge }: Attempt) {

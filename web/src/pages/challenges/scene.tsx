@@ -55,7 +55,7 @@ function narrate(attempt: Attempt): Narration {
   const { ending } = view.state;
   if (!ending) {
     const option = recentOption(attempt);
-    if (option) return makeNarration(null, `${isSolution ? "The solution’s" : "Your"} move:`, `${option.label}.`);
+    if (option) return makeNarration(null, `${isSolution ? "The solution" : "You"} chose:`, `${option.label}.`);
     // While nothing notable is happening, repeat the task instead of describing the cluster.
     const current = narrateScenario(view);
     const isQuiet = view.t_us === 0 || current.text[0] === narrateOverview(view.state, "")[0];
