@@ -12,7 +12,7 @@ export function ColorKey() {
         {["1", "2", "1"].map((key) => (
           <KeyBadge name={key} />
         ))}
-        Records: same key, same letter
+        A key keeps its color and letter
       </li>
     </ul>
   );

@@ -113,7 +113,7 @@ export function Introduction() {
         letter goes, or send your own name a few times.
       </p>
       <Design name="The key picks the partition" script={designs.BY_KEY} kinds={["consumerPower"]}>
-        <KeyField initial="zoe" />
+        <KeyField initial="uma" />
       </Design>
       <p>
         A consumer can still fall behind, but a shopper’s records queue up in one log, where none can overtake another.
@@ -137,14 +137,14 @@ export function Introduction() {
         when it passes a record may consumers read it, and only then does the producer get its <dfn>ack</dfn>, the
         acknowledgment that the record is safe.
       </p>
-      <p>All this takes a few milliseconds, so here it is in slow motion.</p>
+      <p>All this takes a few milliseconds, so send a record and watch it in slow motion.</p>
       <Design name="Three replicas" script={designs.REPLICATED} kinds={["brokerPower"]}>
         <SendButton />
       </Design>
       <p>
-        Now switch off the leader, and send again. Two perfect copies stand by, and nothing happens. Reset, and try a
-        follower instead: the leader waits for it forever. Our records are safe, but <i>any</i> of three machines can
-        now stop the shop.
+        Now switch off the leader, and send again. Two perfect copies stand by, and nothing happens. Reset, switch off a
+        follower instead, and send: the leader waits for it forever. Our records are safe, but <i>any</i> of three
+        machines can now stop the shop.
       </p>
 
       <h2>Someone has to decide</h2>

@@ -26,7 +26,7 @@ export function readers({ state }: Moment): string {
   return state.groups
     .map(({ id, members, lag }) => {
       if (members.every(isOff)) return `${id} is off, and the log keeps its ${count(lag ?? 0, "unread record")}.`;
-      return (lag ?? 0) > 2 ? `${id} is catching up from its committed offset.` : `${id} reads records as they arrive.`;
+      return (lag ?? 0) > 2 ? `${id} is catching up.` : `${id} reads records as they arrive.`;
     })
     .join(" Meanwhile, ")
     .replace(/^/, "The consumer ");
