@@ -20,6 +20,12 @@ test("compaction shows values, removed records, a tombstone and each group's tab
   await expectCleanLayout(page);
 });
 
+test("a total that includes aborted records is not called correct", async ({ page }) => {
+  await open(page, "explore/run/eos?act=aborted&t=0");
+  await expect(page.getByRole("group", { name: "audit’s total" })).toContainText("has read aborted records");
+  await expect(page.getByRole("group", { name: "accounting’s total" })).toContainText("correct");
+});
+
 test("a duplicate makes the consumer's total wrong", async ({ page }) => {
   await open(page, "explore/run/idempotent-retry?t=8&vs=plain");
   await expect(page.getByRole("group", { name: "billing’s total" })).toHaveText([/40 ✓/, /50 ✗ should be 40/]);

@@ -9,7 +9,13 @@ import "./results.css";
 export function ConsumerResults({ state, highlight }: { state: State; highlight?: string | null }) {
   const results = state.groups.flatMap((group) =>
     group.result ? (
-      <Result key={group.id} group={group} result={group.result} isHighlighted={highlight === `group:${group.id}`} />
+      <Result
+        key={group.id}
+        group={group}
+        result={group.result}
+        hasAborted={hasReadAborted(group, state)}
+        isHighlighted={highlight === `group:${group.id}`}
+      />
     ) : (
       []
     ),
@@ -17,7 +23,23 @@ export function ConsumerResults({ state, highlight }: { state: State; highlight?
   return results.length > 0 ? <div class="consumer-results">{results}</div> : null;
 }
 
-function Result({ group, result, isHighlighted }: { group: Group; result: GroupResult; isHighlighted: boolean }) {
+/** The correct result counts a record that was aborted and written again once, so it cannot show this error. */
+const hasReadAborted = ({ config, topic, offsets }: Group, { topics }: State) =>
+  config["isolation.level"] !== "read_committed" &&
+  (topics.find(({ id }) => id === topic)?.partitions ?? []).some(({ id, replicas }) =>
+    replicas.some(({ tail }) =>
+      tail.some(({ txn, offset }) => txn === "aborted" && offset <= (offsets[id]?.last_processed ?? -1)),
+    ),
+  );
+
+interface ResultProps {
+  group: Group;
+  result: GroupResult;
+  hasAborted: boolean;
+  isHighlighted: boolean;
+}
+
+function Result({ group, result, hasAborted, isHighlighted }: ResultProps) {
   const { kind, rows } = result;
   const title = `${group.id}’s ${kind}`;
   // A group that has never run has no result to judge.
@@ -26,7 +48,7 @@ function Result({ group, result, isHighlighted }: { group: Group; result: GroupR
     <div class={`consumer-result is-${kind}`} role="group" aria-label={title} data-kind="consumer">
       <b class={isHighlighted ? "now" : undefined}>{title}</b>
       {hasStarted && rows.length > 0 ? (
-        rows.map((row) => <Row key={row.key} row={row} kind={kind} />)
+        rows.map((row) => <Row key={row.key} row={row} kind={kind} hasAborted={hasAborted} />)
       ) : (
         <span class="result-row is-empty">{hasStarted ? "empty" : "not started"}</span>
       )}
@@ -36,12 +58,21 @@ function Result({ group, result, isHighlighted }: { group: Group; result: GroupR
 
 const format = (entry: ResultRow["actual"]) => (typeof entry === "number" ? number(entry) : (entry ?? "deleted"));
 
-function Row({ row: { key, actual, expected }, kind }: { row: ResultRow; kind: ResultKind }) {
+function Row({
+  row: { key, actual, expected },
+  kind,
+  hasAborted,
+}: {
+  row: ResultRow;
+  kind: ResultKind;
+  hasAborted: boolean;
+}) {
   const isWrong = actual !== expected;
+  const verdict = hasAborted ? "has read aborted records" : kind === "total" ? "✓ correct" : "✓";
   return (
     <span class={`result-row ${isWrong ? "is-wrong" : actual === null ? "is-empty" : ""}`}>
       {kind !== "total" && <KeyName name={key} />} <b>{actual === null && isWrong ? "missing" : format(actual)}</b>{" "}
-      <span class="verdict">{isWrong ? `✗ should be ${format(expected)}` : kind === "total" ? "✓ correct" : "✓"}</span>
+      <span class="verdict">{isWrong ? `✗ should be ${format(expected)}` : verdict}</span>
     </span>
   );
 }

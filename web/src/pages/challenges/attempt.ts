@@ -23,6 +23,8 @@ export interface Attempt {
   isWon: boolean;
 }
 
+const isSame = (one: unknown, other: unknown) => JSON.stringify(one) === JSON.stringify(other);
+
 export function attemptOf(player: Player, view: View): Attempt | null {
   const { spec: { challenge } = {}, run: { scenario = "", commands = [] } = {} } = player.setup ?? {};
   if (!challenge) return null;
@@ -32,7 +34,7 @@ export function attemptOf(player: Player, view: View): Attempt | null {
     challenge,
     slug: scenario,
     movesLeft: (challenge.moves ?? Infinity) - commands.filter(({ at_us }) => at_us <= view.t_us).length,
-    isSolution: commands.length > 0 && commands.every(({ at_us }, index) => at_us === challenge.solution[index]?.at_us),
+    isSolution: commands.length > 0 && commands.every((move, index) => isSame(move, challenge.solution[index])),
     isWon: view.state.ending?.expect.every(({ holds }) => holds) ?? false,
   };
 }
@@ -41,7 +43,7 @@ export function attemptOf(player: Player, view: View): Attempt | null {
 export function recentOption({ player, view: { t_us, pastEvents }, challenge }: Attempt) {
   const move = player.setup?.run.commands?.findLast(({ at_us }) => at_us <= t_us && t_us < at_us + MOVE_SHOWN_US);
   if (!move || (leadingIncident(pastEvents)?.t_us ?? 0) > move.at_us) return;
-  return challenge.options?.find(({ cmd }) => JSON.stringify(cmd) === JSON.stringify(move.cmd));
+  return challenge.options?.find(({ cmd }) => isSame(cmd, move.cmd));
 }
 
 export async function watchSolution({ player, challenge }: Attempt) {

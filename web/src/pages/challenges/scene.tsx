@@ -91,6 +91,7 @@ function Moves(attempt: Attempt) {
   const secondsLeft = Math.ceil(((player.setup?.spec.duration_us ?? 0) - view.t_us) / SECOND);
   return (
     <>
+      <p class="brief">{challenge.brief}</p>
       {options.length > 0 && (
         <div class="row moves" role="group" aria-label="Moves">
           <Buttons actions={options} />

@@ -204,6 +204,7 @@ impl Event {
                 format!("The configuration of {subject} changed")
             }
             PartitionCreated { part, .. } => format!("{subject} of {} was created", part.topic),
+            LeaderElected { from, to, .. } if *from == Some(*to) => format!("{subject} started a new leader epoch"),
             LeaderElected { to, clean: true, .. } => format!("Broker {to} was elected leader of {subject}"),
             LeaderElected { to, .. } => format!("Broker {to} was elected unclean leader of {subject}"),
             PartitionOffline { .. } => format!("{subject} went offline"),

@@ -26,7 +26,7 @@ impl Timeline {
             Removed { .. } => (format!("{} is removed", label()), false),
             DaysSkipped { .. } => (event.view(None).text, false),
             ControllerElected { .. } => ("New controller".to_owned(), false),
-            LeaderElected { .. } => (format!("{} gets a new leader", label()), false),
+            LeaderElected { from, to, .. } if *from != Some(*to) => (format!("{} gets a new leader", label()), false),
             PartitionOffline { .. } => (format!("{} is offline", label()), true),
             ReassignmentFinished { .. } => ("Replicas move".to_owned(), false),
             Corrupted { .. } => ("A bit flips".to_owned(), true),

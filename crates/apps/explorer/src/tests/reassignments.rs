@@ -39,6 +39,8 @@ fn reassigning_a_topic_changes_its_replication_factor() {
     let mut player = player(spec());
     player.execute_slowly([send(5), json!({ "type": "reassign", "target": "topic:orders", "rf": 2 })]);
     assert_eq!((player.state().topics[0].rf, assignments(&player)), (2, vec![vec![1, 2], vec![2, 3], vec![3, 1]]));
+    let elections = [Filter::of_kind("leader.elected")];
+    assert!(player.events(&elections).map(|it| it.text.ends_with("new leader epoch")).eq([true; 3]));
 }
 
 #[test]
