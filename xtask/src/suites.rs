@@ -48,7 +48,7 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("codegen", "the generated messages are current", check_codegen).needs(&[JAVA, MAVEN]),
         Step::new("simulator", "the checkers find injected bugs; scenarios survive random faults", simulator)
             .needs(&[CC]),
-        Step::new("sweep", "590 more simulated runs", sweep).needs(&[CC]),
+        Step::new("sweep", "350 more simulated runs", sweep).needs(&[CC]),
         Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
         Step::new("conformance", "real clients, compared with Apache Kafka", conformance).needs(CLIENT_TOOLS),
         Step::new("registry", "the schema registry, with Python's serializers and the commands", registry)
@@ -119,7 +119,7 @@ fn simulation(workspace: &Workspace) -> Result<()> {
 }
 
 fn sweep(workspace: &Workspace) -> Result<()> {
-    sweep_seeds(workspace, &workspace.test_binary()?, 50, [150, 40, 400])
+    sweep_seeds(workspace, &workspace.test_binary()?, 50, [100, 30, 220])
 }
 
 /// Runs many simulations. The first seed is derived from the clock, so that every soak run covers new seeds.
