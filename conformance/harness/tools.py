@@ -11,6 +11,7 @@ MAX_LINE_LENGTH = 2000
 # its value but not its source. The tool cases remove the config from topic descriptions, and drop output rows in which
 # its value is 1.
 MIN_ISR_CONFIG = "min.insync.replicas"
+NOT_ENOUGH_REPLICAS = 19
 TOOLS_PACKAGE = "org.apache.kafka.tools."
 CLASSES = {
     "kafka-topics": TOOLS_PACKAGE + "TopicCommand",
@@ -142,8 +143,12 @@ class Session:
                 "timeoutMs": 30000,
                 "topicData": [{"name": topic, "partitionData": [{"index": 0, "records": {"batches": [batch]}}]}],
             }
-            response = self.agent.request(op="wire", api="PRODUCE", version=11, body=body)
-            code = response["ok"]["response"]["responses"][0]["partitionResponses"][0]["errorCode"]
+            # The timestamps are old, so the producer can expire. Ottla then accepts its next batch only on a retry.
+            for _ in range(2):
+                response = self.agent.request(op="wire", api="PRODUCE", version=11, body=body)
+                code = response["ok"]["response"]["responses"][0]["partitionResponses"][0]["errorCode"]
+                if code != NOT_ENOUGH_REPLICAS:
+                    break
             if code:
                 self.trace.append({"produce": {"error": code}})
 

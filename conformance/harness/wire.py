@@ -9,7 +9,7 @@ import time
 from . import topics
 from .paths import wait_until
 from .scenarios import BASE_TIMESTAMP
-from .tools import MIN_ISR_CONFIG, SUPPORTED_APIS
+from .tools import MIN_ISR_CONFIG, NOT_ENOUGH_REPLICAS, SUPPORTED_APIS
 
 NO_ID = "AAAAAAAAAAAAAAAAAAAAAA"
 ABSENT_ID = "5u7bC1hTSbuxP2wJPVnO9Q"
@@ -28,7 +28,7 @@ MASKED_FIELDS = {
 }
 UUID = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"  # the suffix of a member ID
 COORDINATOR_LOAD_IN_PROGRESS = 14  # InitProducerId returns this until the broker has a producer ID block
-NOT_ENOUGH_REPLICAS, INVALID_RECORD = 19, 87
+INVALID_RECORD = 87
 CHANGES_METADATA = {
     "CREATE_TOPICS",
     "DELETE_TOPICS",

@@ -4,7 +4,8 @@ import json
 
 from . import wire_groups
 from .paths import HarnessError
-from .wire import NOT_ENOUGH_REPLICAS, batch, produce_body
+from .tools import NOT_ENOUGH_REPLICAS
+from .wire import batch, produce_body
 from .wire_groups import NOT_READY, topic_of, wait_for
 
 CONCURRENT_TRANSACTIONS = 51
