@@ -241,8 +241,8 @@ impl Log {
 
     /// Removes the leader epochs below a new log start offset.
     fn truncate_epochs_from_start(&self, start: Offset) {
-        let end = self.offsets().end;
-        if self.derived.update_epochs(|epochs| epochs.truncate_to_log(start..end)) {
+        let (first_base, end) = (self.segments.read().first().map(|first| first.base), self.offsets().end);
+        if self.derived.update_epochs(|epochs| recover::truncate_epochs(epochs, first_base, start..end)) {
             self.epochs_file.mark_dirty();
         }
     }

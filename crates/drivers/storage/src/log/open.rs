@@ -162,6 +162,9 @@ fn prepare_dir(
         let is_in_doubt = checkpointed.is_clean && checkpointed.start.unwrap_or(Offset::ZERO) != first_base;
         let epochs = is_in_doubt.then(|| checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)));
         let by_epochs = epochs.and_then(Result::ok).and_then(|epochs| epochs.first().map(|(_, start)| *start));
+        // A log that was emptied also keeps the epoch of the record before its first segment.
+        let is_deleted = |start: Offset| start.next() == first_base && checkpointed.start != Some(start);
+        let by_epochs = by_epochs.map(|start| if is_deleted(start) { first_base } else { start });
         if by_epochs.is_some_and(|start| start >= first_base) {
             checkpointed.start = checkpointed.start.min(by_epochs);
         }

@@ -14,6 +14,7 @@ on_both_disks!(
     trailing_garbage_in_a_segment_is_not_served,
     missing_leader_epoch_checkpoint_is_rebuilt,
     emptied_log_keeps_the_epoch_of_its_last_record,
+    log_emptied_inside_a_segment_keeps_its_start_offset,
     corrupt_offset_index_skips_no_batches,
     wrong_base_offset_below_the_recovery_point_is_an_error,
     read_skips_gaps_in_a_log_that_was_compacted,
@@ -64,14 +65,29 @@ fn missing_leader_epoch_checkpoint_is_rebuilt(harness: &Harness) {
 
 fn emptied_log_keeps_the_epoch_of_its_last_record(harness: &Harness) {
     stopped(harness);
-    for is_clean in [true, false, true] {
+    for (is_clean, has_checkpoint) in [(true, true), (false, true), (true, false), (true, true)] {
         let node = harness.start();
-        let derived = open(&node, config()).derived;
-        node.advance_log_start(LOG, at(62)).unwrap();
+        let derived = open(&node, LogConfig { retention_bytes: Some(0), ..config() }).derived;
+        node.update_high_watermark(LOG, at(62));
+        node.apply_retention(LOG, Timestamp::new(1000)).unwrap();
         assert_eq!(derived.epochs().entries(), [(LeaderEpoch::new(3), at(61))]);
+        assert!(!derived.has_damage());
         if is_clean {
             node.stop(1).unwrap();
         }
+        if !has_checkpoint {
+            harness.disk.remove_file(&harness.root.join("d0/log-start-offset-checkpoint")).unwrap();
+        }
+    }
+}
+
+fn log_emptied_inside_a_segment_keeps_its_start_offset(harness: &Harness) {
+    stopped(harness);
+    for round in 0..3 {
+        let node = harness.start();
+        assert_eq!(open(&node, config()).log_start_offset, at(if round == 0 { 0 } else { 62 }));
+        node.advance_log_start(LOG, at(62)).unwrap();
+        node.stop(1).unwrap();
     }
 }
 

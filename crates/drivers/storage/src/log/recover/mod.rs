@@ -19,6 +19,7 @@ mod load;
 mod producers;
 mod transactions;
 
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use ottla_protocol::ids::Offset;
@@ -176,7 +177,7 @@ impl Recovery<'_> {
         let end = end.max(start);
         let start = start.max(segments.first().map_or(start, |first| first.base));
         self.epochs_changed |= self.epochs.truncate_end(end);
-        self.epochs_changed |= self.epochs.truncate_to_log(start..end);
+        self.epochs_changed |= truncate_epochs(&mut self.epochs, segments.first().map(|first| first.base), start..end);
         let high_watermark = self.checkpointed.high_watermark.unwrap_or(Offset::ZERO).min(end).max(start);
         self.restore_unreplicated(&segments, high_watermark)?;
         self.producers.prune_completed_transactions(high_watermark);
@@ -193,6 +194,17 @@ impl Recovery<'_> {
             truncated_bytes: self.truncated_bytes,
             kept_files: self.kept_files,
         })
+    }
+}
+
+/// Removes the leader epochs below a log's offsets, and returns whether any changed. If the log starts inside a
+/// segment, the first epoch must start exactly there, because it is used to check the log start offset after a clean
+/// shutdown.
+pub(super) fn truncate_epochs(epochs: &mut EpochCache, first_base: Option<Offset>, offsets: Range<Offset>) -> bool {
+    if first_base == Some(offsets.start) {
+        epochs.truncate_to_log(offsets)
+    } else {
+        epochs.truncate_start(offsets.start)
     }
 }
 
