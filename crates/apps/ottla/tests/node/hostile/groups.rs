@@ -141,10 +141,11 @@ fn group_survives_requests_truncated_at_every_byte() {
     let harness = Harness::start(&SETTINGS);
     let address = harness.node.kafka;
     with_healthy_groups(address, || {
-        let mut victim = SoleMember::join(address, "victim");
+        let victim = SoleMember::join(address, "victim");
         let frames = frames("victim", &victim.member_id, victim.generation_id);
         let apis = frames.iter().map(|(api, ..)| *api).collect::<std::collections::BTreeSet<_>>();
         assert_eq!(apis.len(), 13);
+        let victim = &std::sync::Mutex::new(victim);
         thread::scope(|scope| {
             for chunk in frames.chunks(frames.len().div_ceil(4)) {
                 scope.spawn(move || {
@@ -156,12 +157,13 @@ fn group_survives_requests_truncated_at_every_byte() {
                             client.half_close();
                             assert_eq!(client.wait_for_close(), 0, "{} {version} truncated at {end}", api.name());
                         }
+                        // The whole attack can take longer than a session.
+                        assert_eq!(victim.lock().unwrap().heartbeat(), ErrorCode::None);
                     }
                 });
             }
         });
-        assert_eq!(victim.heartbeat(), ErrorCode::None);
-        victim.commit(1);
+        victim.lock().unwrap().commit(1);
     });
     harness.finish("truncated group requests", BASE_MIB);
 }
