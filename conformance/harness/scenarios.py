@@ -277,7 +277,8 @@ def positions(s):
 
 
 def auto_create(s):
-    s.produce(numbered_records(3))
+    # The topic has the default retention, so a retention check would delete records with old timestamps.
+    s.produce([record(f"value {i}", f"key {i}", timestamp=None) for i in range(3)])
     s.consume(3)
 
 
