@@ -1,11 +1,13 @@
-//! All brokers go down, and one of them returns with data loss or does not return.
+//! All brokers go down, and one of them returns with data loss or does not return. Or they lose the controller.
 
 use std::path::Path;
 
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::ResponseBody;
 use rustix::process::Signal;
 
 use super::cluster::{create_topic, wait_for_isr};
-use crate::testkit::{Client, Node, TempDir, batch, retry};
+use crate::testkit::{Client, Node, TempDir, batch, fetch_request, retry, wait_until};
 
 const RECORDS: usize = 100;
 
@@ -103,4 +105,25 @@ fn records_survive_if_the_last_leader_loses_its_log_after_a_clean_shutdown() {
         let mut client = Client::connect(brokers[1].kafka);
         assert_eq!(produce(&mut client, &["b"]), RECORDS);
     }
+}
+
+/// Such a leader cannot know whether it has a successor, from which the consumer has read more records.
+#[test]
+fn a_leader_without_a_controller_does_not_make_a_consumer_reset_its_position() {
+    let dir = TempDir::new("outage");
+    let controller = start_controller(&dir, 100);
+    let leader = start_broker(&controller, &dir, 2);
+    create_topic(&mut Client::connect(controller.kafka), "orders", &[2, 1]);
+    let mut client = Client::connect(leader.kafka);
+    produce(&mut client, &["a"]);
+    let mut fetches = |offset, expected: ErrorCode| {
+        let response = client.request(11, &fetch_request("orders", offset, 0)).unwrap();
+        let ResponseBody::Fetch(response) = response else { panic!("{response:?}") };
+        response.responses[0].partitions[0].error_code == expected.code()
+    };
+    wait_until(|| fetches(2, ErrorCode::OffsetOutOfRange));
+    controller.signal(Signal::STOP);
+    wait_until(|| fetches(2, ErrorCode::NotLeaderOrFollower));
+    assert!(fetches(0, ErrorCode::None), "the leader still serves its records");
+    controller.signal(Signal::CONT);
 }

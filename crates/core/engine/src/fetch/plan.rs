@@ -32,11 +32,13 @@ pub(crate) struct View<'a> {
     pub(crate) replicas: &'a Replicas,
     pub(crate) image: &'a Image,
     pub(crate) config: &'a NodeConfig,
+    /// See [`Context::may_be_fenced`].
+    pub(crate) may_be_fenced: bool,
 }
 
 impl<'a> View<'a> {
     pub(crate) fn of(replicas: &'a Replicas, cx: &'a Context<'_>) -> Self {
-        Self { replicas, image: cx.image, config: cx.config }
+        Self { replicas, image: cx.image, config: cx.config, may_be_fenced: cx.may_be_fenced }
     }
 }
 
@@ -143,6 +145,11 @@ impl FetchRequester {
         // first.
         let is_deleted = from < replica.log_start_offset() && request.current_leader_epoch.is_none() && !self.is_repair;
         if !replica.is_leader() && (is_deleted || (from > replica.log_end_offset() && is_out_of_sync())) {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        // A leader that has lost contact with the controller may have a successor, from which the consumer has read.
+        let may_have_successor = view.may_be_fenced && replica.has_followers();
+        if may_have_successor && self.follower.is_none() && from > replica.log_end_offset() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         // Ignore the last fetched epoch if this request version does not support it. The fetch session may have cached

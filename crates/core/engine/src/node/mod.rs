@@ -344,10 +344,13 @@ impl Node {
 
     /// Borrows the broker together with a context for its handlers.
     fn broker<'a>(&'a mut self, io: &'a mut Io<'_>) -> (&'a mut Broker, Context<'a>) {
+        let is_in_contact = self.controller.is_some()
+            || (self.raft.has_leader_contact() && io.now.mono < self.broker.session_deadline(&self.config));
         let cx = Context {
             now: io.now,
             config: &self.config,
             image: self.metadata.image(),
+            may_be_fenced: !is_in_contact,
             effects: io.effects,
             events: Events::new(io.now, &mut self.last_event, io.observer).for_step(self.config.node_id, io.cause),
             tickets: &mut self.tickets,

@@ -27,6 +27,11 @@ impl Broker {
         self.shared.replicas.iter_after(after).map(move |it| it.report(image, self.withdrawals.is_withdrawn(it.log)))
     }
 
+    /// Returns when the broker's session expires, unless the controller accepts another heartbeat.
+    pub(crate) fn session_deadline(&self, config: &NodeConfig) -> Mono {
+        self.heartbeats.last_contact().plus_ms(config.lifecycle.session_timeout_ms)
+    }
+
     /// Returns this broker's transaction metrics.
     pub(crate) fn transactions(&self) -> TransactionReport {
         self.coordinators.transactions.report()
@@ -67,7 +72,8 @@ impl Broker {
 
     /// Scans all replicas for a missed change notification, and describes the first one found.
     pub(crate) fn find_lost_wakeup(&self, image: &Image, config: &NodeConfig) -> Option<String> {
-        let in_session = self.fetches.find_lost_wakeup(View { replicas: &self.shared.replicas, image, config });
+        let view = View { replicas: &self.shared.replicas, image, config, may_be_fenced: false };
+        let in_session = self.fetches.find_lost_wakeup(view);
         let may_correct_epochs = self.scrubber.is_running() || self.repairs.is_running();
         in_session
             .or_else(|| self.fetchers.find_lost_wakeup(&self.shared.replicas, may_correct_epochs))

@@ -68,6 +68,7 @@ impl Leader {
             now,
             config: &self.config,
             image: &self.image,
+            may_be_fenced: false,
             effects: &mut Vec::new(),
             events: Events::new(now, &mut last_event, &mut events),
             tickets: &mut Tickets::default(),
