@@ -39,6 +39,8 @@ const RECOVERY_WAITING: &str = "an unavailable replica may hold committed record
      broker, and check that the controller can reach its inter-broker listener. If at least half of the replicas have \
      reported and one of them was in sync, the best log is elected after ottla.unclean.recovery.timeout.ms. To elect \
      it now and accept data loss, run kafka-leader-election --election-type unclean";
+const RECOVERY_DISPUTED: &str = "the replicas' logs have diverged, and nothing shows which has the committed records. \
+     If a disk was restored from a backup, stop its broker first. Then run `ottla partition elect --unclean`";
 const NO_ACTIVE_CONTROLLER: &str = "a majority of the controllers is down or unreachable. Existing leaders keep \
      running, but topics and ISRs cannot change and failed leaders are not replaced. Start the missing voters; a \
      new cluster needs all of controller.quorum.voters for its first election";
@@ -67,6 +69,7 @@ impl EventKind {
                 MetadataEventKind::ControllerMissing { .. } => "ctrl.missing",
                 MetadataEventKind::ControllerFound { .. } => "ctrl.found",
                 MetadataEventKind::UncleanRecovery { .. } => "recovery.elected",
+                MetadataEventKind::RecoveryDisputed { .. } => "recovery.disputed",
                 MetadataEventKind::RecoveryWaiting { .. } => "recovery.waiting",
                 MetadataEventKind::ControllerUnreachable { .. } => "ctrl.unreachable",
                 MetadataEventKind::ListenersMissing { .. } => "listeners.missing",
@@ -150,6 +153,7 @@ impl EventKind {
                 | MetadataEventKind::MetadataDamaged { .. }
                 | MetadataEventKind::VotersDiffer { .. }
                 | MetadataEventKind::UncleanRecovery { .. }
+                | MetadataEventKind::RecoveryDisputed { .. }
                 | MetadataEventKind::RecoveryWaiting { .. }
                 | MetadataEventKind::ControllerUnreachable { .. },
             )
@@ -431,6 +435,7 @@ fn metadata_subject(kind: &MetadataEventKind) -> String {
         | MetadataEventKind::VotersDiffer { node, .. }
         | MetadataEventKind::ControllerFound { node } => format!("ctrl:{node}"),
         MetadataEventKind::UncleanRecovery { topic, partition, .. }
+        | MetadataEventKind::RecoveryDisputed { topic, partition, .. }
         | MetadataEventKind::RecoveryWaiting { topic, partition, .. }
         | MetadataEventKind::LeaderChanged { topic, partition, .. } => format!("part:{topic}/{partition}"),
     }
@@ -496,6 +501,12 @@ fn metadata_fields(kind: &MetadataEventKind, visit: &mut dyn FnMut(&'static str,
         MetadataEventKind::UncleanRecovery { leader, logs, .. } => {
             visit("leader", Integer(leader.get().into()));
             visit("logs", Text(logs));
+        }
+        MetadataEventKind::RecoveryDisputed { leader_epoch, best, logs, .. } => {
+            visit("leader_epoch", Integer(leader_epoch.get().into()));
+            visit("best", Integer(best.get().into()));
+            visit("logs", Text(logs));
+            visit("reason", Text(RECOVERY_DISPUTED));
         }
         MetadataEventKind::RecoveryWaiting { logs, partitions, .. } => {
             visit("partitions", Integer(i64::try_from(*partitions).unwrap_or(i64::MAX)));

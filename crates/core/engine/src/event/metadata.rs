@@ -192,6 +192,20 @@ pub enum MetadataEventKind {
         /// What each replica reported, for the operator.
         logs: String,
     },
+    /// The replicas' logs have diverged, and only an operator can tell which has the committed records
+    /// (`recovery.disputed`).
+    RecoveryDisputed {
+        /// The topic's name.
+        topic: Arc<str>,
+        /// The partition.
+        partition: PartitionId,
+        /// The partition's leader epoch, in which it has no leader.
+        leader_epoch: LeaderEpoch,
+        /// The replica that an unclean election would choose.
+        best: NodeId,
+        /// What each replica reported, for the operator.
+        logs: String,
+    },
     /// Leaderless partitions are waiting for replicas that may have more records (`recovery.waiting`).
     RecoveryWaiting {
         /// The topic of one waiting partition, given as an example.

@@ -10,8 +10,8 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset,
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use crate::metadata::{Image, TopicRef, locate};
-use crate::peer::COMMITTED_EPOCH_TAG;
-use crate::replica::{Replica, Replicas};
+use crate::peer::COMMITTED_END_TAG;
+use crate::replica::Replicas;
 
 /// A leader epoch and the offset after its last record. Each value is `None` if it is unknown.
 type EpochEnd = (Option<LeaderEpoch>, Option<Offset>);
@@ -48,9 +48,10 @@ pub(crate) fn offset_for_leader_epoch(
                 ..Default::default()
             };
             let inspected = log.ok().filter(|_| is_inspection && found.is_ok()).and_then(|log| replicas.get(log));
-            if let Some(epoch) = inspected.filter(|it| it.leader().is_none()).and_then(Replica::committed_epoch) {
-                let field = Bytes::copy_from_slice(&epoch.get().to_be_bytes());
-                entry.unknown_tagged_fields.push(COMMITTED_EPOCH_TAG, field);
+            let leaderless = inspected.filter(|it| it.leader().is_none());
+            if let Some((epoch, end)) = leaderless.and_then(|it| Some((it.committed_epoch()?, it.high_watermark()))) {
+                let field = Bytes::from([&epoch.get().to_be_bytes()[..], &end.get().to_be_bytes()].concat());
+                entry.unknown_tagged_fields.push(COMMITTED_END_TAG, field);
             }
             entry
         });

@@ -30,6 +30,7 @@ mod manual;
 mod metadata;
 mod network;
 mod observation;
+mod operator;
 mod pauses;
 mod plan;
 mod probes;
@@ -133,6 +134,8 @@ enum ScheduledEvent {
     Probe,
     /// A delayed transactional request reaches its machine.
     LateRequest(Box<DelayedRequest>),
+    /// The operator looks at a partition whose logs have diverged.
+    Dispute(Box<machine::Dispute>),
     /// A full disk has free space again.
     SpaceFreed { machine: usize, incarnation: u32 },
     /// The drain phase starts.
@@ -357,6 +360,7 @@ impl Simulation {
             ScheduledEvent::Damage => self.on_damage_timer(),
             ScheduledEvent::Probe => self.on_probe_timer(),
             ScheduledEvent::LateRequest(request) => self.deliver_late_request(*request),
+            ScheduledEvent::Dispute(dispute) => self.settle(dispute),
             ScheduledEvent::SpaceFreed { machine, incarnation } => self.free_disk(machine, incarnation),
             ScheduledEvent::Drain => self.drain(),
         }
@@ -395,6 +399,9 @@ impl Simulation {
         self.losses.extend(machine.take_losses().into_iter().map(|(log, from, end)| (log, from, end, self.now)));
         for epoch in machine.take_elections() {
             self.anomalies.extend(self.metadata.elected(epoch, at));
+        }
+        for dispute in machine.take_disputes().into_iter().filter(|_| !self.plan.is_manual) {
+            self.queue.push(self.now, ScheduledEvent::Dispute(Box::new(dispute)));
         }
         for (log, batch) in machine.take_committed_batches() {
             self.anomalies.extend(self.ledger.add(log, &batch));

@@ -78,6 +78,7 @@ impl Simulation {
             | ScheduledEvent::Wake { .. }
             | ScheduledEvent::Alarm { .. }
             | ScheduledEvent::Fault
+            | ScheduledEvent::Dispute(_)
             | ScheduledEvent::Damage
             | ScheduledEvent::Probe
             | ScheduledEvent::LateRequest(_)

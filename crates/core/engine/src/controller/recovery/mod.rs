@@ -10,6 +10,7 @@
 //! | from every replica | immediately |
 //! | from at least half, including a member of the last known ELR | after `ottla.unclean.recovery.timeout.ms` |
 //! | fewer | none, until a replica returns or an operator requests an unclean election |
+//! | that show a divergence, and not which side is committed | none, until an operator requests an unclean election |
 //!
 //! The timeout does not run while the controller awaits a report from a starting broker. The reports are not persisted;
 //! a new controller queries again. See `docs/adr/0009-unclean-recovery.md`.
@@ -187,9 +188,16 @@ impl Controller {
                     return true;
                 }
             }
+            Next::Dispute(best) if !recovery.has_disputed => {
+                (recovery.has_warned, recovery.has_disputed) = (true, true);
+                let (topic, logs) = (topic.name.clone(), recovery.describe(partition));
+                let (partition, leader_epoch) = (log.partition, current_epoch);
+                let event = MetadataEventKind::RecoveryDisputed { topic, partition, leader_epoch, best, logs };
+                self.recoveries.events.push(event);
+            }
             Next::Query(node, epoch) => run.queries.entry(node).or_default().push(query(epoch)),
             Next::WaitUntil(deadline) => run.deadlines.push(deadline),
-            Next::Wait => {}
+            Next::Dispute(_) | Next::Wait => {}
         }
         for node in recovery.missing(partition).filter(|node| self.image.is_active(*node) && self.is_running(*node)) {
             run.queries.entry(node).or_default().push(query(current_epoch));

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId};
 
-use super::choice::{Candidate, Choice, ReplicaLog, choose};
+use super::choice::{Candidate, Choice, LogEnd, ReplicaLog, choose};
 use crate::controller::leadership::can_lead;
 use crate::metadata::{ELR_VERSION, Image, Partition};
 use crate::time::Mono;
@@ -17,6 +17,8 @@ use crate::time::Mono;
 pub(super) enum Next {
     /// Elect this replica.
     Elect(NodeId),
+    /// The logs have diverged, and only an operator can tell whether this replica has the committed records.
+    Dispute(NodeId),
     /// Query where this leader epoch ends in this replica's log.
     Query(NodeId, LeaderEpoch),
     /// The reports are sufficient, but wait until this time in case a missing replica returns.
@@ -25,32 +27,52 @@ pub(super) enum Next {
     Wait,
 }
 
+/// What a broker has reported in one of its broker epochs.
+#[derive(Debug)]
+struct Report {
+    broker_epoch: BrokerEpoch,
+    log: ReplicaLog,
+    /// Earlier leader epochs, and where each of them ends in the log.
+    prefixes: Vec<(LeaderEpoch, LogEnd)>,
+}
+
 /// The state of one recovery, valid for a single leader epoch. The partition has no leader in that epoch, so a
 /// replica's log can change only if its broker restarts.
 #[derive(Debug)]
 pub(super) struct PartitionRecovery {
     pub(super) leader_epoch: LeaderEpoch,
-    reports: BTreeMap<NodeId, (BrokerEpoch, ReplicaLog)>,
+    reports: BTreeMap<NodeId, Report>,
     /// When the reports became sufficient for an election without the missing replicas.
     sufficient_since: Option<Mono>,
     /// The time since which at least one replica's broker has been available.
     waiting_since: Option<Mono>,
     /// The operator has been warned that the recovery is waiting.
     pub(super) has_warned: bool,
+    /// The operator has been asked to elect a leader.
+    pub(super) has_disputed: bool,
 }
 
 impl PartitionRecovery {
     pub(super) const fn new(leader_epoch: LeaderEpoch) -> Self {
-        Self { leader_epoch, reports: BTreeMap::new(), sufficient_since: None, waiting_since: None, has_warned: false }
+        Self {
+            leader_epoch,
+            reports: BTreeMap::new(),
+            sufficient_since: None,
+            waiting_since: None,
+            has_warned: false,
+            has_disputed: false,
+        }
     }
 
     /// Records a broker's report about its log up to `up_to_epoch`.
     pub(super) fn record(&mut self, broker: (NodeId, BrokerEpoch), up_to_epoch: LeaderEpoch, log: ReplicaLog) {
         let (node, broker_epoch) = broker;
         match (self.reports.get_mut(&node), log) {
-            _ if up_to_epoch == self.leader_epoch => drop(self.reports.insert(node, (broker_epoch, log))),
-            (Some((_, ReplicaLog::Online { prefix, .. })), ReplicaLog::Online { end, .. }) => {
-                *prefix = Some((up_to_epoch, end));
+            _ if up_to_epoch == self.leader_epoch => {
+                self.reports.insert(node, Report { broker_epoch, log, prefixes: Vec::new() });
+            }
+            (Some(Report { log: ReplicaLog::Online { .. }, prefixes, .. }), ReplicaLog::Online { end, .. }) => {
+                prefixes.push((up_to_epoch, end));
             }
             // The log has gone offline since its first report.
             _ => drop(self.reports.remove(&node)),
@@ -60,7 +82,7 @@ impl PartitionRecovery {
     /// Drops the reports of brokers that have since been fenced or restarted.
     pub(super) fn drop_stale_reports(&mut self, image: &Image) {
         let is_current = |node, epoch| image.brokers.get(&node).is_some_and(|it| it.is_active() && it.epoch == epoch);
-        self.reports.retain(|node, (epoch, _)| is_current(*node, *epoch));
+        self.reports.retain(|node, report| is_current(*node, report.broker_epoch));
     }
 
     /// Returns the replicas that have not reported.
@@ -85,13 +107,16 @@ impl PartitionRecovery {
         let has_awaited = awaited.is_none_or(|node| self.reports.contains_key(node));
         let has_half = candidates.len() * 2 >= partition.replicas.len();
         let is_sufficient = timeout_ms.is_some() && has_complete && has_awaited && has_half;
+        let choice = choose(&candidates, self.leader_epoch);
         self.sufficient_since = is_sufficient.then(|| self.sufficient_since.unwrap_or(now));
-        match (choose(&candidates), self.sufficient_since.zip(timeout_ms).map(|(since, ms)| since.plus_ms(ms))) {
-            (Some(Choice::NeedsPrefix(node, epoch)), _) => Next::Query(node, epoch),
-            (Some(Choice::Leader(node)), _) if has_all => Next::Elect(node),
-            (Some(Choice::Leader(node)), Some(deadline)) if deadline <= now => Next::Elect(node),
-            (Some(Choice::Leader(_)), Some(deadline)) => Next::WaitUntil(deadline),
-            (Some(Choice::Leader(_)), None) | (None, _) => Next::Wait,
+        let deadline = self.sufficient_since.zip(timeout_ms).map(|(since, ms)| since.plus_ms(ms));
+        let is_due = has_all || deadline.is_some_and(|deadline| deadline <= now);
+        match choice {
+            Some(Choice::NeedsPrefix(node, epoch)) => Next::Query(node, epoch),
+            Some(Choice::Leader(node)) if is_due => Next::Elect(node),
+            Some(Choice::Disputed(node)) if is_due => Next::Dispute(node),
+            Some(Choice::Leader(_) | Choice::Disputed(_)) => deadline.map_or(Next::Wait, Next::WaitUntil),
+            None => Next::Wait,
         }
     }
 
@@ -103,8 +128,8 @@ impl PartitionRecovery {
 
     /// Returns the replica with the best log so far, if the comparison is conclusive.
     pub(super) fn best(&self, partition: &Partition, image: &Image) -> Option<NodeId> {
-        match choose(&self.candidates(partition, image))? {
-            Choice::Leader(node) => Some(node),
+        match choose(&self.candidates(partition, image), self.leader_epoch)? {
+            Choice::Leader(node) | Choice::Disputed(node) => Some(node),
             Choice::NeedsPrefix(..) => None,
         }
     }
@@ -112,32 +137,33 @@ impl PartitionRecovery {
     /// Describes every replica's log for the operator.
     pub(super) fn describe(&self, partition: &Partition) -> String {
         let line = |node: &NodeId| match self.reports.get(node) {
-            Some((_, log)) => format!("broker {node}: {log}"),
+            Some(Report { log, .. }) => format!("broker {node}: {log}"),
             None => format!("broker {node}: unavailable"),
         };
         partition.replicas.iter().map(line).collect::<Vec<_>>().join("; ")
     }
 
     /// Returns the replicas that have reported, except those whose log directory has since failed.
-    fn candidates(&self, partition: &Partition, image: &Image) -> Vec<Candidate> {
+    fn candidates(&self, partition: &Partition, image: &Image) -> Vec<Candidate<'_>> {
         let candidate = |node: &NodeId| {
             let was_complete =
                 partition.last_known_elr.contains(node) || partition.eligible_leader_replicas.contains(node);
-            let log = self.reports.get(node)?.1;
-            let counts = log == ReplicaLog::Lost || can_lead(image, *node, partition);
-            counts.then_some(Candidate { node: *node, log, was_complete })
+            let was_last_leader = partition.last_known_elr.first() == Some(node);
+            let Report { log, prefixes, .. } = self.reports.get(node)?;
+            let counts = *log == ReplicaLog::Lost || can_lead(image, *node, partition);
+            counts.then_some(Candidate { node: *node, log: *log, prefixes, was_complete, was_last_leader })
         };
-        let mut candidates: Vec<Candidate> = partition.replicas.iter().filter_map(candidate).collect();
+        let mut candidates: Vec<Candidate<'_>> = partition.replicas.iter().filter_map(candidate).collect();
         // Sort the last leader first, so that it wins a tie. The other replicas may have missed a DeleteRecords
         // request.
-        candidates.sort_by_key(|it| partition.last_known_elr.first() != Some(&it.node));
+        candidates.sort_by_key(|it| !it.was_last_leader);
         candidates
     }
 }
 
 /// Returns the last leader if it is an Apache Kafka broker and the ELR is empty. Such a broker does not report its log,
 /// so the controller elects that broker without comparing logs, as Apache Kafka's controller would.
-fn unreported_last_leader(partition: &Partition, candidates: &[Candidate]) -> Option<NodeId> {
+fn unreported_last_leader(partition: &Partition, candidates: &[Candidate<'_>]) -> Option<NodeId> {
     let leader = *partition.last_known_elr.first().filter(|_| partition.eligible_leader_replicas.is_empty())?;
     candidates.iter().any(|it| it.node == leader && it.log == ReplicaLog::Unreported).then_some(leader)
 }

@@ -17,7 +17,7 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::choice::{LogEnd, ReplicaLog};
-use crate::peer::{COMMITTED_EPOCH_TAG, CallId, Link};
+use crate::peer::{COMMITTED_END_TAG, CallId, Link};
 use crate::time::Mono;
 
 /// The initial backoff, in ms. A query usually fails because the broker's metadata lags briefly.
@@ -146,10 +146,15 @@ fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
     match ErrorCode::from_code(entry.error_code) {
         Some(ErrorCode::None) => {
             let (epoch, offset) = (LeaderEpoch::from_wire(entry.leader_epoch), Offset::from_wire(entry.end_offset)?);
-            let field = entry.unknown_tagged_fields.iter().find(|(tag, _)| *tag == COMMITTED_EPOCH_TAG);
-            let committed_epoch =
-                field.and_then(|(_, it)| LeaderEpoch::from_wire(i32::from_be_bytes(*it.first_chunk()?)));
-            Some(ReplicaLog::Online { end: LogEnd { epoch, offset }, prefix: None, committed_epoch })
+            let field = entry.unknown_tagged_fields.iter().find(|(tag, _)| *tag == COMMITTED_END_TAG);
+            let committed = field.and_then(|(_, field)| {
+                let (epoch, offset) = field.split_first_chunk()?;
+                let epoch = Some(LeaderEpoch::from_wire(i32::from_be_bytes(*epoch))?);
+                // An older Ottla broker reports only the epoch.
+                let offset = offset.first_chunk().and_then(|it| Offset::from_wire(i64::from_be_bytes(*it)));
+                Some(LogEnd { epoch, offset: offset.unwrap_or(Offset::ZERO) })
+            });
+            Some(ReplicaLog::Online { end: LogEnd { epoch, offset }, committed })
         }
         Some(ErrorCode::LogDirNotFound) => Some(ReplicaLog::Lost),
         Some(ErrorCode::NotLeaderOrFollower) => Some(ReplicaLog::Unreported),

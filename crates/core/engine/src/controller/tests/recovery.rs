@@ -134,16 +134,23 @@ impl Cluster {
     /// Responds to the controller's queries about partition 0. The `log` callback takes a broker and a topic, and
     /// returns that replica's [`Log`], or `None` if the broker is down. All records are of leader epoch 0.
     pub(super) fn respond_to_log_requests(&mut self, log: impl Fn(i32, &str) -> Option<Log>) {
+        self.respond_to_epoch_queries(|broker, topic, _| {
+            Some(match log(broker, topic)? {
+                Ok(end_offset) => {
+                    EpochEndOffset { leader_epoch: -i32::from(end_offset == 0), end_offset, ..Default::default() }
+                }
+                Err(code) => EpochEndOffset { error_code: code.code(), ..Default::default() },
+            })
+        });
+    }
+
+    /// Like [`Self::respond_to_log_requests`], but the callback also takes the queried epoch, and builds the entry.
+    fn respond_to_epoch_queries(&mut self, entry: impl Fn(i32, &str, i32) -> Option<EpochEndOffset>) {
         let calls: Vec<_> = self.node.calls.extract_if(.., |call| call.id.link == Link::Recovery).collect();
         for call in calls {
             let RequestBody::OffsetForLeaderEpoch(request) = call.body else { panic!("{call:?}") };
             let topics = request.topics.into_iter().map(|topic| {
-                let entry = match log(call.to.port.into(), &topic.topic)? {
-                    Ok(end_offset) => {
-                        EpochEndOffset { leader_epoch: -i32::from(end_offset == 0), end_offset, ..Default::default() }
-                    }
-                    Err(code) => EpochEndOffset { error_code: code.code(), ..Default::default() },
-                };
+                let entry = entry(call.to.port.into(), &topic.topic, topic.partitions[0].leader_epoch)?;
                 Some(OffsetForLeaderTopicResult { topic: topic.topic, partitions: vec![entry], ..Default::default() })
             });
             let response = |topics| Box::new(OffsetForLeaderEpochResponse { topics, ..Default::default() }.into());
@@ -324,6 +331,42 @@ fn a_last_leader_that_returns_with_an_outdated_disk_loses_to_an_intact_replica()
             }
             assert!(outage.leader().is_some(), "{order:?}, ELR {has_elr}");
         }
+    }
+}
+
+#[test]
+fn diverged_logs_wait_for_an_operator_who_may_first_stop_a_restored_broker() {
+    for (restored, elected) in [(None, 4), (Some(4), 3)] {
+        let mut outage = Outage::before_crash("1", true);
+        // Brokers 2, 3 and 4 lead epochs 0, 1 and 2. Only broker 3 has records of epoch 1, from offset 5.
+        for id in ORDERS[0] {
+            assert!(outage.cluster.heartbeat(id, |request| request.want_fence = true).is_fenced);
+        }
+        ORDERS[0].into_iter().for_each(|id| outage.register(id, Ok(10)));
+        let cluster = &mut outage.cluster;
+        for _ in 0..2 * TIMEOUT_MS / 500 {
+            ORDERS[0].into_iter().for_each(|id| drop(cluster.send_heartbeat(id)));
+            cluster.node.advance_with_ticks(500);
+            cluster.respond_to_epoch_queries(|broker, _, epoch| {
+                let (leader_epoch, end_offset) = if broker != 3 {
+                    (0, 10)
+                } else if epoch == 0 {
+                    (0, 5)
+                } else {
+                    (1, 8)
+                };
+                Some(EpochEndOffset { leader_epoch, end_offset, ..Default::default() })
+            });
+        }
+        let disputes =
+            cluster.node.events.iter().filter(|it| matches!(it.kind, MetadataEventKind::RecoveryDisputed { .. }));
+        assert_eq!((disputes.count(), outage.warnings(), outage.leader()), (1, 0, None));
+        if let Some(id) = restored {
+            outage.cluster.heartbeat(id, |request| request.want_fence = true);
+            outage.cluster.node.advance_with_ticks(100);
+        }
+        outage.cluster.request(ElectLeadersRequest { election_type: 1, topic_partitions: None, ..Default::default() });
+        assert_eq!(outage.leader(), Some(elected));
     }
 }
 

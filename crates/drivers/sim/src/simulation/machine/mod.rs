@@ -45,6 +45,7 @@ use self::recovery::LogHistory;
 use self::registry::Registry;
 pub(super) use self::sessions::OutgoingResponse;
 use self::sessions::Session;
+pub(super) use self::steps::Dispute;
 use self::uncommitted::UncommittedBatches;
 use super::plan::Plan;
 use super::{InjectedBug, Observation, dump};
@@ -193,6 +194,8 @@ pub(crate) struct Machine {
     /// The logs that the node deleted, each with this machine's index and the time.
     pub(super) deleted_replicas: Vec<(usize, LogId, u64)>,
     elections: Vec<i32>,
+    /// The disputes that the node has reported, and the simulation has not taken yet.
+    disputes: Vec<Dispute>,
     anomalies: Vec<Anomaly>,
 }
 
@@ -236,6 +239,7 @@ impl Machine {
             resets: Vec::new(),
             deleted_replicas: Vec::new(),
             elections: Vec::new(),
+            disputes: Vec::new(),
             anomalies: Vec::new(),
         }
     }
@@ -320,6 +324,10 @@ impl Machine {
     /// Takes the epochs in which the node became the metadata quorum leader.
     pub(crate) fn take_elections(&mut self) -> Vec<i32> {
         std::mem::take(&mut self.elections)
+    }
+
+    pub(crate) fn take_disputes(&mut self) -> Vec<Dispute> {
+        std::mem::take(&mut self.disputes)
     }
 
     pub(crate) fn take_events(&mut self) -> Vec<String> {

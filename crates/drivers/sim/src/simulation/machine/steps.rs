@@ -1,8 +1,11 @@
 //! Steps the node. As in production, the inputs that arrive during a step are handled together in the next one.
 
+use std::sync::Arc;
+
 use ottla_engine::Input;
 use ottla_engine::event::{Event, EventKind};
 use ottla_engine::metadata::MetadataEventKind;
+use ottla_protocol::ids::{LeaderEpoch, PartitionId};
 
 use super::{Machine, Task};
 use crate::checkers::Anomaly;
@@ -12,6 +15,14 @@ use crate::simulation::Observation;
 const SLOW_STEP_ONE_IN: u64 = 100;
 /// How many times longer a slow step takes.
 const SLOW_STEP_FACTOR: u64 = 20;
+
+/// A partition for which the controller has asked an operator to elect a leader.
+#[derive(Debug)]
+pub(crate) struct Dispute {
+    pub(crate) topic: Arc<str>,
+    pub(crate) partition: PartitionId,
+    pub(crate) leader_epoch: LeaderEpoch,
+}
 
 impl Machine {
     /// Passes inputs to the node, or queues them if the node is busy.
@@ -67,6 +78,13 @@ impl Machine {
             }
             EventKind::LogDamage { part, change, .. } => self.check_damage_event(part, change),
             EventKind::Metadata(MetadataEventKind::ControllerElected { epoch, .. }) => self.elections.push(*epoch),
+            EventKind::Metadata(MetadataEventKind::RecoveryDisputed { topic, partition, leader_epoch, .. }) => {
+                self.disputes.push(Dispute {
+                    topic: topic.clone(),
+                    partition: *partition,
+                    leader_epoch: *leader_epoch,
+                });
+            }
             _ => {}
         }
     }
