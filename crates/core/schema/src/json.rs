@@ -48,6 +48,16 @@ impl Json {
         if let Self::String(text) = self { Some(text) } else { None }
     }
 
+    /// Returns a string with one code point from 0 to 255 per byte, which is how Avro writes bytes.
+    pub(crate) fn from_code_points(bytes: &[u8]) -> Self {
+        Self::String(bytes.iter().copied().map(char::from).collect())
+    }
+
+    /// The inverse of [`Self::from_code_points`].
+    pub(crate) fn as_code_points(&self) -> Option<Vec<u8>> {
+        self.as_str()?.chars().map(|it| u8::try_from(it).ok()).collect()
+    }
+
     /// Returns the elements, if this is an array.
     #[must_use]
     pub fn as_array(&self) -> Option<&[Self]> {
@@ -104,7 +114,7 @@ fn write_list(
     level: Option<usize>,
 ) -> fmt::Result {
     let break_line = |out: &mut dyn fmt::Write, level: Option<usize>| match level {
-        Some(level) => write!(out, "\n{}", "  ".repeat(level)),
+        Some(level) => write!(out, "\n{:indent$}", "", indent = 2 * level),
         None => Ok(()),
     };
     let inner = level.map(|level| level + 1);
@@ -129,6 +139,34 @@ fn write_list(
 impl fmt::Display for Json {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write(f, None)
+    }
+}
+
+/// Rewrites JSON without whitespace and without needless escapes, such as `\u00fc`. Unlike [`Json`], it keeps repeated
+/// keys, and has no limit on nesting.
+///
+/// # Errors
+/// The text is not valid JSON.
+pub fn compact(text: &str) -> Result<String, serde_json::Error> {
+    serde_json::from_str::<de::IgnoredAny>(text)?;
+    let (mut out, mut rest) = (String::with_capacity(text.len()), text);
+    loop {
+        let (tokens, quoted) = rest.split_at(rest.find('"').unwrap_or(rest.len()));
+        out.extend(tokens.split_ascii_whitespace());
+        let mut is_escaped = false;
+        let length = quoted.bytes().skip(1).position(|byte| {
+            let is_end = byte == b'"' && !is_escaped;
+            is_escaped = byte == b'\\' && !is_escaped;
+            is_end
+        });
+        let Some(length) = length else { return Ok(out) };
+        let string;
+        (string, rest) = quoted.split_at(length + 2);
+        // A string with an unpaired surrogate keeps its escapes, because it is not Unicode.
+        match string.contains('\\').then(|| serde_json::from_str::<String>(string).ok()).flatten() {
+            Some(content) => out += &Quoted(&content).to_string(),
+            None => out += string,
+        }
     }
 }
 
@@ -260,6 +298,13 @@ mod tests {
     #[test]
     fn repeated_key_keeps_its_first_position_and_last_value() {
         assert_eq!(Json::parse(r#"{"a":1,"b":2,"a":3}"#).unwrap().to_string(), r#"{"a":3,"b":2}"#);
+    }
+
+    #[test]
+    fn compacting_keeps_repeated_keys_and_only_necessary_escapes() {
+        let text = r#" { "a" : [1.50, "\\"], "a": "M\u00fcller \/ \"\u000a", "b": "\ud800" } "#;
+        assert_eq!(compact(text).unwrap(), r#"{"a":[1.50,"\\"],"a":"Müller / \"\n","b":"\ud800"}"#);
+        assert!(compact(r#"{"a": "#).is_err());
     }
 
     #[test]

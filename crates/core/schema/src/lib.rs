@@ -11,12 +11,16 @@
 
 mod avro;
 mod compatibility;
+#[cfg(not(target_family = "wasm"))]
+pub mod connect;
 mod error;
 mod format;
 pub mod json;
 #[cfg(not(target_family = "wasm"))]
 mod json_schema;
 pub mod limits;
+#[cfg(not(target_family = "wasm"))]
+mod logical;
 #[cfg(target_family = "wasm")]
 mod omitted;
 mod parsing;
@@ -24,6 +28,11 @@ mod parsing;
 mod protobuf;
 mod schema;
 pub mod wire;
+
+#[cfg(not(target_family = "wasm"))]
+use logical::Logical;
+#[cfg(target_family = "wasm")]
+use omitted::Logical;
 
 pub use compatibility::{Comparison, Direction, Incompatibility, Policy};
 pub use error::{PayloadError, SchemaError};

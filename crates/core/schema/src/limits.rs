@@ -13,6 +13,8 @@ pub const MAX_REFERENCES: usize = 1_000;
 pub const MAX_DEPTH: usize = 100;
 /// The maximum number of incompatibilities that one comparison reports.
 pub const MAX_INCOMPATIBILITIES: usize = 100;
+/// The budget for a template, in which each value and each byte of text takes a step.
+pub const MAX_TEMPLATE_STEPS: u64 = 100_000;
 
 /// An operation exceeded its [`Budget`] or [`MAX_DEPTH`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]

@@ -1,8 +1,9 @@
-//! Stands in for Protobuf and JSON Schema in WebAssembly.
+//! Stands in for Protobuf, JSON Schema and logical types in WebAssembly.
 //!
-//! The explorer uses only Avro, so the other two formats are omitted to keep its download small. Their `parse` always
-//! fails, so no other method can be called.
+//! The explorer uses only plain Avro, so the rest is omitted to keep its download small. The `parse` of the other
+//! formats always fails, so no other method can be called.
 
+use crate::json::Json;
 use crate::{Budget, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
 
 /// Defines an uninhabited type with `parse` and the given methods.
@@ -41,11 +42,19 @@ omitted_format!(JsonSchema {
     fn record_name() -> Option<String>;
     fn compare(&Self, crate::Comparison, &mut Budget) -> Result<Vec<Incompatibility>, TooComplex>;
     fn validate(&[u8], &mut Budget) -> Result<(), PayloadError>;
+    fn decode(&[u8], &mut Budget) -> Result<String, PayloadError>;
     fn encode(&str, &mut Budget) -> Result<Vec<u8>, PayloadError>;
 });
 
-impl JsonSchema {
-    pub(crate) fn decode(_: &[u8]) -> Result<String, PayloadError> {
-        unreachable!("no JSON schema can be parsed")
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Logical {}
+
+impl Logical {
+    pub(crate) fn decode(self, _: Json) -> Json {
+        match self {}
+    }
+
+    pub(crate) const fn encode(self, _: &Json) -> Result<&Json, PayloadError> {
+        match self {}
     }
 }

@@ -7,7 +7,7 @@ use crate::omitted::{JsonSchema, ProtobufSchema};
 use crate::parsing::{Reference, Strictness};
 use crate::{Budget, Comparison, Format, Incompatibility, PayloadError, SchemaError, TooComplex};
 #[cfg(not(target_family = "wasm"))]
-use crate::{json_schema::JsonSchema, protobuf::ProtobufSchema};
+use crate::{json_schema::JsonSchema, limits::MAX_TEMPLATE_STEPS, protobuf::ProtobufSchema};
 
 /// A parsed schema, together with everything that it references.
 ///
@@ -143,7 +143,8 @@ impl Schema {
         }
     }
 
-    /// Converts `payload`, without its prefix, to one line of JSON.
+    /// Converts `payload`, without its prefix, to one line of JSON. Decimals become numbers, and dates and times
+    /// become RFC 3339 strings, whichever way the format stores them.
     ///
     /// # Errors
     /// The first field that cannot be decoded. A JSON Schema payload only has to be valid JSON.
@@ -152,7 +153,7 @@ impl Schema {
         match &self.0 {
             Parsed::Avro(schema) => schema.decode(payload, budget),
             Parsed::Protobuf(schema) => schema.decode(indexes, payload, budget),
-            Parsed::Json(_) => JsonSchema::decode(payload),
+            Parsed::Json(schema) => schema.decode(payload, budget),
         }
     }
 
@@ -168,6 +169,30 @@ impl Schema {
             Parsed::Protobuf(schema) => schema.encode(indexes, json),
             Parsed::Json(schema) => schema.encode(json, budget),
         }
+    }
+}
+
+#[cfg(not(target_family = "wasm"))]
+impl Schema {
+    /// Returns the full names of the messages in a Protobuf file, in order. The other formats have none.
+    #[must_use]
+    pub fn message_names(&self) -> Vec<&str> {
+        if let Parsed::Protobuf(schema) = &self.0 { schema.message_names() } else { Vec::new() }
+    }
+
+    /// Returns indented JSON with a placeholder for every field, to be edited and passed to [`Self::encode`]. The
+    /// placeholders may violate the constraints of a JSON Schema, such as `pattern`.
+    ///
+    /// # Errors
+    /// The message does not exist, or the template would be too large.
+    pub fn template(&self, indexes: &[u32]) -> Result<String, PayloadError> {
+        let budget = &mut Budget::new(MAX_TEMPLATE_STEPS);
+        let template = match &self.0 {
+            Parsed::Avro(schema) => schema.template(budget),
+            Parsed::Protobuf(schema) => schema.template(indexes, budget),
+            Parsed::Json(schema) => schema.template(budget),
+        };
+        Ok(template?.pretty())
     }
 }
 

@@ -1,13 +1,13 @@
 //! Converts a binary payload to plain JSON.
 //!
 //! Records and maps are objects. `bytes` and fixed values are strings of the code points 0 to 255. Non-finite numbers
-//! are `"NaN"`, `"Infinity"` and `"-Infinity"`. A logical type appears as its underlying type. A union's value is
-//! wrapped as `{"type": value}` only if it would otherwise encode as another branch.
+//! are `"NaN"`, `"Infinity"` and `"-Infinity"`. A union's value is wrapped as `{"type": value}` only if it would
+//! otherwise encode as another branch.
 
-use super::number::non_finite;
+use super::number::{float_literal, non_finite};
 use super::read::{Builder, Scalar, read};
-use super::tree::{Tree, Union};
-use super::union::{plain_branch, unwrap_branch};
+use super::tree::{Tree, TypeId, Union};
+use super::union::needs_wrapper;
 use crate::json::Json;
 use crate::{Budget, PayloadError, TooComplex};
 
@@ -30,13 +30,20 @@ impl JsonBuilder<'_> {
     fn charge(&mut self, text_bytes: usize) -> Result<(), TooComplex> {
         self.memory.spend(size_of::<Json>() + text_bytes)
     }
+
+    fn apply_logical_type(&mut self, id: Option<TypeId>, value: Json) -> Result<Json, TooComplex> {
+        let Some(logical) = id.and_then(|id| self.tree.types.get(id)?.logical) else { return Ok(value) };
+        let value = logical.decode(value);
+        self.charge(value.as_str().or_else(|| float_literal(&value)).map_or(0, str::len))?;
+        Ok(value)
+    }
 }
 
 impl Builder for JsonBuilder<'_> {
     type Value = Json;
     type Member = (String, Json);
 
-    fn scalar(&mut self, scalar: Scalar<'_>) -> Result<Json, TooComplex> {
+    fn scalar(&mut self, id: TypeId, scalar: Scalar<'_>) -> Result<Json, TooComplex> {
         let value = match scalar {
             Scalar::Null => Json::Null,
             Scalar::Boolean(value) => Json::Bool(value),
@@ -44,11 +51,11 @@ impl Builder for JsonBuilder<'_> {
             // `Debug` prints the shortest digits that parse back, always with a fraction or an exponent.
             Scalar::Float(value) => non_finite(value.into()).unwrap_or_else(|| Json::Number(format!("{value:?}"))),
             Scalar::Double(value) => non_finite(value).unwrap_or_else(|| Json::Number(format!("{value:?}"))),
-            Scalar::Bytes(bytes) => Json::String(bytes.iter().copied().map(char::from).collect()),
+            Scalar::Bytes(bytes) => Json::from_code_points(bytes),
             Scalar::String(text) => Json::String(text.to_owned()),
         };
         self.charge(value.as_str().map_or(0, str::len))?;
-        Ok(value)
+        self.apply_logical_type(Some(id), value)
     }
 
     fn array(&mut self, items: Vec<Json>) -> Result<Json, TooComplex> {
@@ -61,17 +68,17 @@ impl Builder for JsonBuilder<'_> {
         Ok((key.to_owned(), value))
     }
 
-    fn object(&mut self, members: Vec<(String, Json)>) -> Result<Json, TooComplex> {
+    fn object(&mut self, record: Option<TypeId>, members: Vec<(String, Json)>) -> Result<Json, TooComplex> {
         self.charge(0)?;
-        Ok(Json::Object(members))
+        self.apply_logical_type(record, Json::Object(members))
     }
 
     fn branch(&mut self, union: &Union, position: usize, value: Json, budget: &mut Budget) -> Result<Json, TooComplex> {
-        if unwrap_branch(union, &value).is_none() && plain_branch(self.tree, union, &value, budget)? == Some(position) {
+        if !needs_wrapper(self.tree, union, position, &value, budget)? {
             return Ok(value);
         }
         let name = self.tree[union.branches[position]].branch_name().to_string();
         let wrapper = self.member(&name, value)?;
-        self.object(vec![wrapper])
+        self.object(None, vec![wrapper])
     }
 }

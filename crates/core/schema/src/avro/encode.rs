@@ -4,7 +4,7 @@ use prost::encoding::encode_varint;
 
 use super::number::{float_literal, integer};
 use super::tree::{Field, Kind, Primitive, Record, Tree, TypeId, Union};
-use super::union::{as_bytes, as_float, plain_branch, unwrap_branch};
+use super::union::{Origin, as_float, plain_branch, unwrap_branch};
 use crate::json::Json;
 use crate::limits::{descend, excerpt};
 use crate::{Budget, PayloadError};
@@ -13,9 +13,10 @@ pub(super) fn encode(tree: &Tree, text: &str, budget: &mut Budget) -> Result<Vec
     let value =
         Json::parse(text).map_err(|error| PayloadError::new(format!("the input is not valid JSON: {error}")))?;
     if tree.is_raw_bytes() {
-        return as_bytes(&value).ok_or_else(|| mismatch(tree, tree.root, &value));
+        let stored = tree[tree.root].logical.map(|it| it.encode(&value)).transpose()?;
+        return stored.as_deref().unwrap_or(&value).as_code_points().ok_or_else(|| mismatch(tree, tree.root, &value));
     }
-    let mut encoder = Encoder { tree, budget, out: Vec::new(), is_in_default: false };
+    let mut encoder = Encoder { tree, budget, out: Vec::new(), origin: Origin::Input };
     encoder.write_value(tree.root, &value, 0)?;
     Ok(encoder.out)
 }
@@ -24,14 +25,14 @@ struct Encoder<'a> {
     tree: &'a Tree,
     budget: &'a mut Budget,
     out: Vec<u8>,
-    /// Whether the current value is part of a field's default. A default never wraps the value of a union, and may
-    /// have unknown members.
-    is_in_default: bool,
+    origin: Origin,
 }
 
 impl Encoder<'_> {
     fn write_value(&mut self, id: TypeId, value: &Json, depth: usize) -> Result<(), PayloadError> {
         let (tree, depth) = (self.tree, descend(depth)?);
+        let stored = tree[id].logical.filter(|_| self.is_input()).map(|it| it.encode(value)).transpose()?;
+        let value = stored.as_deref().unwrap_or(value);
         // Text costs a step per byte, because a short input can repeat a long default.
         self.budget.spend(1 + value.as_str().or_else(|| float_literal(value)).map_or(0, str::len))?;
         let written = match (&tree[id].kind, value) {
@@ -41,10 +42,16 @@ impl Encoder<'_> {
             (Kind::Map(item), Json::Object(members)) => return self.write_map(*item, members, depth),
             (Kind::Primitive(primitive), _) => self.write_primitive(*primitive, value),
             (Kind::Enum(it), Json::String(symbol)) => it.positions.get(symbol).map(|at| self.write_count(*at)),
-            (Kind::Fixed(size), _) => as_bytes(value).filter(|it| it.len() == *size).map(|it| self.out.extend(it)),
+            (Kind::Fixed(size), _) => {
+                value.as_code_points().filter(|it| it.len() == *size).map(|it| self.out.extend(it))
+            }
             _ => None,
         };
         written.ok_or_else(|| mismatch(tree, id, value))
+    }
+
+    fn is_input(&self) -> bool {
+        self.origin == Origin::Input
     }
 
     /// Returns `None` if the value does not fit.
@@ -56,7 +63,7 @@ impl Encoder<'_> {
             (Primitive::Long, _) => self.write_long(integer(value)?),
             (Primitive::Float, _) => self.out.extend(as_float(value)?.to_le_bytes()),
             (Primitive::Double, _) => self.out.extend(float_literal(value)?.parse::<f64>().ok()?.to_le_bytes()),
-            (Primitive::Bytes, _) => self.write_bytes(&as_bytes(value)?),
+            (Primitive::Bytes, _) => self.write_bytes(&value.as_code_points()?),
             (Primitive::String, Json::String(text)) => self.write_bytes(text.as_bytes()),
             _ => return None,
         }
@@ -64,11 +71,11 @@ impl Encoder<'_> {
     }
 
     fn write_union(&mut self, id: TypeId, union: &Union, value: &Json, depth: usize) -> Result<(), PayloadError> {
-        let (position, value) = match unwrap_branch(union, value).filter(|_| !self.is_in_default) {
+        let (position, value) = match unwrap_branch(union, value).filter(|_| self.is_input()) {
             Some(wrapped) => wrapped,
             None => {
-                let plain = plain_branch(self.tree, union, value, self.budget)?;
-                let position = plain.or_else(|| value.as_object().and_then(|_| only_record(self.tree, union)));
+                let plain = plain_branch(self.tree, union, value, self.origin, self.budget)?;
+                let position = plain.or_else(|| only_candidate(self.tree, union, value));
                 (position.ok_or_else(|| mismatch(self.tree, id, value))?, value)
             }
         };
@@ -78,7 +85,7 @@ impl Encoder<'_> {
 
     fn write_record(&mut self, record: &Record, members: &[(String, Json)], depth: usize) -> Result<(), PayloadError> {
         self.budget.spend(members.len())?;
-        if let Some((name, _)) = members.iter().find(|(name, _)| !self.is_in_default && record.field(name).is_none()) {
+        if let Some((name, _)) = members.iter().find(|(name, _)| self.is_input() && record.field(name).is_none()) {
             return Err(PayloadError::new("the schema has no such field").in_field(name));
         }
         for (field, value) in record.fields.iter().zip(record.arrange(members)) {
@@ -93,9 +100,9 @@ impl Encoder<'_> {
 
     fn write_default(&mut self, field: &Field, depth: usize) -> Result<(), PayloadError> {
         let default = field.default.as_ref().ok_or_else(|| PayloadError::new("it is missing, and has no default"))?;
-        let was_in_default = std::mem::replace(&mut self.is_in_default, true);
+        let origin = std::mem::replace(&mut self.origin, Origin::Default);
         let result = self.write_value(field.type_id, default, depth);
-        self.is_in_default = was_in_default;
+        self.origin = origin;
         result
     }
 
@@ -140,12 +147,15 @@ impl Encoder<'_> {
     }
 }
 
-/// Returns the position of a union's only record. An object that fits no branch is encoded as that record, so that the
-/// error names the field that is unknown or missing.
-fn only_record(tree: &Tree, union: &Union) -> Option<usize> {
-    let mut records = (0..union.branches.len()).filter(|at| matches!(tree[union.branches[*at]].kind, Kind::Record(_)));
-    let first = records.next()?;
-    records.next().is_none().then_some(first)
+/// Returns the position of a union's only record if `value` is an object, or else of its only logical type. A value
+/// that fits no branch is encoded as that branch, so that the error says what is wrong with it.
+fn only_candidate(tree: &Tree, union: &Union, value: &Json) -> Option<usize> {
+    let mut candidates = (0..union.branches.len()).filter(|at| match (&tree[union.branches[*at]], value) {
+        (branch, Json::Object(_)) => matches!(branch.kind, Kind::Record(_)),
+        (branch, _) => branch.logical.is_some(),
+    });
+    let first = candidates.next()?;
+    candidates.next().is_none().then_some(first)
 }
 
 fn mismatch(tree: &Tree, id: TypeId, value: &Json) -> PayloadError {

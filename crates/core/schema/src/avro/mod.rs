@@ -9,12 +9,16 @@ mod decode;
 mod defaults;
 mod encode;
 mod explain;
+#[cfg(not(target_family = "wasm"))]
+mod logical;
 mod name;
 mod number;
 mod parse;
 mod print;
 mod read;
 mod resolution;
+#[cfg(not(target_family = "wasm"))]
+mod template;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -35,6 +39,8 @@ pub(crate) struct AvroSchema {
 impl AvroSchema {
     pub(crate) fn parse(text: &str, references: &[Reference<'_>], strictness: Strictness) -> Result<Self, SchemaError> {
         let schema = Self { tree: parse::parse(text, references, strictness)? };
+        #[cfg(not(target_family = "wasm"))]
+        let schema = Self { tree: logical::annotate(schema.tree) };
         if strictness == Strictness::New {
             defaults::check(&schema.tree)?;
             // Check the size of the canonical text too. It can be longer than the input, and must be parseable once
@@ -85,5 +91,10 @@ impl AvroSchema {
 
     pub(crate) fn encode(&self, json: &str, budget: &mut Budget) -> Result<Vec<u8>, PayloadError> {
         encode::encode(&self.tree, json, budget)
+    }
+
+    #[cfg(not(target_family = "wasm"))]
+    pub(crate) fn template(&self, budget: &mut Budget) -> Result<Json, PayloadError> {
+        template::template(&self.tree, budget)
     }
 }

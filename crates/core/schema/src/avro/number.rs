@@ -37,8 +37,8 @@ pub(super) fn float_literal(value: &Json) -> Option<&str> {
 }
 
 /// Returns the value of an integer literal that fits `T`.
-pub(super) fn integer<T: std::str::FromStr>(value: &Json) -> Option<T> {
-    if let Json::Number(literal) = value { literal.parse().ok() } else { None }
+pub(super) fn integer<T: TryFrom<i64>>(value: &Json) -> Option<T> {
+    if let Json::Number(literal) = value { literal.parse::<i64>().ok()?.try_into().ok() } else { None }
 }
 
 /// Prints a number like `Double.toString` in Java 19 and later.

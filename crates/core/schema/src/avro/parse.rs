@@ -90,7 +90,7 @@ impl<'a> Parser<'a> {
             "record" | "error" | "enum" | "fixed" => return self.parse_definition(keyword, json, namespace, depth),
             name => return self.parse_name(name, json, namespace, depth),
         };
-        Ok(self.add(Type { kind, named: None, attributes: attributes(json, TYPE_KEYS) }))
+        Ok(self.add(Type { kind, named: None, attributes: attributes(json, TYPE_KEYS), logical: None }))
     }
 
     /// Parses a primitive type, or a use of a named type. For a forward reference, the definition is parsed now,
@@ -104,7 +104,7 @@ impl<'a> Parser<'a> {
     ) -> Result<TypeId, SchemaError> {
         if let Some(primitive) = Primitive::from_keyword(text) {
             let kind = Kind::Primitive(primitive);
-            return Ok(self.add(Type { kind, named: None, attributes: attributes(json, TYPE_KEYS) }));
+            return Ok(self.add(Type { kind, named: None, attributes: attributes(json, TYPE_KEYS), logical: None }));
         }
         let names = [Name::within(text, namespace), Name::full(text)];
         if let Some(&id) = names.iter().find_map(|name| self.tree.by_name.get(name)) {
@@ -129,7 +129,7 @@ impl<'a> Parser<'a> {
             }
             union.branches.push(id);
         }
-        Ok(self.add(Type { kind: Kind::Union(union), named: None, attributes: Vec::new() }))
+        Ok(self.add(Type { kind: Kind::Union(union), named: None, attributes: Vec::new(), logical: None }))
     }
 
     fn parse_definition(
@@ -153,7 +153,12 @@ impl<'a> Parser<'a> {
         let mut attributes = attributes(json, TYPE_KEYS);
         attributes.retain(|(key, _)| keyword != "enum" || key != "default");
         // Register the name with a placeholder `kind` first, because a record's fields can refer to the record itself.
-        let id = self.add(Type { kind: Kind::Record(Record::default()), named: Some(Box::new(named)), attributes });
+        let id = self.add(Type {
+            kind: Kind::Record(Record::default()),
+            named: Some(Box::new(named)),
+            attributes,
+            logical: None,
+        });
         self.tree.by_name.insert(name.clone(), id);
         self.definitions.insert(id, json);
         self.tree.types[id].kind = match keyword {

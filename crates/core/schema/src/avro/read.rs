@@ -14,7 +14,7 @@ pub(super) fn read<B: Builder>(
     budget: &mut Budget,
 ) -> Result<B::Value, PayloadError> {
     if tree.is_raw_bytes() {
-        return Ok(builder.scalar(Scalar::Bytes(payload))?);
+        return Ok(builder.scalar(tree.root, Scalar::Bytes(payload))?);
     }
     let mut reader = Reader { tree, input: Input(payload), builder, budget };
     let value = reader.read_value(tree.root, 0)?;
@@ -42,10 +42,11 @@ pub(super) trait Builder {
     /// A field of a record, or an entry of a map.
     type Member;
 
-    fn scalar(&mut self, scalar: Scalar<'_>) -> Result<Self::Value, TooComplex>;
+    fn scalar(&mut self, id: TypeId, scalar: Scalar<'_>) -> Result<Self::Value, TooComplex>;
     fn array(&mut self, items: Vec<Self::Value>) -> Result<Self::Value, TooComplex>;
     fn member(&mut self, key: &str, value: Self::Value) -> Result<Self::Member, TooComplex>;
-    fn object(&mut self, members: Vec<Self::Member>) -> Result<Self::Value, TooComplex>;
+    /// Receives the members of a record, with its type, or of a map.
+    fn object(&mut self, record: Option<TypeId>, members: Vec<Self::Member>) -> Result<Self::Value, TooComplex>;
     /// Receives the value of the branch at `position`.
     fn branch(
         &mut self,
@@ -63,7 +64,7 @@ impl Builder for Discard {
     type Value = ();
     type Member = ();
 
-    fn scalar(&mut self, _: Scalar<'_>) -> Result<(), TooComplex> {
+    fn scalar(&mut self, _: TypeId, _: Scalar<'_>) -> Result<(), TooComplex> {
         Ok(())
     }
 
@@ -75,7 +76,7 @@ impl Builder for Discard {
         Ok(())
     }
 
-    fn object(&mut self, _: Vec<()>) -> Result<(), TooComplex> {
+    fn object(&mut self, _: Option<TypeId>, _: Vec<()>) -> Result<(), TooComplex> {
         Ok(())
     }
 
@@ -99,7 +100,7 @@ impl<B: Builder> Reader<'_, B> {
             Kind::Primitive(primitive) => self.input.primitive(*primitive)?,
             Kind::Fixed(size) => Scalar::Bytes(self.input.take(*size)?),
             Kind::Enum(it) => Scalar::String(&it.symbols[self.input.index("enum", it.symbols.len())?]),
-            Kind::Record(record) => return self.read_record(record, depth),
+            Kind::Record(record) => return self.read_record(id, record, depth),
             Kind::Array(item) => return self.read_array(*item, depth),
             Kind::Map(value) => return self.read_map(*value, depth),
             Kind::Union(union) => {
@@ -108,15 +109,15 @@ impl<B: Builder> Reader<'_, B> {
                 return Ok(self.builder.branch(union, position, value, self.budget)?);
             }
         };
-        Ok(self.builder.scalar(scalar)?)
+        Ok(self.builder.scalar(id, scalar)?)
     }
 
-    fn read_record(&mut self, record: &Record, depth: usize) -> Result<B::Value, PayloadError> {
+    fn read_record(&mut self, id: TypeId, record: &Record, depth: usize) -> Result<B::Value, PayloadError> {
         let mut members = Vec::new();
         for field in &record.fields {
             members.push(self.read_member(&field.name, field.type_id, depth)?);
         }
-        Ok(self.builder.object(members)?)
+        Ok(self.builder.object(Some(id), members)?)
     }
 
     fn read_array(&mut self, item: TypeId, depth: usize) -> Result<B::Value, PayloadError> {
@@ -130,7 +131,7 @@ impl<B: Builder> Reader<'_, B> {
             let key = this.input.string()?;
             this.read_member(key, value, depth)
         })?;
-        Ok(self.builder.object(members)?)
+        Ok(self.builder.object(None, members)?)
     }
 
     fn read_member(&mut self, key: &str, id: TypeId, depth: usize) -> Result<B::Member, PayloadError> {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::ops::Index;
 
 use super::name::Name;
+use crate::Logical;
 use crate::json::Json;
 use crate::limits::excerpt;
 
@@ -61,6 +62,8 @@ pub(super) struct Type {
     /// `Some` if and only if the type is a record, an enum or a fixed.
     pub(super) named: Option<Box<Named>>,
     pub(super) attributes: Attributes,
+    /// What the attributes say about the meaning of a value. Only the conversions to and from JSON depend on it.
+    pub(super) logical: Option<Logical>,
 }
 
 impl Type {

@@ -9,6 +9,26 @@ use super::tree::{Kind, Primitive, Record, Tree, Union};
 use crate::json::Json;
 use crate::{Budget, TooComplex};
 
+/// Where a value comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    Input,
+    /// A field's default. It never wraps the value of a union, ignores logical types, and may have unknown members.
+    Default,
+}
+
+/// Returns whether a value of the branch at `position` would be encoded as another branch unless it is wrapped.
+pub(super) fn needs_wrapper(
+    tree: &Tree,
+    union: &Union,
+    position: usize,
+    value: &Json,
+    budget: &mut Budget,
+) -> Result<bool, TooComplex> {
+    Ok(unwrap_branch(union, value).is_some()
+        || plain_branch(tree, union, value, Origin::Input, budget)? != Some(position))
+}
+
 /// Returns the position of the branch and its value, if `value` has the form `{"type": value}`.
 pub(super) fn unwrap_branch<'a>(union: &Union, value: &'a Json) -> Option<(usize, &'a Json)> {
     let ((name, inner), others) = value.as_object()?.split_last()?;
@@ -25,11 +45,17 @@ pub(super) fn plain_branch(
     tree: &Tree,
     union: &Union,
     value: &Json,
+    origin: Origin,
     budget: &mut Budget,
 ) -> Result<Option<usize>, TooComplex> {
     let text_bytes = value.as_str().or_else(|| float_literal(value)).map_or(0, str::len);
     for (position, branch) in union.branches.iter().enumerate() {
         budget.spend(1 + text_bytes / 64)?;
+        let stored = match tree[*branch].logical.filter(|_| origin == Origin::Input).map(|it| it.encode(value)) {
+            Some(Err(_)) => continue,
+            stored => stored.and_then(Result::ok),
+        };
+        let value = stored.as_deref().unwrap_or(value);
         let accepts = match (&tree[*branch].kind, value) {
             (Kind::Primitive(Primitive::Null), Json::Null)
             | (Kind::Primitive(Primitive::Boolean), Json::Bool(_))
@@ -40,8 +66,8 @@ pub(super) fn plain_branch(
             (Kind::Primitive(Primitive::Long), _) => integer::<i64>(value).is_some(),
             (Kind::Primitive(Primitive::Float), _) => as_float(value).is_some(),
             (Kind::Primitive(Primitive::Double), _) => float_literal(value).is_some(),
-            (Kind::Primitive(Primitive::Bytes), _) => as_bytes(value).is_some(),
-            (Kind::Fixed(size), _) => as_bytes(value).is_some_and(|bytes| bytes.len() == *size),
+            (Kind::Primitive(Primitive::Bytes), _) => value.as_code_points().is_some(),
+            (Kind::Fixed(size), _) => value.as_code_points().is_some_and(|bytes| bytes.len() == *size),
             (Kind::Enum(it), Json::String(symbol)) => it.positions.contains_key(symbol),
             (Kind::Record(record), Json::Object(members)) => has_fields_of(record, members, budget)?,
             _ => false,
@@ -56,11 +82,6 @@ pub(super) fn plain_branch(
 /// Returns the value of a `float`, unless it is a number that would overflow to infinity.
 pub(super) fn as_float(value: &Json) -> Option<f32> {
     float_literal(value)?.parse::<f32>().ok().filter(|float| float.is_finite() || value.as_str().is_some())
-}
-
-/// Returns the bytes that a string of the code points 0 to 255 stands for.
-pub(super) fn as_bytes(value: &Json) -> Option<Vec<u8>> {
-    value.as_str()?.chars().map(|it| u8::try_from(it).ok()).collect()
 }
 
 /// Returns whether every member is a field, and every field without a default is a member.

@@ -8,11 +8,13 @@ mod compare;
 mod cost;
 mod dialect;
 mod load;
+mod logical;
 mod lower;
 mod model;
 mod pattern;
 #[cfg(test)]
 mod pattern_tests;
+mod template;
 #[cfg(test)]
 mod tests;
 mod uri;
@@ -20,9 +22,10 @@ mod validator;
 
 use std::sync::OnceLock;
 
-use self::model::Model;
+use self::model::{Model, ROOT};
 use self::validator::Validator;
-use crate::json::Json;
+use crate::json::{self, Json};
+use crate::logical::Conversion;
 use crate::{Budget, Comparison, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
 
 /// A parsed JSON Schema. [`Schema`](crate::Schema) documents its methods.
@@ -30,6 +33,8 @@ use crate::{Budget, Comparison, Incompatibility, PayloadError, Reference, Schema
 pub(crate) struct JsonSchema {
     document: Json,
     model: Model,
+    /// Whether any subschema is a [`logical`] type. If none is, payloads skip that conversion.
+    has_logical_types: bool,
     /// Compiled for the first payload, because most schemas are only registered and compared.
     validator: OnceLock<Result<Validator, PayloadError>>,
 }
@@ -38,7 +43,8 @@ impl JsonSchema {
     pub(crate) fn parse(text: &str, references: &[Reference<'_>], strictness: Strictness) -> Result<Self, SchemaError> {
         let document = Json::parse(text).map_err(|error| SchemaError::new(format!("invalid JSON: {error}")))?;
         let model = load::load(&document, references, strictness)?;
-        Ok(Self { document, model, validator: OnceLock::new() })
+        let has_logical_types = model.nodes.iter().any(|node| node.logical.is_some());
+        Ok(Self { document, model, has_logical_types, validator: OnceLock::new() })
     }
 
     pub(crate) fn canonical(&self) -> String {
@@ -71,15 +77,30 @@ impl JsonSchema {
         validator.validate(&value)
     }
 
-    pub(crate) fn decode(payload: &[u8]) -> Result<String, PayloadError> {
+    pub(crate) fn decode(&self, payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {
         let text = str::from_utf8(payload).map_err(invalid_json)?;
-        Ok(Json::parse(text).map_err(invalid_json)?.to_string())
+        if self.has_logical_types {
+            return self.convert(text, Conversion::Decode, budget);
+        }
+        json::compact(text).map_err(invalid_json)
     }
 
     pub(crate) fn encode(&self, json: &str, budget: &mut Budget) -> Result<Vec<u8>, PayloadError> {
-        let payload = Self::decode(json.as_bytes())?.into_bytes();
+        let payload = self.convert(json, Conversion::Encode, budget)?.into_bytes();
         self.validate(&payload, budget)?;
         Ok(payload)
+    }
+
+    pub(crate) fn template(&self, budget: &mut Budget) -> Result<Json, PayloadError> {
+        Ok(template::value(&self.model, ROOT, &mut Vec::new(), budget)?.unwrap_or(Json::Null))
+    }
+
+    fn convert(&self, text: &str, conversion: Conversion, budget: &mut Budget) -> Result<String, PayloadError> {
+        let mut value = Json::parse(text).map_err(invalid_json)?;
+        if self.has_logical_types {
+            logical::Converter { model: &self.model, conversion, budget }.convert(vec![ROOT], &mut value)?;
+        }
+        Ok(value.to_string())
     }
 
     fn title(&self) -> Option<&str> {

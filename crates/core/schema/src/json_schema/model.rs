@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde_json::Number;
 
 use super::pattern::Pattern;
+use crate::logical::Logical;
 
 /// An index into [`Model::nodes`].
 pub(super) type NodeId = usize;
@@ -43,6 +44,8 @@ pub(super) struct Node {
     pub(super) steps: usize,
     pub(super) is_false: bool,
     pub(super) has_default: bool,
+    /// The type of Kafka Connect or Debezium that `title` names.
+    pub(super) logical: Option<Logical>,
     /// Set if this subschema is only a `$ref`. It holds the final target, after following any further aliases.
     pub(super) alias: Option<NodeId>,
     /// The targets of references that apply in addition to other keywords.

@@ -92,7 +92,7 @@ fn payloads_are_validated_by_the_rules_of_their_draft() {
 #[test]
 fn encoding_validates_and_compacts_without_echoing_values() {
     let (schema, budget) = (parse("{'type':'array'}").unwrap(), &mut Budget::for_payloads(0));
-    assert_eq!(JsonSchema::decode(&schema.encode("[ 1.50,\n2 ]", budget).unwrap()).unwrap(), "[1.50,2]");
+    assert_eq!(schema.decode(&schema.encode("[ 1.50,\n2 ]", budget).unwrap(), budget).unwrap(), "[1.50,2]");
     assert!(!schema.encode("\"secret\"", budget).unwrap_err().reason.contains("secret"));
 }
 

@@ -11,12 +11,14 @@ mod convert;
 mod descriptor;
 mod lexer;
 mod link;
+mod logical;
 mod model;
 mod options;
 mod print;
 mod rule;
 mod source;
 mod syntax;
+mod template;
 #[cfg(test)]
 mod tests;
 mod validate;
@@ -28,7 +30,9 @@ use prost_types::FileDescriptorProto;
 
 use self::model::{Message, Model};
 use self::options::Order;
+use crate::json::Json;
 use crate::limits::{MAX_SCHEMA_BYTES, excerpt};
+use crate::logical::Conversion;
 use crate::{Budget, Direction, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
 
 /// A parsed `.proto` file and everything that it imports.
@@ -39,6 +43,8 @@ pub(crate) struct ProtobufSchema {
     /// The schema's own file and then its transitive imports, all with fully qualified type names.
     files: Vec<FileDescriptorProto>,
     model: Model,
+    /// Whether any message is a [`logical`] type. If none is, payloads skip that conversion.
+    has_logical_types: bool,
     pool: OnceLock<Result<DescriptorPool, PayloadError>>,
 }
 
@@ -55,7 +61,8 @@ impl ProtobufSchema {
         let mut files = source::with_imports(file, references)?;
         let model = link::link(&mut files)?;
         let normalized = print::file(&syntax::with_folded_maps(&files[0]), Order::Sorted, max_bytes)?;
-        Ok(Self { canonical, normalized, files, model, pool: OnceLock::new() })
+        let has_logical_types = model.messages.iter().any(|it| logical::by_name(&it.name).is_some());
+        Ok(Self { canonical, normalized, files, model, has_logical_types, pool: OnceLock::new() })
     }
 
     pub(crate) fn canonical(&self) -> String {
@@ -94,14 +101,30 @@ impl ProtobufSchema {
     pub(crate) fn decode(&self, indexes: &[u32], payload: &[u8], budget: &mut Budget) -> Result<String, PayloadError> {
         // Validate first, because validation errors name the failing field and decoder errors do not.
         self.validate(indexes, payload, budget)?;
-        convert::decode(self.descriptor(indexes)?, payload, budget)
+        let message = self.descriptor(indexes)?;
+        let json = convert::decode(message.clone(), payload, budget)?;
+        if self.has_logical_types { logical::convert(&message, &json, Conversion::Decode) } else { Ok(json) }
     }
 
     pub(crate) fn encode(&self, indexes: &[u32], json: &str) -> Result<Vec<u8>, PayloadError> {
-        let payload = convert::encode(self.descriptor(indexes)?, json)?;
+        let message = self.descriptor(indexes)?;
+        let stored =
+            self.has_logical_types.then(|| logical::convert(&message, json, Conversion::Encode)).transpose()?;
+        let payload = convert::encode(message, stored.as_deref().unwrap_or(json))?;
         // Validate the result, because the encoder does not check required fields.
         self.validate(indexes, &payload, &mut Budget::for_payloads(payload.len()))?;
         Ok(payload)
+    }
+
+    pub(crate) fn message_names(&self) -> Vec<&str> {
+        let own = self.model.messages.iter().filter(|it| !it.is_imported && !it.is_implicit);
+        let mut found: Vec<_> = own.filter_map(|it| Some((self.model.indexes_of(&it.name)?, &*it.name))).collect();
+        found.sort_unstable();
+        found.into_iter().map(|(_, name)| name).collect()
+    }
+
+    pub(crate) fn template(&self, indexes: &[u32], budget: &mut Budget) -> Result<Json, PayloadError> {
+        Ok(template::message(&self.descriptor(indexes)?, &mut Vec::new(), budget)?.unwrap_or(Json::Null))
     }
 
     fn message(&self, indexes: &[u32]) -> Result<&Message, PayloadError> {

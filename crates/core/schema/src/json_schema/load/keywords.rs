@@ -8,6 +8,7 @@ use serde_json::Number;
 use super::Loader;
 use crate::json::Json;
 use crate::json_schema::model::{BOUNDS, Node, NodeId, Type};
+use crate::logical::Logical;
 
 const SUMMARY_BYTES: usize = 120;
 
@@ -59,7 +60,8 @@ pub(super) fn read<'a>(loader: &mut Loader<'a>, json: &'a Json, resource: usize,
         return Err("a schema must be an object or a boolean".to_owned());
     }
     let (is_false, has_default) = (matches!(json, Json::Bool(false)), json.get("default").is_some());
-    let node = Node { summary: summary(json), is_false, has_default, ..Node::default() };
+    let logical = Logical::in_connect_json(json.get("title"), json.get("connect.parameters"));
+    let node = Node { summary: summary(json), is_false, has_default, logical, ..Node::default() };
     let mut reader = Reader { loader, json, resource, draft, node };
     for keyword in ["$schema", "title", "description", "format"] {
         string(json, keyword)?;

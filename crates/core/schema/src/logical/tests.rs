@@ -1,0 +1,184 @@
+//! Schemas and JSON values are written with single quotes, which stand for double quotes. `conformance/registry`
+//! compares generated schemas and values with the reference libraries.
+
+use proptest::prelude::*;
+
+use crate::{Format, Schema, Strictness, connect};
+
+const DECIMAL: &str = "{'type':'bytes','logicalType':'decimal','precision':5,'scale':2}";
+const MILLIS: &str = "{'type':'long','logicalType':'timestamp-millis'}";
+const VARIABLE: &str = "{'type':'record','name':'io.debezium.data.VariableScaleDecimal',\
+    'fields':[{'name':'scale','type':'int'},{'name':'value','type':'bytes'}]}";
+
+fn json(text: &str) -> String {
+    text.replace('\'', "\"")
+}
+
+fn parse(format: Format, text: &str) -> Schema {
+    Schema::parse(format, &json(text), &[], Strictness::New).unwrap()
+}
+
+fn avro_field(field: &str) -> Schema {
+    parse(Format::Avro, &format!("{{'type':'record','name':'R','fields':[{{'name':'f','type':{field}}}]}}"))
+}
+
+fn named(underlying: &str, name: &str) -> String {
+    let attribute = if name.contains('.') { "connect.name" } else { "logicalType" };
+    format!("{{'type':'{underlying}','{attribute}':'{name}','connect.parameters':{{'scale':'1'}}}}")
+}
+
+fn fixed(size: usize, rest: &str) -> String {
+    format!("{{'type':'fixed','name':'F','size':{size},'logicalType':{rest}}}")
+}
+
+/// Each type, with a value in its JSON shape and the stored form of that value.
+fn avro_cases() -> Vec<(String, &'static str, &'static [u8])> {
+    vec![
+        (DECIMAL.into(), "143.85", b"\x0481"),
+        (DECIMAL.into(), "-0.05", b"\x02\xfb"),
+        (DECIMAL.into(), "{'raw':'abc'}", b"\x06abc"),
+        (fixed(3, "'decimal','precision':5"), "-2", b"\xff\xff\xfe"),
+        (named("bytes", "big-decimal"), "12E+3", b"\x06\x02\x0c\x05"),
+        (named("bytes", "org.apache.kafka.connect.data.Decimal"), "12.8", b"\x04\x00\x80"),
+        (VARIABLE.into(), "1.250", b"\x06\x04\x04\xe2"),
+        (named("int", "date"), "'1969-12-31'", b"\x01"),
+        (named("int", "io.debezium.time.Date"), "'1970-01-02'", b"\x02"),
+        (named("int", "time-millis"), "'00:00:00.001'", b"\x02"),
+        (named("int", "time-millis"), "{'raw':-1}", b"\x01"),
+        (named("long", "io.debezium.time.NanoTime"), "'00:00:00.000000001'", b"\x02"),
+        (MILLIS.into(), "'1969-12-31T23:59:59.999Z'", b"\x01"),
+        (MILLIS.into(), "'9999-12-31T23:59:59.999Z'", b"\xfe\xef\xfe\xa1\xfa\x9d\x73"),
+        (named("long", "io.debezium.time.MicroTimestamp"), "'1970-01-01T00:00:00.000001'", b"\x02"),
+        (fixed(16, "'uuid'"), "'30313233-3435-3637-3839-616263646566'", b"0123456789abcdef"),
+        (fixed(12, "'duration'"), "{'months':1,'days':2,'milliseconds':256}", b"\x01\0\0\0\x02\0\0\0\0\x01\0\0"),
+        (named("string", "date"), "'a'", b"\x02a"),
+        (format!("['null',{DECIMAL}]"), "0.35", b"\x02\x02#"),
+        (format!("['double',{DECIMAL}]"), "{'bytes':0.35}", b"\x02\x02#"),
+        (format!("[{MILLIS},'string','null']"), "'soon'", b"\x02\x08soon"),
+    ]
+}
+
+#[test]
+fn avro_values_have_one_shape_in_both_directions() {
+    for (field, value, payload) in avro_cases() {
+        let (schema, text) = (avro_field(&field), json(&format!("{{'f':{value}}}")));
+        assert_eq!(schema.decode(&[], payload).as_ref(), Ok(&text), "{field}");
+        assert_eq!(schema.encode(&[], &text).as_deref(), Ok(payload), "{field}");
+        assert!(schema.encode(&[], &schema.template(&[]).unwrap()).is_ok(), "{field}");
+    }
+    assert_eq!(parse(Format::Avro, DECIMAL).decode(&[], b"81").unwrap(), "143.85");
+}
+
+#[test]
+fn other_spellings_are_accepted_but_nothing_is_rounded_or_guessed() {
+    let local = named("long", "local-timestamp-millis");
+    for (field, value, expected) in [
+        (DECIMAL, "'12.5'", Some("12.50")),
+        (DECIMAL, "1.2500e1", Some("12.50")),
+        (DECIMAL, "12.505", None),
+        (DECIMAL, "1000", None),
+        (DECIMAL, "'1_0'", None),
+        (DECIMAL, "'1e999999999'", None),
+        (DECIMAL, "null", None),
+        (&fixed(1, "'decimal','precision':3"), "128", None),
+        (MILLIS, "'2026-03-01T12:00+02:00'", Some("'2026-03-01T10:00:00.000Z'")),
+        (MILLIS, "'2026-03-01T12:00:00'", None),
+        (MILLIS, "'2026-03-01T12:00:00.0001Z'", None),
+        (MILLIS, "1700000000", None),
+        (&local, "'2026-03-01T12:00:00Z'", None),
+        (&named("int", "date"), "'2026-03-01T12:00'", None),
+        (&named("int", "time-millis"), "'12:00+02:00'", None),
+        (&named("string", "uuid"), "'abc'", None),
+    ] {
+        for schema in [avro_field(field), avro_field(&format!("['boolean',{field}]"))] {
+            match schema.encode(&[], &json(&format!("{{'f':{value}}}"))).map(|it| schema.decode(&[], &it).unwrap()) {
+                Ok(text) => assert_eq!(Some(text), expected.map(|it| json(&format!("{{'f':{it}}}"))), "{value}"),
+                Err(error) => assert!(expected.is_none() && error.reason.starts_with("expected a"), "{value}: {error}"),
+            }
+        }
+    }
+}
+
+#[test]
+fn avro_defaults_are_in_the_stored_form() {
+    assert_eq!(avro_field(&format!("[{DECIMAL},'null'],'default':'81'")).encode(&[], "{}").unwrap(), b"\0\x0481");
+}
+
+#[test]
+fn protobuf_types_are_converted_wherever_they_are_nested() {
+    let schema = parse(
+        Format::Protobuf,
+        "syntax = 'proto3'; import 'confluent/type/decimal.proto'; import 'google/type/date.proto';
+         import 'google/type/timeofday.proto'; import 'google/type/decimal.proto'; import 'google/protobuf/any.proto';
+         import 'google/protobuf/timestamp.proto';
+         message A { confluent.type.Decimal a = 1; }
+         message B {
+           message VariableScaleDecimal { int32 scale = 1; bytes value = 2; }
+           repeated google.type.Date dates = 1; map<string, google.type.Decimal> rates = 2;
+           google.type.TimeOfDay time = 3; VariableScaleDecimal sum = 4; google.protobuf.Any any = 5;
+           oneof choice { B next = 6; bool last = 7; } google.protobuf.Timestamp at = 8;
+         }",
+    );
+    assert_eq!(schema.message_names(), ["A", "B", "B.VariableScaleDecimal"]);
+    assert_eq!(schema.encode(&[0], &json("{'a':143.85}")).unwrap(), b"\x0a\x08\x0a\x0281\x10\x05\x18\x02");
+    let text = json(
+        "{'dates':['2026-03-01',{'year':0,'month':3,'day':1}],'rates':{'eur':1.10},'time':'12:00:01.500000000',\
+         'sum':-0.001,'any':{'@type':'type.googleapis.com/A','a':7}}",
+    );
+    assert_eq!(schema.decode(&[1], &schema.encode(&[1], &text).unwrap()).unwrap(), text);
+    assert_eq!(schema.encode(&[1], &json("{'next':{'dates':['soon']}}")).unwrap_err().path, "next.dates[0]");
+    let template = schema.template(&[1]).unwrap();
+    assert!(schema.encode(&[1], &template).is_ok() && template.contains("1970-01-01T00:00:00Z"), "{template}");
+}
+
+#[test]
+fn json_of_connect_is_converted_with_either_kind_of_schema() {
+    let (stored, shown) = (json("{'at':[1,null],'sum':'ODE='}"), json("{'at':['1970-01-02',null],'sum':143.85}"));
+    let decimal = "'org.apache.kafka.connect.data.Decimal'";
+    let schema = |sum: &str| {
+        let date = "{'oneOf':[{'type':'null'},{'type':'integer','title':'io.debezium.time.Date'}]}";
+        let sum = format!("{{'type':'{sum}','title':{decimal},'connect.parameters':{{'scale':'2'}}}}");
+        parse(Format::Json, &format!("{{'properties':{{'at':{{'items':{date}}},'sum':{sum},'next':{{'$ref':'#'}}}}}}"))
+    };
+    assert_eq!(schema("number").decode(&[], stored.as_bytes()).unwrap(), shown);
+    assert_eq!(schema("number").encode(&[], &shown).unwrap(), json("{'at':[1,null],'sum':143.85}").as_bytes());
+    assert_eq!(schema("string").encode(&[], &shown).unwrap(), stored.as_bytes());
+    let template = crate::json::compact(&schema("string").template(&[]).unwrap()).unwrap();
+    assert_eq!(template, json("{'at':['1970-01-01'],'sum':0.00}"));
+
+    let fields = format!(
+        "{{'field':'at','type':'array','items':{{'type':'int32','name':'io.debezium.time.Date'}}}},\
+         {{'field':'sum','type':'bytes','name':{decimal},'parameters':{{'scale':'2'}}}}"
+    );
+    let envelope = json(&format!("{{'schema':{{'type':'struct','fields':[{fields}]}},'payload':{stored}}}"));
+    assert_eq!(connect::decode(&envelope).unwrap(), shown);
+}
+
+#[test]
+fn templates_end_at_recursion_and_are_bounded() {
+    assert_eq!(avro_field("['null','R']").template(&[]).unwrap(), "{\n  \"f\": null\n}");
+    let doubling = (0..30).fold("'int'".to_owned(), |inner, at| {
+        let again = if at == 0 { "int".to_owned() } else { format!("T{}", at - 1) };
+        let fields = format!("{{'name':'a','type':{inner}}},{{'name':'b','type':'{again}'}}");
+        format!("{{'type':'record','name':'T{at}','fields':[{fields}]}}")
+    });
+    assert!(parse(Format::Avro, &doubling).template(&[]).unwrap_err().reason.contains("too complex"));
+}
+
+proptest! {
+    #[test]
+    fn decoded_values_encode_to_the_same_value(integer: i64, shift in 0..64_u32, bytes: [u8; 16], length in 0..16_u8) {
+        let mut varint = Vec::new();
+        prost::encoding::encode_varint((integer >> shift).cast_unsigned() >> 1, &mut varint);
+        let counted = [&[length * 2], &bytes[..length.into()]].concat();
+        let payloads = [&varint[..], &counted, &bytes, &bytes[..12], &bytes[..3], &[&varint[..], &counted].concat()];
+        thread_local!(static SCHEMAS: Vec<Schema> = avro_cases().iter().map(|it| avro_field(&it.0)).collect());
+        SCHEMAS.with(|schemas| {
+            for (schema, payload) in schemas.iter().flat_map(|schema| payloads.map(|payload| (schema, payload))) {
+                if let Ok(text) = schema.decode(&[], payload) {
+                    assert_eq!(schema.encode(&[], &text).and_then(|it| schema.decode(&[], &it)), Ok(text));
+                }
+            }
+        });
+    }
+}
