@@ -2,13 +2,16 @@
 
 import base64
 import functools
+import pickle
+import random
 import struct
 
 from .. import topics
-from . import clients, schemas
-from .clients import PYTHON
+from . import clients, logical, schemas
+from .clients import OTTLA, PYTHON
 
 UNREGISTERED_ID = 1_000_000
+GENERATED_RECORD_COUNT = 30
 
 
 class CaseFailure(Exception):
@@ -24,6 +27,9 @@ def select(selected_clients):
             for function in functions:
                 name = f"{client.name}/{format_name}/{function.__name__}"
                 cases[name] = functools.partial(function, writer=client, format_name=format_name)
+    if PYTHON in selected_clients and OTTLA in selected_clients:
+        for format_name in ("avro", "protobuf"):
+            cases[f"{OTTLA.name}/{format_name}/logical"] = functools.partial(logical_types, format_name=format_name)
     return {**cases, "restart": restart}
 
 
@@ -117,6 +123,23 @@ def rejection(session, writer, format_name):
     # Offset 1 shows that neither rejected record was stored.
     expect("the offset of the next valid record", produce(valid), {"ok": 1})
     session.check_readers(topic, schema, records * 2)
+
+
+def logical_types(session, format_name):
+    """Python writes generated records, the commands read them and write them again, and Python reads them back."""
+    topic = session.create_topic(format_name, "logical")
+    schema, record = logical.generate(format_name, random.Random(0))
+    records = [record() for _ in range(GENERATED_RECORD_COUNT)]
+    values, lines = logical.native(records), list(map(logical.to_json, records))
+    pickled = base64.b64encode(pickle.dumps(values)).decode()
+    session.require(PYTHON, op="write_native", topic=topic, schema=schema, pickled=pickled)
+    printed = session.require(OTTLA, op="read_lines", topic=topic, count=len(lines))
+    for actual, expected in zip(printed, lines, strict=True):
+        expect("a line that the command printed", actual, expected)
+    session.require(OTTLA, op="write_lines", topic=topic, lines=lines)
+    pickled = session.require(PYTHON, op="read_native", topic=topic, schema=schema, count=2 * len(lines))
+    for actual, expected in zip(pickle.loads(base64.b64decode(pickled)), values * 2, strict=True):
+        expect("a record that Python read", actual, expected)
 
 
 def restart(session):

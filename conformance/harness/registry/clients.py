@@ -48,7 +48,7 @@ class Commands:
 
     def request(self, op, **message):
         try:
-            return {"ok": {"write": self.write, "read": self.read}[op](**message)}
+            return {"ok": getattr(self, op)(**message)}
         except subprocess.CalledProcessError as error:
             # The commands do not print the HTTP status, so infer it from the exit code.
             is_conflict = error.returncode == self.EXIT_CHECK_FAILED
@@ -62,8 +62,13 @@ class Commands:
         self.run("produce", topic, "--schema", path, lines=map(json.dumps, orders))
 
     def read(self, topic, schema, count):
-        output = self.run("consume", topic, "--decode", "always", "--limit", str(count))
-        return [json.loads(line) for line in output.splitlines()]
+        return list(map(json.loads, self.read_lines(topic, count)))
+
+    def write_lines(self, topic, lines):
+        self.run("produce", topic, "--schema", "latest", lines=lines)
+
+    def read_lines(self, topic, count):
+        return self.run("consume", topic, "--decode", "always", "--limit", str(count)).splitlines()
 
     def run(self, *arguments, lines=()):
         return subprocess.run(
@@ -101,9 +106,10 @@ def install_flink():
 
 
 PYTHON = Client("confluent-kafka", 1, install_python)
+OTTLA = Client("ottla", 2, None)
 ALL = (
     PYTHON,
-    Client("ottla", 2, None),
+    OTTLA,
     Client("confluent-js", 3, install_node),
     Client("franz-go", 2, install_go),
     Client("flink", 3, install_flink, formats=("avro",), reads_headers=False),
