@@ -1,6 +1,7 @@
 import type { ComponentType } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { Bar } from "../shell/bar";
+import { isUtc } from "../shell/preferences";
 import type { ConsoleSection } from "../shell/route";
 import { sentence } from "./api/client";
 import type { SessionInfo } from "./api/schema";
@@ -8,6 +9,7 @@ import { SessionContext } from "./api/session";
 import { useApi } from "./api/use-api";
 import { segments, startRouter } from "./router";
 import { DialogOutlet } from "./ui/dialog";
+import { Checkbox } from "./ui/fields";
 import { Icon, type IconName } from "./ui/icon";
 import { lazy } from "./ui/lazy";
 import { Loaded } from "./ui/loaded";
@@ -81,6 +83,9 @@ function Sidebar({ current, session }: { current: SectionName; session?: Session
               {sentence(session.restriction)}
             </details>
           )}
+          <span title={`Otherwise, times are in ${Intl.DateTimeFormat().resolvedOptions().timeZone}`}>
+            <Checkbox label="Times in UTC" value={isUtc.value} onChange={() => isUtc.toggle()} />
+          </span>
           {session.principal && <b>{session.principal}</b>}
           <span title={session.bootstrap}>{session.bootstrap.split(",")[0]}</span>
           <span>

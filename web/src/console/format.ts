@@ -1,5 +1,6 @@
 // Formats the measurements of a real cluster. Each function shows an unknown value as a dash, never as zero.
 
+import { isUtc } from "../shell/preferences";
 import { number } from "../text/format";
 
 type Measured = number | null | undefined;
@@ -7,6 +8,7 @@ type Measured = number | null | undefined;
 const UNKNOWN = "—";
 const COMPACT = new Intl.NumberFormat("en-US", { notation: "compact", maximumFractionDigits: 1 });
 const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+const DATE_TIME = /^(\d{4}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d{1,3})?)?)? ?(Z|UTC|[+-]\d\d:\d\d)?$/;
 const TIME_UNITS_MS = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1000 });
 
 /** Formats an integer exactly, including a 64-bit one that the API sends as a string: `9,007,199,254,740,993`. */
@@ -38,15 +40,32 @@ export function ago(time_ms: Measured): string {
   return age_ms < 1000 ? "just now" : `${timeSpan(age_ms - (age_ms % 1000))} ago`;
 }
 
-/** Formats a Unix timestamp in local time: `2026-03-01 12:03:11.204`. Out-of-range values stay numbers. */
+/**
+ * Formats a Unix timestamp in the chosen time zone: `2026-03-01 12:03:11.204 -05:00`, or `... UTC`. Out-of-range values
+ * stay numbers.
+ */
 export function dateTime(time_ms: Measured, precision: "s" | "ms" = "s"): string {
   if (time_ms == null) return UNKNOWN;
-  const local = new Date(time_ms - new Date(time_ms).getTimezoneOffset() * 60_000);
-  if (Number.isNaN(local.getTime())) return String(time_ms);
-  return local
+  const offset_min = isUtc.value ? 0 : -Math.round(new Date(time_ms).getTimezoneOffset());
+  const shifted = new Date(time_ms + offset_min * 60_000);
+  if (Number.isNaN(shifted.getTime())) return String(time_ms);
+  const offset = new Date(Math.abs(offset_min) * 60_000).toISOString().slice(11, 16);
+  const zone = offset_min === 0 ? "UTC" : `${offset_min < 0 ? "-" : "+"}${offset}`;
+  return `${shifted
     .toISOString()
     .replace("T", " ")
-    .slice(0, precision === "ms" ? -1 : -5);
+    .slice(0, precision === "ms" ? -1 : -5)} ${zone}`;
+}
+
+/** Like `dateTime`, without the date. */
+export const timeOfDay = (time_ms: Measured) => dateTime(time_ms).replace(/^\S+ /, "");
+
+/** The inverse of `dateTime`, or null for invalid text. The later parts are optional; the zone is the chosen one. */
+export function parseDateTime(text: string): number | null {
+  const [, date, minutes = "00:00", seconds = "", zone = isUtc.value ? "Z" : ""] = DATE_TIME.exec(text.trim()) ?? [];
+  const time_ms = Date.parse(`${date}T${minutes}${seconds}${zone.replace("UTC", "Z")}`);
+  // `Date.parse` moves a day such as February 30 into the next month.
+  return date && !Number.isNaN(time_ms) && new Date(date).toISOString().startsWith(date) ? time_ms : null;
 }
 
 /** Formats a fraction as a percentage: `42%`. */

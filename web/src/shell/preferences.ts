@@ -39,3 +39,5 @@ export const isTextMode = preference("stage", ["text", "picture"]);
 export const isQuiet = preference("voice", ["quiet", "spoken"]);
 /** Whether playback stays paused at each narration step, instead of resuming after a short delay. */
 export const isGuided = preference("pauses", ["guided", "none"]);
+/** Whether the console shows times in UTC, instead of in the browser's time zone. */
+export const isUtc = preference("times", ["utc", "local"]);

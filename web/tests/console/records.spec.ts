@@ -63,6 +63,8 @@ test("a produced record is encoded with its schema and appears in the live tail"
   await expect(progress(page)).toContainText("Live. Received 0 records");
   await button(page, "Produce").click();
   await page.getByLabel("Key", { exact: true }).fill("user-42");
+  await button(page, "Insert template").click();
+  await expect(page.getByLabel("Value", { exact: true })).toHaveValue(/"event": ""/);
   await page.getByLabel("Value", { exact: true }).fill('{"event":"typed"}');
   await expect(page.getByRole("alert")).toContainText("does not match the schema");
   await page.getByLabel("Value", { exact: true }).fill('{"event": "typed", "user": "ann", "total": 1}');
@@ -86,6 +88,8 @@ test("hostile records are shown exactly, and only as text", async ({ page, clust
     ["deleted", null, "tombstone", "tombstone"],
     ["blank", "", "empty", "empty"],
     ["long", '{"id":9007199254740993}', "9007199254740993", '"id": 9007199254740993'],
+    ["repeated", '{"a":"\\u00fc\\":","a":[]}', '{"a":"ü\\":","a":[]}', '"a": "ü\\":", "a": []'],
+    ["cut", JSON.stringify({ a: ["x".repeat(70_000)] }), '{"a":["xx', '"a": [ "xx'],
     ["unknown", binary("00000f423f02"), "not decoded 00 00 0f", "Cannot get the schema with id 999999"],
     ["reordered", "a\u202eb\x1b", "a\\u202eb\\u001b", "a\\u202eb\\u001b"],
     ["huge", "x".repeat(10_000_000), "9.5 MiB", "Only the beginning is shown"],
@@ -107,6 +111,45 @@ test("hostile records are shown exactly, and only as text", async ({ page, clust
   expect((await downloaded(page.getByRole("link", { name: "Download" }))).length).toBe(10_000_000);
   await page.keyboard.press("Escape");
   await search(page, "value.id = 9007199254740992");
-  await expect(progress(page)).toContainText("Found 0 records");
-  await expect(page.getByText("may have missed 1 record")).toBeVisible();
+  await expect(progress(page)).toContainText("Inconclusive. Found 0 records");
+  await expect(page.getByText("may have missed 6 records")).toBeVisible();
+});
+
+test.describe("in New York", () => {
+  test.use({ timezoneId: "America/New_York" });
+
+  test("records are shown in chosen formats, columns and time zones, and can be sent again", async ({
+    page,
+    cluster,
+  }) => {
+    const key = "customer-eu-west-6f1c2a9e-000123";
+    const headers = [{ key: "trace", value: "Error\n\tat Shop.pay" }];
+    await fill(cluster, "shown", [
+      // The clocks were turned back between these two.
+      { key, value: '{"to":{"name":"Ann"}}', timestamp: 1_762_061_400_000, headers },
+      { key: "AB", value: '{"to":{"name":"Bob"}}', timestamp: 1_762_065_000_000 },
+    ]);
+    await page.goto("topics/shown/records?from=time&at=0&columns=value.to.name");
+    await expect(rowOf(page, key)).toContainText(`2025-11-02 01:30:00.000 -04:0000 ${key} Ann`);
+    expect(await page.getByRole("cell", { name: key }).evaluate((it) => it.scrollWidth - it.clientWidth)).toBe(0);
+    await page.getByLabel("Time", { exact: true }).fill("2025-11-02 01:30 -05:00");
+    await button(page, "Search").click();
+    await expect(page.getByRole("columnheader", { name: "Timestamp (UTC-05:00)" })).toBeVisible();
+    await page.getByLabel("Times in UTC").check();
+    await page.getByLabel("Key format").selectOption("16-bit integer");
+    await expect(firstRow(page)).toContainText("06:30:00.00001 16706");
+
+    await page.goto("topics/shown/records?filter=value.to.name%3Dann&ignore_case=true");
+    await rowOf(page, key).click();
+    expect(await page.getByRole("region", { name: "Headers" }).innerText()).toContain("Error\n\tat Shop.pay");
+    await button(page, 'Contents of "to"').click();
+    await expect(page.getByRole("region", { name: "Value" })).toContainText('"to": { … }');
+    await page.keyboard.press("Escape");
+    await button(page, "Send again").click();
+    await expect(page.getByRole("dialog")).toContainText("Sends 1 record.");
+    await applyChange(page, "Send", "shown");
+    await expect(page.getByText("Sent 1 record to shown.")).toBeVisible();
+    await search(page, "value.to.nam = Ann");
+    await expect(page.getByText("No scanned record has value.to.nam.")).toBeVisible();
+  });
 });

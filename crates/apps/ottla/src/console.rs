@@ -95,8 +95,8 @@ mod tests {
         let changes: Vec<_> = paths.filter_map(|path| path["post"]["x-commands"].as_array()).collect();
         assert!(!changes.is_empty() && changes.iter().all(|examples| !examples.is_empty()));
         for line in changes.into_iter().flatten().map(|line| line.as_str().unwrap()) {
-            // A real shell splits the words, so that the quoting is tested too.
-            let script = format!(r#"ottla() {{ printf '%s\0' ottla "$@"; printf '\1'; }}; {line}"#);
+            // A real shell splits the words, so that the quoting is tested too. `cat` continues a pipeline.
+            let script = format!(r#"ottla() {{ cat; printf '%s\0' ottla "$@"; printf '\1'; }}; {line}"#);
             let output = Command::new("/bin/sh").args(["-c", &script]).output().unwrap();
             assert!(output.status.success() && !output.stdout.is_empty(), "{line}: {output:?}");
             for call in String::from_utf8(output.stdout).unwrap().split_terminator('\u{1}') {

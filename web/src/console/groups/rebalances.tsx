@@ -26,7 +26,7 @@ const TRIGGERS: Record<string, [text: string, scenario?: string]> = {
 };
 
 const OBSERVED: Column<TimelineEntry>[] = [
-  { name: "Time", width: 175, cell: ({ time_ms }) => dateTime(time_ms) },
+  { name: "Time", width: 225, cell: ({ time_ms }) => dateTime(time_ms) },
   { name: "Cause", width: 250, cell: ({ trigger }) => <Cause trigger={trigger} /> },
   { name: "Member", cell: ({ member_id }) => (member_id ? <Name name={member_id} /> : "—") },
   {

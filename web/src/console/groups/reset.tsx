@@ -2,8 +2,10 @@ import { useState } from "preact/hooks";
 import { count } from "../../text/format";
 import type { Body } from "../api/client";
 import type { CommittedOffset, Group, ResetPlan } from "../api/schema";
+import { parseDateTime } from "../format";
 import { ChangeButton, ChangeDialog } from "../ui/change";
 import { SelectField, TextField } from "../ui/fields";
+import { TimeField } from "../ui/time-field";
 import { ResetPreview } from "./reset-preview";
 
 type ResetOffsets = Body<"/groups/reset">;
@@ -18,10 +20,9 @@ const KINDS = [
 ] as const;
 type Kind = (typeof KINDS)[number][0];
 
-/** The label and initial text of the input field for each kind of reset target. */
+/** The label and initial text of the number field for each kind of reset target. */
 const INPUTS: Partial<Record<Kind, [string, string]>> = {
   ago: ["Minutes", "10"],
-  time: ["Local time", ""],
   offset: ["Offset", ""],
   shift: ["Records (+ or −)", "1"],
 };
@@ -71,6 +72,7 @@ function ResetDialog({ group, onApplied }: { group: Group; onApplied(plan: Reset
   const [partition, setPartition] = useState("");
   const [label, initial = ""] = INPUTS[kind] ?? [];
   const text = typed[kind] ?? initial;
+  const setText = (text: string) => setTyped({ ...typed, [kind]: text });
   // Resolve relative times against the server time at which the dialog opened, so that the reset matches its preview.
   const to = target(kind, text, group.time_ms);
   const body: ResetOffsets | null = to && {
@@ -83,14 +85,8 @@ function ResetDialog({ group, onApplied }: { group: Group; onApplied(plan: Reset
     <ChangeDialog {...DIALOG} title="Reset offsets" action="Reset offsets" body={body} onApplied={onApplied}>
       <div class="field-row">
         <SelectField<Kind> label="Reset to" options={KINDS} value={kind} onChange={setKind} />
-        {label && (
-          <TextField
-            label={label}
-            type={kind === "time" ? "datetime-local" : "number"}
-            value={text}
-            onChange={(text) => setTyped({ ...typed, [kind]: text })}
-          />
-        )}
+        {kind === "time" && <TimeField value={text} onChange={setText} />}
+        {label && <TextField label={label} type="number" value={text} onChange={setText} />}
         <SelectField<string>
           label="Topic"
           options={[["", "All topics"], ...group.topics]}
@@ -117,7 +113,8 @@ function target(kind: Kind, text: string, now_ms: number): ResetOffsets["to"] | 
   if (text === "") return null;
   if (kind === "offset") return { offset: text };
   if (kind === "shift") return { shift: text };
-  return { time_ms: kind === "ago" ? now_ms - Math.round(Number(text) * 60_000) : Date.parse(text) };
+  const time_ms = kind === "ago" ? now_ms - Math.round(Number(text) * 60_000) : parseDateTime(text);
+  return time_ms === null ? null : { time_ms };
 }
 
 /** Stores the pre-reset offsets, so that undo still works after navigation or a reload. */

@@ -1,5 +1,9 @@
-import { url } from "../router";
+import { url, withQuery } from "../router";
+import { formatsFromUrl } from "./formats";
 
-/** Returns the address of a record's page. If the offset holds no record, that page shows the next one. */
+/**
+ * Returns the address of a record's page, in the current formats. If the offset holds no record, that page shows the
+ * next one.
+ */
 export const recordLink = (topic: string, partition: number | string, offset: string | bigint) =>
-  url`topics/${topic}/records/${partition}/${offset}`;
+  withQuery(url`topics/${topic}/records/${partition}/${offset}`, formatsFromUrl());

@@ -8,6 +8,7 @@ import { MAX_RECORDS, type Scan } from "./scan";
 
 const ENDS: Record<ScanEnd, string> = {
   complete: "Complete.",
+  inconclusive: "Inconclusive.",
   incomplete: "Ended with errors.",
   record_limit: "Paused at the record limit.",
   size_limit: "Paused at the size limit.",
@@ -74,8 +75,16 @@ const summary = (progress: ScanUpdate, matches: number) =>
 const tailSummary = ({ skipped_offsets }: ScanUpdate, matches: number) =>
   `Received ${count(matches, "record")}${skipped_offsets ? `, and skipped ${count(skipped_offsets, "offset")} to keep up` : ""}.`;
 
-function omissions({ failures, undecoded_records }: ScanUpdate): string[] {
-  const reasons = failures.map(({ partition, reason }) => `Cannot read partition ${partition}: ${reason}`);
-  const undecoded = `The filter may have missed ${count(undecoded_records, "record")} that could not be decoded`;
-  return undecoded_records > 0 ? [...reasons, undecoded] : reasons;
+const omissions = (progress: ScanUpdate) => [
+  ...progress.failures.map(({ partition, reason }) => `Cannot read partition ${partition}: ${reason}`),
+  ...doubtsOf(progress),
+];
+
+/** Returns the reasons why the matches of a filter may not be what the user meant. */
+export function doubtsOf(doubts: Pick<ScanUpdate, "undecided_records" | "absent_fields">): string[] {
+  const { undecided_records, absent_fields } = doubts;
+  const absent = absent_fields.map((field) => `No scanned record has ${field}. Check its spelling and the format`);
+  const missed = count(undecided_records, "record");
+  const undecided = `The filter may have missed ${missed} that it could not decode or compare`;
+  return undecided_records > 0 ? [...absent, undecided] : absent;
 }

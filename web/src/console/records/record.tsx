@@ -1,13 +1,17 @@
+import { useRef } from "preact/hooks";
 import { capitalize } from "../../text/format";
-import type { RecordView } from "../api/schema";
+import type { Payload, RecordView } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { dateTime, integer } from "../format";
-import { url } from "../router";
+import { url, withQuery } from "../router";
 import { CopyButton } from "../../controls/command";
+import { ChangeButton } from "../ui/change";
 import { Loaded } from "../ui/loaded";
 import { Section } from "../ui/page";
+import { FormatMenu, HeaderFormatMenu, formatsFromUrl } from "./formats";
 import { recordLink } from "./link";
 import { InlinePayload, PayloadSection } from "./payload";
+import { ResendDialog } from "./resend";
 
 /** Formats a record's timestamp. A producer can set any 64-bit value, so an out-of-range one is shown as a number. */
 export const timestampOf = ({ timestamp_ms }: RecordView) =>
@@ -25,9 +29,13 @@ export function RecordDetails({
   partition: number | string;
   offset: string;
 }) {
-  const resource = useApi<RecordView>(url`record?topic=${topic}&partition=${partition}&offset=${offset}`, null);
+  const path = url`record?topic=${topic}&partition=${partition}&offset=${offset}`;
+  const resource = useApi<RecordView>(withQuery(path, formatsFromUrl()), null);
+  // Keep the record on the page while it loads in another format, so that the format's menu keeps the focus.
+  const shown = useRef({ path, resource });
+  if (resource.data || resource.error || shown.current.path !== path) shown.current = { path, resource };
   return (
-    <Loaded resource={resource}>
+    <Loaded resource={shown.current.resource}>
       {(record) => (
         <div class="stack record-details">
           {record.offset !== offset && (
@@ -37,8 +45,11 @@ export function RecordDetails({
             </p>
           )}
           <Heading topic={topic} record={record} />
-          <PayloadSection title="Key" payload={record.key} />
+          <PayloadSection title="Key" payload={record.key}>
+            <FormatMenu field="key" />
+          </PayloadSection>
           <PayloadSection title="Value" payload={record.value} absent="tombstone">
+            <FormatMenu field="value" />
             <a
               class="button small"
               download={`${topic}-${partition}-${record.offset}.bin`}
@@ -56,6 +67,7 @@ export function RecordDetails({
 
 function Heading({ topic, record }: { topic: string; record: RecordView }) {
   const { partition, offset, transaction } = record;
+  const ranges = [{ partition, start: offset, end: String(BigInt(offset) + 1n) }];
   return (
     <div class="toolbar">
       <b>
@@ -67,6 +79,12 @@ function Heading({ topic, record }: { topic: string; record: RecordView }) {
       )}
       <div class="actions">
         <CopyButton label="Copy link" text={new URL(recordLink(topic, partition, offset), document.baseURI).href} />
+        <ChangeButton
+          appearance="small"
+          dialog={<ResendDialog selection={{ topic, ranges, read_uncommitted: true }} />}
+        >
+          Send again
+        </ChangeButton>
         <a class="button small" href={recordLink(topic, partition, BigInt(offset) + 1n)}>
           Next record
         </a>
@@ -75,20 +93,25 @@ function Heading({ topic, record }: { topic: string; record: RecordView }) {
   );
 }
 
+const hasLines = (payload: Payload | null) => payload?.text.includes("\n");
+
 function Headers({ record: { headers, header_count } }: { record: RecordView }) {
   return (
     <Section
       title="Headers"
       aside={header_count > headers.length && `The first ${headers.length} of ${integer(header_count)}`}
     >
-      <dl class="box record-pairs">
+      <dl class="box record-pairs record-headers">
         {headers.map(({ key, value }) => (
           <div>
             <dt>
               <InlinePayload payload={key} />
             </dt>
-            <dd>
-              <InlinePayload payload={value} />
+            <dd class={hasLines(value) ? "lines" : undefined}>
+              <div tabindex={hasLines(value) ? 0 : undefined}>
+                <InlinePayload payload={value} />
+              </div>
+              {value && key.syntax === "text" && <HeaderFormatMenu name={key.text} />}
             </dd>
           </div>
         ))}

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { ApiError, send, type Body } from "../api/client";
-import type { RecordView, ScanUpdate } from "../api/schema";
+import type { OffsetRange, RecordView, ScanUpdate } from "../api/schema";
 
 /**
  * The maximum number of records that the page keeps. Beyond that, a live tail drops the oldest records, and a continued
@@ -21,6 +21,8 @@ export interface ScanState {
   parts: Blob[];
   /** The number of matches, including those dropped from `records`. */
   matches: number;
+  /** The offsets of the whole search, including those that it has not reached. */
+  ranges: OffsetRange[];
   /** The latest update. Its totals include the scans that this one continues. */
   progress?: ScanUpdate;
   error?: ApiError;
@@ -34,7 +36,7 @@ export interface Scan extends ScanState {
   resume(): void;
 }
 
-const STARTING: ScanState = { isRunning: true, records: [], parts: [], matches: 0 };
+const STARTING: ScanState = { isRunning: true, records: [], parts: [], matches: 0, ranges: [] };
 
 /** Starts a scan whenever `request` changes, and cancels it on unmount. */
 export function useScan(request: ScanRequest): Scan {
@@ -67,7 +69,7 @@ export function useScan(request: ScanRequest): Scan {
 }
 
 async function* accumulate(updates: AsyncIterable<ScanUpdate>, earlier: ScanState): AsyncGenerator<ScanState> {
-  let { records, parts, matches } = earlier;
+  let { records, parts, matches, ranges } = earlier;
   let [round, insertAt] = [0, records.length];
   for await (const update of updates) {
     // In a live tail, insert each round's records above those of the previous round.
@@ -77,8 +79,9 @@ async function* accumulate(updates: AsyncIterable<ScanUpdate>, earlier: ScanStat
     insertAt += update.records.length;
     if (update.lines) parts = [...parts, new Blob([update.lines])];
     matches += update.records.length + update.lines.split("\n").length - 1;
+    if (ranges.length === 0) ranges = update.ranges;
     const progress = earlier.progress ? continued(earlier.progress, update) : update;
-    yield { isRunning: update.end === null, records, parts, matches, progress };
+    yield { isRunning: update.end === null, records, parts, matches, ranges, progress };
   }
 }
 
@@ -87,13 +90,19 @@ function continued(earlier: ScanUpdate, update: ScanUpdate): ScanUpdate {
   const unread = earlier.failures.filter(
     (failure) => !earlier.remaining.some((it) => it.partition === failure.partition),
   );
+  // A field is absent only if no part of the search has seen it.
+  const absent_fields = earlier.absent_fields.filter((it) => update.absent_fields.includes(it));
+  const undecided_records = earlier.undecided_records + update.undecided_records;
+  const hasDoubts = absent_fields.length > 0 || undecided_records > 0;
+  const covered = unread.length > 0 ? "incomplete" : hasDoubts ? "inconclusive" : "complete";
   return {
     ...update,
     total_offsets: earlier.total_offsets,
     unstable_offsets: earlier.unstable_offsets,
-    undecoded_records: earlier.undecoded_records + update.undecoded_records,
+    undecided_records,
+    absent_fields,
     failures: [...unread, ...update.failures],
-    end: update.end === "complete" && unread.length > 0 ? "incomplete" : update.end,
+    end: update.end === "complete" || update.end === "inconclusive" ? covered : update.end,
   };
 }
 

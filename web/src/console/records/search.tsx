@@ -1,10 +1,13 @@
 // The search form. A submitted search is in the URL, so that it can be shared.
 
 import { useState } from "preact/hooks";
-import { dateTime } from "../format";
+import { dateTime, parseDateTime } from "../format";
 import { queryParam, setQuery } from "../router";
 import { SelectField, TextField } from "../ui/fields";
+import { TimeField } from "../ui/time-field";
+import { formatsFromUrl } from "./formats";
 import type { ScanRequest } from "./scan";
+import { columnsFromUrl } from "./view-options";
 
 const ORIGINS = [
   ["", "Newest"],
@@ -26,6 +29,9 @@ export function requestFromUrl(topic: string): ScanRequest {
     time_ms: from === "time" ? Number(at) : null,
     partition: partition === "" ? null : Number(partition),
     filter: queryParam("filter"),
+    ignore_case: Boolean(queryParam("ignore_case")),
+    ...formatsFromUrl(),
+    columns: columnsFromUrl(),
     read_uncommitted: Boolean(queryParam("uncommitted")),
   };
 }
@@ -34,6 +40,7 @@ export function requestFromUrl(topic: string): ScanRequest {
 export function SearchForm({ onRepeat }: { onRepeat(): void }) {
   const [draft, setDraft] = useState<Partial<Record<"filter" | "partition" | "at", string>>>({});
   const from = queryParam("from");
+  const time_ms = Number(queryParam("at"));
   const field = (name: keyof typeof draft, submitted = queryParam(name)) => ({
     value: draft[name] ?? submitted,
     onChange: (value: string) => setDraft((last) => ({ ...last, [name]: value })),
@@ -46,8 +53,10 @@ export function SearchForm({ onRepeat }: { onRepeat(): void }) {
   };
   const submit = (event: Event) => {
     event.preventDefault();
-    // Convert the field's local time to Unix time, so that the URL means the same in every time zone.
-    search(from === "time" && draft.at ? { at: Date.parse(draft.at) } : {});
+    if (from !== "time" || draft.at === undefined) return search({});
+    // The URL has the Unix time, so that it means the same in every time zone.
+    const at = parseDateTime(draft.at);
+    if (at !== null) search({ at });
   };
   const setOrigin = (from: string) =>
     search({ from, at: { offset: 0, time: new Date(Date.now() - DEFAULT_AGE_MS).setSeconds(0, 0) }[from] });
@@ -56,14 +65,7 @@ export function SearchForm({ onRepeat }: { onRepeat(): void }) {
       <TextField label="Filter" placeholder="Any text, or key = order-7 and value.total > 100" {...field("filter")} />
       <SelectField<string> label="From" options={ORIGINS} value={from} onChange={setOrigin} />
       {from === "offset" && <TextField label="Offset" type="number" min={0} required {...field("at")} />}
-      {from === "time" && (
-        <TextField
-          label="Local time"
-          type="datetime-local"
-          required
-          {...field("at", dateTime(Number(queryParam("at"))).slice(0, -3))}
-        />
-      )}
+      {from === "time" && <TimeField {...field("at", dateTime(time_ms, time_ms % 1000 ? "ms" : "s"))} />}
       <TextField label="Partition" type="number" min={0} placeholder="All" {...field("partition")} />
       <button class="button primary">Search</button>
     </form>

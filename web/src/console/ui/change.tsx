@@ -124,18 +124,19 @@ interface ChangeButtonProps {
   appearance?: string;
   /** The accessible name, if the text alone does not say what is changed. */
   label?: string;
+  isDisabled?: boolean;
   children: ComponentChildren;
 }
 
 /** Opens a `ChangeDialog`. In a read-only console it is disabled, and its tooltip gives the reason. */
-export function ChangeButton({ dialog, appearance = "", label, children }: ChangeButtonProps) {
+export function ChangeButton({ dialog, appearance = "", label, isDisabled, children }: ChangeButtonProps) {
   const { can_change, restriction } = useSession();
   return (
     <button
       type="button"
       class={`button ${appearance}`}
       aria-label={label}
-      disabled={!can_change}
+      disabled={!can_change || isDisabled}
       title={can_change ? undefined : (restriction ?? undefined)}
       onClick={() => openDialog(dialog)}
     >

@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type uPlot from "uplot";
-import { isDark } from "../../shell/preferences";
-import { compact, dateTime } from "../format";
+import { isDark, isUtc } from "../../shell/preferences";
+import { compact, timeOfDay } from "../format";
 import type { ChartProps } from "./plot";
 
 /** A time series chart. Its legend shows the values under the pointer, or else the latest ones. */
@@ -21,13 +21,13 @@ export function Chart(props: ChartProps) {
     );
     void created.then(setPlot);
     return () => void created.then((plot) => plot?.destroy());
-  }, [isDark.value, title, series.length, hasLine]);
+  }, [isDark.value, isUtc.value, title, series.length, hasLine]);
   useEffect(() => plot?.setData([times_ms, ...series.map(({ values }) => values)]), [plot, times_ms, series]);
   return (
     <figure class="time-chart" aria-label={title}>
       <figcaption>
         <b>{title}</b>
-        {hovered !== null && <time>{dateTime(times_ms[hovered]).slice(-8)}</time>}
+        {hovered !== null && <time>{timeOfDay(times_ms[hovered])}</time>}
         {series.map(({ name, values }) => {
           const value = values.at(hovered ?? -1);
           return (

@@ -13,7 +13,7 @@ interface FieldProps<Value> {
 }
 
 interface TextFieldProps extends FieldProps<string> {
-  type?: "text" | "number" | "password" | "datetime-local";
+  type?: "text" | "number" | "password";
   placeholder?: string;
   autocomplete?: string;
   required?: boolean;

@@ -1,6 +1,6 @@
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
-import { dateTime } from "../format";
+import { timeOfDay } from "../format";
 
 /** One line of a `Chart`. A null value is a gap. */
 export interface Series {
@@ -47,7 +47,7 @@ export function createPlot(
         grid: { show: false },
         incrs: TIME_STEPS_MS,
         values: (_plot, ticks, _axis, _space, step_ms) =>
-          ticks.map((tick) => dateTime(tick).slice(11, step_ms < 60_000 ? 19 : 16)),
+          ticks.map((tick) => timeOfDay(tick).slice(0, step_ms < 60_000 ? 8 : 5)),
       },
       {
         ...axis,

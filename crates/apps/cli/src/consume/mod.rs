@@ -13,7 +13,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use ottla_client::{AutoOffsetReset, Consumer, ConsumerBuilder, IsolationLevel, Offset, TopicPartition, TopicPattern};
 
-use self::decoder::{DecodeMode, Decoder};
+use self::decoder::{Decoder, DecodingArgs};
 use self::end::{Bounds, Ends};
 use self::printer::{Printer, RecordFormat};
 use self::reader::Reader;
@@ -35,6 +35,7 @@ const FETCH_MAX_WAIT: Duration = Duration::from_millis(100);
     "ottla consume orders  # until Ctrl-C",
     "ottla consume orders --from -10 --exit-at-end --key-sep :",
     r"ottla consume orders --from -2h --to now -f '%d{iso} %t[%p]@%o %k: %v\n'",
+    "ottla consume orders --exit-at-end --ignore-case --filter 'key = ANN or value ~ tea'",
     "ottla consume orders --group audit --limit 1",
     "ottla consume orders --exit-at-end -o json > orders.json",
 ]))]
@@ -67,19 +68,14 @@ pub(crate) struct ConsumeArgs {
     /// Stop at the current end of the partitions instead of waiting for new records.
     #[arg(short, long)]
     exit_at_end: bool,
-    /// Stop after this many records.
+    /// Stop after printing this many records.
     #[arg(short = 'n', long, value_name = "COUNT", value_parser = parse_count)]
     limit: Option<u64>,
     /// Whether to print the records of open and aborted transactions [default: read-uncommitted].
     #[arg(long, value_name = "LEVEL")]
     isolation: Option<Isolation>,
-    /// Whether to print keys and values that have a schema id as JSON.
-    ///
-    /// With auto, data that cannot be decoded is printed as it is, after one warning. With always, such data is an
-    /// error, and so is a value without a schema id. -o json keeps the stored bytes, and adds the fields decoded_key
-    /// and decoded_value.
-    #[arg(long, value_name = "WHEN", default_value = "auto")]
-    decode: DecodeMode,
+    #[command(flatten)]
+    decoding: DecodingArgs,
     /// Print each key and this separator before the value.
     #[arg(long, value_name = "SEPARATOR", conflicts_with = "format")]
     key_sep: Option<String>,
@@ -104,6 +100,7 @@ enum Isolation {
 
 pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
     let printer = Printer::new(args.record_format(cx.format())?);
+    let decoder = Decoder::new(cx, &args.decoding, printer.text_fields())?;
     let bounds = args.bounds()?;
     let pattern = args.pattern()?;
     let mut consumer = cx.connect(args.builder(cx)?.connect()).await?;
@@ -119,7 +116,6 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
         let partitions = args.find_partitions(cx).await?;
         if partitions.is_empty() { consumer.subscribe(&args.topics) } else { consumer.assign(partitions) }?;
     }
-    let decoder = Decoder::new(cx, args.decode, printer.text_fields());
     Reader::new(cx, consumer, decoder, printer, Ends::new(bounds), from, args.limit.unwrap_or(u64::MAX)).run().await
 }
 

@@ -3,10 +3,10 @@
 use std::io::{self, ErrorKind};
 
 use ottla_client::ConsumerRecord;
-use ottla_operations::records::json::{self, Decoded};
+use ottla_operations::records::{Decoded, HeaderFormats, json};
+use ottla_operations::registry::Field;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use super::decoder::Field;
 use super::template::Template;
 use crate::error::{Error, Result};
 use crate::output;
@@ -37,14 +37,14 @@ impl Printer {
     pub(super) fn text_fields(&self) -> Vec<Field> {
         match &self.format {
             RecordFormat::Template(template) => template.text_fields(),
-            RecordFormat::Json => vec![Field::Key, Field::Value],
+            RecordFormat::Json => Field::ALL.to_vec(),
         }
     }
 
     /// Buffers a record. It counts as printed only after a successful flush.
-    pub(super) fn push(&mut self, record: &ConsumerRecord, decoded: &Decoded) -> Result<()> {
+    pub(super) fn push(&mut self, record: &ConsumerRecord, decoded: &Decoded, headers: &HeaderFormats) -> Result<()> {
         match &self.format {
-            RecordFormat::Template(template) => template.write(record, decoded, &mut self.buffer),
+            RecordFormat::Template(template) => template.write(record, decoded, headers, &mut self.buffer),
             RecordFormat::Json => json::write(record, decoded, &mut self.buffer),
         }
         if self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }

@@ -1,8 +1,8 @@
 //! The loop that receives, prints and commits.
 //!
-//! At each commit, the consumer's positions cover exactly the records that were handed to the printer. Automatic
-//! commits are off, and every commit directly follows a successful flush, so no commit covers a record that was not
-//! printed.
+//! At each commit, the consumer's positions cover exactly the records that were handed to the printer or rejected
+//! by the filter. Automatic commits are off, and every commit directly follows a successful flush, so no commit covers
+//! a matching record that was not printed.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -107,6 +107,7 @@ impl<'a> Reader<'a> {
             return Err(signal.into());
         }
         if committed.is_ok() && (read.is_ok() || interrupt.received().is_some()) {
+            self.decoder.report_doubts();
             self.cx.note(format!("Consumed {}.", plural(self.count, "record")));
         }
         // A commit error takes precedence over a signal. A read error takes precedence over a commit error, because it
@@ -158,8 +159,10 @@ impl<'a> Reader<'a> {
             self.unprinted = Some((record.partition.clone(), record.offset));
             let decoded = self.decoder.decode(record).await?;
             self.unprinted = None;
-            self.printer.push(record, &decoded)?;
-            self.count += 1;
+            if let Some(decoded) = decoded {
+                self.printer.push(record, &decoded, self.decoder.header_formats())?;
+                self.count += 1;
+            }
         }
         if place != Place::Inside {
             self.consumer.pause([&record.partition])?;

@@ -7,9 +7,9 @@ use std::str::{Chars, FromStr};
 use base64::display::Base64Display;
 use base64::prelude::BASE64_STANDARD;
 use ottla_client::ConsumerRecord;
-use ottla_operations::records::json::Decoded;
+use ottla_operations::records::{Decoded, Decoding, HeaderFormats};
+use ottla_operations::registry::Field;
 
-use super::decoder::Field;
 use crate::terminal::printable_lines;
 
 /// A parsed format string.
@@ -71,7 +71,7 @@ impl Template {
         self.0.iter().filter_map(field).collect()
     }
 
-    pub(super) fn write(&self, record: &ConsumerRecord, decoded: &Decoded, out: &mut Vec<u8>) {
+    pub(super) fn write(&self, record: &ConsumerRecord, decoded: &Decoded, headers: &HeaderFormats, out: &mut Vec<u8>) {
         let (key, value) = (record.key.as_deref(), record.value.as_deref());
         for part in &self.0 {
             match part {
@@ -85,11 +85,11 @@ impl Template {
                     Ok(time) => display(format_args!("{time:.3}"), out),
                     Err(_) => display(record.timestamp, out),
                 },
-                Part::Key(encoding) => encoding.write_field(key, decoded.key.as_deref(), out),
-                Part::Value(encoding) => encoding.write_field(value, decoded.value.as_deref(), out),
+                Part::Key(encoding) => encoding.write_field(key, decoded.certain(Field::Key), out),
+                Part::Value(encoding) => encoding.write_field(value, decoded.certain(Field::Value), out),
                 Part::KeyLength => display_or_absent(key.map(<[u8]>::len), out),
                 Part::ValueLength => display_or_absent(value.map(<[u8]>::len), out),
-                Part::Headers(encoding) => write_headers(record, *encoding, out),
+                Part::Headers(encoding) => write_headers(record, headers, *encoding, out),
             }
         }
     }
@@ -123,8 +123,8 @@ impl Encoding {
         matches!(self, Self::Raw | Self::Printable)
     }
 
-    fn write_field(self, stored: Option<&[u8]>, decoded: Option<&str>, out: &mut Vec<u8>) {
-        let decoded = decoded.filter(|_| self.is_text()).map(str::as_bytes);
+    fn write_field(self, stored: Option<&[u8]>, decoded: Option<&Decoding>, out: &mut Vec<u8>) {
+        let decoded = decoded.filter(|_| self.is_text()).map(|it| it.text.as_bytes());
         self.write(decoded.or(stored).unwrap_or_default(), out);
     }
 
@@ -139,13 +139,14 @@ impl Encoding {
 }
 
 /// Writes `key=value` pairs, separated by commas. A header without a value has no equals sign.
-fn write_headers(record: &ConsumerRecord, encoding: Encoding, out: &mut Vec<u8>) {
+fn write_headers(record: &ConsumerRecord, formats: &HeaderFormats, encoding: Encoding, out: &mut Vec<u8>) {
     for (index, header) in record.headers.iter().enumerate() {
         out.extend((index > 0).then_some(b','));
         Encoding::Printable.write(&header.key, out);
         if let Some(value) = &header.value {
             out.push(b'=');
-            encoding.write(value, out);
+            let decoded = formats.decode(&header.key, value).ok().flatten().filter(|it| !it.is_guess);
+            encoding.write_field(Some(value), decoded.as_ref(), out);
         }
     }
 }
@@ -221,7 +222,7 @@ mod tests {
 
     fn render(template: &Template, record: &ConsumerRecord) -> Vec<u8> {
         let mut out = Vec::new();
-        template.write(record, &Decoded::default(), &mut out);
+        template.write(record, &Decoded::default(), &HeaderFormats::default(), &mut out);
         out
     }
 

@@ -1,6 +1,10 @@
-//! `produce --schema`: converts JSON input to a schema's format, as Confluent's serializers write it.
+//! Converts input to the bytes to produce: with a format, or with a schema as Confluent's serializers do.
+
+use std::borrow::Cow;
 
 use clap::Args;
+use ottla_client::Header;
+use ottla_operations::records::DataFormat;
 use ottla_operations::registry::{self, Definition, Normalize, Registry, SubjectVersion, unexpected_response};
 use ottla_schema::wire::SchemaKey;
 
@@ -10,6 +14,12 @@ use crate::schema::{Source, read_file, register_or_explain};
 
 #[derive(Debug, Args)]
 pub(super) struct EncodingArgs {
+    /// How the values are written in the input: text, json, hex, base64, int16, int32, int64, float, double or uuid.
+    #[arg(long, value_name = "FORMAT", default_value = "text", conflicts_with_all = ["schema", "json"])]
+    value_format: DataFormat,
+    /// Like --value-format, for the keys.
+    #[arg(long, value_name = "FORMAT", default_value = "text", conflicts_with_all = ["key_schema", "json"])]
+    key_format: DataFormat,
     /// Encode each value, given as JSON, with a schema: FILE, latest, SUBJECT, SUBJECT:VERSION or id:N.
     ///
     /// A FILE ends with .avsc, .proto or .json, and is registered under the subject TOPIC-value. `latest` is the latest
@@ -30,34 +40,33 @@ pub(super) struct EncodingArgs {
 /// The encoders that the user chose.
 #[derive(Debug)]
 pub(super) struct Encoders {
-    key: Option<Encoder>,
-    value: Option<Encoder>,
+    key: Encoder,
+    value: Encoder,
+    /// The encoded headers to add to every record.
+    pub(super) headers: Vec<Header>,
 }
 
-/// The replacements for a record's key and value. `None` leaves a part as it is.
-#[derive(Debug)]
-pub(super) struct Encoded {
-    pub(super) key: Option<Vec<u8>>,
-    pub(super) value: Option<Vec<u8>>,
-}
+/// A key or a value, unless it is null.
+type Data<'a> = Option<Cow<'a, [u8]>>;
 
 #[derive(Debug)]
-struct Encoder {
-    id: i32,
-    schema: registry::Encoder,
+enum Encoder {
+    Format(DataFormat),
+    Schema { id: i32, schema: registry::Encoder },
 }
 
 impl EncodingArgs {
     /// Fetches or registers the schemas. Without a schema, the registry is not contacted.
-    pub(super) async fn load(&self, topic: &str, cx: &Context) -> Result<Encoders> {
-        let mut encoders = Encoders { key: None, value: None };
-        if let Some(source) = &self.key_schema {
-            encoders.key = Some(Encoder::load(source, self.key_message.as_deref(), format!("{topic}-key"), cx).await?);
-        }
-        if let Some(source) = &self.schema {
-            encoders.value = Some(Encoder::load(source, self.message.as_deref(), format!("{topic}-value"), cx).await?);
-        }
-        Ok(encoders)
+    pub(super) async fn load(&self, topic: &str, headers: Vec<Header>, cx: &Context) -> Result<Encoders> {
+        let key = match &self.key_schema {
+            Some(source) => Encoder::load(source, self.key_message.as_deref(), format!("{topic}-key"), cx).await?,
+            None => Encoder::Format(self.key_format.clone()),
+        };
+        let value = match &self.schema {
+            Some(source) => Encoder::load(source, self.message.as_deref(), format!("{topic}-value"), cx).await?,
+            None => Encoder::Format(self.value_format.clone()),
+        };
+        Ok(Encoders { key, value, headers })
     }
 }
 
@@ -65,12 +74,10 @@ impl Encoders {
     /// Encodes a record's key and value. A null key or value stays null.
     ///
     /// # Errors
-    /// The key or the value does not match its schema. The error names the field.
-    pub(super) fn encode(&self, key: Option<&[u8]>, value: Option<&[u8]>) -> Result<Encoded> {
-        Ok(Encoded {
-            key: self.key.as_ref().zip(key).map(|(encoder, json)| encoder.encode("key", json)).transpose()?,
-            value: self.value.as_ref().zip(value).map(|(encoder, json)| encoder.encode("value", json)).transpose()?,
-        })
+    /// The key or the value does not match its format or schema. The error names the field.
+    pub(super) fn encode<'a>(&self, key: Option<&'a [u8]>, value: Option<&'a [u8]>) -> Result<(Data<'a>, Data<'a>)> {
+        let key = key.map(|text| self.key.encode("key", text)).transpose()?;
+        Ok((key, value.map(|text| self.value.encode("value", text)).transpose()?))
     }
 }
 
@@ -92,7 +99,8 @@ impl Encoder {
             Source::Subject(name) => registry.version(name).await?,
         };
         let schema = registry.parse(&entry.definition, entry.subject.as_deref()).await?;
-        Ok(Self { id: entry.id.ok_or_else(unexpected_response)?, schema: registry::Encoder::new(schema, message)? })
+        let id = entry.id.ok_or_else(unexpected_response)?;
+        Ok(Self::Schema { id, schema: registry::Encoder::new(schema, message)? })
     }
 
     /// Builds an encoder and registers its schema. Registration comes last, so that a mistyped Protobuf message name
@@ -106,11 +114,18 @@ impl Encoder {
     ) -> Result<Self> {
         let schema = registry::Encoder::new(registry.parse(definition, Some(subject)).await?, message)?;
         let id = register_or_explain(subject, definition, Normalize::AsConfigured, registry, cx).await?;
-        Ok(Self { id, schema })
+        Ok(Self::Schema { id, schema })
     }
 
-    fn encode(&self, part: &str, json: &[u8]) -> Result<Vec<u8>> {
-        let mismatch = || Error::usage(format!("its {part} does not match the schema with id {}", self.id));
-        self.schema.encode(self.id, json).map_err(|why| mismatch().why(why))
+    fn encode<'a>(&self, part: &str, text: &'a [u8]) -> Result<Cow<'a, [u8]>> {
+        match self {
+            Self::Format(format) => {
+                format.encode(text).map_err(|why| Error::usage(format!("its {part} cannot be encoded")).why(why))
+            }
+            Self::Schema { id, schema } => schema
+                .encode(*id, text)
+                .map(Cow::Owned)
+                .map_err(|why| Error::usage(format!("its {part} does not match the schema with id {id}")).why(why)),
+        }
     }
 }

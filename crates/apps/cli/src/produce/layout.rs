@@ -5,11 +5,12 @@ use std::os::unix::ffi::OsStrExt as _;
 
 use clap::Args;
 use clap::builder::{NonEmptyStringValueParser, TypedValueParser as _};
-use ottla_client::{ErrorCode, Record, RecordHeader};
+use ottla_client::{ErrorCode, Header, Record, RecordHeader};
+use ottla_operations::records::HeaderFormats;
 use ottla_operations::records::json::{self, JsonRecord};
 
 use crate::error::{Error, Exit, Result};
-use crate::units::{parse_key_value, parse_time, plural};
+use crate::units::{parse_time, plural};
 
 #[derive(Debug, Args)]
 pub(super) struct Layout {
@@ -29,9 +30,12 @@ pub(super) struct Layout {
     /// Send one record without a value, which deletes its key from a compacted topic.
     #[arg(long, requires = "key", conflicts_with_all = ["key_separator", "json"])]
     pub(super) tombstone: bool,
-    /// Add a header to every record; may be repeated.
-    #[arg(short = 'H', long = "header", value_name = "KEY=VALUE", value_parser = parse_key_value)]
-    headers: Vec<(String, String)>,
+    /// Add a header to every record; may be repeated. Without an equals sign, its value is null.
+    #[arg(short = 'H', long = "header", value_name = "KEY[=VALUE]")]
+    headers: Vec<String>,
+    /// Like --value-format, for the values of the named headers, as in attempt=int32,trace=hex.
+    #[arg(long, value_name = "NAME=FORMAT,...", requires = "headers")]
+    header_format: Option<HeaderFormats>,
     /// The partition of every record [default: chosen by key, as the Java client does].
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(i32).range(0..))]
     partition: Option<i32>,
@@ -47,6 +51,12 @@ pub(super) enum Parsed<'a> {
 }
 
 impl Layout {
+    /// Returns the headers that the flags add to every record.
+    pub(super) fn headers(&self) -> Result<Vec<Header>> {
+        let formats = self.header_format.clone().unwrap_or_default();
+        self.headers.iter().map(|text| formats.encode(text).map_err(Error::usage)).collect()
+    }
+
     /// Returns `None` for a blank line between JSON records. In text input, a blank line counts as a record.
     pub(super) fn parse<'a>(&'a self, entry: &'a [u8]) -> Result<Option<Parsed<'a>>> {
         if self.json {
@@ -90,7 +100,7 @@ impl Layout {
         if let Some(timestamp) = timestamp {
             record = record.timestamp(timestamp);
         }
-        Ok(self.headers.iter().fold(record, |record, (key, value)| record.header(key, value)))
+        Ok(record)
     }
 
     fn check_partition(&self, topic: &str, partitions: usize, partition: i32) -> Result<()> {

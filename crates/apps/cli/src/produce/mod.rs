@@ -16,7 +16,7 @@ use std::time::Instant;
 
 use clap::Args;
 use ottla_client::admin::NewTopic;
-use ottla_client::{Acks, ErrorCode, Producer, Record};
+use ottla_client::{Acks, ErrorCode, Producer, Record, RecordHeader};
 use serde::Serialize;
 
 use self::deliveries::{Deliveries, Totals};
@@ -42,6 +42,7 @@ use crate::units::{format_bytes, format_duration, plural};
     "ottla produce numbers --create --file numbers.txt --compression zstd",
     "echo '{\"key\": \"ann\", \"value\": {\"base64\": \"/wA=\"}}' | ottla produce orders --json",
     "ottla produce orders --key ann --tombstone",
+    "ottla produce numbers --key 7 --key-format int64 --value-format hex 'ca fe'",
     crate::schema::EXAMPLE_FILE,
     "ottla produce sales --create --schema order.avsc '{\"total\": 12}'",
     "ottla produce sales --schema latest '{\"total\": 7}'",
@@ -86,12 +87,13 @@ struct Summary<'a> {
 }
 
 pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
+    let headers = args.layout.headers()?;
     let id = args.transactional_id.as_ref().map(|id| ("transactional.id", id));
     // Only `--create` creates the topic, so that a mistyped name is an error.
     let builder = args.producer.builder(cx, &[("allow.auto.create.topics", "false")])?.set_all(id);
     let producer = cx.connect(builder.connect()).await?;
     let partition_count = find_topic(&args, cx).await?;
-    let encoders = Box::pin(args.encoding.load(&args.topic, cx)).await?;
+    let encoders = Box::pin(args.encoding.load(&args.topic, headers, cx)).await?;
     let mut input = open_input(&args, cx)?;
     let is_transactional = producer.config().transactional_id.is_some();
     if is_transactional {
@@ -200,9 +202,10 @@ async fn send_all(
             let invalid = |error: Error| error.context(format!("{location} is invalid"));
             let Some(parsed) = args.layout.parse(entry).map_err(invalid)? else { continue };
             let record = args.layout.record(&args.topic, partition_count, &parsed)?;
-            let encoded = encoders.encode(record.key, record.value).map_err(invalid)?;
-            let (key, value) = (encoded.key.as_deref().or(record.key), encoded.value.as_deref().or(record.value));
-            let record = Record { key, value, ..record };
+            let (key, value) = encoders.encode(record.key, record.value).map_err(invalid)?;
+            let mut record = Record { key: key.as_deref(), value: value.as_deref(), ..record };
+            let headers = encoders.headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() });
+            record.headers.extend(headers);
             if let Some(pace) = &mut pace {
                 pace.forget_backlog();
                 pace.next().await;

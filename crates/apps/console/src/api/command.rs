@@ -11,7 +11,8 @@ pub(super) struct Command {
     args: Vec<String>,
     /// Already quoted.
     options: Vec<String>,
-    following: Vec<Self>,
+    /// Each with the shell operator that precedes it.
+    following: Vec<(&'static str, Self)>,
 }
 
 impl Command {
@@ -43,7 +44,13 @@ impl Command {
 
     /// Appends a command that runs if this one succeeds.
     pub(super) fn then(mut self, next: Self) -> Self {
-        self.following.push(next);
+        self.following.push(("&&", next));
+        self
+    }
+
+    /// Appends a command that reads this one's output.
+    pub(super) fn pipe(mut self, next: Self) -> Self {
+        self.following.push(("|", next));
         self
     }
 
@@ -57,7 +64,7 @@ impl Command {
         } else {
             words.extend(args.chain(options));
         }
-        words.extend(self.following.iter().map(|next| format!("&& {}", next.render(connection))));
+        words.extend(self.following.iter().map(|(operator, next)| format!("{operator} {}", next.render(connection))));
         words.join(" ")
     }
 }

@@ -17,6 +17,8 @@ struct SessionInfo {
     bootstrap: String,
     version: &'static str,
     can_read_records: bool,
+    /// Why the user cannot read records.
+    records_restriction: Option<String>,
     can_change: bool,
     /// Why the user cannot make changes.
     restriction: Option<String>,
@@ -32,6 +34,7 @@ pub(super) fn routes(routes: &mut Routes) {
             bootstrap: user.session.clients.bootstrap.clone(),
             version: env!("CARGO_PKG_VERSION"),
             can_read_records: user.require_records().is_ok(),
+            records_restriction: user.require_records().err().map(|error| error.to_string()),
             can_change: user.require_changes().is_ok(),
             restriction: user.require_changes().err().map(|error| error.to_string()),
             has_registry: user.node().is_none_or(|node| node.config.registry.listener.is_some()),

@@ -7,8 +7,8 @@
 //! Keys and values, including those of headers, are written as a string if the bytes are valid UTF-8, and otherwise as
 //! an object with the bytes in base64. An absent key or value is `null`. Any record therefore survives the round trip.
 //!
-//! A key or value that was decoded with its schema also appears as JSON, in `decoded_key` or `decoded_value`. The
-//! parser ignores these fields, because only the original bytes are lossless.
+//! A key or value that was decoded with a schema or a format also appears as JSON, in `decoded_key` or
+//! `decoded_value`. The parser ignores these fields, because only the original bytes are lossless.
 
 use std::fmt;
 use std::io::Write as _;
@@ -21,6 +21,9 @@ use ottla_client::{ConsumerRecord, Header};
 use serde::de::{self, MapAccess, Visitor};
 use serde::ser::SerializeMap as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::decoder::Decoded;
+use crate::registry::Field;
 
 const BASE64_FIELD: &str = "base64";
 
@@ -39,15 +42,6 @@ pub struct JsonRecord {
     pub value: Option<Bytes>,
     /// The headers, in order.
     pub headers: Vec<Header>,
-}
-
-/// The key and value of a record as one line of JSON each, if they were decoded with a schema.
-#[derive(Debug, Default)]
-pub struct Decoded {
-    /// The decoded key.
-    pub key: Option<String>,
-    /// The decoded value.
-    pub value: Option<String>,
 }
 
 /// Parses one line. Unknown fields are rejected, because a misspelled `value` would otherwise become a tombstone.
@@ -75,9 +69,9 @@ pub fn write(record: &ConsumerRecord, decoded: &Decoded, out: &mut Vec<u8>) {
     serde_json::to_writer(&mut *out, &line).expect("all keys are strings, and writing to memory cannot fail");
     // Reopen the object, and append the JSON as text. Parsing it would reorder its fields and round its numbers.
     out.pop();
-    for (name, json) in [("decoded_key", &decoded.key), ("decoded_value", &decoded.value)] {
-        if let Some(json) = json {
-            write!(out, ",\"{name}\":{json}").expect("writing to memory cannot fail");
+    for field in Field::ALL {
+        if let Some(decoding) = decoded.certain(field) {
+            write!(out, ",\"decoded_{}\":{}", field.name(), decoding.to_json()).expect("writing to memory cannot fail");
         }
     }
     out.extend_from_slice(b"}\n");

@@ -6,10 +6,14 @@
 
 mod chunk;
 mod cursor;
+mod decoder;
 mod filter;
+mod format;
+mod internal;
 pub mod json;
 mod matcher;
 mod pacer;
+mod parts;
 mod reader;
 mod scan;
 
@@ -18,8 +22,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::cursor::Coverage;
-pub use self::filter::Filter;
-pub use self::matcher::{Decoding, Omissions};
+pub use self::decoder::{Decoded, Outcome, RecordDecoder};
+pub use self::filter::{Case, Column, Doubts, Filter};
+pub use self::format::{DataFormat, Decoding, Formats, HeaderFormats, Syntax};
+pub use self::parts::Parts;
 pub use self::scan::{Origin, Query, Scan, Step};
 
 /// The direction of a scan. The records of one partition are always in offset order, whatever their timestamps are.
@@ -56,7 +62,8 @@ pub enum TransactionOutcome {
 
 impl Match {
     /// Returns the approximate memory that the match occupies.
-    fn size_bytes(&self) -> usize {
+    #[must_use]
+    pub fn size_bytes(&self) -> usize {
         let ConsumerRecord { key, value, headers, .. } = &self.record;
         let length = |data: &Option<bytes::Bytes>| data.as_ref().map_or(0, |data| data.len());
         let headers = headers.iter().map(|it| size_of_val(it) + it.key.len() + length(&it.value));

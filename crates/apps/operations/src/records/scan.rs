@@ -9,7 +9,7 @@ use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, Offset, Par
 use super::cursor::Cursor;
 use super::matcher::Matcher;
 use super::reader::Reader;
-use super::{Coverage, Decoding, Filter, Match, Omissions, Order, ReadError};
+use super::{Coverage, Decoded, Doubts, Filter, Formats, Match, Order, ReadError, RecordDecoder};
 use crate::DETAIL_TIMEOUT;
 use crate::offsets::{Located, Position, locate};
 use crate::registry::{Decoder, Field};
@@ -30,6 +30,8 @@ pub struct Query {
     pub isolation: IsolationLevel,
     /// Selects the records to return.
     pub filter: Filter,
+    /// How the filter and [`Scan::decode`] read the records.
+    pub formats: Formats,
 }
 
 /// Where a scan starts.
@@ -67,7 +69,8 @@ pub struct Scan {
     /// The priority and index of each cursor that has not finished.
     queue: BinaryHeap<(i64, usize)>,
     is_whole_topic: bool,
-    is_following: bool,
+    /// The number of new offsets that [`Self::follow`] has skipped; `None` before its first call.
+    skipped_offsets: Option<u64>,
 }
 
 impl Scan {
@@ -76,7 +79,7 @@ impl Scan {
     /// # Errors
     /// Fails if the topic cannot be described, or lacks a requested partition.
     pub async fn start(admin: Admin, decoder: Decoder, query: Query) -> Result<Self> {
-        let Query { topic, origin, order, isolation, filter } = query;
+        let Query { topic, origin, order, isolation, filter, formats } = query;
         let topic = admin.describe_topic(&topic).await?;
         let (position, ids): (_, Vec<_>) = match &origin {
             Origin::Position { position, partition: None } => {
@@ -91,9 +94,10 @@ impl Scan {
             let reader = Reader::new(TopicPartition { topic: Arc::clone(&topic.name), partition }, leader);
             cursors.push(Cursor::new(reader, order, isolation));
         }
-        let matcher = Matcher::new(Arc::clone(&topic.name), filter, decoder);
+        let matcher = Matcher::new(Arc::clone(&topic.name), filter, RecordDecoder::new(formats, decoder));
         let (queue, is_whole_topic) = (BinaryHeap::new(), matches!(origin, Origin::Position { partition: None, .. }));
-        let mut scan = Self { admin, topic: topic.name, matcher, cursors, queue, is_whole_topic, is_following: false };
+        let mut scan =
+            Self { admin, topic: topic.name, matcher, cursors, queue, is_whole_topic, skipped_offsets: None };
         let wanted = |before: Coverage, located: Located| {
             let offset = located.offset(Some(located.bounds.high_watermark)).map_or(0, Offset::get);
             match (&origin, order) {
@@ -152,15 +156,19 @@ impl Scan {
         };
         self.select(Position::Latest, wanted).await;
         // The first call skips only records that predate the scan, so do not report them as omissions.
-        if std::mem::replace(&mut self.is_following, true) {
-            self.matcher.omissions.skipped_offsets += skipped;
-        }
+        self.skipped_offsets = Some(self.skipped_offsets.map_or(0, |before| before + skipped));
         Ok(())
     }
 
-    /// Decodes the key or the value of a match. Returns `None` if it has no schema id.
-    pub async fn decode(&mut self, record: &ConsumerRecord, field: Field) -> Option<Decoding> {
-        self.matcher.decode(record, field).await
+    /// Decodes the key and the value of a match.
+    pub async fn decode(&mut self, record: &ConsumerRecord) -> Decoded {
+        self.matcher.decoder.decode(&self.topic, record, &Field::ALL).await
+    }
+
+    /// Returns the formats of the query.
+    #[must_use]
+    pub const fn formats(&self) -> &Formats {
+        self.matcher.decoder.formats()
     }
 
     /// Returns whether the next step would be [`Step::Finished`].
@@ -175,10 +183,16 @@ impl Scan {
         self.cursors.iter().map(Cursor::coverage).collect()
     }
 
-    /// Returns what the scan may have missed so far.
+    /// Returns the filter's doubts about the records that have been examined.
     #[must_use]
-    pub const fn omissions(&self) -> Omissions {
-        self.matcher.omissions
+    pub fn doubts(&self) -> Doubts {
+        self.matcher.filter.doubts()
+    }
+
+    /// Returns the number of new offsets that [`Self::follow`] has skipped.
+    #[must_use]
+    pub fn skipped_offsets(&self) -> u64 {
+        self.skipped_offsets.unwrap_or(0)
     }
 
     /// Locates `position` in each partition that has a leader, and sets its cursor to the `wanted` offsets.

@@ -6,11 +6,11 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-use ottla_client::ConsumerRecord;
 use ottla_schema::wire::{Framed, KEY_HEADER, SchemaKey, VALUE_HEADER};
 use ottla_schema::{Format, Schema};
 
-use super::{Error, ErrorKind, Registry, Result};
+use super::encoder::message_indexes;
+use super::{Error, ErrorKind, Registry, Result, SubjectVersion};
 
 /// The cache is emptied when it has this many schemas.
 const CACHED_SCHEMAS_MAX: usize = 1_000;
@@ -29,6 +29,9 @@ pub enum Field {
 }
 
 impl Field {
+    /// Both fields.
+    pub const ALL: [Self; 2] = [Self::Key, Self::Value];
+
     /// Returns `key` or `value`, which is also the suffix of a topic's default subject.
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -36,13 +39,6 @@ impl Field {
             Self::Key => "key",
             Self::Value => "value",
         }
-    }
-
-    /// Returns this field of `record`, or `None` if it is null or has no schema id.
-    #[must_use]
-    pub fn framed(self, record: &ConsumerRecord) -> Option<Framed<'_>> {
-        let header = record.headers.iter().rfind(|it| it.key == self.header_key()).and_then(|it| it.value.as_deref());
-        Framed::parse(header, if self == Self::Key { &record.key } else { &record.value }.as_deref()?)
     }
 
     /// Returns the key of the header that may hold this field's schema id.
@@ -59,6 +55,8 @@ impl Field {
 pub struct Decoder {
     registry: Result<Registry>,
     schemas: HashMap<SchemaKey, Schema>,
+    /// The outcomes of the lookups for [`Self::decode_as`].
+    subjects: Vec<(SubjectVersion, Result<Schema>)>,
     failures: Option<Failures>,
 }
 
@@ -75,7 +73,7 @@ impl Decoder {
     /// registry settings do not affect a topic without schemas.
     #[must_use]
     pub fn new(registry: Result<Registry>) -> Self {
-        Self { registry, schemas: HashMap::new(), failures: None }
+        Self { registry, schemas: HashMap::new(), subjects: Vec::new(), failures: None }
     }
 
     /// Returns the schema's format and the data as JSON. `topic` and `field` say where the data comes from.
@@ -90,6 +88,23 @@ impl Decoder {
         let json = framed.split(schema.format()).and_then(|(indexes, payload)| schema.decode(&indexes, payload));
         json.map(|json| (schema.format(), json)).map_err(|error| {
             Error::new(ErrorKind::Other, format!("it does not match the schema with {}", framed.key)).why(error)
+        })
+    }
+
+    /// Returns data that has no schema id as JSON. `message` names a Protobuf message; the default is the first. Each
+    /// subject is looked up only once, even if that fails.
+    ///
+    /// # Errors
+    /// Fails if the schema cannot be fetched, or if the data does not match it.
+    pub async fn decode_as(&mut self, name: &SubjectVersion, message: Option<&str>, data: &[u8]) -> Result<String> {
+        let position = self.subjects.iter().position(|(known, _)| known == name).unwrap_or(self.subjects.len());
+        if position == self.subjects.len() {
+            let registry = self.registry.as_mut().map_err(|error| error.clone())?;
+            self.subjects.push((name.clone(), registry.parse_version(name).await.map(|(_, schema)| schema)));
+        }
+        let schema = self.subjects[position].1.as_ref().map_err(Error::clone)?;
+        schema.decode(&message_indexes(schema, message)?, data).map_err(|error| {
+            Error::new(ErrorKind::Other, format!("it does not match the schema of \"{}\"", name.subject)).why(error)
         })
     }
 
@@ -128,7 +143,7 @@ impl Failures {
     fn rule_out(&self, origin: &(String, Field), key: SchemaKey) -> Option<Error> {
         self.outage.clone().or_else(|| {
             let failed = self.by_topic.get(origin)?;
-            let skipped = || Error::new(ErrorKind::Other, "too many schema ids in this topic are unknown");
+            let skipped = || Error::new(ErrorKind::NotFound, "too many schema ids in this topic are unknown");
             failed.get(&key).cloned().or_else(|| (failed.len() >= FAILED_LOOKUPS_MAX).then(skipped))
         })
     }

@@ -17,17 +17,16 @@ impl Encoder {
     /// # Errors
     /// Fails if the schema has no such message.
     pub fn new(schema: Schema, message: Option<&str>) -> Result<Self> {
-        let indexes = match (schema.format(), message) {
-            (Format::Protobuf, None) => vec![0],
-            (Format::Protobuf, Some(name)) => schema
-                .message_indexes(name)
-                .ok_or_else(|| Error::new(ErrorKind::NotFound, format!("the schema has no message \"{name}\"")))?,
-            (Format::Avro | Format::Json, None) => Vec::new(),
-            (Format::Avro | Format::Json, Some(_)) => {
-                return Err(Error::new(ErrorKind::Invalid, "a message name applies only to Protobuf schemas"));
-            }
-        };
-        Ok(Self { schema, indexes })
+        Ok(Self { indexes: message_indexes(&schema, message)?, schema })
+    }
+
+    /// Returns JSON with a placeholder for every field.
+    ///
+    /// # Errors
+    /// Fails if the template would be too large.
+    pub fn template(&self) -> Result<String> {
+        let template = self.schema.template(&self.indexes);
+        template.map_err(|error| Error::new(ErrorKind::Invalid, "cannot create a template").why(error))
     }
 
     /// Encodes `json` and prefixes it with `id`, the schema's id in the registry.
@@ -39,4 +38,17 @@ impl Encoder {
         let payload = self.schema.encode(&self.indexes, json).map_err(|error| error.to_string())?;
         Ok([wire::prefix(id, self.schema.format(), &self.indexes), payload].concat())
     }
+}
+
+pub(super) fn message_indexes(schema: &Schema, message: Option<&str>) -> Result<Vec<u32>> {
+    Ok(match (schema.format(), message) {
+        (Format::Protobuf, None) => vec![0],
+        (Format::Protobuf, Some(name)) => schema
+            .message_indexes(name)
+            .ok_or_else(|| Error::new(ErrorKind::NotFound, format!("the schema has no message \"{name}\"")))?,
+        (Format::Avro | Format::Json, None) => Vec::new(),
+        (Format::Avro | Format::Json, Some(_)) => {
+            return Err(Error::new(ErrorKind::Invalid, "a message name applies only to Protobuf schemas"));
+        }
+    })
 }

@@ -5,7 +5,9 @@ use std::collections::HashSet;
 use ottla_schema::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES};
 use ottla_schema::{Schema, Strictness};
 
-use super::{Definition, Entry, Error, ErrorKind, Reference, Registry, Result, escape};
+use super::{
+    Definition, Entry, Error, ErrorKind, Reference, Registry, Result, SubjectVersion, escape, unexpected_response,
+};
 
 /// A step of the depth-first traversal of the references.
 enum Step {
@@ -25,6 +27,12 @@ impl Registry {
         let references: Vec<_> = texts.iter().map(|(name, text)| ottla_schema::Reference { name, text }).collect();
         Schema::parse(definition.format, &definition.text, &references, Strictness::Stored)
             .map_err(|error| Error::new(ErrorKind::Invalid, format!("invalid {} schema", definition.format)).why(error))
+    }
+
+    /// Fetches and parses a live version, by default the latest. Returns its id too.
+    pub async fn parse_version(&mut self, name: &SubjectVersion) -> Result<(i32, Schema)> {
+        let entry = self.version(name).await?;
+        Ok((entry.id.ok_or_else(unexpected_response)?, self.parse(&entry.definition, Some(&name.subject)).await?))
     }
 
     /// Returns the name and text of each referenced schema, with dependencies before their dependents.

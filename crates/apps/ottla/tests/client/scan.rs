@@ -4,7 +4,7 @@ use ottla_client::admin::NewTopic;
 use ottla_client::{Admin, IsolationLevel, Offset, Producer, Record, TopicPartition};
 use ottla_operations::offsets::Position;
 use ottla_operations::records::Order::{self, NewestFirst, OldestFirst};
-use ottla_operations::records::{Filter, Match, Origin, Query, Scan, Step, TransactionOutcome};
+use ottla_operations::records::{Filter, Formats, Match, Origin, Query, Scan, Step, TransactionOutcome};
 use ottla_operations::registry::{Decoder, unexpected_response};
 
 use crate::consumer::write;
@@ -20,6 +20,7 @@ fn query(topic: &str, order: Order) -> Query {
         order,
         isolation: IsolationLevel::ReadCommitted,
         filter: Filter::default(),
+        formats: Formats::default(),
     }
 }
 
@@ -175,7 +176,7 @@ async fn following_returns_only_new_records_and_counts_the_skipped_ones() {
         scan.follow().await.unwrap();
         assert_eq!(numbers(&take(&mut scan, 2).await), expected);
     }
-    assert_eq!(scan.omissions().skipped_offsets, 3);
+    assert_eq!(scan.skipped_offsets(), 3);
 }
 
 #[tokio::test]

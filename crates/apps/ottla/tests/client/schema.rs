@@ -179,6 +179,27 @@ fn undecodable_data_causes_a_warning_or_an_error_and_only_printed_records_are_co
 }
 
 #[test]
+fn formats_and_filters_agree_with_what_is_printed() {
+    let it = Fixture::new();
+    let produce = "produce t --key-sep : --key-format int64 --value-format hex -H n=2 -H none --header-format n=int16";
+    it.pipe(produce, "7:41\n8:42\n9:6162\n").success();
+    let consume = "consume t -e --key-format int64 --header-format n=int16 -f %k:%v:%h;";
+    assert_eq!(it.run(&format!("{consume} --filter key>7 --limit 1")).success(), "8:B:n=2,none;");
+    assert_eq!(it.run(&format!("{consume} --filter a --ignore-case")).success(), "7:A:n=2,none;9:ab:n=2,none;");
+    // Without a format, the bytes are printed unchanged, and a small integer is not taken for a schema id.
+    let raw = it.run("consume t -e -f %k --filter key=7");
+    assert_eq!((&*raw.success(), raw.stderr.contains("warning")), ("\0\0\0\0\0\0\0\u{7}", false));
+    assert!(it.run("consume t -e --filter value.total>1").stderr.contains("no record has value.total"));
+    assert!(it.run("consume t -e --filter total>1").failure(2).contains("value.FIELD"));
+
+    it.run("schema register ./order.avsc -s order").success();
+    it.run("produce bare --create --value-format hex 18").success();
+    assert_eq!(it.run("consume bare -e -g g --value-format schema:order").success(), format!("{ORDER}\n"));
+    let commits = it.run("consume __consumer_offsets -e --filter value.offset=1 --limit 1 --key-sep =").success();
+    assert!(commits.starts_with(r#"{"type":"OffsetCommit","group":"g","topic":"bare","#), "{commits}");
+}
+
+#[test]
 fn registry_loads_a_topic_that_does_not_start_at_offset_0() {
     let it = Fixture::new();
     it.run("topic create _schemas -p 1 -c cleanup.policy=compact,delete").success();

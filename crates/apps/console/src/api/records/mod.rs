@@ -4,7 +4,9 @@ mod lookup;
 mod pool;
 mod produce;
 mod request;
+mod resend;
 mod stream;
+mod template;
 mod view;
 
 pub(super) use self::pool::ScanPool;
@@ -25,4 +27,6 @@ pub(super) fn routes(routes: &mut Routes) {
         lookup::download,
     );
     routes.change::<produce::ProduceRecord>("records/produce", "Produces one record");
+    routes.get("records/template", "Returns JSON to fill in for a record with a schema", template::template);
+    routes.change::<resend::ResendRecords>("records/resend", "Sends the matches of a search again, byte for byte");
 }

@@ -1,7 +1,8 @@
 //! Produces one record.
 
 use ottla_client::{PartitionId, Record, RecordHeader};
-use ottla_operations::registry::{Encoder, Field, SubjectVersion, unexpected_response};
+use ottla_operations::records::{DataFormat, HeaderFormats};
+use ottla_operations::registry::{Encoder, Field, SubjectVersion};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -18,15 +19,36 @@ pub(super) struct ProduceRecord {
     key: Option<String>,
     /// Null produces a tombstone, which needs a key and a confirmation.
     value: Option<String>,
-    /// Each header as `KEY=VALUE`.
+    /// Each header as `KEY=VALUE`, or as `KEY` for a null value.
     #[serde(default)]
     headers: Vec<String>,
-    /// Encodes the key, which must be JSON, with the latest schema of the subject `TOPIC-key`.
+    /// How `key` is written, unless it is encoded with a schema. The default is text.
+    key_format: Option<DataFormat>,
+    value_format: Option<DataFormat>,
+    header_formats: Option<HeaderFormats>,
+    /// Encodes the key, which must be JSON, with a schema.
     #[serde(default)]
     encode_key: bool,
-    /// Like `encode_key`, for the value and the subject `TOPIC-value`.
+    /// That schema, as `SUBJECT[:VERSION]`. The default is the latest version of `TOPIC-key`.
+    key_schema: Option<String>,
+    /// The key's Protobuf message. The default is the first in the schema.
+    key_message: Option<String>,
+    /// Like `encode_key`, for the value.
     #[serde(default)]
     encode_value: bool,
+    /// Like `key_schema`, for the value and the subject `TOPIC-value`.
+    schema: Option<String>,
+    /// Like `key_message`, for the value.
+    message: Option<String>,
+}
+
+/// The fields of a [`ProduceRecord`] about either the key or the value.
+struct Input<'a> {
+    text: Option<&'a str>,
+    format: Option<&'a DataFormat>,
+    has_schema: bool,
+    schema: Option<&'a str>,
+    message: Option<&'a str>,
 }
 
 /// Where a record was stored. Both fields are null after a dry run.
@@ -44,11 +66,21 @@ impl Change for ProduceRecord {
             json!({"topic": "orders", "key": "ann", "value": "{\"total\": 12}", "headers": ["a=b"], "encode_value": true}),
             json!({"topic": "orders", "partition": 0, "key": "-1", "value": "-2"}),
             json!({"topic": "orders", "key": "ann", "value": null}),
+            json!({
+                "topic": "orders", "key": "7", "key_format": "int64", "value": "ca fe", "value_format": "hex",
+                "headers": ["attempt=2", "trace"], "header_formats": "attempt=int32",
+            }),
+            json!({
+                "topic": "orders", "key": "{}", "encode_key": true, "key_schema": "shop.proto", "key_message": "Id",
+                "value": "{}", "encode_value": true, "schema": "shop.proto:2", "message": "Order",
+            }),
         ]
     }
 
     fn command(&self) -> Command {
         let command = self.without_contents().options("--key", &self.key).options("--header", &self.headers);
+        let command =
+            command.options("--header-format", self.header_formats.iter().filter(|_| !self.headers.is_empty()));
         match &self.value {
             Some(value) => command.arg(value),
             None => command,
@@ -76,11 +108,14 @@ impl Change for ProduceRecord {
         if let Some(unknown) = partition.filter(|id| topic.partition(*id).is_none()) {
             return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.topic)));
         }
-        let headers = self.headers.iter().map(|text| parse_header(text)).collect::<Result<_>>()?;
+        let formats = self.header_formats.clone().unwrap_or_default();
+        let headers = self.headers.iter().map(|text| formats.encode(text).map_err(ApiError::invalid));
+        let headers = headers.collect::<Result<Vec<_>>>()?;
         let (key, value) = (self.encode(user, Field::Key).await?, self.encode(user, Field::Value).await?);
         if mode == Mode::DryRun {
             return Ok(Produced::default());
         }
+        let headers = headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }).collect();
         let record =
             Record { partition, key: key.as_deref(), value: value.as_deref(), headers, ..Record::new(&self.topic) };
         let producer = user.producer().set("allow.auto.create.topics", "false").build()?;
@@ -90,30 +125,48 @@ impl Change for ProduceRecord {
 }
 
 impl ProduceRecord {
+    fn input(&self, field: Field) -> Input<'_> {
+        let (text, format, has_schema, schema, message) = match field {
+            Field::Key => (&self.key, &self.key_format, self.encode_key, &self.key_schema, &self.key_message),
+            Field::Value => (&self.value, &self.value_format, self.encode_value, &self.schema, &self.message),
+        };
+        let (text, schema, message) = (text.as_deref(), schema.as_deref(), message.as_deref());
+        Input { text, format: format.as_ref(), has_schema, schema, message }
+    }
+
     fn without_contents(&self) -> Command {
-        let command = Command::new("produce")
-            .arg(&self.topic)
-            .options("--partition", self.partition)
-            .options("--key-schema", self.encode_key.then_some("latest"))
-            .options("--schema", self.encode_value.then_some("latest"));
+        let mut command = Command::new("produce").arg(&self.topic).options("--partition", self.partition);
+        for (field, prefix) in [(Field::Key, "key-"), (Field::Value, "")] {
+            let Input { format, has_schema, schema, message, .. } = self.input(field);
+            // Always name a version, so that a subject such as `shop.proto` is not taken for a file.
+            let has_version = |name: &str| name.parse().is_ok_and(|it: SubjectVersion| it.version.is_some());
+            let schema = schema.map(|it| if has_version(it) { it.to_owned() } else { format!("{it}:latest") });
+            command = command
+                .options(&format!("--{}-format", field.name()), format)
+                .options(&format!("--{prefix}schema"), has_schema.then(|| schema.unwrap_or_else(|| "latest".into())))
+                .options(&format!("--{prefix}message"), message);
+        }
         if self.value.is_none() { command.flag("--tombstone") } else { command }
     }
 
     async fn encode(&self, user: &User, field: Field) -> Result<Option<Vec<u8>>> {
-        let (text, has_schema) =
-            if field == Field::Key { (&self.key, self.encode_key) } else { (&self.value, self.encode_value) };
-        let Some(json) = text.as_ref().filter(|_| has_schema) else { return Ok(text.clone().map(String::into_bytes)) };
-        let (mut registry, name) = (user.registry()?, field.name());
-        let entry =
-            registry.version(&SubjectVersion { subject: format!("{}-{name}", self.topic), version: None }).await?;
-        let encoder = Encoder::new(registry.parse(&entry.definition, entry.subject.as_deref()).await?, None)?;
-        let encoded = encoder.encode(entry.id.ok_or_else(unexpected_response)?, json.as_bytes());
+        let (Input { text, format, has_schema, schema, message }, name) = (self.input(field), field.name());
+        let has_conflict = if has_schema { format.is_some() } else { schema.or(message).is_some() };
+        if has_conflict {
+            let message = format!("the {name} needs either a format, or encode_{name} with its schema and message");
+            return Err(ApiError::invalid(message));
+        }
+        let Some(text) = text.map(str::as_bytes) else { return Ok(None) };
+        if !has_schema {
+            let bytes = format.unwrap_or(&DataFormat::Text).encode(text);
+            return Ok(Some(
+                bytes.map_err(|why| ApiError::invalid(format!("cannot encode the {name}: {why}")))?.into(),
+            ));
+        }
+        let default = SubjectVersion { subject: format!("{}-{name}", self.topic), version: None };
+        let subject = schema.map_or(Ok(default), str::parse).map_err(ApiError::invalid)?;
+        let (id, schema) = user.registry()?.parse_version(&subject).await?;
+        let encoded = Encoder::new(schema, message)?.encode(id, text);
         encoded.map(Some).map_err(|why| ApiError::invalid(format!("the {name} does not match the schema: {why}")))
     }
-}
-
-fn parse_header(text: &str) -> Result<RecordHeader<'_>> {
-    let parts = text.split_once('=').filter(|(key, _)| !key.is_empty());
-    let (key, value) = parts.ok_or_else(|| ApiError::invalid("a header must have the form KEY=VALUE"))?;
-    Ok(RecordHeader { key: key.as_bytes(), value: Some(value.as_bytes()) })
 }

@@ -4,14 +4,17 @@ use std::ops::Range;
 
 use ottla_client::IsolationLevel;
 use ottla_operations::offsets::Position;
-use ottla_operations::records::{Order, Origin, Query};
+use ottla_operations::records::{
+    Case, Column, Coverage, DataFormat, Filter, Formats, HeaderFormats, Order, Origin, Query,
+};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::api::{ApiError, Int64, Result};
 
 const DEFAULT_LIMIT: u32 = 100;
-const LIMIT_MAX: u32 = 100_000;
+pub(super) const LIMIT_MAX: u32 = 100_000;
+const COLUMNS_MAX: usize = 16;
 
 /// A search in one topic. At most one of `offset`, `time_ms` and `ranges` may be set. Without them, the scan starts at
 /// the end that `order` implies.
@@ -32,6 +35,18 @@ pub(super) struct ScanRequest {
     /// Text to search for, or conditions such as `key = order-7 and value.total > 10`.
     #[serde(default)]
     filter: String,
+    /// Makes the filter ignore the case of text.
+    #[serde(default)]
+    ignore_case: bool,
+    #[serde(default)]
+    key_format: DataFormat,
+    #[serde(default)]
+    value_format: DataFormat,
+    #[serde(default)]
+    header_formats: HeaderFormats,
+    /// Up to 16 parts of each record to return in `columns`, such as `value.total` or `header.source`.
+    #[serde(default)]
+    columns: Vec<String>,
     /// Includes the records of aborted and open transactions.
     #[serde(default)]
     read_uncommitted: bool,
@@ -57,14 +72,20 @@ pub(super) enum ScanMode {
 /// The offsets of a partition from `start` up to, but not including, `end`.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub(super) struct OffsetRange {
-    partition: i32,
-    start: Int64,
-    end: Int64,
+    pub(super) partition: i32,
+    pub(super) start: Int64,
+    pub(super) end: Int64,
 }
 
 impl OffsetRange {
     pub(super) const fn new(partition: i32, offsets: &Range<i64>) -> Self {
         Self { partition, start: Int64(offsets.start), end: Int64(offsets.end) }
+    }
+
+    /// Returns the offsets that a scan has to cover. Partitions without any are left out.
+    pub(super) fn all(coverage: &[Coverage]) -> Vec<Self> {
+        let range = |it: &Coverage| Some(Self::new(it.partition, it.range.as_ref().filter(|it| !it.is_empty())?));
+        coverage.iter().filter_map(range).collect()
     }
 }
 
@@ -72,6 +93,14 @@ impl ScanRequest {
     pub(super) fn limit(&self) -> Result<u32> {
         let limit = Some(self.limit.unwrap_or(DEFAULT_LIMIT)).filter(|limit| (1..=LIMIT_MAX).contains(limit));
         limit.ok_or_else(|| ApiError::invalid(format!("the limit must be between 1 and {LIMIT_MAX}")))
+    }
+
+    pub(super) fn columns(&self) -> Result<Vec<Column>> {
+        if self.columns.len() > COLUMNS_MAX {
+            return Err(ApiError::invalid(format!("there can be at most {COLUMNS_MAX} columns")));
+        }
+        let columns = self.columns.iter().map(|text| text.parse()).collect::<Result<_, _>>();
+        columns.map_err(|why| ApiError::invalid(format!("invalid column: {why}")))
     }
 
     pub(super) fn into_query(self) -> Result<Query> {
@@ -87,9 +116,22 @@ impl ScanRequest {
             }
             _ => return Err(ApiError::invalid("set at most one of offset, time_ms and ranges")),
         };
-        let filter = self.filter.parse().map_err(|why| ApiError::invalid(format!("invalid filter: {why}")))?;
-        let isolation =
-            if self.read_uncommitted { IsolationLevel::ReadUncommitted } else { IsolationLevel::ReadCommitted };
-        Ok(Query { topic: self.topic, origin, order: self.order, isolation, filter })
+        Ok(Query {
+            topic: self.topic,
+            origin,
+            order: self.order,
+            isolation: isolation(self.read_uncommitted),
+            filter: parse_filter(&self.filter, self.ignore_case)?,
+            formats: Formats { key: self.key_format, value: self.value_format, headers: self.header_formats },
+        })
     }
+}
+
+pub(super) fn parse_filter(text: &str, ignore_case: bool) -> Result<Filter> {
+    let case = if ignore_case { Case::Insensitive } else { Case::Sensitive };
+    Filter::parse(text, case).map_err(|why| ApiError::invalid(format!("invalid filter: {why}")))
+}
+
+pub(super) const fn isolation(read_uncommitted: bool) -> IsolationLevel {
+    if read_uncommitted { IsolationLevel::ReadUncommitted } else { IsolationLevel::ReadCommitted }
 }

@@ -7,9 +7,7 @@ use axum::body::Body;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse as _, Response};
 use futures_util::{StreamExt as _, stream};
-use ottla_operations::records::json::{self, Decoded};
-use ottla_operations::records::{Coverage, Match, Scan, Step};
-use ottla_operations::registry::Field;
+use ottla_operations::records::{Column, Coverage, Doubts, Match, Scan, Step, json};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::mpsc;
@@ -44,14 +42,18 @@ pub(super) struct ScanUpdate {
     round: u32,
     /// The offsets that this scan or round has to cover.
     total_offsets: u64,
+    /// Those offsets, by partition. Only the first update of a scan has them.
+    ranges: Vec<OffsetRange>,
     /// The offsets that it has not covered. Partitions without any are left out.
     remaining: Vec<OffsetRange>,
     /// The offsets that were excluded because they follow the start of an open transaction.
     unstable_offsets: u64,
     /// The offsets that a live tail has skipped to keep up.
     skipped_offsets: u64,
-    /// The records that the filter may have rejected only because they could not be decoded.
-    undecoded_records: u64,
+    /// The records that the filter may have rejected only because it could not decode or compare them.
+    undecided_records: u64,
+    /// The fields and headers that the filter names, but that no scanned record has.
+    absent_fields: Vec<String>,
     /// The partitions that could not be read.
     failures: Vec<PartitionFailure>,
     /// The error that has ended the whole scan.
@@ -71,6 +73,8 @@ struct PartitionFailure {
 #[serde(rename_all = "snake_case")]
 enum ScanEnd {
     Complete,
+    /// All offsets are covered, but `undecided_records` or `absent_fields` cast doubt on the result.
+    Inconclusive,
     /// `failures` and `error` say what could not be read.
     Incomplete,
     RecordLimit,
@@ -79,10 +83,10 @@ enum ScanEnd {
 }
 
 pub(super) async fn scan(user: User, request: ScanRequest) -> Result<Response> {
-    let (mode, limit) = (request.mode, request.limit()?);
+    let (mode, limit, columns) = (request.mode, request.limit()?, request.columns()?);
     let (sender, mut receiver) = mpsc::channel(1);
     let reader = user.clone();
-    let work = move |scan| Streamer::new(reader, scan, mode, limit, sender).run();
+    let work = move |scan| Streamer::new(reader, scan, mode, limit, columns, sender).run();
     let task = user.api.scans.spawn(&user, request.into_query()?, work).await?;
     // Wait for the first update, so that a denial or an unknown topic gets its HTTP status.
     let Some(first) = receiver.recv().await else { return task.join().await.map(|()| ().into_response()) };
@@ -99,6 +103,7 @@ struct Streamer {
     scan: Scan,
     mode: ScanMode,
     limit: u32,
+    columns: Vec<Column>,
     round: u32,
     records: Vec<RecordView>,
     lines: Vec<u8>,
@@ -109,12 +114,20 @@ struct Streamer {
 }
 
 impl Streamer {
-    fn new(user: User, scan: Scan, mode: ScanMode, limit: u32, sender: mpsc::Sender<Vec<u8>>) -> Self {
+    fn new(
+        user: User,
+        scan: Scan,
+        mode: ScanMode,
+        limit: u32,
+        columns: Vec<Column>,
+        sender: mpsc::Sender<Vec<u8>>,
+    ) -> Self {
         Self {
             user,
             scan,
             mode,
             limit,
+            columns,
             round: 0,
             records: Vec::new(),
             lines: Vec::new(),
@@ -179,6 +192,8 @@ impl Streamer {
         }
         Ok(if self.scan.coverage().iter().any(|it| it.error.is_some()) {
             ScanEnd::Incomplete
+        } else if self.scan.doubts() != Doubts::default() {
+            ScanEnd::Inconclusive
         } else {
             ScanEnd::Complete
         })
@@ -186,13 +201,10 @@ impl Streamer {
 
     async fn add(&mut self, found: &Match) {
         if self.mode != ScanMode::Export {
-            return self.records.push(RecordView::new(found, &mut self.scan, Detail::Preview).await);
+            return self.records.push(RecordView::new(found, &mut self.scan, Detail::Preview(&self.columns)).await);
         }
-        let key = self.scan.decode(&found.record, Field::Key).await;
-        let value = self.scan.decode(&found.record, Field::Value).await;
         // Ignore decoding errors, because the exported line always includes the stored bytes too.
-        let [key, value] = [key, value].map(|decoding| decoding?.result.ok().map(|(_, json)| json));
-        json::write(&found.record, &Decoded { key, value }, &mut self.lines);
+        json::write(&found.record, &self.scan.decode(&found.record).await, &mut self.lines);
     }
 
     async fn send(&mut self, end: Option<ScanEnd>) -> Result<()> {
@@ -208,7 +220,7 @@ impl Streamer {
                 return Err(error);
             }
         }
-        let (coverage, omissions) = (self.scan.coverage(), self.scan.omissions());
+        let (coverage, doubts) = (self.scan.coverage(), self.scan.doubts());
         let failure =
             |it: &Coverage| Some(PartitionFailure { partition: it.partition, reason: it.error.as_ref()?.to_string() });
         let unfinished = coverage.iter().filter(|it| !it.remaining.is_empty());
@@ -221,10 +233,12 @@ impl Streamer {
                 .flat_map(|it| &it.range)
                 .map(|it| it.end.abs_diff(it.start))
                 .fold(0, u64::saturating_add),
+            ranges: if self.sent_bytes == 0 { OffsetRange::all(&coverage) } else { Vec::new() },
             remaining: unfinished.map(|it| OffsetRange::new(it.partition, &it.remaining)).collect(),
             unstable_offsets: coverage.iter().map(|it| it.unstable_offsets).fold(0, u64::saturating_add),
-            skipped_offsets: omissions.skipped_offsets,
-            undecoded_records: omissions.undecoded_records,
+            skipped_offsets: self.scan.skipped_offsets(),
+            undecided_records: doubts.undecided_records,
+            absent_fields: doubts.absent_fields,
             failures: coverage.iter().filter_map(failure).collect(),
             error: self.error.take(),
             end,

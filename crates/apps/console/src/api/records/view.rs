@@ -2,9 +2,10 @@
 //!
 //! JSON travels as text, because a browser that parsed it would round its 64-bit integers.
 
-use ottla_operations::records::{Decoding, Match, Scan, TransactionOutcome};
-use ottla_operations::registry::Field;
-use ottla_schema::json::Json;
+use std::fmt::Display;
+
+use ottla_client::Header;
+use ottla_operations::records::{Column, Decoding, Match, Scan, Syntax, TransactionOutcome};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -12,14 +13,15 @@ use crate::api::Int64;
 
 const PREVIEW_BYTES: usize = 256;
 const FULL_BYTES: usize = 64 << 10;
-const HEADER_BYTES: usize = 4 << 10;
+/// Enough for a stack trace.
+const HEADER_BYTES: usize = 16 << 10;
 const HEADERS_MAX: usize = 100;
 
 /// How much of a record to include.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Detail {
-    /// Enough for a row of a table.
-    Preview,
+pub(super) enum Detail<'a> {
+    /// Enough for a row of a table, which has these additional columns.
+    Preview(&'a [Column]),
     Full,
 }
 
@@ -33,6 +35,8 @@ pub(super) struct RecordView {
     key: Option<Payload>,
     /// Null for a tombstone.
     value: Option<Payload>,
+    /// The requested columns of a preview. An absent part is null.
+    columns: Vec<Option<Payload>>,
     header_count: usize,
     /// The first 100 headers. A preview has none.
     headers: Vec<HeaderView>,
@@ -47,91 +51,69 @@ struct HeaderView {
 }
 
 /// A key or a value.
-#[derive(Debug, Default, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, JsonSchema)]
 struct Payload {
     /// The stored size, without compression.
     size_bytes: usize,
-    /// The decoded JSON, the stored text or, if `is_binary`, the stored bytes in hexadecimal.
     text: String,
-    is_binary: bool,
+    syntax: Syntax,
+    /// The format or schema that `text` results from, such as `text`, `int64` or `AVRO, id 7`.
+    format: String,
+    /// Whether only the look of the bytes suggests that format.
+    is_guess: bool,
     /// Whether `text` is only the beginning.
     is_truncated: bool,
-    /// `text` with indentation, if it is complete JSON. A preview has none.
-    pretty: Option<String>,
-    /// The schema that the data was decoded with, such as `AVRO, id 7`.
-    schema: Option<String>,
-    /// Why data that seems to have a schema id is shown as it is stored.
+    /// Why the data is shown as it is stored, although it has a format or seems to have a schema id.
     decode_error: Option<String>,
 }
 
 impl RecordView {
-    pub(super) async fn new(Match { record, transaction }: &Match, scan: &mut Scan, detail: Detail) -> Self {
-        let (key, value) = (scan.decode(record, Field::Key).await, scan.decode(record, Field::Value).await);
-        let headers = record.headers.iter().take(if detail == Detail::Full { HEADERS_MAX } else { 0 });
-        let header = |data: &[u8]| Payload::stored(data, HEADER_BYTES);
+    pub(super) async fn new(Match { record, transaction }: &Match, scan: &mut Scan, detail: Detail<'_>) -> Self {
+        let (decoded, formats) = (scan.decode(record).await, &scan.formats().headers);
+        let (limit_bytes, header_count, columns) = match detail {
+            Detail::Preview(columns) => (PREVIEW_BYTES, 0, columns),
+            Detail::Full => (FULL_BYTES, HEADERS_MAX, &[][..]),
+        };
+        let column = |column: &Column| {
+            column.select(record, &decoded, formats).map(|it| Payload::shortened(it.text.len(), it, limit_bytes))
+        };
+        let header = |Header { key, value }: &Header| HeaderView {
+            key: Payload::stored(key, HEADER_BYTES),
+            value: value.as_deref().map(|data| Payload::new(data, formats.decode(key, data), HEADER_BYTES)),
+        };
         Self {
             partition: record.partition.partition.get(),
             offset: Int64(record.offset.get()),
             timestamp_ms: Some(record.timestamp.get()).filter(|ms| *ms >= 0).map(Int64),
-            key: record.key.as_deref().map(|data| Payload::new(data, key, detail)),
-            value: record.value.as_deref().map(|data| Payload::new(data, value, detail)),
+            columns: columns.iter().map(column).collect(),
+            key: record.key.as_deref().map(|data| Payload::new(data, decoded.key, limit_bytes)),
+            value: record.value.as_deref().map(|data| Payload::new(data, decoded.value, limit_bytes)),
             header_count: record.headers.len(),
-            headers: headers
-                .map(|it| HeaderView { key: header(&it.key), value: it.value.as_deref().map(header) })
-                .collect(),
+            headers: record.headers.iter().take(header_count).map(header).collect(),
             transaction: *transaction,
         }
     }
 }
 
 impl Payload {
-    fn new(data: &[u8], decoding: Option<Decoding>, detail: Detail) -> Self {
-        let limit_bytes = if detail == Detail::Full { FULL_BYTES } else { PREVIEW_BYTES };
-        let mut payload = match decoding {
-            None => Self::stored(data, limit_bytes),
-            Some(Decoding { result: Err(error), .. }) => {
-                Self { decode_error: Some(error.to_string()), ..Self::stored(data, limit_bytes) }
-            }
-            Some(Decoding { schema, result: Ok((format, json)) }) => Self {
-                size_bytes: data.len(),
-                schema: Some(format!("{}, {schema}", format.name())),
-                ..Self::text(&json, limit_bytes)
-            },
-        };
-        if detail == Detail::Full && !payload.is_binary && !payload.is_truncated {
-            // Omit the indented form if it is too large. Indentation can multiply the size of deeply nested JSON.
-            payload.pretty =
-                Json::parse(&payload.text).ok().map(|it| it.pretty()).filter(|it| it.len() <= 4 * FULL_BYTES);
+    fn new(data: &[u8], outcome: Result<Option<Decoding>, impl Display>, limit_bytes: usize) -> Self {
+        match outcome {
+            Ok(Some(decoding)) => Self::shortened(data.len(), decoding, limit_bytes),
+            Ok(None) => Self::stored(data, limit_bytes),
+            Err(error) => Self { decode_error: Some(error.to_string()), ..Self::stored(data, limit_bytes) },
         }
-        payload
     }
 
-    /// Shows the stored bytes as text or hex. Data with a zero byte counts as binary, because a small big-endian
-    /// integer is also valid UTF-8.
     fn stored(data: &[u8], limit_bytes: usize) -> Self {
-        if let Some(text) = str::from_utf8(data).ok().filter(|_| !data.contains(&0)) {
-            return Self::text(text, limit_bytes);
-        }
-        // `text` has two characters per byte, but the hex dump that the page makes of it has about four.
-        let shown = &data[..data.len().min(limit_bytes / 4)];
-        let text = shown.iter().map(|byte| format!("{byte:02x}")).collect();
-        Self {
-            size_bytes: data.len(),
-            text,
-            is_binary: true,
-            is_truncated: shown.len() < data.len(),
-            ..Self::default()
-        }
+        Self::shortened(data.len(), Decoding::stored(data, limit_bytes), limit_bytes)
     }
 
-    fn text(text: &str, limit_bytes: usize) -> Self {
+    fn shortened(size_bytes: usize, Decoding { label, syntax, text, is_guess }: Decoding, limit_bytes: usize) -> Self {
+        // The hex dump that the page makes of hexadecimal text is about twice as long.
+        let limit_bytes = if syntax == Syntax::Hex { limit_bytes / 2 } else { limit_bytes };
         let shown = (0..=limit_bytes.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default();
-        Self {
-            size_bytes: text.len(),
-            text: shown.to_owned(),
-            is_truncated: shown.len() < text.len(),
-            ..Self::default()
-        }
+        let (is_truncated, format) = (shown.len() < text.len(), label.into_owned());
+        Self { size_bytes, text: shown.to_owned(), syntax, format, is_guess, is_truncated, decode_error: None }
     }
 }
 
@@ -140,14 +122,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_is_truncated_between_characters() {
-        let payload = Payload::stored("a€b".as_bytes(), 3);
-        assert_eq!((&*payload.text, payload.is_truncated, payload.size_bytes), ("a", true, 5));
-    }
-
-    #[test]
-    fn hexadecimal_digits_are_not_mistaken_for_json() {
-        let payload = Payload::new(b"\x12\0", None, Detail::Full);
-        assert_eq!((&*payload.text, payload.is_binary, payload.pretty), ("1200", true, None));
+    fn the_beginning_of_long_data_keeps_its_syntax_and_whole_characters() {
+        let cases: [(&[u8], _, _); 3] = [
+            ("ab€d".as_bytes(), "ab", Syntax::Text),
+            (b"[ 1, 2, 3 ]", "[1,2", Syntax::Json),
+            (b"\x12\0", "12", Syntax::Hex),
+        ];
+        for (data, text, syntax) in cases {
+            let it = Payload::stored(data, 4);
+            assert_eq!((&*it.text, it.syntax, it.is_truncated, it.size_bytes), (text, syntax, true, data.len()));
+        }
     }
 }

@@ -1,88 +1,171 @@
 //! The syntax of a filter.
 //!
 //! ```text
-//! filter    = condition { "and" condition } | string | any other text
-//! condition = subject operator ( word | string )
+//! filter    = or | any other text
+//! or        = and { "or" and }
+//! and       = term { "and" term }
+//! term      = "not" term | "(" or ")" | subject operator ( word | string ) | string
 //! subject   = ( "key" | "value" | "header" ) { "." ( word | string ) }
 //! ```
 //!
 //! A string is written as in JSON.
 
-use std::str::FromStr;
-
-use memchr::memmem::Finder;
-
-use super::{Condition, Filter, Number, Operand, Operator, Subject};
+use super::comparison::{Case, Comparison, Operator};
+use super::subject::{Column, Subject};
 use crate::registry::Field;
 
 const FILTER_BYTES_MAX: usize = 4096;
-/// Bounds the work per record.
-const CONDITIONS_MAX: usize = 16;
+/// Bounds the work per record, and the nesting.
+const TERMS_MAX: usize = 32;
 /// Limits the length of a path, because each name in it costs one pass over the JSON.
 const PATH_NAMES_MAX: usize = 16;
 /// If one operator is a prefix of another, the longer one comes first.
-const OPERATORS: [(&str, Operator); 8] = [
+const OPERATORS: [(&str, Operator); 7] = [
     ("==", Operator::Equal),
     ("=", Operator::Equal),
-    ("!=", Operator::NotEqual),
     ("~", Operator::Contains),
     ("<=", Operator::LessOrEqual),
     ("<", Operator::Less),
     (">=", Operator::GreaterOrEqual),
     (">", Operator::Greater),
 ];
+const OPERATOR_CHARACTERS: [char; 5] = ['=', '!', '~', '<', '>'];
+const ROOTS: [&str; 4] = ["key", "value", "header", "headers"];
+const AND: [&str; 3] = ["and", "AND", "&&"];
+const OR: [&str; 3] = ["or", "OR", "||"];
+const NOT: [&str; 2] = ["not", "NOT"];
+const QUOTE_IT: &str = "to search for this text, put it in double quotes";
 
-impl FromStr for Filter {
-    type Err = String;
+#[derive(Debug, Clone)]
+pub(super) enum Expression {
+    Condition(Subject, Box<Comparison>),
+    Not(Box<Self>),
+    And(Vec<Self>),
+    Or(Vec<Self>),
+}
 
-    /// Parses a filter. Text that starts like a condition but is invalid is an error. Searching for it as plain text
-    /// would make a typo look like an empty result.
-    fn from_str(text: &str) -> Result<Self, String> {
-        let text = text.trim();
-        if text.len() > FILTER_BYTES_MAX {
-            return Err(format!("a filter can have at most {FILTER_BYTES_MAX} bytes"));
+impl Expression {
+    pub(super) fn subjects(&self) -> Vec<&Subject> {
+        match self {
+            Self::Condition(subject, _) => vec![subject],
+            Self::Not(inner) => inner.subjects(),
+            Self::And(terms) | Self::Or(terms) => terms.iter().flat_map(Self::subjects).collect(),
         }
-        if text.is_empty() {
-            return Ok(Self::default());
-        }
-        let first_word = Parser(text).word(ends_name);
-        if first_word == text || !matches!(first_word, "key" | "value" | "header" | "headers") {
-            let unquoted = serde_json::from_str::<String>(text);
-            let operand = Operand::text(unquoted.as_deref().unwrap_or(text));
-            return Ok(Self(vec![Condition { subject: Subject::Anywhere, operator: Operator::Contains, operand }]));
-        }
-        let (mut parser, mut conditions) = (Parser(text), Vec::new());
-        while conditions.len() < CONDITIONS_MAX {
-            conditions.push(Condition {
-                subject: parser.subject()?,
-                operator: parser.operator()?,
-                operand: parser.operand()?,
-            });
-            match parser.word(char::is_whitespace) {
-                "" => return Ok(Self(conditions)),
-                "and" | "AND" | "&&" => {}
-                other => {
-                    return Err(format!("expected `and` instead of `{other}`; put text with spaces in double quotes"));
-                }
-            }
-        }
-        Err(format!("a filter can have at most {CONDITIONS_MAX} conditions"))
+    }
+
+    fn search(text: &str, case: Case) -> Self {
+        Self::Condition(Subject::Anywhere, Comparison::text(Operator::Contains, text, case).into())
     }
 }
 
-impl Operand {
-    fn text(text: &str) -> Self {
-        Self { text: Finder::new(text).into_owned(), number: None, is_null: false }
+/// Returns `None` for a blank filter.
+pub(super) fn filter(text: &str, case: Case) -> Result<Option<Expression>, String> {
+    let text = text.trim();
+    if text.len() > FILTER_BYTES_MAX {
+        return Err(format!("a filter can have at most {FILTER_BYTES_MAX} bytes"));
+    }
+    if !resembles_conditions(text) {
+        let unquoted = serde_json::from_str::<String>(text);
+        return Ok((!text.is_empty()).then(|| Expression::search(unquoted.as_deref().unwrap_or(text), case)));
+    }
+    let mut parser = Parser { rest: text, case, terms: 0, parentheses: 0 };
+    let expression = parser.or()?;
+    match parser.word(char::is_whitespace) {
+        "" => Ok(Some(expression)),
+        other => Err(format!("expected `and` or `or` instead of `{other}`; put text with spaces in double quotes")),
     }
 }
 
-/// The text that has not been parsed yet.
-struct Parser<'a>(&'a str);
+pub(super) fn column(text: &str) -> Result<Column, String> {
+    let mut parser = Parser { rest: text, case: Case::Sensitive, terms: 0, parentheses: 0 };
+    match parser.subject() {
+        Ok(Subject::Part(column)) if parser.rest.trim().is_empty() => Ok(column),
+        _ => Err(format!("expected `key.FIELD`, `value.FIELD` or `header.NAME` instead of `{}`", text.trim())),
+    }
+}
+
+/// Returns whether the author of `text` may have meant conditions, even in the syntax of another tool.
+fn resembles_conditions(text: &str) -> bool {
+    // A string, or a piece of JSON such as `"state": "on or off"`, is text whatever its strings contain.
+    let mut is_escaped = false;
+    let is_quote = |character: char| {
+        let is_quote = character == '"' && !is_escaped;
+        is_escaped = character == '\\' && !is_escaped;
+        is_quote
+    };
+    let unquoted = Vec::from_iter(text.split(is_quote).step_by(2)).join("\"");
+    let words = Vec::from_iter(unquoted.split(|it: char| it.is_whitespace() || "()".contains(it)));
+    let has_keyword = words.iter().any(|word| AND.contains(word) || OR.contains(word));
+    let start = unquoted.trim_start_matches(['(', ' ']);
+    let (first, rest) = start.split_at(start.find(|it| ends_name(it) || it == ':').unwrap_or(start.len()));
+    let has_root = ROOTS.contains(&first) && !rest.is_empty();
+    let after_name = start.trim_start_matches(|it: char| it.is_alphanumeric() || "_-.$@[]\"".contains(it));
+    let operand = after_name.trim_start().strip_prefix(OPERATOR_CHARACTERS).filter(|_| after_name != start);
+    // Base64 ends with equals signs, and a sentence may have an exclamation mark.
+    let has_operator = operand.is_some_and(|it| !it.trim_start_matches('=').is_empty())
+        && (!after_name.starts_with('!') || after_name.starts_with("!="));
+    let is_negated = NOT.iter().any(|not| start.strip_prefix(not).is_some_and(|it| it.starts_with([' ', '('])));
+    (has_keyword && words.len() > 1) || is_negated || has_root || has_operator || start.starts_with("$.")
+}
+
+struct Parser<'a> {
+    /// The text that has not been parsed yet.
+    rest: &'a str,
+    case: Case,
+    terms: usize,
+    /// The number of open parentheses.
+    parentheses: usize,
+}
 
 impl<'a> Parser<'a> {
+    fn or(&mut self) -> Result<Expression, String> {
+        self.list(&OR, Self::and).map(Expression::Or)
+    }
+
+    fn and(&mut self) -> Result<Expression, String> {
+        self.list(&AND, Self::term).map(Expression::And)
+    }
+
+    fn list(
+        &mut self,
+        separators: &[&str],
+        item: fn(&mut Self) -> Result<Expression, String>,
+    ) -> Result<Vec<Expression>, String> {
+        let mut items = vec![item(self)?];
+        while self.keyword(separators) {
+            items.push(item(self)?);
+        }
+        Ok(items)
+    }
+
+    fn term(&mut self) -> Result<Expression, String> {
+        self.terms += 1;
+        if self.terms > TERMS_MAX {
+            return Err(format!("a filter can have at most {TERMS_MAX} terms"));
+        }
+        if self.keyword(&NOT) {
+            return Ok(Expression::Not(self.term()?.into()));
+        }
+        if self.accept("(") {
+            self.parentheses += 1;
+            let inner = self.or()?;
+            self.parentheses -= 1;
+            return if self.accept(")") { Ok(inner) } else { Err("expected `and`, `or` or `)`".to_owned()) };
+        }
+        if let Some(text) = self.string()? {
+            return Ok(Expression::search(&text, self.case));
+        }
+        let subject = self.subject()?;
+        let is_negated = self.accept("!");
+        let operator = OPERATORS.into_iter().find_map(|(symbol, operator)| self.accept(symbol).then_some(operator));
+        let operator = operator.ok_or_else(|| format!("expected =, !=, ~, !~, <, <=, > or >=; {QUOTE_IT}"))?;
+        let condition = Expression::Condition(subject, self.operand(operator)?.into());
+        Ok(if is_negated { Expression::Not(condition.into()) } else { condition })
+    }
+
     fn subject(&mut self) -> Result<Subject, String> {
         let (root, mut path) = (self.word(ends_name), Vec::new());
-        while self.accept(".") {
+        while ROOTS.contains(&root) && self.accept(".") {
             path.push(match self.string()? {
                 Some(name) => name,
                 None => Some(self.word(ends_name))
@@ -91,55 +174,69 @@ impl<'a> Parser<'a> {
                     .to_owned(),
             });
         }
-        match root {
+        if self.rest.starts_with('[') && ROOTS.contains(&root) {
+            return Err("write an array index after a dot, as in `value.items.0`".to_owned());
+        }
+        match Field::ALL.into_iter().find(|field| field.name() == root) {
             _ if path.len() > PATH_NAMES_MAX => Err(format!("a path can have at most {PATH_NAMES_MAX} names")),
-            "key" => Ok(Subject::Field(Field::Key, path)),
-            "value" => Ok(Subject::Field(Field::Value, path)),
-            "header" | "headers" if !path.is_empty() => Ok(Subject::Header(path.join("."))),
-            _ => Err("expected `key`, `value`, `value.FIELD` or `header.NAME`".to_owned()),
+            Some(field) if path.is_empty() => Ok(Subject::Field(field)),
+            Some(field) => Ok(Subject::Part(Column { field: Some(field), path })),
+            None if !path.is_empty() => Ok(Subject::Part(Column { field: None, path: vec![path.join(".")] })),
+            None => Err(format!("a condition starts with `key`, `value`, `value.FIELD` or `header.NAME`; {QUOTE_IT}")),
         }
     }
 
-    fn operator(&mut self) -> Result<Operator, &'static str> {
-        let found = OPERATORS.into_iter().find_map(|(symbol, operator)| self.accept(symbol).then_some(operator));
-        found.ok_or("expected =, !=, ~, <, <=, > or >=; to search for this text, put it in double quotes")
-    }
-
-    fn operand(&mut self) -> Result<Operand, String> {
+    fn operand(&mut self, operator: Operator) -> Result<Comparison, String> {
         if let Some(text) = self.string()? {
-            return Ok(Operand::text(&text));
+            return Ok(Comparison::text(operator, &text, self.case));
         }
-        match self.word(char::is_whitespace) {
-            "" => Err("expected a value after the operator".to_owned()),
+        let is_end: fn(char) -> bool =
+            if self.parentheses > 0 { |it| it.is_whitespace() || it == ')' } else { char::is_whitespace };
+        match self.word(is_end) {
+            word if word.is_empty() || word.starts_with(OPERATOR_CHARACTERS) => {
+                Err("expected a value after the operator".to_owned())
+            }
             word if word.starts_with('\'') => Err("use double quotes instead of single quotes".to_owned()),
-            word => Ok(Operand { number: Number::parse(word), is_null: word == "null", ..Operand::text(word) }),
+            word if word.contains('*') => {
+                Err("there are no wildcards; use `~` for a substring, or double quotes for an asterisk".to_owned())
+            }
+            word => Ok(Comparison::word(operator, word, self.case)),
         }
     }
 
     /// Parses a quoted string. Returns `None` if the remaining text does not start with a quote.
     fn string(&mut self) -> Result<Option<String>, &'static str> {
-        if !self.0.trim_start().starts_with('"') {
+        if !self.rest.trim_start().starts_with('"') {
             return Ok(None);
         }
-        let mut strings = serde_json::Deserializer::from_str(self.0).into_iter();
+        let mut strings = serde_json::Deserializer::from_str(self.rest).into_iter();
         let string =
             strings.next().transpose().map_err(|_| "a string lacks its closing quote, or has an invalid escape")?;
-        self.0 = &self.0[strings.byte_offset()..];
+        self.rest = &self.rest[strings.byte_offset()..];
         Ok(string)
     }
 
+    fn keyword(&mut self, spellings: &[&str]) -> bool {
+        let before = self.rest;
+        let is_found = spellings.contains(&self.word(|it| it.is_whitespace() || "(\"".contains(it)));
+        if !is_found {
+            self.rest = before;
+        }
+        is_found
+    }
+
     fn word(&mut self, is_end: fn(char) -> bool) -> &'a str {
-        let text = self.0.trim_start();
+        let text = self.rest.trim_start();
         let (word, rest) = text.split_at(text.find(is_end).unwrap_or(text.len()));
-        self.0 = rest;
+        self.rest = rest;
         word
     }
 
     fn accept(&mut self, symbol: &str) -> bool {
-        self.0.trim_start().strip_prefix(symbol).inspect(|rest| self.0 = rest).is_some()
+        self.rest.trim_start().strip_prefix(symbol).inspect(|rest| self.rest = rest).is_some()
     }
 }
 
 fn ends_name(character: char) -> bool {
-    character.is_whitespace() || ".=!~<>[".contains(character)
+    character.is_whitespace() || OPERATOR_CHARACTERS.contains(&character) || ".[".contains(character)
 }

@@ -8,11 +8,19 @@ use serde::{Deserialize, Deserializer as _};
 use serde_json::Deserializer;
 use serde_json::value::RawValue;
 
-/// Returns the JSON at `path`, whose elements are field names or array indexes. Returns `None` if there is no such
-/// part, or if `json` is not JSON.
-pub(super) fn select<'a>(json: &'a str, path: &[String]) -> Option<&'a str> {
-    path.iter()
-        .try_fold(json, |json, name| Deserializer::from_str(json).deserialize_any(Child(name)).ok()?.map(RawValue::get))
+/// Returns the JSON at `path`, whose elements are field names or array indexes, or `None` if there is no such part.
+/// Fails if `data` is not JSON.
+pub(super) fn select<'a>(data: &'a [u8], path: &[String]) -> Result<Option<&'a str>, ()> {
+    let mut json = str::from_utf8(data).map_err(drop)?;
+    for name in path {
+        match Deserializer::from_str(json).deserialize_any(Child(name)) {
+            Ok(Some(child)) => json = child.get(),
+            Err(error) if !error.is_data() => return Err(()),
+            // A data error means that the JSON is neither an object nor an array.
+            Ok(None) | Err(_) => return Ok(None),
+        }
+    }
+    Ok(Some(json))
 }
 
 /// Returns the content of a JSON string, or `None` for any other JSON.

@@ -35,7 +35,9 @@ fn anonymous_access_can_be_extended_to_remote_visitors() {
     for (level, can_read, status) in [("local", false, 403), ("read", true, 403), ("write", true, 200)] {
         let node = Node::start_empty(&["--set", &format!("ottla.console.anonymous.access={level}")]);
         let console = Console(node.http);
-        assert_eq!(console.send("session", &[PROXIED], None).1["can_read_records"], can_read, "{level}");
+        let session = console.send("session", &[PROXIED], None).1;
+        assert_eq!(session["can_read_records"], can_read, "{level}");
+        assert_eq!(session["records_restriction"].to_string().contains("access=read"), !can_read, "{level}");
         assert_eq!(console.send("topics/create", &[CSRF, PROXIED], Some(&json!({ "name": "a" }))).0, status, "{level}");
     }
 }

@@ -63,3 +63,32 @@ fn record_contents_reach_neither_remote_visitors_nor_the_audit_log() {
     let log = json!(node.lines.all()).to_string();
     assert!(log.contains("ottla produce t") && !log.contains("s3cret"), "{log}");
 }
+
+#[test]
+fn matches_are_sent_again_byte_for_byte_and_only_within_their_ranges() {
+    let (node, console) = start_with_record();
+    console.post("topics/create", &json!({ "name": "u", "partitions": 1 }));
+    let binary = json!({
+        "topic": "t", "key": "7", "key_format": "int64", "value": "ff 00", "value_format": "hex",
+        "headers": ["none", "n=1", "n="],
+    });
+    for _ in 0..2 {
+        console.post("records/produce", &binary);
+    }
+    let ranges = json!([{ "partition": 0, "start": "0", "end": "2" }]);
+    let resend =
+        json!({ "topic": "t", "ranges": ranges, "filter": "not \"s3cret\"", "to": "u", "keep_timestamps": true });
+    assert_eq!(console.rejection("records/resend", &resend), "confirmation_required");
+    assert_eq!(console.post("records/resend?dry_run=true", &resend)["result"]["records"], 1);
+    assert_eq!(console.post("records/resend?confirm=u", &resend)["result"]["records"], 1);
+
+    let mut original = console.get("record?topic=t&partition=0&offset=1");
+    assert_eq!([&original["key"]["text"], &original["headers"][0]["value"]], [&json!("7"), &json!(null)]);
+    original["offset"] = "0".into();
+    assert_eq!(console.get("record?topic=u&partition=0&offset=0"), original);
+    assert_eq!(console.send("record?topic=u&partition=0&offset=1", &[], None).0, 404);
+    console.rejection("topics/create", &json!({ "name": "t" }));
+    node.lines.find("console change failed").unwrap();
+    let log = json!(node.lines.all()).to_string();
+    assert!(log.contains("ottla consume t") && !log.contains("s3cret"), "{log}");
+}

@@ -1,0 +1,211 @@
+//! Sends stored records again, with the same bytes in their keys, values and headers.
+
+use std::time::Duration;
+
+use ottla_client::{ConsumerRecord, Producer, Record};
+use ottla_operations::records::{
+    DataFormat, Doubts, Formats, HeaderFormats, Order, Origin, Parts as _, Query, Scan, Step,
+};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use super::request::{LIMIT_MAX, OffsetRange, isolation, parse_filter};
+use crate::api::{ApiError, Change, Code, Command, Mode, Result, User};
+
+/// All matches are held in memory, so that nothing is sent unless the whole search succeeds.
+const MATCHES_BYTES_MAX: usize = 32 << 20;
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(60);
+const TOO_MANY_HINT: &str = "narrow the search, or pipe `ottla consume -o json` into `ottla produce --json`";
+
+/// The records to send again, and where to send them. The fields that select records are those of a scan.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ResendRecords {
+    /// The topic that has the records.
+    topic: String,
+    /// The offsets to search. Anything other than a single offset needs a confirmation.
+    ranges: Vec<OffsetRange>,
+    #[serde(default)]
+    filter: String,
+    #[serde(default)]
+    ignore_case: bool,
+    #[serde(default)]
+    key_format: DataFormat,
+    #[serde(default)]
+    value_format: DataFormat,
+    #[serde(default)]
+    header_formats: HeaderFormats,
+    #[serde(default)]
+    read_uncommitted: bool,
+    /// The topic to send them to, which may be the same.
+    to: String,
+    /// Sends each record to the partition with its original number, instead of the one that its key determines.
+    #[serde(default)]
+    keep_partitions: bool,
+    /// Keeps the timestamps, instead of using the current time. Retention may then delete the records sooner.
+    #[serde(default)]
+    keep_timestamps: bool,
+}
+
+/// The records that were sent or, in a dry run, would be.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct Resent {
+    records: usize,
+    /// How many of them are tombstones.
+    tombstones: usize,
+    /// The records that were left out because the filter could not decode or compare them.
+    undecided_records: u64,
+    /// The fields and headers that the filter names, but that no record has.
+    absent_fields: Vec<String>,
+}
+
+impl Change for ResendRecords {
+    type Output = Resent;
+
+    fn examples() -> Vec<Value> {
+        let range = |partition, end| json!({"partition": partition, "start": "5", "end": end});
+        vec![
+            json!({"topic": "orders", "ranges": [range(0, "6")], "to": "orders", "keep_partitions": true}),
+            json!({
+                "topic": "orders-dlq", "ranges": [range(0, "90"), range(1, "70")], "filter": "header.attempt < 3",
+                "ignore_case": true, "key_format": "int64", "value_format": "json", "header_formats": "attempt=int32",
+                "read_uncommitted": true, "to": "orders", "keep_timestamps": true,
+            }),
+        ]
+    }
+
+    fn command(&self) -> Command {
+        self.pipelines(&self.filter)
+    }
+
+    fn audited(&self) -> Command {
+        // A filter quotes the contents of records.
+        self.pipelines(if self.filter.is_empty() { "" } else { "..." })
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        let is_single = matches!(&self.ranges[..], [only] if only.start.0.checked_add(1) == Some(only.end.0));
+        (!is_single).then_some(&self.to)
+    }
+
+    fn permission(&self) -> String {
+        format!("WRITE on topic {}", self.to)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<Resent> {
+        let target = user.admin().describe_topic(&self.to).await?;
+        let (records, doubts) = user.api.scans.spawn(user, self.query()?, collect).await?.join().await?;
+        let mut kept = records.iter().map(|it| it.partition.partition).filter(|_| self.keep_partitions);
+        if let Some(unknown) = kept.find(|id| target.partition(*id).is_none()) {
+            return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.to)));
+        }
+        if mode == Mode::Apply {
+            // The target topic's own limit decides whether a record is too large.
+            let builder = user.producer().set("max.request.size", MATCHES_BYTES_MAX.to_string());
+            self.send(&builder.set("allow.auto.create.topics", "false").build()?, &records).await?;
+        }
+        let Doubts { undecided_records, absent_fields } = doubts;
+        let tombstones = records.iter().filter(|it| it.value.is_none()).count();
+        Ok(Resent { records: records.len(), tombstones, undecided_records, absent_fields })
+    }
+}
+
+impl ResendRecords {
+    fn query(&self) -> Result<Query> {
+        let (key, value, headers) = (self.key_format.clone(), self.value_format.clone(), self.header_formats.clone());
+        if self.ranges.is_empty() {
+            return Err(ApiError::invalid("there are no offsets to send"));
+        }
+        Ok(Query {
+            topic: self.topic.clone(),
+            origin: Origin::Ranges(self.ranges.iter().map(|it| (it.partition, it.start.0..it.end.0)).collect()),
+            // This preserves the order of each key's records.
+            order: Order::OldestFirst,
+            isolation: isolation(self.read_uncommitted),
+            filter: parse_filter(&self.filter, self.ignore_case)?,
+            formats: Formats { key, value, headers },
+        })
+    }
+
+    /// Waits for the outcome of every record that the producer has accepted, so that an error can count them.
+    async fn send(&self, producer: &Producer, records: &[ConsumerRecord]) -> Result<()> {
+        let (mut deliveries, mut failure, mut sent) = (Vec::new(), None, 0);
+        for stored in records {
+            let record = Record {
+                partition: self.keep_partitions.then_some(stored.partition.partition),
+                timestamp: Some(stored.timestamp).filter(|it| self.keep_timestamps && it.get() >= 0),
+                key: stored.key.as_deref(),
+                value: stored.value.as_deref(),
+                headers: stored.headers().collect(),
+                ..Record::new(&self.to)
+            };
+            match producer.send(record).await {
+                Ok(delivery) => deliveries.push(delivery),
+                Err(error) => {
+                    failure = Some(error);
+                    break;
+                }
+            }
+        }
+        for delivery in deliveries {
+            match delivery.await {
+                Ok(_) => sent += 1,
+                Err(error) => failure = failure.or(Some(error)),
+            }
+        }
+        let hint = format!("{sent} of {} records are known to have been sent", records.len());
+        failure.map_or(Ok(()), |error| Err(ApiError::from(error).hint(hint)))
+    }
+
+    /// Returns one pipeline per partition, because each has its own offsets.
+    fn pipelines(&self, filter: &str) -> Command {
+        let explicit = |format: &DataFormat| (*format != DataFormat::Auto).then(|| format.to_string());
+        let flag_if = |command: Command, is_set, name| if is_set { command.flag(name) } else { command };
+        let produce = Command::new("produce").arg(&self.to).flag("--json");
+        let produce = flag_if(produce, !self.keep_partitions, "--repartition")
+            .options("--timestamp", (!self.keep_timestamps).then_some("now"));
+        let pipelines = self.ranges.iter().map(|range| {
+            let consume = Command::new("consume")
+                .arg(&self.topic)
+                .option("--partition", range.partition)
+                .option("--from", range.start.0)
+                .option("--to", range.end.0)
+                .flag("--exit-at-end")
+                .options("--isolation", (!self.read_uncommitted).then_some("read-committed"))
+                .options("--filter", Some(filter).filter(|it| !it.is_empty()))
+                .options("--key-format", explicit(&self.key_format))
+                .options("--value-format", explicit(&self.value_format))
+                .options("--header-format", Some(self.header_formats.to_string()).filter(|it| !it.is_empty()));
+            let consume = flag_if(consume, self.ignore_case && !filter.is_empty(), "--ignore-case");
+            consume.option("--output", "json").pipe(produce.clone())
+        });
+        pipelines.reduce(Command::then).unwrap_or(produce)
+    }
+}
+
+/// Returns all matches. Fails unless the scan covers all its offsets within the limits.
+async fn collect(mut scan: Scan) -> Result<(Vec<ConsumerRecord>, Doubts)> {
+    let (mut records, mut size_bytes) = (Vec::new(), 0);
+    let search = async {
+        while !scan.is_finished() {
+            let Step::Match(found) = scan.step().await? else { continue };
+            size_bytes += found.size_bytes();
+            records.push(found.record);
+            if records.len() > LIMIT_MAX as usize || size_bytes > MATCHES_BYTES_MAX {
+                let limits = format!("{LIMIT_MAX} records or {} MiB", MATCHES_BYTES_MAX >> 20);
+                return Err(ApiError::invalid(format!("the matches exceed {limits}")).hint(TOO_MANY_HINT));
+            }
+        }
+        Ok(())
+    };
+    let too_slow = |_| ApiError::invalid("the search takes too long").hint(TOO_MANY_HINT);
+    timeout(SEARCH_TIMEOUT, search).await.map_err(too_slow)??;
+    match scan.coverage().into_iter().find_map(|it| Some((it.partition, it.error?))) {
+        Some((partition, error)) => {
+            Err(ApiError::new(Code::Unavailable, format!("cannot read partition {partition}: {error}")))
+        }
+        None => Ok((records, scan.doubts())),
+    }
+}

@@ -1,0 +1,59 @@
+//! Numbers and times, which are compared by value because each has several spellings.
+
+use std::cmp::Ordering;
+
+use jiff::SignedDuration;
+use jiff::civil::{DateTime, Time};
+use jiff::fmt::temporal::Pieces;
+
+/// Returns the nearest double, if `text` is a decimal number.
+pub(super) fn number(text: &str) -> Option<f64> {
+    text.parse().ok().filter(|it: &f64| it.is_finite())
+}
+
+/// Compares two numbers exactly. Adjacent 64-bit ids, and long decimals, can round to the same double.
+pub(super) fn compare_numbers(left: &str, right: &str) -> Option<Ordering> {
+    let (first, second) = (number(left)?, number(right)?);
+    Some(first.partial_cmp(&second)?.then_with(|| {
+        let order = magnitude(left).cmp(&magnitude(right));
+        if first < 0.0 { order.reverse() } else { order }
+    }))
+}
+
+/// Returns the position of the decimal point relative to the significant digits, and those digits. Zero is `None`.
+fn magnitude(text: &str) -> Option<(i64, String)> {
+    let (mantissa, exponent) = text.trim_start_matches(['-', '+']).split_once(['e', 'E']).unwrap_or((text, "0"));
+    let mantissa = mantissa.trim_start_matches(['-', '+']);
+    let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+    let digits = format!("{whole}{fraction}");
+    let significant = Some(digits.trim_start_matches('0')).filter(|it| !it.is_empty())?;
+    let point = i64::try_from(significant.len()).ok()? - i64::try_from(fraction.len()).ok()?;
+    Some((point.checked_add(exponent.parse().ok()?)?, significant.trim_end_matches('0').to_owned()))
+}
+
+/// A time in RFC 3339.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Moment {
+    /// The time since an arbitrary epoch. Text without an offset counts as UTC.
+    Instant(SignedDuration),
+    OfDay(Time),
+}
+
+impl Moment {
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        if text.as_bytes().get(2) == Some(&b':') && text.bytes().all(|it| it.is_ascii_digit() || b":.".contains(&it)) {
+            return text.parse().ok().map(Self::OfDay);
+        }
+        let pieces = Pieces::parse(text).ok()?;
+        let offset = SignedDuration::from_secs(pieces.to_numeric_offset().map_or(0, |it| it.seconds().into()));
+        Some(Self::Instant(pieces.date().to_datetime(pieces.time()?).duration_since(DateTime::MIN) - offset))
+    }
+
+    pub(super) fn compare(self, other: Self) -> Option<Ordering> {
+        match (self, other) {
+            (Self::Instant(left), Self::Instant(right)) => Some(left.cmp(&right)),
+            (Self::OfDay(left), Self::OfDay(right)) => Some(left.cmp(&right)),
+            _ => None,
+        }
+    }
+}

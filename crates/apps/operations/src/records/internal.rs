@@ -1,0 +1,206 @@
+//! The records of the coordinators' topics as JSON, with the field names of Kafka's definitions in snake case.
+
+use bytes::Bytes;
+use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::messages::{self as m, ConsumerProtocolAssignment, ConsumerProtocolSubscription};
+use ottla_protocol::transaction::{self, TransactionState};
+use ottla_protocol::wire::{Message, Reader};
+use ottla_schema::json::Json;
+
+use super::format::hex;
+use super::parts::Parts;
+use crate::registry::Field;
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum InternalTopic {
+    ConsumerOffsets,
+    TransactionState,
+}
+
+impl InternalTopic {
+    pub(super) fn named(topic: &str) -> Option<Self> {
+        match topic {
+            "__consumer_offsets" => Some(Self::ConsumerOffsets),
+            "__transaction_state" => Some(Self::TransactionState),
+            _ => None,
+        }
+    }
+
+    /// Decodes the key or the value. The key determines the type of both.
+    pub(super) fn decode(self, record: &impl Parts, field: Field) -> Result<Json, String> {
+        let key = Bytes::copy_from_slice(record.field(Field::Key).ok_or("the record has no key")?);
+        let value = record.field(Field::Value).filter(|_| field == Field::Value).map(Bytes::copy_from_slice);
+        let decoded = match self {
+            Self::ConsumerOffsets => {
+                GroupRecord::from_key_value(key, value).map_err(|error| error.to_string())?.and_then(group_record)
+            }
+            Self::TransactionState => {
+                let decoded = transaction::decode_record(key, value).map_err(|error| error.to_string())?;
+                decoded.map(|(id, value)| (object([("transactional_id", id.json())]), value.json()))
+            }
+        };
+        let (key, value) = decoded.ok_or("this version of Ottla does not know the type of the record")?;
+        Ok(if field == Field::Key { key } else { value })
+    }
+}
+
+#[allow(clippy::wildcard_enum_match_arm, reason = "the enum is non-exhaustive")]
+fn group_record(record: GroupRecord) -> Option<(Json, Json)> {
+    fn typed<K: Message + ToJson>(key: &K, value: &impl ToJson) -> Option<(Json, Json)> {
+        let Json::Object(mut members) = key.json() else { return None };
+        members.insert(0, ("type".to_owned(), Json::String(K::NAME.trim_end_matches("Key").to_owned())));
+        Some((Json::Object(members), value.json()))
+    }
+    match &record {
+        GroupRecord::LegacyOffsetCommit(key, value) => typed(key, value),
+        GroupRecord::OffsetCommit(key, value) => typed(key, value),
+        GroupRecord::GroupMetadata(key, value) => typed(key, value),
+        GroupRecord::ConsumerGroupMetadata(key, value) => typed(key, value),
+        GroupRecord::ConsumerGroupPartitionMetadata(key, value) => typed(key, value),
+        GroupRecord::ConsumerGroupMember(key, value) => typed(key, value),
+        GroupRecord::TargetAssignment(key, value) => typed(key, value),
+        GroupRecord::TargetAssignmentMember(key, value) => typed(key, value),
+        GroupRecord::CurrentAssignment(key, value) => typed(key, value),
+        GroupRecord::ShareGroupMetadata(key, value) => typed(key, value),
+        GroupRecord::RegularExpression(key, value) => typed(key, value),
+        GroupRecord::StreamsGroupMetadata(key, value) => typed(key, value),
+        _ => None,
+    }
+}
+
+trait ToJson {
+    fn json(&self) -> Json;
+}
+
+fn object<const N: usize>(members: [(&str, Json); N]) -> Json {
+    Json::Object(members.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
+}
+
+macro_rules! scalars {
+    ($($variant:ident: $($scalar:ty)*;)*) => {
+        $($(impl ToJson for $scalar {
+            fn json(&self) -> Json {
+                Json::$variant(self.to_string())
+            }
+        })*)*
+    };
+}
+
+scalars! {
+    Number: i8 i16 i32 i64;
+    String: String Uuid;
+}
+
+impl ToJson for Bytes {
+    fn json(&self) -> Json {
+        Json::String(hex(self))
+    }
+}
+
+impl<T: ToJson> ToJson for Option<T> {
+    fn json(&self) -> Json {
+        self.as_ref().map_or(Json::Null, T::json)
+    }
+}
+
+impl<T: ToJson> ToJson for Vec<T> {
+    fn json(&self) -> Json {
+        Json::Array(self.iter().map(T::json).collect())
+    }
+}
+
+/// Lists the fields of each message. `field = function` computes a field's JSON from the whole message.
+macro_rules! objects {
+    ($($message:ty { $($field:ident $(= $function:path)?),* })*) => {
+        $(impl ToJson for $message {
+            fn json(&self) -> Json {
+                object([$((stringify!($field), objects!(self, $field $(, $function)?))),*])
+            }
+        })*
+    };
+    ($this:ident, $field:ident) => { $this.$field.json() };
+    ($this:ident, $field:ident, $function:path) => { $function($this) };
+}
+
+objects! {
+    m::LegacyOffsetCommitKey { group, topic, partition }
+    m::LegacyOffsetCommitValue { offset, metadata, commit_timestamp }
+    m::OffsetCommitKey { group, topic, partition }
+    m::OffsetCommitValue { offset, leader_epoch, metadata, commit_timestamp, expire_timestamp, topic_id }
+    m::GroupMetadataKey { group }
+    m::GroupMetadataValue { protocol_type, generation, protocol, leader, current_state_timestamp, members = members }
+    ConsumerProtocolSubscription { topics, user_data, owned_partitions, generation_id, rack_id }
+    m::consumer_protocol_subscription::TopicPartition { topic, partitions }
+    ConsumerProtocolAssignment { assigned_partitions, user_data }
+    m::consumer_protocol_assignment::TopicPartition { topic, partitions }
+    m::ConsumerGroupMetadataKey { group_id }
+    m::ConsumerGroupMetadataValue { epoch, metadata_hash }
+    m::ConsumerGroupPartitionMetadataKey { group_id }
+    m::ConsumerGroupPartitionMetadataValue { topics }
+    m::consumer_group_partition_metadata_value::TopicMetadata {
+        topic_id, topic_name, num_partitions, partition_metadata
+    }
+    m::consumer_group_partition_metadata_value::PartitionMetadata { partition, racks }
+    m::ConsumerGroupMemberMetadataKey { group_id, member_id }
+    m::ConsumerGroupMemberMetadataValue {
+        instance_id, rack_id, client_id, client_host, subscribed_topic_names, subscribed_topic_regex,
+        rebalance_timeout_ms, server_assignor, classic_member_metadata
+    }
+    m::consumer_group_member_metadata_value::ClassicMemberMetadata { session_timeout_ms, supported_protocols }
+    m::consumer_group_member_metadata_value::ClassicProtocol { name, metadata }
+    m::ConsumerGroupTargetAssignmentMetadataKey { group_id }
+    m::ConsumerGroupTargetAssignmentMetadataValue { assignment_epoch, assignment_timestamp }
+    m::ConsumerGroupTargetAssignmentMemberKey { group_id, member_id }
+    m::ConsumerGroupTargetAssignmentMemberValue { topic_partitions }
+    m::consumer_group_target_assignment_member_value::TopicPartition { topic_id, partitions }
+    m::ConsumerGroupCurrentMemberAssignmentKey { group_id, member_id }
+    m::ConsumerGroupCurrentMemberAssignmentValue {
+        member_epoch, previous_member_epoch, state, assigned_partitions, partitions_pending_revocation
+    }
+    m::consumer_group_current_member_assignment_value::TopicPartitions { topic_id, partitions, assignment_epochs }
+    m::ShareGroupMetadataKey { group_id }
+    m::ShareGroupMetadataValue { epoch, metadata_hash }
+    m::ConsumerGroupRegularExpressionKey { group_id, regular_expression }
+    m::ConsumerGroupRegularExpressionValue { topics, version, timestamp }
+    m::StreamsGroupMetadataKey { group_id }
+    m::StreamsGroupMetadataValue {
+        epoch, metadata_hash, validated_topology_epoch, last_assignment_configs, stored_description_topology_epoch,
+        failed_description_topology_epoch
+    }
+    m::streams_group_metadata_value::LastAssignmentConfig { key, value }
+    m::TransactionLogValue {
+        producer_id, previous_producer_id, next_producer_id, producer_epoch, next_producer_epoch,
+        transaction_timeout_ms, transaction_status = transaction_status, transaction_partitions,
+        transaction_last_update_timestamp_ms, transaction_start_timestamp_ms, client_transaction_version
+    }
+    m::transaction_log_value::PartitionsSchema { topic, partition_ids }
+}
+
+fn transaction_status(value: &m::TransactionLogValue) -> Json {
+    let state = TransactionState::from_code(value.transaction_status);
+    state.map_or_else(|| value.transaction_status.json(), |state| Json::String(state.name().to_owned()))
+}
+
+/// Only a group of consumers has a known encoding for its members' subscriptions and assignments.
+fn members(group: &m::GroupMetadataValue) -> Json {
+    fn embedded<M: Message + ToJson>(group: &m::GroupMetadataValue, bytes: &Bytes) -> Json {
+        let mut reader = Reader::new(bytes.clone());
+        // A later version only appends fields.
+        let message = reader.i16().and_then(|version| M::decode(&mut reader, version.min(*M::VERSIONS.end())));
+        message.ok().filter(|_| group.protocol_type == "consumer").map_or_else(|| bytes.json(), |it| it.json())
+    }
+    let member = |it: &m::group_metadata_value::MemberMetadata| {
+        object([
+            ("member_id", it.member_id.json()),
+            ("group_instance_id", it.group_instance_id.json()),
+            ("client_id", it.client_id.json()),
+            ("client_host", it.client_host.json()),
+            ("rebalance_timeout", it.rebalance_timeout.json()),
+            ("session_timeout", it.session_timeout.json()),
+            ("subscription", embedded::<ConsumerProtocolSubscription>(group, &it.subscription)),
+            ("assignment", embedded::<ConsumerProtocolAssignment>(group, &it.assignment)),
+        ])
+    };
+    Json::Array(group.members.iter().map(member).collect())
+}

@@ -1,0 +1,73 @@
+import type { Payload, RecordView } from "../api/schema";
+import { bytes, integer } from "../format";
+import type { Column } from "../ui/table";
+import { recordLink } from "./link";
+import { InlinePayload, inlineLength } from "./payload";
+import { timestampOf } from "./record";
+
+const CHARACTER_PX = 7.6;
+const PADDING_PX = 38;
+/** A longer key is cut off if the value needs the space too. */
+const MAX_KEY_PX = 520;
+const MAX_FIELD_PX = 320;
+const ZONE = / (UTC|[+-]\d\d:\d\d)$/;
+
+/** Returns the columns of the record table, sized to fit `records`. `fields` are the names of the additional ones. */
+export function columnsOf(topic: string, fields: string[], records: RecordView[]): Column<RecordView>[] {
+  const widthOf = (name: string, payload: (record: RecordView) => Payload | null | undefined) =>
+    PADDING_PX + Math.ceil(CHARACTER_PX * Math.max(name.length, ...records.map((it) => inlineLength(payload(it)))));
+  const [key_px, value_px] = [widthOf("Key", (it) => it.key), widthOf("aborted Value", (it) => it.value)];
+  const isKeyFlexible = key_px > MAX_KEY_PX && value_px < MAX_FIELD_PX / 2 && !records.some((it) => it.transaction);
+  return [
+    timestampColumn(records),
+    { name: "Partition", width: 72, isNumeric: true, cell: ({ partition }) => partition },
+    {
+      name: "Offset",
+      width: 24 + 10 * Math.max(4, ...records.map(({ offset }) => offset.length)),
+      isNumeric: true,
+      cell: ({ partition, offset }) => (
+        <a class="link" href={recordLink(topic, partition, offset)}>
+          {integer(offset)}
+        </a>
+      ),
+    },
+    {
+      name: "Key",
+      width: isKeyFlexible ? undefined : Math.min(key_px, MAX_KEY_PX),
+      cell: ({ key }) => <InlinePayload payload={key} />,
+    },
+    ...fields.map((name, index) => ({
+      name,
+      width: Math.min(
+        widthOf(name, (it) => it.columns[index]),
+        MAX_FIELD_PX,
+      ),
+      cell: ({ columns }: RecordView) => <InlinePayload payload={columns[index] ?? null} />,
+    })),
+    {
+      name: "Value",
+      width: isKeyFlexible ? value_px : undefined,
+      cell: ({ value, transaction }) => (
+        <>
+          {transaction && transaction !== "committed" && <span class="tag bad">{transaction}</span>}
+          <InlinePayload payload={value} absent="tombstone" />
+        </>
+      ),
+    },
+    {
+      name: "Size",
+      width: 90,
+      isNumeric: true,
+      cell: ({ value }) => bytes(value?.size_bytes),
+      hint: "The size of the value",
+    },
+  ];
+}
+
+/** Names the time zone once, in the heading, unless its offset differs between the records. */
+function timestampColumn(records: RecordView[]): Column<RecordView> {
+  const zones = new Set(records.flatMap((it) => ZONE.exec(timestampOf(it))?.[1] ?? []));
+  if (zones.size > 1) return { name: "Timestamp", width: 256, cell: timestampOf };
+  const name = ["Timestamp", ...[...zones].map((zone) => `(${zone === "UTC" ? zone : `UTC${zone}`})`)].join(" ");
+  return { name, width: 200, cell: (it) => timestampOf(it).replace(ZONE, "") };
+}

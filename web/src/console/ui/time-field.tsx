@@ -1,0 +1,16 @@
+import { dateTime, parseDateTime } from "../format";
+import { TextField } from "./fields";
+
+/**
+ * A field for a time, written as the console shows times. The browser's own picker has no time zone, and follows the
+ * locale's 12-hour clock. Read the text with `parseDateTime`.
+ */
+export function TimeField({ value, onChange }: { value: string; onChange(text: string): void }) {
+  const example = dateTime(new Date().setSeconds(0, 0));
+  const hint = value !== "" && parseDateTime(value) === null && `Write it as ${example}`;
+  return (
+    <div class="time-field">
+      <TextField label="Time" required placeholder={example} {...{ value, hint, onChange }} />
+    </div>
+  );
+}
