@@ -8,7 +8,7 @@ import { timestampOf } from "./record";
 const CHARACTER_PX = 7.6;
 const PADDING_PX = 38;
 /** A longer key is cut off if the value needs the space too. */
-const MAX_KEY_PX = 520;
+const MAX_KEY_PX = 470;
 const MAX_FIELD_PX = 320;
 const ZONE = / (UTC|[+-]\d\d:\d\d)$/;
 
