@@ -204,6 +204,7 @@ impl BoundNode {
         );
         security.attach(&driver, &config.cluster_id);
         let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config);
+        tokio::spawn(Arc::clone(&net.traffic_history).record(Arc::clone(&counters)));
         let endpoints = Endpoints::new(&config, &addresses, security.connectors());
         let registry = Registry::start(&driver, clock, &config, endpoints.clone(), cores());
         if let Some((bound, port)) = registry_port.zip(security.registry.clone()) {

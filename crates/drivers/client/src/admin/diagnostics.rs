@@ -12,6 +12,7 @@ use super::{Admin, Error, Result, Target};
 const DENIALS_TAG: u32 = 20_300;
 const REBALANCES_TAG: u32 = 20_301;
 const PROBLEMS_TAG: u32 = 20_302;
+const TRAFFIC_TAG: u32 = 20_303;
 
 /// A report that an Ottla broker keeps in memory.
 ///
@@ -26,6 +27,8 @@ pub enum Diagnostic<'a> {
     /// The broker's current problems, such as damaged records. Without DESCRIBE on the cluster, the report covers only
     /// the topics that the user may describe.
     Problems,
+    /// The broker's rates of writes and reads during the last hour, oldest first. Needs DESCRIBE on the cluster.
+    Traffic,
 }
 
 impl<'a> Diagnostic<'a> {
@@ -36,6 +39,7 @@ impl<'a> Diagnostic<'a> {
             DENIALS_TAG => Some(Self::Denials),
             REBALANCES_TAG => str::from_utf8(data).ok().map(Self::Rebalances),
             PROBLEMS_TAG => Some(Self::Problems),
+            TRAFFIC_TAG => Some(Self::Traffic),
             _ => None,
         })
     }
@@ -47,6 +51,7 @@ impl<'a> Diagnostic<'a> {
             Self::Denials => DENIALS_TAG,
             Self::Rebalances(_) => REBALANCES_TAG,
             Self::Problems => PROBLEMS_TAG,
+            Self::Traffic => TRAFFIC_TAG,
         }
     }
 
@@ -54,7 +59,7 @@ impl<'a> Diagnostic<'a> {
     #[must_use]
     pub fn request(self) -> DescribeClusterRequest {
         let data = match self {
-            Self::Denials | Self::Problems => Bytes::new(),
+            Self::Denials | Self::Problems | Self::Traffic => Bytes::new(),
             Self::Rebalances(group) => Bytes::copy_from_slice(group.as_bytes()),
         };
         let mut request = DescribeClusterRequest::default();

@@ -48,6 +48,10 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
             let group = net.driver.group(group).ok_or(ErrorCode::NotCoordinator)?;
             Ok(group.rebalances.iter().map(rebalance_to_json).collect())
         }
+        Diagnostic::Traffic => {
+            authorize(ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed)?;
+            Ok(net.traffic_history.to_json())
+        }
         Diagnostic::Problems => {
             let may_describe = |resource_type, resource_name: &str| {
                 net.security.allows(&Action { principal, host, operation, resource_type, resource_name })

@@ -12,6 +12,7 @@ mod peer;
 mod request;
 mod request_stats;
 mod split_request;
+mod traffic_history;
 mod transport;
 mod writer;
 
@@ -36,6 +37,7 @@ use closed_connections::ClosedConnections;
 pub(crate) use diagnostics::rebalance_to_json;
 use open_connections::OpenConnections;
 use request_stats::RequestStats;
+use traffic_history::TrafficHistory;
 
 /// Connection and request limits.
 #[derive(Debug, Clone, Copy)]
@@ -78,6 +80,7 @@ pub struct Net {
     accept_rate: AcceptRate,
     /// The number of users deleted since startup.
     deleted_users: AtomicU64,
+    pub(crate) traffic_history: Arc<TrafficHistory>,
 }
 
 /// Single-permit semaphores that serialize costly operations across all connections. Clients take the two that can be
@@ -153,6 +156,7 @@ impl Net {
             security,
             accept_rate: AcceptRate::of(config),
             deleted_users: AtomicU64::new(0),
+            traffic_history: Arc::default(),
         });
         net.driver.set_security_sink(Arc::<Self>::downgrade(&net));
         tokio::spawn(memory_pressure::relieve(Arc::clone(&net)));
