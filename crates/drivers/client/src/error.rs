@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use ottla_client_core::{ConfigError, ProduceError, TopicPartition, TransactionError};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{NodeId, Offset};
 
 use crate::transport::{ConnectionError, SecurityConfigError};
 
@@ -42,6 +42,14 @@ pub enum Error {
         /// `NETWORK_EXCEPTION` or `REQUEST_TIMED_OUT`.
         code: ErrorCode,
         /// The latest connection failure, which is the likely cause.
+        connection: Option<ConnectionError>,
+    },
+    /// The request was not sent, because the client [avoids](crate::Admin::avoiding) its broker.
+    #[error("broker {broker} is not responding{}", because(connection.as_ref()))]
+    Unresponsive {
+        /// The broker.
+        broker: NodeId,
+        /// Why the connection to it failed, if it did.
         connection: Option<ConnectionError>,
     },
     /// A call did not complete in time.
@@ -118,7 +126,7 @@ impl Error {
     pub const fn is_retriable(&self) -> bool {
         match self {
             Self::Connection(error) => !error.is_rejection(),
-            Self::NoResponse { .. } | Self::TimedOut { .. } => true,
+            Self::NoResponse { .. } | Self::Unresponsive { .. } | Self::TimedOut { .. } => true,
             Self::Broker { code, .. } | Self::Produce { cause: ProduceError::Request(code), .. } => code.is_retriable(),
             Self::Produce { cause, .. } => matches!(
                 cause,
@@ -154,6 +162,7 @@ impl Error {
         match self {
             Self::Connection(error) => Some(error),
             Self::NoResponse { connection, .. }
+            | Self::Unresponsive { connection, .. }
             | Self::TimedOut { connection, .. }
             | Self::Produce { connection, .. } => connection.as_ref(),
             _ => None,

@@ -140,7 +140,11 @@ impl TopicDescription {
 
 impl Operation<'_> {
     pub(super) async fn cluster(self) -> Result<Metadata> {
-        metadata(self.request_metadata(Target::Any, Some(Vec::new())).await?)
+        self.cluster_of(Target::Any).await
+    }
+
+    pub(super) async fn cluster_of(self, target: Target) -> Result<Metadata> {
+        metadata(self.request_metadata(target, Some(Vec::new())).await?)
     }
 
     pub(super) async fn topics(self, target: Target, names: Vec<String>) -> Result<Results<String, TopicDescription>> {

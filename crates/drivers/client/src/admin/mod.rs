@@ -31,6 +31,7 @@ mod logs;
 mod metadata;
 mod operation;
 mod partitions;
+mod probe;
 mod quotas;
 mod request;
 mod routing;
@@ -54,6 +55,7 @@ pub use self::diagnostics::Diagnostic;
 pub use self::metadata::{BrokerDescription, Metadata, PartitionDescription, TopicDescription};
 pub use self::operation::Results;
 pub use self::partitions::{Election, Reassignment};
+pub use self::probe::Probe;
 pub use self::request::Request;
 pub use self::topics::{CreatedTopic, NewTopic};
 pub use self::transactions::{ProducerState, TransactionDescription, TransactionListing};
@@ -80,7 +82,7 @@ impl AdminBuilder {
         config.validate()?;
         let core = client_core::Admin::new(config.client.clone(), driver::seed()?)?;
         let driver = Driver::spawn(Calls::new(core), &config.client, connector)?;
-        Ok(Admin { driver: Arc::new(driver), config: Arc::new(config) })
+        Ok(Admin { driver: Arc::new(driver), config: Arc::new(config), probe: Arc::default() })
     }
 
     /// Creates the client, and waits until a broker has responded.
@@ -99,6 +101,7 @@ impl AdminBuilder {
 pub struct Admin {
     driver: Arc<Driver<Calls>>,
     config: Arc<AdminConfig>,
+    probe: Arc<Probe>,
 }
 
 impl Admin {
@@ -119,7 +122,7 @@ impl Admin {
         let limit_ms = timeout.as_millis().try_into().unwrap_or(u32::MAX);
         let mut config = AdminConfig::clone(&self.config);
         config.default_api_timeout_ms = config.default_api_timeout_ms.min(limit_ms);
-        Self { driver: Arc::clone(&self.driver), config: Arc::new(config) }
+        Self { config: Arc::new(config), ..self.clone() }
     }
 
     /// Sends any request once, at the highest version that both sides support. The error codes in the response are not
@@ -143,6 +146,7 @@ impl Admin {
     /// |---|---|
     /// | [`Error::Connection`] | Not sent: an attempt to connect to the target failed. |
     /// | [`Error::TimedOut`] | Not sent: the target was still unknown or not ready after `request.timeout.ms`. |
+    /// | [`Error::Unresponsive`] | Not sent: this client [avoids](Self::avoiding) the target. |
     /// | `UNSUPPORTED_VERSION` | Not sent: no common version, or the request cannot be encoded in the highest one. |
     /// | [`Error::NoResponse`] | Sent. The broker may have executed it. |
     pub async fn call<R: Request>(&self, target: Target, request: R) -> Result<R::Response> {
@@ -169,6 +173,7 @@ impl Admin {
     /// # Errors
     /// See [`Self::call`].
     pub async fn call_versioned(&self, target: Target, request: VersionedRequest) -> Result<ResponseBody> {
+        let target = self.probe.route(target)?;
         let response = self
             .driver
             .with(|calls, now| calls.start(target, |core, token| core.send_versioned(now, token, target, request)));
@@ -180,6 +185,7 @@ impl Admin {
     /// # Errors
     /// See [`Self::call`].
     pub async fn call_body(&self, target: Target, body: RequestBody) -> Result<ResponseBody> {
+        let target = self.probe.route(target)?;
         let response =
             self.driver.with(|calls, now| calls.start(target, |core, token| core.send(now, token, target, body)));
         response.await.unwrap_or(Err(Error::Closed))

@@ -25,7 +25,7 @@ const FIRST_BACKOFF: Duration = Duration::from_millis(10);
 /// A typed call in progress.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Operation<'a> {
-    admin: &'a Admin,
+    pub(super) admin: &'a Admin,
     /// A description of the call, used in its timeout error.
     name: &'static str,
     deadline: Instant,
@@ -166,7 +166,8 @@ pub(super) fn is_transient(error: &Error) -> bool {
         ErrorCode::EligibleLeadersNotAvailable,
         ErrorCode::CorruptMessage,
     ];
-    error.is_retriable() && !error.code().is_some_and(|code| FINAL.contains(&code))
+    let is_avoided = matches!(error, Error::Unresponsive { .. });
+    error.is_retriable() && !is_avoided && !error.code().is_some_and(|code| FINAL.contains(&code))
 }
 
 /// Returns the error for an item that a response omits.

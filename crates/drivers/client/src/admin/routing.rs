@@ -172,7 +172,8 @@ impl Operation<'_> {
     /// look the controller up.
     async fn controller(self, failures: u32) -> Result<Target> {
         let controller = if failures == 0 { None } else { self.cluster().await?.controller };
-        Ok(controller.map_or(Target::Any, Target::Broker))
+        // With KRaft, the metadata names an arbitrary broker, which may be one that this client avoids.
+        Ok(controller.and_then(|it| self.admin.probe.route(Target::Broker(it)).ok()).unwrap_or(Target::Any))
     }
 
     /// Locates all keys, or only the first if the broker predates KIP-699.

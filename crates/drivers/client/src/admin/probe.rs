@@ -1,0 +1,83 @@
+//! Finds the brokers that do not respond, so that later calls need not wait for them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use ottla_client_core::Target;
+use ottla_protocol::ids::NodeId;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::Admin;
+use crate::transport::ConnectionError;
+use crate::{Error, Result};
+
+/// A broker may take this many times as long as the fastest one. A slow network or a busy client delays all responses
+/// alike, and must not make healthy brokers look unresponsive.
+const SLOWDOWN_MAX: u32 = 4;
+
+/// The result of [`Admin::probe`].
+#[derive(Debug, Clone, Default)]
+pub struct Probe {
+    /// The broker that responded first, which serves the requests that any broker can serve. The least loaded broker
+    /// might be a frozen one, because its connection is idle.
+    fastest: Option<NodeId>,
+    /// Each with the failure of its connection, if it had one.
+    unresponsive: BTreeMap<NodeId, Option<ConnectionError>>,
+}
+
+impl Admin {
+    /// Sends a small request to every live broker. A broker is unresponsive if the request fails, or if it responds
+    /// neither within `limit` nor within four times as long as the fastest broker.
+    ///
+    /// The result is empty if no broker responds within four times `limit`, because the client itself is then the more
+    /// likely cause. Brokers respond in order, so this client should have no slow requests in flight.
+    pub async fn probe(&self, limit: Duration) -> Probe {
+        let admin = &self.avoiding(&Probe::default());
+        let Ok(Ok(brokers)) = timeout(limit * SLOWDOWN_MAX, admin.brokers()).await else { return Probe::default() };
+        let send = |id| Box::pin(async move { (id, admin.operation("probing").cluster_of(Target::Broker(id)).await) });
+        let mut responses = FuturesUnordered::from_iter(brokers.iter().map(|broker| send(broker.id)));
+        let mut unresponsive = BTreeMap::from_iter(brokers.iter().map(|broker| (broker.id, None)));
+        let (started_at, mut fastest, mut limit_now) = (Instant::now(), None, limit * SLOWDOWN_MAX);
+        while !unresponsive.is_empty()
+            && let Ok(Some((id, response))) = timeout_at(started_at + limit_now, responses.next()).await
+        {
+            match response {
+                Ok(cluster) if fastest.is_none() => {
+                    (fastest, limit_now) = (Some(id), limit_now.min(limit.max(started_at.elapsed() * SLOWDOWN_MAX)));
+                    // The cached list is out of date if a broker has joined or has been fenced.
+                    let live = BTreeSet::from_iter(cluster.brokers.iter().map(|broker| broker.id));
+                    responses.extend(live.iter().copied().filter(|it| !unresponsive.contains_key(it)).map(send));
+                    let others = live.into_iter().filter(|it| *it != id);
+                    unresponsive = others.map(|it| (it, unresponsive.remove(&it).flatten())).collect();
+                }
+                Ok(_) => _ = unresponsive.remove(&id),
+                Err(error) => _ = unresponsive.entry(id).and_modify(|it| *it = error.connection_error().cloned()),
+            }
+        }
+        if fastest.is_some() { Probe { fastest, unresponsive } } else { Probe::default() }
+    }
+
+    /// Returns a client with the same connections, which sends nothing to the unresponsive brokers of `probe`. A call
+    /// that needs such a broker fails at once with [`Error::Unresponsive`], instead of waiting for a failover.
+    #[must_use]
+    pub fn avoiding(&self, probe: &Probe) -> Self {
+        Self { probe: Arc::new(probe.clone()), ..self.clone() }
+    }
+
+    /// Returns the brokers that this client [avoids](Self::avoiding), ordered by id.
+    pub fn avoided_brokers(&self) -> impl Iterator<Item = NodeId> {
+        self.probe.unresponsive.keys().copied()
+    }
+}
+
+impl Probe {
+    /// Returns where to send a request for `target`.
+    pub(super) fn route(&self, target: Target) -> Result<Target> {
+        let Target::Broker(broker) = target else { return Ok(self.fastest.map_or(target, Target::Broker)) };
+        let failure = self.unresponsive.get(&broker);
+        failure.map_or(Ok(target), |connection| Err(Error::Unresponsive { broker, connection: connection.clone() }))
+    }
+}
