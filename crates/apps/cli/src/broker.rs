@@ -72,7 +72,7 @@ async fn check_no_new_replicas(cx: &Context, brokers: &[i32], plan: &Plan) -> Re
 }
 
 async fn list(cx: &Context) -> Result<Report> {
-    let admin = cx.admin().await?;
+    let admin = cx.responsive_admin().await?;
     let brokers = brokers::list(&admin, &admin.metadata().await?).await;
     let header = ["BROKER", "ADDRESS", "RACK", "STATE", "LEADERS", "REPLICAS", "SIZE", "FREE"];
     let table = Table::new(header, brokers.items.iter().map(row));

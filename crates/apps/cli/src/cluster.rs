@@ -1,13 +1,13 @@
 //! `ottla cluster`.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use futures_util::future::join3;
 use ottla_client::ErrorCode;
 use ottla_operations::health::{self, Check, Status};
 use ottla_operations::quorum::{QuorumStatus, Role};
+use ottla_operations::responsive::missing_brokers;
 use serde::Serialize;
 
 use crate::context::Context;
@@ -16,9 +16,6 @@ use crate::help::examples;
 use crate::outcome::abbreviate;
 use crate::output::{Cell, Report, Table};
 use crate::watch::Watch;
-
-/// How long `info` waits for the controller. The limit keeps `info` from hanging if the quorum has no leader.
-const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Args)]
 pub(crate) struct ClusterArgs {
@@ -62,10 +59,9 @@ pub(crate) async fn run(args: ClusterArgs, cx: &Context) -> Result<()> {
 }
 
 async fn info(cx: &Context) -> Result<Report> {
-    let admin = cx.admin().await?;
-    let limited = admin.limited_to(CONTROLLER_TIMEOUT);
+    let (admin, forwarder) = cx.responsive_admins().await?;
     let (metadata, features, quorum) =
-        join3(admin.metadata(), admin.describe_features(), limited.describe_quorum()).await;
+        join3(admin.metadata(), admin.describe_features(), forwarder.describe_quorum()).await;
     let metadata = metadata?;
     let (controller, warning) = match quorum {
         Ok(quorum) => (Some(quorum.leader), None),
@@ -90,13 +86,18 @@ async fn info(cx: &Context) -> Result<Report> {
         ("Partitions", Cell::count(info.partition_count)),
     ];
     let features = info.features.iter().map(|(name, level)| (name.as_str(), Cell::from(*level)));
-    Ok(Report::new("Cluster", [&info]).fields(fields).fields(features).with_warnings(warning))
+    Ok(Report::new("Cluster", [&info])
+        .fields(fields)
+        .fields(features)
+        .with_warnings(missing_brokers(&admin))
+        .with_warnings(warning))
 }
 
 async fn health(watch: Watch, cx: &Context) -> Result<()> {
-    let (admin, mut worst) = (cx.admin().await?, Status::Ok);
+    let mut worst = Status::Ok;
     let query = async || {
-        let checks = health::check(&admin).await?;
+        let (admin, forwarder) = cx.responsive_admins().await?;
+        let checks = health::check(&admin, &forwarder).await?;
         worst = checks.items.iter().map(|it| it.status).max().unwrap_or(Status::Ok);
         let table = Table::new(["CHECK", "STATUS", "DETAILS"], checks.items.iter().map(check_row));
         let steps = checks.items.iter().filter_map(|it| Some(format!("{}: {}", it.check, it.next_step?)));
@@ -125,9 +126,9 @@ fn check_row(check: &Check) -> [Cell; 3] {
 }
 
 async fn quorum(cx: &Context) -> Result<Report> {
-    let quorum = cx.admin().await?.describe_quorum().await;
-    let quorum =
-        QuorumStatus::from(&quorum.map_err(|error| Error::from(error).context("cannot describe the metadata quorum"))?);
+    let (_, forwarder) = cx.responsive_admins().await?;
+    let quorum = forwarder.describe_quorum().await.map_err(|error| Error::of_controller(&forwarder, error));
+    let quorum = QuorumStatus::from(&quorum.map_err(|error| error.context("cannot describe the metadata quorum"))?);
     let fields = [
         ("Leader", quorum.leader.into()),
         ("Epoch", quorum.leader_epoch.into()),

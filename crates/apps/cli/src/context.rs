@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::{ArgMatches, Args, ColorChoice, FromArgMatches as _};
 use indicatif::MultiProgress;
 use ottla_client::{Admin, ErrorCode};
+use ottla_operations::responsive;
 
 use crate::connection::{ClientKind, Connection, ConnectionArgs};
 use crate::error::{Error, Exit, Result, is_security_failure};
@@ -70,6 +71,7 @@ pub(crate) struct Context {
     /// Resolved on first use, so that a broken profile does not prevent the command that repairs it.
     connection: OnceCell<Result<Connection>>,
     admin: OnceCell<Admin>,
+    forwarder: OnceCell<Admin>,
     signals: Signals,
     progress: MultiProgress,
 }
@@ -82,7 +84,8 @@ impl Context {
             ColorChoice::Never => anstream::ColorChoice::Never.write_global(),
         }
         let progress = MultiProgress::new();
-        Self { args, connection: OnceCell::new(), admin: OnceCell::new(), signals: Signals::default(), progress }
+        let (connection, admin, forwarder, signals) = Default::default();
+        Self { args, connection, admin, forwarder, signals, progress }
     }
 
     pub(crate) fn connection_args(&self) -> &ConnectionArgs {
@@ -109,6 +112,24 @@ impl Context {
         }
         let admin = self.connect(Admin::builder("").set_all(self.properties(ClientKind::Admin)?).connect()).await?;
         Ok(self.admin.get_or_init(|| admin).clone())
+    }
+
+    /// Returns an admin client for a report, which leaves out the brokers that do not respond now. A change should use
+    /// [`Self::admin`], which waits for a failover.
+    pub(crate) async fn responsive_admin(&self) -> Result<Admin> {
+        let admin = self.admin().await?;
+        Ok(admin.avoiding(&responsive::probe(&admin).await))
+    }
+
+    /// Like [`Self::responsive_admin`], and also returns the report's [`responsive::forwarder`].
+    pub(crate) async fn responsive_admins(&self) -> Result<(Admin, Admin)> {
+        let admin = self.admin().await?;
+        let forwarder = match self.forwarder.get() {
+            Some(forwarder) => forwarder.clone(),
+            None => Admin::builder("").set_all(self.properties(ClientKind::Admin)?).build()?,
+        };
+        let probe = responsive::probe(&admin).await;
+        Ok((admin.avoiding(&probe), responsive::forwarder(self.forwarder.get_or_init(|| forwarder), &probe)))
     }
 
     /// Waits for a builder's `connect`, and explains a failure.

@@ -85,7 +85,9 @@ pub(crate) async fn run(args: TxnArgs, cx: &Context) -> Result<()> {
     match args.command {
         Command::List(args) if args.hanging => args.watch.run(cx, async || list_hanging(cx).await).await,
         Command::List(args) => args.watch.run(cx, async || list(cx, &args).await).await,
-        Command::Describe(args) => args.watch.run(cx, async || Ok(details(&find(cx, &args.id).await?))).await,
+        Command::Describe(args) => {
+            args.watch.run(cx, async || Ok(details(&find(&cx.responsive_admin().await?, &args.id).await?))).await
+        }
         Command::Abort(args) => match (&args.id, &args.topic, args.partition.zip(args.start_offset)) {
             (Some(id), ..) => abort(cx, id, args.confirm).await,
             (None, Some(name), Some((index, offset))) => {
@@ -98,7 +100,7 @@ pub(crate) async fn run(args: TxnArgs, cx: &Context) -> Result<()> {
 }
 
 async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
-    let mut listing = transactions::list(&cx.admin().await?).await?;
+    let mut listing = transactions::list(&cx.responsive_admin().await?).await?;
     listing.items.retain(|it| !args.open || it.open_ms.is_some());
     let rows = listing.items.iter().map(|it| {
         let (open_for, partitions) = (it.open_ms.map(Cell::millis).into(), Cell::partitions(&it.partitions));
@@ -110,7 +112,7 @@ async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
 }
 
 async fn list_hanging(cx: &Context) -> Result<Report> {
-    let (admin, _progress) = (cx.admin().await?, cx.progress("Searching all partitions", None));
+    let (admin, _progress) = (cx.responsive_admin().await?, cx.progress("Searching all partitions", None));
     let metadata = admin.metadata().await?;
     let (online, offline): (Vec<_>, Vec<_>) = metadata.partitions().partition(|(_, it)| it.leader.is_some());
     let mut open =
@@ -121,7 +123,7 @@ async fn list_hanging(cx: &Context) -> Result<Report> {
 }
 
 async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
-    let transaction = find(cx, id).await?;
+    let transaction = find(&cx.admin().await?, id).await?;
     if transaction.state != "Ongoing" {
         let error = Error::new(Exit::Conflict, format!("\"{id}\" has no ongoing transaction"));
         return Err(error.why(format!("its state is {}", transaction.state)));
@@ -183,8 +185,7 @@ async fn find_hanging(admin: &Admin, partition: &TopicPartition, offset: i64) ->
 }
 
 /// Describes a transactional id that the user named.
-async fn find(cx: &Context, id: &str) -> Result<Transaction> {
-    let admin = cx.admin().await?;
+async fn find(admin: &Admin, id: &str) -> Result<Transaction> {
     match admin.describe_transactions([id.to_owned()]).await.remove(id).transpose() {
         Ok(Some(description)) => Ok(Transaction::new(id.to_owned(), description)),
         Err(error) if error.code() != Some(ErrorCode::TransactionalIdNotFound) => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join;
 use ottla_client::admin::{BrokerDescription, LogDir, Metadata, Results};
-use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
+use ottla_client::{Admin, Error, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -51,11 +51,11 @@ pub async fn list(admin: &Admin, metadata: &Metadata) -> Listing<BrokerSummary> 
     survey(admin, metadata, None).await
 }
 
-/// Like [`list`], for a client without DESCRIBE on the cluster. Sizes are unknown, and every live broker counts as up.
+/// Like [`list`], for a client without DESCRIBE on the cluster. Sizes are unknown, and a live broker counts as up
+/// unless `admin` avoids it.
 #[must_use]
-pub fn from_metadata(metadata: &Metadata) -> Vec<BrokerSummary> {
-    let denied = metadata.brokers.iter().map(|it| (it.id, Err(ErrorCode::ClusterAuthorizationFailed.into())));
-    summarize(metadata, &[], &denied.collect())
+pub fn from_metadata(admin: &Admin, metadata: &Metadata) -> Vec<BrokerSummary> {
+    summarize(metadata, &[], &unmeasured(admin, metadata))
 }
 
 /// Like [`list`], but measures the sizes of only the given partitions. Measuring every partition is slow on a large
@@ -65,16 +65,29 @@ pub(crate) async fn survey(
     metadata: &Metadata,
     partitions: Option<&[TopicPartition]>,
 ) -> Listing<BrokerSummary> {
-    let admin = admin.limited_to(DETAIL_TIMEOUT);
+    let admin = &admin.limited_to(DETAIL_TIMEOUT);
     let (fenced, log_dirs) = join(admin.list_fenced_brokers(), admin.describe_log_dirs(partitions)).await;
-    let log_dirs =
-        log_dirs.unwrap_or_else(|error| metadata.brokers.iter().map(|it| (it.id, Err(error.clone()))).collect());
-    let warnings = log_dirs.iter().filter_map(|(broker, dirs)| {
+    let warning = |(broker, dirs): (&NodeId, &Result<_>)| {
         Some(format!("cannot read the log directories of broker {broker}: {}", dirs.as_ref().err()?))
-    });
+    };
+    let (log_dirs, warnings) = match log_dirs {
+        Ok(log_dirs) => {
+            let warnings = log_dirs.iter().filter_map(warning).collect();
+            (log_dirs, warnings)
+        }
+        // The lookup of the brokers has failed, which says nothing about any one of them.
+        Err(error) => (unmeasured(admin, metadata), vec![format!("cannot read the log directories: {error}")]),
+    };
     // Ignore an error in `fenced`, because an older cluster cannot list fenced brokers. Fenced brokers that have
     // replicas are still found through the replica lists.
-    Listing { items: summarize(metadata, &fenced.unwrap_or_default(), &log_dirs), warnings: warnings.collect() }
+    Listing { items: summarize(metadata, &fenced.unwrap_or_default(), &log_dirs), warnings }
+}
+
+/// Stands for the responses of brokers whose log directories are unknown.
+fn unmeasured(admin: &Admin, metadata: &Metadata) -> Results<NodeId, Vec<LogDir>> {
+    let rejected = metadata.brokers.iter().map(|it| (it.id, Err(ErrorCode::ClusterAuthorizationFailed.into())));
+    let avoided = admin.avoided_brokers().map(|broker| (broker, Err(Error::Unresponsive { broker, connection: None })));
+    rejected.chain(avoided).collect()
 }
 
 fn summarize(
@@ -108,7 +121,7 @@ fn summarize(
                 BrokerState::Up
             }
             // A rejection is still a response, so the broker is up.
-            Some(Err(ottla_client::Error::Broker { .. })) => BrokerState::Up,
+            Some(Err(Error::Broker { .. })) => BrokerState::Up,
             Some(Err(_)) => BrokerState::Unreachable,
             // The broker has left the cluster since the metadata was read.
             None => BrokerState::Down,

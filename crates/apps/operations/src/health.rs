@@ -58,35 +58,30 @@ struct Snapshot {
 
 /// Runs all checks. If the cluster does not support or permit a request that a check needs, that check is omitted or
 /// incomplete. A warning gives the reason, unless a quorum, reassignment or config request failed with
-/// UNSUPPORTED_VERSION.
+/// UNSUPPORTED_VERSION. Requests for the controller go through the [`forwarder`](crate::responsive::forwarder).
 ///
 /// # Errors
 /// Fails if no broker returns the metadata.
-pub async fn check(admin: &Admin) -> Result<Listing<Check>> {
+pub async fn check(admin: &Admin, forwarder: &Admin) -> Result<Listing<Check>> {
     let metadata = admin.metadata().await?;
     let brokers = brokers::survey(admin, &metadata, Some(&[])).await;
-    Ok(check_with(admin, admin, metadata, brokers).await)
+    Ok(check_with(admin, forwarder, metadata, brokers).await)
 }
 
 /// Like [`check`], for a caller that has just read the metadata of all topics and listed the brokers.
-///
-/// Requests for the controller go through `forwarder`. A caller that polls should pass a separate client,
-/// because a request that still hangs from the last check would make a healthy broker look unreachable.
 pub async fn check_with(
     admin: &Admin,
     forwarder: &Admin,
     metadata: Metadata,
     brokers: Listing<BrokerSummary>,
 ) -> Listing<Check> {
-    let [admin, forwarder] = [admin, forwarder].map(|it| it.limited_to(DETAIL_TIMEOUT));
+    let admin = admin.limited_to(DETAIL_TIMEOUT);
     let lagging =
         metadata.topics.iter().filter(|topic| topic.partitions.iter().any(|it| it.isr.len() < it.replicas.len()));
     let lagging: Vec<_> = lagging.map(|topic| ConfigResource::Topic(topic.name.to_string())).collect();
     let Listing { items: brokers, mut warnings } = brokers;
     let responding = brokers.iter().filter(|it| it.state == BrokerState::Up).map(|it| NodeId::new(it.id));
     let (configs, problems) = join(admin.describe_configs(lagging), problems::read(&admin, responding)).await;
-    // Send the controller requests last. Without an active controller they hang, and would block any later request on
-    // their connection.
     let (quorum, reassignments) = join(forwarder.describe_quorum(), forwarder.list_partition_reassignments()).await;
     let errors = [
         ("the quorum", quorum.as_ref().err().filter(|error| !error.is_retriable())),
@@ -110,7 +105,7 @@ pub async fn check_with(
 /// reassignment is adding counts as out of sync.
 pub async fn check_topics(admin: &Admin, metadata: Metadata) -> Vec<Check> {
     let snapshot = Snapshot {
-        brokers: brokers::from_metadata(&metadata),
+        brokers: brokers::from_metadata(admin, &metadata),
         problems: problems::read(admin, metadata.brokers.iter().map(|it| it.id)).await,
         metadata,
         quorum: Err(ErrorCode::ClusterAuthorizationFailed.into()),
@@ -118,7 +113,7 @@ pub async fn check_topics(admin: &Admin, metadata: Metadata) -> Vec<Check> {
         min_isr: BTreeMap::new(),
     };
     let mut checks = snapshot.evaluate();
-    checks.retain(|it| !matches!(it.check, "connections" | "log_dirs" | "reassignments"));
+    checks.retain(|it| !matches!(it.check, "log_dirs" | "reassignments"));
     checks
 }
 

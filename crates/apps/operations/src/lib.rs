@@ -22,6 +22,7 @@ pub mod quorum;
 pub mod reassign;
 pub mod records;
 pub mod registry;
+pub mod responsive;
 pub mod seek;
 pub mod shell;
 pub mod throughput;

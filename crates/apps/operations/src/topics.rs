@@ -116,8 +116,8 @@ impl Conditions {
     /// Reads the problems of the live brokers that host the topics of `metadata`, and the reassignments if a replica is
     /// out of sync.
     ///
-    /// `forwarder` is the client for requests to the controller. Pass `None` if the user is known to lack DESCRIBE on
-    /// the cluster, so that polling does not fill the audit log.
+    /// `forwarder` is the [client for the controller](crate::responsive::forwarder). Pass `None` if the user is known
+    /// to lack DESCRIBE on the cluster, so that polling does not fill the audit log.
     pub async fn read(admin: &Admin, forwarder: Option<&Admin>, metadata: &Metadata) -> Self {
         let Metadata { brokers, topics, .. } = metadata;
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
@@ -126,10 +126,9 @@ impl Conditions {
         let missing = reports.missing.iter();
         let mut warnings =
             Vec::from_iter(missing.map(|(id, error)| format!("cannot read the problems of broker {id}: {error}")));
-        // Ask the controller last. Without an active controller the request hangs, and blocks its connection.
         let listed = match forwarder {
             _ if !partitions().any(|it| replication(it, None).is_under_replicated()) => Ok(BTreeMap::new()),
-            Some(forwarder) => forwarder.limited_to(DETAIL_TIMEOUT).list_partition_reassignments().await,
+            Some(forwarder) => forwarder.list_partition_reassignments().await,
             None => Err(ErrorCode::ClusterAuthorizationFailed.into()),
         };
         let reassignments = listed.unwrap_or_else(|error| {

@@ -147,18 +147,22 @@ async fn listings(admin: &Admin) -> Result<Listing<(NodeId, TransactionListing)>
 
 /// Returns the producers with an open transaction, sorted by partition and then by the transaction's first offset.
 async fn open_producers(admin: &Admin, partitions: Vec<TopicPartition>) -> Listing<(TopicPartition, ProducerState)> {
-    let mut listing = Listing { items: Vec::new(), warnings: Vec::new() };
+    let (mut items, mut failures) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
     for (partition, producers) in admin.describe_producers(partitions).await {
         match producers {
             Ok(mut producers) => {
                 producers.retain(|it| it.transaction_start.is_some());
                 producers.sort_by_key(|it| it.transaction_start);
-                listing.items.extend(producers.into_iter().map(|it| (partition.clone(), it)));
+                items.extend(producers.into_iter().map(|it| (partition.clone(), it)));
             }
-            Err(error) => listing.warnings.push(format!("cannot read the producers of {partition}: {error}")),
+            Err(error) => failures.entry(error.to_string()).or_default().push(partition),
         }
     }
-    listing
+    let warnings = failures.into_iter().map(|(error, partitions)| match &partitions[..] {
+        [partition] => format!("cannot read the producers of {partition}: {error}"),
+        _ => format!("cannot read the producers of {} partitions: {error}", partitions.len()),
+    });
+    Listing { items, warnings: warnings.collect() }
 }
 
 fn is_open(state: &str) -> bool {

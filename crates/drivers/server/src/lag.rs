@@ -29,7 +29,8 @@ use crate::peers::{Endpoints, Reconnecting};
 /// How long a measurement is reused, counted from its start. The value is just under the one-second refresh interval of
 /// the web explorer's live view. A slow measurement is reused for longer.
 const MAX_AGE: Duration = Duration::from_millis(900);
-/// Bounds how long an unresponsive broker can delay an HTTP request.
+/// Bounds how long a broker that is frozen or lost can delay an HTTP request, because each measurement connects again.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The lag monitor of one node.
@@ -77,6 +78,11 @@ impl LagMonitor {
         measurement
     }
 
+    /// Keeps the last measurement from being reused, because a group has been changed since.
+    pub async fn invalidate(&self) {
+        self.state.lock().await.last = None;
+    }
+
     /// Measures the groups whose id passes `filter`, including their time lag.
     pub async fn measure_with_time_lag(&self, filter: impl Fn(&str) -> bool) -> Measurement {
         let selected = self.measure().await.select(filter);
@@ -121,7 +127,7 @@ impl LagMonitor {
             let now = self.driver.now();
             match collector.poll(&mut collection, Now { mono_us: now.mono.as_micros(), wall: now.wall }, self) {
                 Progress::Waiting(calls) => in_flight.extend(calls.into_iter().map(|call| {
-                    let new = || Reconnecting::new(LAG_CLIENT_ID, &self.endpoints);
+                    let new = || Reconnecting::new(LAG_CLIENT_ID, &self.endpoints).connecting_within(CONNECT_TIMEOUT);
                     let connection = idle.remove(&call.to).unwrap_or_else(new);
                     self.send(call, connection)
                 })),

@@ -74,7 +74,8 @@ async fn apply(
     options: Options,
 ) -> Result<()> {
     let keys: Vec<_> = values.keys().cloned().collect();
-    let (admin, entries, values) = (cx.admin().await?, describe(cx, resource, &keys).await?, Vec::from_iter(values));
+    let (admin, values) = (cx.admin().await?, Vec::from_iter(values));
+    let entries = describe(cx, &admin, resource, &keys).await?;
     // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would silently have
     // no effect.
     for (key, _) in values.iter().filter(|_| !options.force) {

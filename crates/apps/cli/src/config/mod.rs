@@ -5,7 +5,7 @@ mod values;
 
 use clap::{Args, Subcommand};
 use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
-use ottla_client::{ErrorCode, NodeId};
+use ottla_client::{Admin, ErrorCode, NodeId};
 use serde::Serialize;
 
 use self::values::plain_text;
@@ -104,7 +104,7 @@ async fn get(args: GetArgs, cx: &Context) -> Result<()> {
 }
 
 async fn list(cx: &Context, resource: &ConfigResource, keys: &[String], all: bool) -> Result<Report> {
-    let entries = describe(cx, resource, keys).await?;
+    let entries = describe(cx, &cx.responsive_admin().await?, resource, keys).await?;
     let shown: Vec<_> = if keys.is_empty() {
         entries.iter().filter(|it| all || it.source != ConfigSource::Default).collect()
     } else {
@@ -129,7 +129,7 @@ async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {
     }
 
     let resource = args.resource.into();
-    let entries = describe(cx, &resource, std::slice::from_ref(&args.key)).await?;
+    let entries = describe(cx, &cx.responsive_admin().await?, &resource, std::slice::from_ref(&args.key)).await?;
     let entry = find(&entries, &args.key, &resource)?;
     let synonyms = entry
         .synonyms
@@ -163,8 +163,7 @@ impl From<ResourceArgs> for ConfigResource {
 }
 
 /// Returns all configs of a resource. For a topic, also requests any of `keys` that the broker's full list omits.
-async fn describe(cx: &Context, resource: &ConfigResource, keys: &[String]) -> Result<Vec<ConfigEntry>> {
-    let admin = cx.admin().await?;
+async fn describe(cx: &Context, admin: &Admin, resource: &ConfigResource, keys: &[String]) -> Result<Vec<ConfigEntry>> {
     let mut resources = vec![resource.clone()];
     if matches!(resource, ConfigResource::Broker(_) | ConfigResource::Cluster) {
         let brokers: Vec<_> = admin.describe_cluster().await?.brokers.into_iter().map(|it| it.id).collect();
@@ -175,7 +174,10 @@ async fn describe(cx: &Context, resource: &ConfigResource, keys: &[String]) -> R
             }
             // Describing the cluster returns only the configs that are set, so take the remaining configs from a
             // broker.
-            ConfigResource::Cluster => resources.extend(brokers.first().copied().map(ConfigResource::Broker)),
+            ConfigResource::Cluster => {
+                let responsive = brokers.iter().find(|id| !admin.avoided_brokers().any(|it| it == **id));
+                resources.extend(responsive.copied().map(ConfigResource::Broker));
+            }
             ConfigResource::Broker(_) | ConfigResource::Topic(_) | ConfigResource::Group(_) => {}
         }
     }

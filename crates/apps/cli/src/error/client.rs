@@ -1,7 +1,8 @@
 //! Translates the client library's errors.
 
-use ottla_client::{ConnectionError, ConnectionFailure, Error as ClientError, ProduceError};
+use ottla_client::{Admin, ConnectionError, ConnectionFailure, Error as ClientError, ProduceError};
 use ottla_operations::failure::Failure;
+use ottla_operations::responsive::missing_controller;
 use ottla_protocol::ErrorCode;
 
 use super::{Error, Exit};
@@ -17,6 +18,7 @@ impl From<ClientError> for Error {
             ClientError::Connection(connection) => return connection.into(),
             ClientError::Config(_) | ClientError::InvalidArgument(_) => Exit::Usage,
             ClientError::TimedOut { .. }
+            | ClientError::Unresponsive { .. }
             | ClientError::Produce { cause: ProduceError::Expired { .. } | ProduceError::MetadataTimeout, .. } => {
                 Exit::TimedOut
             }
@@ -26,7 +28,7 @@ impl From<ClientError> for Error {
         converted.0.kafka = error.code();
         match (error.connection_error(), exit) {
             (Some(_), _) => converted.hint(DOCTOR_HINT),
-            (None, Exit::TimedOut) => converted.hint("`ottla cluster health`, or a longer --timeout"),
+            (None, Exit::TimedOut) => converted.hint(TIMEOUT_HINT),
             (None, Exit::NotAuthorized) if error.code() != Some(ErrorCode::PolicyViolation) => converted.hint(ACL_HINT),
             (None, _) if error.code() == Some(ErrorCode::SecurityDisabled) => converted.hint(AUTHORIZER_HINT),
             (None, _) => converted,
@@ -34,6 +36,17 @@ impl From<ClientError> for Error {
     }
 }
 
+impl Error {
+    /// Converts the error of a request to the controller, which `forwarder` has sent.
+    pub(crate) fn of_controller(forwarder: &Admin, error: ClientError) -> Self {
+        match missing_controller(forwarder, &error) {
+            Some(message) => Self::new(Exit::TimedOut, message).hint(TIMEOUT_HINT),
+            None => error.into(),
+        }
+    }
+}
+
+const TIMEOUT_HINT: &str = "`ottla cluster health`, or a longer --timeout";
 const DOCTOR_HINT: &str = "`ottla doctor` checks the connection to every broker";
 const ACL_HINT: &str = "an administrator can find the missing permission with `ottla acl check`";
 const AUTHORIZER_HINT: &str =

@@ -53,7 +53,9 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
         let header = ["GROUP", "STATE", "TOPIC", "LAG", "BEHIND", "TREND", "SLOWEST", "VERDICT"];
         let report = Report::new("GroupLag", groups.iter().map(json::group))
             .table(Table::new(header, groups.iter().flat_map(topic_rows)));
-        Ok(with_pending_note(report, &groups).if_empty(NO_GROUPS).with_warnings(&warnings))
+        // A list of all groups already names the brokers whose groups it omits.
+        let missing = client.missing_brokers().filter(|_| warnings.is_empty());
+        Ok(with_pending_note(report, &groups).if_empty(NO_GROUPS).with_warnings(&warnings).with_warnings(missing))
     };
     args.watch.run(cx, query).await?;
     match args.max_lag {
@@ -68,7 +70,11 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
 
 pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
     let mut client = LagClient::new(cx.admin().await?);
-    args.watch.run(cx, async || Ok(details(&measure(cx, &mut client, &args.group).await?))).await
+    let query = async || {
+        let report = details(&measure(cx, &mut client, &args.group).await?);
+        Ok(report.with_warnings(client.missing_brokers()))
+    };
+    args.watch.run(cx, query).await
 }
 
 /// Measures a group that the user named.

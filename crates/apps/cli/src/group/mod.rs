@@ -77,7 +77,7 @@ pub(crate) async fn run(args: GroupArgs, cx: &Context) -> Result<()> {
 }
 
 async fn list(cx: &Context) -> Result<Report> {
-    let groups = groups::list(&cx.admin().await?).await?;
+    let groups = groups::list(&cx.responsive_admin().await?).await?;
     let rows = groups.items.iter().map(|it| {
         let state = it.state.as_deref().map(state).into();
         [(&it.group).into(), state, (&it.group_type).into(), (&it.protocol_type).into(), it.coordinator.into()]
@@ -132,8 +132,10 @@ pub(crate) async fn explain_error(cx: &Context, id: &str, error: ottla_client::E
         return Error::from(error).context(format!("cannot describe group \"{id}\""));
     }
     // Ignore a failure to list the groups, because the list only makes the error more helpful.
-    let groups =
-        async { groups::list(&cx.admin().await.ok()?).await.ok() }.await.map(|it| it.items).unwrap_or_default();
+    let groups = async { groups::list(&cx.responsive_admin().await.ok()?).await.ok() }
+        .await
+        .map(|it| it.items)
+        .unwrap_or_default();
     match groups.iter().find(|it| it.group == id && !it.has_consumer_lag()) {
         Some(other) => Error::new(Exit::Unsupported, format!("\"{id}\" is a {} group", other.group_type))
             .why("this command supports only classic groups and consumer groups"),

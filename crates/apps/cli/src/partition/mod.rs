@@ -138,11 +138,15 @@ fn undo_command(moves: &[Move]) -> Option<String> {
 }
 
 async fn status(args: StatusArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
     if !args.wait {
-        return args.watch.run(cx, async || Ok(moves_report(&Move::list_running(&admin).await?))).await;
+        let query = async || {
+            let (admin, forwarder) = cx.responsive_admins().await?;
+            let moves = Move::list_running(&admin, &forwarder).await;
+            Ok(moves_report(&moves.map_err(|error| Error::of_controller(&forwarder, error))?))
+        };
+        return args.watch.run(cx, query).await;
     }
-    let moves = Move::list_running(&admin).await?;
+    let moves = running_moves(cx, &[]).await?;
     cx.print(&moves_report(&moves))?;
     if moves.is_empty() { Ok(()) } else { follow(cx, &moves).await }
 }
@@ -166,8 +170,8 @@ async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
 
 /// Returns the running moves of the topics that the user named, or of all topics if there are no names.
 async fn running_moves(cx: &Context, topics: &[String]) -> Result<Vec<Move>> {
-    let selected = partitions_of(cx, topics).await?;
-    let mut moves = Move::list_running(&cx.admin().await?).await?;
+    let (admin, selected) = (cx.admin().await?, partitions_of(cx, topics).await?);
+    let mut moves = Move::list_running(&admin, &admin).await?;
     moves.retain(|it| selected.is_none() || topics.iter().any(|topic| **topic == *it.topic));
     Ok(moves)
 }

@@ -113,10 +113,10 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
 }
 
 pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
-    let (admin, mut found) = (cx.admin().await?, Vec::new());
+    let ((responsive, forwarder), mut found) = (cx.responsive_admins().await?, Vec::new());
     for name in BTreeSet::from_iter(&args.topics) {
         match super::find_external(cx, name).await {
-            Ok(topic) => found.push(topics::describe(&admin, Some(&admin), topic).await),
+            Ok(topic) => found.push(topics::describe(&responsive, Some(&forwarder), topic).await),
             Err(error) if error.exit() == Exit::NotFound && args.if_exists => {}
             Err(error) => return Err(error),
         }
@@ -133,7 +133,7 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     {
         return Ok(());
     }
-    let mut results = Vec::new();
+    let (admin, mut results) = (cx.admin().await?, Vec::new());
     for name in names {
         results.push((name, admin.delete_topic(name).await.inspect(|()| cx.note(format!("Deleted topic {name}.")))));
     }

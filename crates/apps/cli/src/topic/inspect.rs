@@ -51,11 +51,11 @@ pub(super) struct WhichPartitionArgs {
 }
 
 pub(super) async fn list(args: ListArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
     let query = async || {
+        let (admin, forwarder) = cx.responsive_admins().await?;
         let mut metadata = admin.metadata().await?;
         metadata.topics.retain(|topic| args.internal || !topic.is_internal);
-        let conditions = Conditions::read(&admin, Some(&admin), &metadata).await;
+        let conditions = Conditions::read(&admin, Some(&forwarder), &metadata).await;
         let topics: Vec<_> = metadata.topics.iter().map(|topic| conditions.summarize(topic)).collect();
         let rows = topics
             .iter()
@@ -68,9 +68,11 @@ pub(super) async fn list(args: ListArgs, cx: &Context) -> Result<()> {
 }
 
 pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
-    let query =
-        async || Ok(details(&topics::describe(&admin, Some(&admin), super::find(cx, &args.topic).await?).await));
+    let query = async || {
+        let (admin, forwarder) = cx.responsive_admins().await?;
+        let topic = super::find_with(cx, &admin, &args.topic).await?;
+        Ok(details(&topics::describe(&admin, Some(&forwarder), topic).await))
+    };
     args.watch.run(cx, query).await
 }
 

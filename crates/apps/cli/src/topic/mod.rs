@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{Args, Subcommand};
 use ottla_client::admin::TopicDescription;
-use ottla_client::{ErrorCode, PartitionId, TopicPartition};
+use ottla_client::{Admin, ErrorCode, PartitionId, TopicPartition};
 use ottla_operations::offsets::{self, Located};
 
 use crate::context::Context;
@@ -54,7 +54,11 @@ pub(crate) async fn run(args: TopicArgs, cx: &Context) -> Result<()> {
 
 /// Describes a topic that the user named.
 pub(crate) async fn find(cx: &Context, name: &str) -> Result<TopicDescription> {
-    match cx.admin().await?.describe_topic(name).await {
+    find_with(cx, &cx.admin().await?, name).await
+}
+
+async fn find_with(cx: &Context, admin: &Admin, name: &str) -> Result<TopicDescription> {
+    match admin.describe_topic(name).await {
         Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => Err(cx.topic_not_found(name).await),
         result => result.map_err(|error| Error::from(error).context(format!("cannot describe topic \"{name}\""))),
     }

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, NoQuery, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("acls", "Lists the ACLs", list);
-    routes.get("denials", "Lists the recent denials, newest first", denials);
+    routes.report("acls", "Lists the ACLs", list);
+    routes.report("denials", "Lists the recent denials, newest first", denials);
     routes.change::<CreateAcl>("acls/create", "Adds an ACL");
     routes.change::<DeleteAcl>("acls/delete", "Removes an ACL");
 }

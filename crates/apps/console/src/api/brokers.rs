@@ -3,10 +3,11 @@
 use ottla_operations::brokers::{self, BrokerSummary};
 use ottla_operations::quorum::QuorumStatus;
 use ottla_operations::reassign::{Move, Progress};
+use ottla_operations::responsive::missing_controller;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{List, Needs as _, NoQuery, Result, Routes, User};
+use super::{ApiError, Code, List, NoQuery, Result, Routes, User};
 
 /// The reassignments that are in progress.
 #[derive(Serialize, JsonSchema)]
@@ -17,9 +18,9 @@ struct Reassignments {
 }
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("brokers", "Lists the brokers", list);
-    routes.get("quorum", "Describes the metadata quorum", quorum);
-    routes.get("reassignments", "Lists the running reassignments", reassignments);
+    routes.report("brokers", "Lists the brokers", list);
+    routes.report("quorum", "Describes the metadata quorum", quorum);
+    routes.report("reassignments", "Lists the running reassignments", reassignments);
 }
 
 async fn list(user: User, _: NoQuery) -> Result<List<BrokerSummary>> {
@@ -27,12 +28,19 @@ async fn list(user: User, _: NoQuery) -> Result<List<BrokerSummary>> {
 }
 
 async fn quorum(user: User, _: NoQuery) -> Result<QuorumStatus> {
-    Ok(QuorumStatus::from(&user.session.controller_admin.describe_quorum().await.needs("DESCRIBE on the cluster")?))
+    Ok(QuorumStatus::from(&user.forwarder().describe_quorum().await.map_err(|error| explain(&user, error))?))
 }
 
 async fn reassignments(user: User, _: NoQuery) -> Result<Reassignments> {
-    let admin = &user.session.controller_admin;
-    let moves = Move::list_running(admin).await.needs("DESCRIBE on the cluster")?;
-    let progress = if moves.is_empty() { Progress::default() } else { Progress::read(admin, &moves).await? };
+    let moves = Move::list_running(user.admin(), user.forwarder()).await.map_err(|error| explain(&user, error))?;
+    let progress = if moves.is_empty() { Progress::default() } else { Progress::read(user.admin(), &moves).await? };
     Ok(Reassignments { moves, progress })
+}
+
+/// Converts the error of a request to the controller.
+fn explain(user: &User, error: ottla_client::Error) -> ApiError {
+    match missing_controller(user.forwarder(), &error) {
+        Some(message) => ApiError::new(Code::Unavailable, message).hint("start a majority of the voters"),
+        None => ApiError::from(error).needs("DESCRIBE on the cluster"),
+    }
 }

@@ -76,6 +76,7 @@ pub(super) struct Outcome<T> {
 
 pub(super) async fn execute<C: Change>(user: User, options: Options, change: C) -> Result<Outcome<C::Output>> {
     user.require_changes()?;
+    let user = user.probed().await;
     let (command, permission) = (change.command_line(&user), change.permission());
     let confirm = change.confirmation().map(str::to_owned);
     if options.dry_run {

@@ -15,7 +15,7 @@ use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, Result, Rou
 const DESTRUCTIVE: [&str; 3] = ["retention.", "cleanup.policy", "unclean.leader.election"];
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("configs", "Lists the configs of a topic or a broker", list);
+    routes.report("configs", "Lists the configs of a topic or a broker", list);
     routes.change::<AlterConfigs>("configs/alter", "Sets and removes configs");
 }
 
@@ -52,6 +52,13 @@ struct Config {
 
 async fn list(user: User, resource: Resource) -> Result<List<Config>> {
     let (permission, resource) = (resource.permission("DESCRIBE_CONFIGS"), resource.parse()?);
+    // The client would wait for a broker that is not in the metadata, in case it is just starting.
+    if let ConfigResource::Broker(id) = resource
+        && !user.admin().describe_cluster().await?.brokers.iter().any(|broker| broker.id == id)
+    {
+        let message = format!("broker {id} is down or does not exist, and only a running broker reports its configs");
+        return Err(ApiError::new(Code::Unavailable, message));
+    }
     let entries = user.admin().describe_configs([resource.clone()]).await.remove(&resource);
     let entries = entries.ok_or_else(|| ApiError::new(Code::Failed, format!("the response omits {resource}")))?;
     Ok(entries.needs(&permission)?.into_iter().map(|entry| Config::new(entry, &resource)).collect())

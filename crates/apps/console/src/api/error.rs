@@ -130,7 +130,7 @@ impl From<ClientError> for ApiError {
     #[allow(clippy::wildcard_enum_match_arm, reason = "the other errors are classified by their error code")]
     fn from(error: ClientError) -> Self {
         let code = match &error {
-            ClientError::Connection(_) => Code::Unavailable,
+            ClientError::Connection(_) | ClientError::Unresponsive { .. } => Code::Unavailable,
             ClientError::Config(_) | ClientError::InvalidArgument(_) => Code::Invalid,
             ClientError::TimedOut { .. }
             | ClientError::Produce { cause: ProduceError::Expired { .. } | ProduceError::MetadataTimeout, .. } => {

@@ -62,7 +62,7 @@ struct AffectedPartition {
 }
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("overview", "Checks the health of the cluster", overview);
+    routes.report("overview", "Checks the health of the cluster", overview);
 }
 
 async fn overview(user: User, _: NoQuery) -> Result<Overview> {
@@ -89,12 +89,12 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
 /// Runs the health checks. Skips requests that would be denied, because polling would fill the audit log with denials.
 async fn check(user: &User, metadata: Metadata) -> (Vec<BrokerSummary>, Listing<Check>) {
     if !user.may_on_cluster(Operation::Describe) {
-        let warnings = vec!["disks, connections, the quorum and reassignments need DESCRIBE on the cluster".to_owned()];
-        let brokers = brokers::from_metadata(&metadata);
+        let warnings = vec!["disks, the quorum and reassignments need DESCRIBE on the cluster".to_owned()];
+        let brokers = brokers::from_metadata(user.admin(), &metadata);
         return (brokers, Listing { items: health::check_topics(user.admin(), metadata).await, warnings });
     }
     let brokers = brokers::list(user.admin(), &metadata).await;
-    (brokers.items.clone(), health::check_with(user.admin(), &user.session.controller_admin, metadata, brokers).await)
+    (brokers.items.clone(), health::check_with(user.admin(), user.forwarder(), metadata, brokers).await)
 }
 
 fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {

@@ -57,6 +57,16 @@ impl Routes {
         self.get_raw::<Q, T, _>(path, summary, JSON, move |user, query| to_json(handler(user, query)));
     }
 
+    /// Like [`Self::get`], for a handler that sends requests to the brokers. Its user is [probed](User::probed).
+    pub(super) fn report<Q, T, F>(&mut self, path: &'static str, summary: &'static str, handler: fn(User, Q) -> F)
+    where
+        Q: DeserializeOwned + JsonSchema + Send + 'static,
+        T: Serialize + JsonSchema + 'static,
+        F: Future<Output = Result<T>> + Send + 'static,
+    {
+        self.get(path, summary, move |user, query| async move { Box::pin(handler(user.probed().await, query)).await });
+    }
+
     /// Adds an endpoint that takes and returns JSON, and changes nothing.
     pub(super) fn post<B, T, F>(
         &mut self,

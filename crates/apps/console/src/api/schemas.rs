@@ -1,10 +1,12 @@
 //! The subjects of the schema registry.
 
+use std::future::pending;
 use std::time::Duration;
 
 use ottla_operations::registry::{
     Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, escape, if_found, pretty,
 };
+use ottla_operations::responsive::missing_brokers;
 use ottla_schema::Format;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,12 +16,14 @@ use super::{ApiError, Code, List, Named, NoQuery, Result, Routes, User};
 
 /// After this time, the diff algorithm falls back to a result that may not be minimal.
 const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
+/// How much longer a request waits for the registry once a broker has proved unresponsive.
+const OUTAGE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("subjects", "Lists the subjects", subjects);
-    routes.get("subject", "Lists the versions of a subject", subject);
-    routes.get("schema", "Returns a version of a subject", schema);
-    routes.get("schema/diff", "Compares two versions of a subject", diff);
+    routes.get("subjects", "Lists the subjects", |user, query| promptly(subjects, user, query));
+    routes.get("subject", "Lists the versions of a subject", |user, query| promptly(subject, user, query));
+    routes.get("schema", "Returns a version of a subject", |user, query| promptly(schema, user, query));
+    routes.get("schema/diff", "Compares two versions of a subject", |user, query| promptly(diff, user, query));
     routes.post("schema/check", "Checks a schema against a subject's compatibility level", check);
 }
 
@@ -86,6 +90,20 @@ struct Candidate {
     text: String,
     #[serde(default)]
     references: Vec<Reference>,
+}
+
+/// Runs a handler, but gives up soon if a broker is unresponsive. A registry responds only once it has read the end of
+/// its topic, for which it would otherwise wait until a failover.
+async fn promptly<Q, T, F: Future<Output = Result<T>>>(handler: fn(User, Q) -> F, user: User, query: Q) -> Result<T> {
+    let outage = async {
+        let Some(brokers) = missing_brokers(user.clone().probed().await.admin()) else { return pending().await };
+        tokio::time::sleep(OUTAGE_TIMEOUT).await;
+        ApiError::new(Code::Unavailable, format!("the schema registry cannot read its topic in time: {brokers}"))
+    };
+    tokio::select! {
+        result = Box::pin(handler(user.clone(), query)) => result,
+        error = Box::pin(outage) => Err(error),
+    }
 }
 
 async fn subjects(user: User, _: NoQuery) -> Result<List<String>> {

@@ -33,6 +33,8 @@ pub(super) struct Session {
     /// A separate client for polled requests that brokers forward to the controller. If there is no active controller,
     /// these requests hang and block all later requests on their connection.
     pub(super) controller_admin: Admin,
+    /// A separate client for probes, so that a slow request does not make its broker look unresponsive.
+    pub(super) probe_admin: Admin,
     pub(super) throughput: Sampler,
 }
 
@@ -56,6 +58,7 @@ impl Session {
         Ok(Self {
             admin: clients.admin.clone().build()?,
             controller_admin: clients.admin.clone().build()?,
+            probe_admin: clients.admin.clone().build()?,
             clients,
             throughput: Sampler::default(),
         })

@@ -4,6 +4,7 @@ use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use ottla_access::acl::Operation;
+use ottla_operations::responsive;
 use ottla_operations::throughput::Reading;
 
 use super::sampler::Throughput;
@@ -36,7 +37,8 @@ async fn sample(session: Weak<Session>, with_sizes: bool) {
     let mut previous = None;
     while let Some(session) = session.upgrade() {
         let started_at = Instant::now();
-        let reading = Reading::take(&session.admin, with_sizes).await;
+        let admin = session.admin.avoiding(&responsive::probe(&session.probe_admin).await);
+        let reading = Reading::take(&admin, with_sizes).await;
         {
             let mut state = session.throughput.0.lock();
             state.throughput.record(previous.as_ref(), &reading);

@@ -17,8 +17,8 @@ use super::configs::parse_value;
 use super::{ApiError, Change, Code, Command, Int64, List, Mode, Named, Needs as _, NoQuery, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("topics", "Lists the topics", list);
-    routes.get("topic", "Describes a topic", describe);
+    routes.report("topics", "Lists the topics", list);
+    routes.report("topic", "Describes a topic", describe);
     routes.change::<CreateTopic>("topics/create", "Creates a topic");
     routes.change::<DeleteTopic>("topics/delete", "Deletes a topic and all its records");
     routes.change::<AddPartitions>("topics/add-partitions", "Adds partitions to a topic");
@@ -104,7 +104,7 @@ async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
 
 /// Returns the client for requests to the controller, unless they would be denied.
 fn forwarder(user: &User) -> Option<&Admin> {
-    user.may_on_cluster(Operation::Describe).then_some(&user.session.controller_admin)
+    user.may_on_cluster(Operation::Describe).then_some(user.forwarder())
 }
 
 pub(super) async fn find(user: &User, name: &str) -> Result<TopicDescription> {

@@ -10,9 +10,6 @@ use serde::Serialize;
 
 use super::{Int64, NoQuery, Result, Routes, User};
 
-/// Limits the warnings, because a failed broker would otherwise cause one per partition.
-const MAX_WARNINGS: usize = 5;
-
 #[derive(Serialize, JsonSchema)]
 struct Transactions {
     items: Vec<Transaction>,
@@ -50,7 +47,7 @@ struct OpenTransaction {
 }
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("transactions", "Lists the transactional ids and the open transactions", list);
+    routes.report("transactions", "Lists the transactional ids and the open transactions", list);
 }
 
 async fn list(user: User, _: NoQuery) -> Result<Transactions> {
@@ -60,10 +57,6 @@ async fn list(user: User, _: NoQuery) -> Result<Transactions> {
     let offline = metadata.partitions().count() - online.len();
     let (listed, open) = try_join(transactions::list(admin), transactions::find_open(admin, online)).await?;
     let mut warnings = [listed.warnings, open.warnings].concat();
-    if let omitted @ 1.. = warnings.len().saturating_sub(MAX_WARNINGS) {
-        warnings.truncate(MAX_WARNINGS);
-        warnings.push(format!("further warnings: {omitted}"));
-    }
     warnings.extend((offline > 0).then(|| format!("offline partitions that could not be checked: {offline}")));
     let items = listed.items.into_iter().map(|it| Transaction {
         transactional_id: it.transactional_id,

@@ -12,6 +12,7 @@ use ottla_access::Principal;
 use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
 use ottla_client::{Admin, AdminBuilder, ProducerBuilder};
 use ottla_operations::registry::{InProcess, Registry};
+use ottla_operations::responsive;
 use ottla_server::Owner;
 use ottla_server::http::{Client, NodeView};
 
@@ -28,6 +29,8 @@ pub(super) struct User {
     sender: Option<Client>,
     /// The user's access level. An authenticated user always has the highest level.
     access: AnonymousAccess,
+    admin: Admin,
+    forwarder: Admin,
 }
 
 impl User {
@@ -51,7 +54,15 @@ impl User {
         } else {
             AnonymousAccess::Write
         };
-        Ok(Self { api, session, address, sender, access })
+        let (admin, forwarder) = (session.admin.clone(), session.controller_admin.clone());
+        Ok(Self { api, session, address, sender, access, admin, forwarder })
+    }
+
+    /// Returns the user with clients that do not wait for the brokers that are unresponsive now.
+    pub(super) async fn probed(self) -> Self {
+        let probe = responsive::probe(&self.session.probe_admin).await;
+        let forwarder = responsive::forwarder(&self.session.controller_admin, &probe);
+        Self { admin: self.admin.avoiding(&probe), forwarder, ..self }
     }
 
     /// Returns `None` unless the user has authenticated.
@@ -73,7 +84,12 @@ impl User {
 
     /// Returns the session's admin client. A slow request delays the user's other requests to the same broker.
     pub(super) fn admin(&self) -> &Admin {
-        &self.session.admin
+        &self.admin
+    }
+
+    /// Returns the client for polled requests to the controller.
+    pub(super) fn forwarder(&self) -> &Admin {
+        &self.forwarder
     }
 
     pub(super) fn new_admin(&self) -> AdminBuilder {

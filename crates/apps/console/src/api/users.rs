@@ -11,7 +11,7 @@ use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, NoQuery, Re
 const PERMISSION: &str = "ALTER on the cluster";
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("users", "Lists the users that have SCRAM credentials", list);
+    routes.report("users", "Lists the users that have SCRAM credentials", list);
     routes.change::<CreateUser>("users/create", "Creates a user");
     routes.change::<SetPassword>("users/set-password", "Changes a user's password");
     routes.change::<DeleteUser>("users/delete", "Deletes a user, but not its ACLs and quotas");

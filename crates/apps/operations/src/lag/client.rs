@@ -15,8 +15,11 @@ use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 use tokio::time::{sleep, timeout};
 
-use crate::{DETAIL_TIMEOUT, Listing, groups, now_ms};
+use crate::{DETAIL_TIMEOUT, Listing, groups, now_ms, responsive};
 
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// How long to look for a coordinator whose partition of `__consumer_offsets` may be offline.
+const OFFLINE_LOOKUP_TIMEOUT: Duration = Duration::from_millis(750);
 const FIRST_BACKOFF: Duration = Duration::from_millis(50);
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
@@ -49,10 +52,11 @@ impl LagClient {
     /// # Errors
     /// Fails if no broker lists its groups.
     pub async fn measure_all(&mut self) -> Result<Listing<GroupLag>> {
+        self.probe().await;
         let Listing { items: listed, mut warnings } = groups::list(&self.admin).await?;
         let ids = listed.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group).collect();
         let mut items = Vec::new();
-        for (id, lag) in self.measure(&ids).await? {
+        for (id, lag) in self.measure_probed(&ids).await? {
             match lag {
                 Ok(lag) => items.push(lag),
                 // The group has been deleted since it was listed.
@@ -63,21 +67,39 @@ impl LagClient {
         Ok(Listing { items, warnings })
     }
 
+    /// Names the brokers that the last measurement has left out, if there are any.
+    #[must_use]
+    pub fn missing_brokers(&self) -> Option<String> {
+        responsive::missing_brokers(&self.admin)
+    }
+
     /// Measures these groups, and forgets the history of all others. A group fails with GROUP_ID_NOT_FOUND if it does
     /// not exist. A partition whose leader does not respond has the verdict `unknown`.
     ///
     /// # Errors
     /// Fails if no broker returns the metadata.
     pub async fn measure(&mut self, ids: &BTreeSet<String>) -> Result<Results<String, GroupLag>> {
+        self.probe().await;
+        self.measure_probed(ids).await
+    }
+
+    async fn probe(&mut self) {
+        self.admin = self.admin.avoiding(&responsive::probe(&self.admin).await);
+    }
+
+    async fn measure_probed(&mut self, ids: &BTreeSet<String>) -> Result<Results<String, GroupLag>> {
         let (started, mut backoff) = (Instant::now(), FIRST_BACKOFF);
         let (mut results, mut bounds_requested_at) = (Results::new(), None);
         // The collector never retries, so measure again while a coordinator or a leader is moving.
         loop {
-            let coordinators = self.admin.find_group_coordinators(ids.clone()).await;
             let mut cluster = match self.admin.metadata().await {
                 Ok(metadata) => Snapshot { metadata, failures: BTreeMap::new(), bounds_requested_at },
                 Err(error) => return if results.is_empty() { Err(error) } else { Ok(results) },
             };
+            let offsets_topic = cluster.metadata.topic(OFFSETS_TOPIC);
+            let is_offline = offsets_topic.is_some_and(|topic| topic.partitions.iter().any(|it| it.leader.is_none()));
+            let admin = self.admin.limited_to(if is_offline { OFFLINE_LOOKUP_TIMEOUT } else { Duration::MAX });
+            let coordinators = admin.find_group_coordinators(ids.clone()).await;
             for (id, result) in Box::pin(self.attempt(&coordinators, &mut cluster)).await {
                 // A passing failure does not undo an earlier success.
                 if !result.as_ref().is_err_and(Error::is_retriable) || !results.get(&id).is_some_and(Result::is_ok) {
@@ -85,10 +107,13 @@ impl LagClient {
                 }
             }
             let leader_deadline = *cluster.bounds_requested_at.get_or_insert_with(Instant::now) + self.detail_timeout();
-            let is_coordinator_moving =
-                results.iter().any(|(id, it)| it.as_ref().is_err_and(Error::is_retriable) && coordinators[id].is_ok());
+            let is_awaited = |broker: NodeId| !self.admin.avoided_brokers().any(|it| it == broker);
+            let is_coordinator_moving = results.iter().any(|(id, it)| {
+                it.as_ref().is_err_and(Error::is_retriable) && coordinators[id].as_ref().is_ok_and(|it| is_awaited(*it))
+            });
+            let mut partitions = results.values().flatten().flat_map(|lag| &lag.partitions);
             let is_leader_moving =
-                results.values().flatten().flat_map(|lag| &lag.partitions).any(|it| it.verdict == Verdict::Unknown);
+                partitions.any(|it| it.verdict == Verdict::Unknown && it.leader.node.is_none_or(is_awaited));
             let retry_at = Instant::now() + backoff;
             bounds_requested_at = if is_coordinator_moving && retry_at < started + self.api_timeout() {
                 // The leaders get their own time once all groups have been read.

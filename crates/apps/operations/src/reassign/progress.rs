@@ -98,12 +98,13 @@ impl Move {
         needed.filter(|broker| !metadata.brokers.iter().any(|it| it.id.get() == *broker)).collect()
     }
 
-    /// Returns the reassignments that are in progress, including those of other clients.
+    /// Returns the reassignments that are in progress, including those of other clients. `forwarder` sends the request
+    /// to the controller.
     ///
     /// # Errors
     /// Fails if the controller does not respond in time.
-    pub async fn list_running(admin: &Admin) -> Result<Vec<Self>> {
-        let (mut moves, admin) = (Self::list(admin).await?, admin.limited_to(DETAIL_TIMEOUT));
+    pub async fn list_running(admin: &Admin, forwarder: &Admin) -> Result<Vec<Self>> {
+        let (mut moves, admin) = (Self::list(forwarder).await?, admin.limited_to(DETAIL_TIMEOUT));
         let partitions: Vec<_> = moves.iter().map(Self::topic_partition).collect();
         let sizes = crate::topics::partition_sizes(&admin.describe_log_dirs(Some(&partitions)).await);
         // Ignore errors: like the sizes, the rates are optional details.

@@ -10,9 +10,9 @@ use super::cursor::Cursor;
 use super::matcher::Matcher;
 use super::reader::Reader;
 use super::{Coverage, Decoding, Filter, Match, Omissions, Order, ReadError};
-use crate::DETAIL_TIMEOUT;
 use crate::offsets::{Located, Position, locate};
 use crate::registry::{Decoder, Field};
+use crate::{DETAIL_TIMEOUT, responsive};
 
 /// Bounds the memory for matches that wait for their turn in the merge, however many partitions the topic has.
 const BUFFERED_BYTES_MAX: usize = 16 << 20;
@@ -185,7 +185,8 @@ impl Scan {
     async fn select(&mut self, position: Position, mut wanted: impl FnMut(Coverage, Located) -> Range<i64>) {
         let online: Vec<_> =
             self.cursors.iter().filter_map(|it| it.reader.leader.map(|_| it.reader.partition.clone())).collect();
-        let mut located = Box::pin(locate(&self.admin.limited_to(DETAIL_TIMEOUT), &online, position)).await;
+        let admin = self.admin.avoiding(&responsive::probe(&self.admin).await);
+        let mut located = Box::pin(locate(&admin.limited_to(DETAIL_TIMEOUT), &online, position)).await;
         self.queue.clear();
         for (index, cursor) in self.cursors.iter_mut().enumerate() {
             match located.remove(&cursor.reader.partition) {

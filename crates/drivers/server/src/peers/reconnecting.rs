@@ -14,12 +14,18 @@ use super::{Connection, Endpoints, PeerError};
 pub(crate) struct Reconnecting {
     client_id: &'static str,
     endpoints: Endpoints,
+    connect_timeout: Duration,
     open: Option<(Endpoint, Connection)>,
 }
 
 impl Reconnecting {
     pub(crate) fn new(client_id: &'static str, endpoints: &Endpoints) -> Self {
-        Self { client_id, endpoints: endpoints.clone(), open: None }
+        Self { client_id, endpoints: endpoints.clone(), connect_timeout: Duration::MAX, open: None }
+    }
+
+    /// Limits the part of a request's time that opening the connection may take.
+    pub(crate) fn connecting_within(self, connect_timeout: Duration) -> Self {
+        Self { connect_timeout, ..self }
     }
 
     /// Sends a request and waits for its response, for at most `limit`. Cancelling this closes the connection.
@@ -33,7 +39,11 @@ impl Reconnecting {
         let exchange = async {
             let (endpoint, mut connection) = match open {
                 Some(open) => open,
-                None => (to.clone(), Connection::open(&self.endpoints.connector(to), to, self.client_id.into()).await?),
+                None => {
+                    let connector = self.endpoints.connector(to);
+                    let opened = timeout(self.connect_timeout, Connection::open(&connector, to, self.client_id.into()));
+                    (to.clone(), opened.await.unwrap_or(Err(PeerError::TimedOut))?)
+                }
             };
             let response = connection.send_versioned(request).await?;
             self.open = Some((endpoint, connection));

@@ -5,9 +5,11 @@ mod reset;
 mod timeline;
 mod view;
 
+use futures_util::future::join;
 use ottla_client::access::acl::{Operation, ResourceType};
 use ottla_operations::Listing;
-use ottla_operations::lag::{History, LagSample, explain};
+use ottla_operations::lag::{GroupLag, History, LagSample, explain};
+use ottla_operations::responsive::missing_brokers;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -51,7 +53,7 @@ struct Group {
 }
 
 async fn list(user: User, query: GroupsQuery) -> Result<List<GroupRow>> {
-    let Listing { items, warnings } = user.api.groups.measure(&user, None).await?;
+    let (_, Listing { items, warnings }) = measure(user, None).await?;
     let rows = items.into_iter().filter_map(|mut lag| {
         let Some(topic) = &query.topic else { return Some(GroupRow::from(&lag)) };
         lag.partitions.retain(|it| *it.partition.topic == **topic);
@@ -60,13 +62,27 @@ async fn list(user: User, query: GroupsQuery) -> Result<List<GroupRow>> {
     Ok(List { items: rows.collect(), warnings })
 }
 
+/// Measures the groups, or only one of them, and names the brokers that do not respond. Also returns the probed user.
+async fn measure(user: User, only: Option<String>) -> Result<(User, Listing<GroupLag>)> {
+    let (groups, user) = join(user.api.groups.measure(&user, only), user.clone().probed()).await;
+    let mut groups = groups?;
+    if let Some(brokers) = missing_brokers(user.admin()) {
+        match groups.warnings.first_mut() {
+            Some(warning) if !warning.contains(&brokers) => *warning = format!("{warning}: {brokers}"),
+            Some(_) => {}
+            None => groups.warnings.push(brokers),
+        }
+    }
+    Ok((user, groups))
+}
+
 async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
     if !user.may(Operation::Describe, ResourceType::Group, &id) {
         return Err(
             ApiError::new(Code::Forbidden, "group authorization failed").needs(format!("DESCRIBE on group {id}"))
         );
     }
-    let Listing { mut items, mut warnings } = user.api.groups.measure(&user, Some(id.clone())).await?;
+    let (user, Listing { mut items, mut warnings }) = measure(user, Some(id.clone())).await?;
     let lag = items.pop().ok_or_else(|| match warnings.first() {
         Some(warning) => ApiError::new(Code::Unavailable, format!("cannot find group {id}: {warning}")),
         None => ApiError::new(Code::NotFound, format!("consumer group {id} does not exist")),

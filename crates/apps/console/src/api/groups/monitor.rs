@@ -68,6 +68,15 @@ impl GroupMonitor {
         Ok(groups)
     }
 
+    /// Discards the cached measurement, so that the next request sees a change to a group.
+    pub(super) async fn invalidate(&self, user: &User) {
+        if let Some(node) = user.node() {
+            node.lag.invalidate().await;
+        } else if let Some(client) = &mut *self.client.lock().await {
+            client.last = None;
+        }
+    }
+
     /// Returns a group's history, which is not redacted.
     pub(super) fn history(&self, group: &str) -> Option<GroupHistory> {
         self.history.lock().get(group).cloned()

@@ -116,6 +116,7 @@ impl Change for ResetOffsets {
         let plan = plan_seek(&targets, &committed).map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
         if mode == Mode::Apply {
             let (results, undo) = commit(admin, id, &plan).await;
+            user.api.groups.invalidate(user).await;
             if let Some(error) = results.into_values().find_map(|it| it.err()).map(ApiError::from) {
                 let hint = format!("other partitions were reset; their previous offsets are {undo}");
                 return Err(if undo.is_empty() { error } else { error.hint(hint) });

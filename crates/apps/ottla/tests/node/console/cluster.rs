@@ -2,11 +2,12 @@
 
 use ottla_protocol::messages::AlterPartitionReassignmentsRequest;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use rustix::process::Signal;
 use serde_json::json;
 
 use crate::cluster::{create_topic, join, join_as, start_first_node};
 use crate::members::SoleMember;
-use crate::testkit::{Client, Console, Node, TempDir, batch, item, run_json};
+use crate::testkit::{Client, Console, Node, TempDir, batch, command, item, run_json};
 
 #[test]
 fn killed_broker_and_its_partitions_are_named() {
@@ -40,6 +41,40 @@ fn killed_broker_and_its_partitions_are_named() {
         );
         assert!(std::fs::exists(file).unwrap(), "{check}");
     }
+}
+
+#[test]
+fn frozen_broker_is_named_and_does_not_hide_the_others() {
+    let dir = TempDir::new("console");
+    // The long session keeps the cluster from fencing the broker, so a report that waits for a failover fails.
+    let session = ["--set=broker.session.timeout.ms=600000"];
+    let first = Node::start_on(&dir.join("1"), &[&session[..], &["--controller-port", "0"]].concat());
+    let (second, console) = (join_as(&session, &first, &dir, "2"), Console(first.http));
+    create_topic(&mut Client::connect(first.kafka), "shared", &[2, 1]);
+    console.until("overview", |it| it["status"] == "ok" && it["brokers"][1]["state"] == "up" && it["topics"] == 1);
+
+    second.signal(Signal::STOP);
+    let bootstrap = first.kafka.to_string();
+    let is_named = |text: String| assert!(text.contains("broker 2 is not responding"), "{text}");
+    std::thread::scope(|scope| {
+        for path in ["overview", "brokers", "topics", "topic?name=shared", "groups", "transactions", "denials"] {
+            scope.spawn(move || is_named(console.get(path)["warnings"].to_string()));
+        }
+        scope.spawn(|| is_named(console.send("configs?kind=broker&name=2", &[], None).1.to_string()));
+        for line in ["topic list", "topic describe shared", "group list", "group lag", "txn list", "cluster info"] {
+            let mut command = command(&Vec::from_iter(line.split(' ').chain(["-b", &bootstrap])));
+            scope.spawn(move || {
+                let output = command.output().unwrap();
+                assert!(output.status.success(), "{line}: {output:?}");
+                is_named(String::from_utf8(output.stderr).unwrap());
+            });
+        }
+    });
+    for brokers in [console.get("overview")["brokers"].take(), run_json(&["broker", "list", "-b", &bootstrap]).1] {
+        assert_eq!([0, 1].map(|index| &brokers[index]["state"]), ["up", "unreachable"]);
+    }
+    second.signal(Signal::CONT);
+    console.until("overview", |it| it["status"] == "ok");
 }
 
 #[test]
