@@ -58,7 +58,10 @@ fn main() -> ExitCode {
     if let Ok(NodeCommand::Start(args)) = NodeCommand::try_parse() {
         return start::run(&args);
     }
-    match Cli::parse().command {
+    let cli = Cli::try_parse().unwrap_or_else(|error| {
+        ottla_cli::explain_habit(error, &Cli::command(), &Vec::from_iter(std::env::args_os().skip(1))).exit()
+    });
+    match cli.command {
         Command::Start(args) => start::run(&args),
         Command::Client(command) => {
             if command.is_verbose() {
