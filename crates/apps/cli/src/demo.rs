@@ -13,7 +13,6 @@ use ottla_operations::registry::{Definition, Location, Normalize, Registry};
 use ottla_protocol::random::split_mix;
 use ottla_schema::{Format, Schema, wire};
 use serde_json::json;
-use tokio::sync::{Semaphore, oneshot};
 use tokio::time::MissedTickBehavior;
 
 const TOPIC: &str = "orders";
@@ -98,7 +97,6 @@ const SOURCES: [Source; 3] = [
 const GROUPS: [(&str, u32, &str); 2] = [("billing", 3, "1000"), ("analytics", 2, "10000")];
 
 /// Creates the topic on a new cluster of `brokers` brokers, and runs the clients until the future is dropped.
-/// Signals `running` once every consumer has received a record, which means that the groups have formed.
 ///
 /// Only the security settings in `properties` are used. They apply to both the brokers and the schema registry.
 ///
@@ -110,7 +108,6 @@ pub async fn run(
     properties: &[(String, String)],
     brokers: usize,
     registry_url: Option<&str>,
-    running: oneshot::Sender<()>,
 ) -> Result<Infallible, String> {
     let schema = match registry_url {
         Some(url) => Some(register_schema(url, properties).await.map_err(|error| error.to_string())?),
@@ -119,23 +116,14 @@ pub async fn run(
     let (schema, cluster) = (schema.as_ref(), Cluster { bootstrap, properties });
     create_topic(cluster, brokers, schema).await.map_err(|error| error.to_string())?;
 
-    let member_count: u32 = GROUPS.iter().map(|group| group.1).sum();
-    let receiving = &Semaphore::new(0);
-    let announce = async move {
-        drop(receiving.acquire_many(member_count).await);
-        // Ignore a send error, because the caller may have stopped waiting.
-        let _ = running.send(());
-    };
     let producers =
         SOURCES.iter().map(|source| keep_running(source.client_id.to_owned(), || produce(cluster, source, schema)));
     let members = GROUPS.into_iter().flat_map(|(group, count, commit_interval_ms)| {
         (1..=count).map(move |number| {
-            keep_running(format!("{group}-{number}"), move || {
-                consume(cluster, group, number, commit_interval_ms, receiving)
-            })
+            keep_running(format!("{group}-{number}"), move || consume(cluster, group, number, commit_interval_ms))
         })
     });
-    tokio::join!(join_all(producers), join_all(members), announce);
+    tokio::join!(join_all(producers), join_all(members));
     unreachable!("the clients never stop")
 }
 
@@ -185,14 +173,7 @@ async fn produce(cluster: Cluster<'_>, source: &Source, schema: Option<&Register
     }
 }
 
-/// Adds a permit to `receiving` after the first record.
-async fn consume(
-    cluster: Cluster<'_>,
-    group: &str,
-    number: u32,
-    commit_interval_ms: &str,
-    receiving: &Semaphore,
-) -> Result<Infallible> {
+async fn consume(cluster: Cluster<'_>, group: &str, number: u32, commit_interval_ms: &str) -> Result<Infallible> {
     let properties = [
         ("group.id", group),
         ("auto.offset.reset", "earliest"),
@@ -202,8 +183,6 @@ async fn consume(
     let mut consumer =
         cluster.builder::<ConsumerConfig>().client_id(format!("{group}-{number}")).set_all(properties).build()?;
     consumer.subscribe([TOPIC])?;
-    consumer.recv().await?;
-    receiving.add_permits(1);
     loop {
         consumer.recv().await?;
     }

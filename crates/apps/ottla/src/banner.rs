@@ -24,7 +24,9 @@ impl Banner {
         is_demo: bool,
     ) -> Self {
         let kafka = ottla_server::bootstrap_servers(nodes);
-        let web = console.bundle().and_then(|_| urls::http(nodes.first()?));
+        // List every node's page, because the first one ends with `kill 1`.
+        let web = Vec::from_iter(nodes.iter().filter_map(|node| urls::http(node))).join(", ");
+        let web = Some(web).filter(|web| !web.is_empty() && console.bundle().is_some());
         let suggestion = if is_demo { "group lag --watch" } else { "produce greetings hello --create" };
         let command = connection_flags(nodes, admin).map(|flags| format!("{} {suggestion} {flags}", program()));
         let addresses = [

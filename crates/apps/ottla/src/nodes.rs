@@ -8,7 +8,7 @@
 //! | `kill 2` | stops immediately, like a killed process |
 //! | `start 2` | restarts on its existing log directories |
 
-use std::io::{IsTerminal as _, stdin};
+use std::io::{IsTerminal as _, stderr, stdin};
 use std::process::ExitCode;
 use std::str::FromStr;
 use std::time::Instant;
@@ -73,8 +73,8 @@ pub(crate) async fn run(
     };
     if !is_interrupted {
         let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&cluster.addresses()))?;
-        let banner = announce_ready(&cluster, console, args, admin.as_ref(), started_at)?;
-        let _demo = Demo::start_if(args.demo, &cluster.addresses(), admin, banner);
+        announce_ready(&cluster, console, args, admin.as_ref(), started_at)?;
+        let _demo = args.demo.then(|| Demo::start(&cluster.addresses(), admin));
         read_lines(line_sender);
         loop {
             tokio::select! {
@@ -113,14 +113,14 @@ pub(crate) async fn run(
     }
 }
 
-/// Writes the ready file and logs the addresses. Returns the banner, which is yet to be printed.
+/// Writes the ready file, logs the addresses and prints the banner.
 fn announce_ready(
     cluster: &Cluster,
     console: &Console,
     args: &StartArgs,
     admin: Option<&AdminAccess>,
     started_at: Instant,
-) -> anyhow::Result<Banner> {
+) -> anyhow::Result<()> {
     let addresses = cluster.addresses();
     if let (Some(path), Some((first, others))) = (&args.ready_file, addresses.split_first()) {
         first.write_with(others, path)?;
@@ -142,11 +142,12 @@ fn announce_ready(
         exposure::log(&addresses, config);
         explorer::announce(console, first);
     }
-    if stdin().is_terminal() {
+    if stdin().is_terminal() && !stderr().is_terminal() {
         tracing::info!("{FAILOVER_HINT}");
     }
     let log_dirs: Vec<_> = cluster.configs().values().flat_map(|config| config.log_dirs.clone()).collect();
-    Ok(Banner::new(&addresses, &log_dirs, console, admin, args.demo))
+    Banner::new(&addresses, &log_dirs, console, admin, args.demo).print();
+    Ok(())
 }
 
 async fn execute_command(line: &str, cluster: &mut Cluster) {

@@ -32,7 +32,7 @@ struct Plan {
 /// Runs the command.
 pub(crate) fn run(args: &StartArgs) -> ExitCode {
     let started_at = Instant::now();
-    if let Err(error) = logging::init(args.log_format, &args.log_level) {
+    if let Err(error) = logging::init(args.log_format, args.log_level()) {
         let _ = writeln!(stderr(), "ottla start: cannot start the logging thread: {error}");
         return ExitCode::FAILURE;
     }
@@ -203,8 +203,8 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     exposure::log(&[addresses], config);
     join::hint::log(addresses, config, secure);
     explorer::announce(&console, addresses);
-    let banner = Banner::new(&[addresses], &config.log_dirs, &console, admin.as_ref(), args.demo);
-    let demo = Demo::start_if(args.demo, &[addresses], admin, banner);
+    Banner::new(&[addresses], &config.log_dirs, &console, admin.as_ref(), args.demo).print();
+    let demo = args.demo.then(|| Demo::start(&[addresses], admin));
     let signal = match early {
         Some(signal) => signal,
         None => tokio::select! {

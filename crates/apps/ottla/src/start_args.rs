@@ -1,5 +1,6 @@
 //! The arguments of `ottla start`.
 
+use std::io::{IsTerminal as _, stderr};
 use std::net::Ipv6Addr;
 use std::path::PathBuf;
 
@@ -73,12 +74,20 @@ pub(crate) struct StartArgs {
     /// The log output format.
     #[arg(long, value_enum, default_value = "text", env = "OTTLA_LOG_FORMAT")]
     pub(crate) log_format: LogFormat,
-    /// The log level: error, warn, info, debug or trace. Accepts levels per module, as in info,ottla::event=debug.
-    #[arg(long, value_name = "LEVEL", default_value = "info", env = "OTTLA_LOG", value_parser = logging::parse_filter)]
-    pub(crate) log_level: String,
+    /// The log level: error, warn, info, debug or trace. Accepts levels per module, as in info,ottla::event=debug
+    /// [default: info, or warn for --demo on a terminal].
+    #[arg(long, value_name = "LEVEL", env = "OTTLA_LOG", value_parser = logging::parse_filter)]
+    log_level: Option<String>,
 }
 
 impl StartArgs {
+    /// Returns the log filter. A demo on a terminal is quiet, because the lines about its topics and groups would
+    /// scroll the banner away. It still confirms the commands that stop and start its nodes.
+    pub(crate) fn log_level(&self) -> &str {
+        let is_quiet = self.demo && stderr().is_terminal();
+        self.log_level.as_deref().unwrap_or(if is_quiet { "warn,ottla::nodes=info" } else { "info" })
+    }
+
     /// Returns whether the data is removed on exit.
     pub(crate) const fn is_temporary(&self) -> bool {
         self.ephemeral || self.demo

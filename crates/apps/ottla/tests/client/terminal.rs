@@ -93,15 +93,17 @@ fn terminal_shows_colours_progress_and_prompts() {
 }
 
 #[test]
-fn demo_banner_follows_the_log_lines_about_its_topics() {
+fn demo_prints_its_banner_without_a_flood_of_log_lines() {
     let dir = TempDir::new("demo");
     let mut start = command(&["start", "--demo", "--port", "0", "--http-port", "0"]);
     start.env("TMPDIR", &dir.0);
     let mut demo = Terminal::run(start);
     demo.wait_for("then `start 2`.");
     let (log, banner) = demo.screen.split_once("is ready. Press Ctrl-C").unwrap();
-    assert!(log.contains("topic:orders") && log.contains("topic:__consumer_offsets"), "{log}");
-    assert!(banner.contains("`kill 2`"), "{banner}");
+    assert_eq!(log.matches("INFO").count(), 1, "{log}");
+    assert_eq!(banner.lines().find(|line| line.contains("Web")).unwrap().matches("http://").count(), 3, "{banner}");
+    writeln!(demo.keyboard, "kill 2").unwrap();
+    demo.wait_for("Node 2 was killed");
 }
 
 #[test]
