@@ -39,6 +39,10 @@ test("a stopped group is diagnosed, and its offsets can be rewound ten minutes a
   await page.getByRole("button", { name: "Undo reset" }).click();
   await applyChange(page, "Restore offsets", group);
   await expect(page.getByText("The group is 1 record ")).toBeVisible();
+  await page.getByRole("button", { name: "Delete group" }).click();
+  await applyChange(page, "Delete", group);
+  await expect(rowOf(page, "billing")).toBeVisible();
+  await expect(rowOf(page, group)).toBeHidden();
 });
 
 test("the timeline names the member that left and the duration of the rebalance", async ({ page, cluster }) => {

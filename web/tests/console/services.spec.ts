@@ -4,7 +4,7 @@ import { applyChange, clientOf, expect, follow, rowOf, test } from "../harness/c
 import { expectAccessible } from "../harness/layout";
 import { startConsole } from "../harness/node";
 
-test("a transaction and its partition are listed until it commits", async ({ page, cluster }) => {
+test("a transaction and its partition are listed until it is aborted", async ({ page, cluster }) => {
   await cluster.ottla(["topic", "create", "ledger", "-p", "1"]);
   const producer = clientOf(cluster).producer({
     transactionalId: "checkout",
@@ -17,10 +17,10 @@ test("a transaction and its partition are listed until it commits", async ({ pag
   await expect(rowOf(page, "checkout", "Transactions")).toContainText(/Ongoing.*ledger \(0\)/);
   await expect(rowOf(page, "ledger", "Open transactions")).toContainText("checkout");
   await expectAccessible(page);
-  await transaction.commit();
+  await page.getByRole("button", { name: "Abort the transaction of checkout" }).click();
+  await applyChange(page, "Abort", "checkout");
   await producer.disconnect();
-  await page.reload();
-  await expect(rowOf(page, "checkout", "Transactions")).toContainText("CompleteCommit");
+  await expect(rowOf(page, "checkout", "Transactions")).toContainText(/CompleteAbort|Empty/);
   await expect(rowOf(page, "ledger", "Open transactions")).toBeHidden();
 });
 
@@ -44,6 +44,13 @@ test("schema versions are compared, and an incompatible change is explained", as
   await page.getByRole("button", { name: "Check" }).click();
   await expect(page.getByRole("main")).toContainText(/not compatible.*coupon.*default/);
   await expectAccessible(page);
+
+  await page.getByRole("button", { name: "Set compatibility" }).click();
+  await page.getByLabel("Level", { exact: true }).selectOption("NONE");
+  await applyChange(page, "Save");
+  await page.getByRole("button", { name: "Register" }).click();
+  await applyChange(page, "Register");
+  await expect(page.getByRole("combobox", { name: "Version" })).toHaveValue("3");
 });
 
 test("a standalone console shows a connector's error, restarts its task and pauses it", async ({ page, cluster }) => {

@@ -32,20 +32,31 @@ test("a topic is created, extended and deleted, each time with the equivalent co
   await expect(page.getByRole("alert")).toContainText("payments.eu");
 });
 
-test("a retention change is shown as a diff before it is applied", async ({ page, cluster }) => {
+test("a retention change is shown as a diff, with the records that it deletes", async ({ page, cluster }) => {
   const dialog = page.getByRole("dialog");
   await cluster.ottla(["topic", "create", "retained"]);
+  await cluster.ottla(["produce", "retained", "a", "b", "-p", "0"]);
+  await cluster.ottla("group seek retaining --create --to 1 -t retained -p 0 --yes".split(" "));
   await page.goto("topics/retained/config");
   await page.getByRole("button", { name: "Edit retention.ms" }).click();
   await dialog.getByLabel("Value").fill("soon");
   await expect(dialog.getByRole("alert")).toContainText("expected a duration");
+  await dialog.getByLabel("Value").fill("7");
+  await expect(dialog).toContainText("Retention will now delete all records: up to 2");
+  await expect(rowOf(page, "retaining", "Affected groups").getByRole("cell")).toHaveText(["retaining", "0", "1"]);
   await dialog.getByLabel("Value").fill("3d");
+  await expect(dialog).toContainText("Retention will now delete no records");
   await expect(dialog.getByRole("deletion")).toHaveText("retention.ms=604800000 (7 d)");
   await expect(dialog.getByRole("insertion")).toHaveText("retention.ms=259200000 (3 d)");
   await expectAccessibleInBothThemes(page);
   await applyChange(page, "Save", "retained");
   await expect(rowOf(page, /^retention\.ms/)).toContainText("259200000");
   expect(await cluster.ottla(["config", "get", "--topic", "retained", "-o", "json"])).toContain("259200000");
+
+  await page.getByRole("button", { name: "Delete records" }).click();
+  await dialog.getByLabel("Records", { exact: true }).selectOption("All");
+  await applyChange(page, "Delete records", "retained");
+  expect(await cluster.ottla(["consume", "retained", "--from", "@earliest", "--exit-at-end"])).toBe("");
 });
 
 test("the search and the sort order survive Back and reload", async ({ page, cluster }) => {

@@ -13,6 +13,7 @@ mod context;
 mod error;
 mod habits;
 mod help;
+mod impact;
 mod interrupt;
 mod outcome;
 mod output;

@@ -2,14 +2,10 @@
 
 use std::fmt::Display;
 
-use ottla_client::ErrorCode;
-use ottla_client::admin::Results;
+pub(crate) use ottla_operations::text::abbreviate;
 
 use crate::error::{Error, Exit, Result};
 use crate::units::plural;
-
-/// How many items a message names.
-const NAMED_ITEMS_MAX: usize = 5;
 
 /// Succeeds if every item succeeded. Otherwise returns the first error, whose exit code becomes `Exit::Partial` if some
 /// items succeeded. `action` is the verb in "cannot ...", and `noun` names the kind of item.
@@ -30,22 +26,6 @@ pub(crate) fn all_succeeded<T, E: Into<Error>>(
     }
     let message = format!("cannot {action} {} of {}: {names}", failures.len(), plural(total, noun));
     Err(first.clone().context(message).with_exit(Exit::Partial))
-}
-
-/// Turns the failures with `code` into successes. Use it if `code` means that nothing was left to do.
-pub(crate) fn accepting<K>(code: ErrorCode, mut results: Results<K, ()>) -> Results<K, ()> {
-    let accepted = results.values_mut().filter(|result| result.as_ref().is_err_and(|error| error.code() == Some(code)));
-    accepted.for_each(|result| *result = Ok(()));
-    results
-}
-
-/// Lists the first few items, and counts the rest.
-pub(crate) fn abbreviate(items: &[impl Display]) -> String {
-    let names = items.iter().take(NAMED_ITEMS_MAX).map(ToString::to_string).collect::<Vec<_>>().join(", ");
-    match items.len().saturating_sub(NAMED_ITEMS_MAX) {
-        0 => names,
-        rest => format!("{names} and {rest} more"),
-    }
 }
 
 #[cfg(test)]

@@ -1,21 +1,17 @@
 //! `ottla txn`.
 
-use std::time::Duration;
-
 use clap::{Args, Subcommand};
 use ottla_client::{Admin, ErrorCode, TopicPartition};
+use ottla_operations::abort;
 use ottla_operations::transactions::{self, OpenTransaction, Transaction, TransactionStatus};
 
 use crate::confirm::Confirm;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, Result};
 use crate::help::examples;
-use crate::output::{Cell, Report, Table, shell_word};
+use crate::output::{Cell, Report, Table};
 use crate::topic;
 use crate::watch::Watch;
-
-/// The default of `transaction.max.timeout.ms`. A producer that has been idle for longer cannot be in a transaction.
-const MAX_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(15 * 60);
 
 #[derive(Debug, Args)]
 pub(crate) struct TxnArgs {
@@ -124,10 +120,7 @@ async fn list_hanging(cx: &Context) -> Result<Report> {
 
 async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
     let transaction = find(&cx.admin().await?, id).await?;
-    if transaction.state != "Ongoing" {
-        let error = Error::new(Exit::Conflict, format!("\"{id}\" has no ongoing transaction"));
-        return Err(error.why(format!("its state is {}", transaction.state)));
-    }
+    abort::require_ongoing(&transaction)?;
     cx.print(&details(&transaction))?;
     if confirm.ask(cx, format!("Abort the transaction of {id}, and fence its producer?"))? {
         let result = cx.admin().await?.fence_producer(id).await;
@@ -141,47 +134,17 @@ async fn abort(cx: &Context, id: &str, confirm: Confirm) -> Result<()> {
 
 async fn abort_hanging(cx: &Context, partition: &TopicPartition, offset: i64, args: &AbortArgs) -> Result<()> {
     let admin = cx.admin().await?;
-    let transaction = find_hanging(&admin, partition, offset).await?;
+    let transaction = abort::find_hanging(&admin, partition, offset).await?;
     cx.print(&open_transactions(std::slice::from_ref(&transaction)))?;
-    if !args.force && transaction.idle_ms.is_none_or(|ms| Duration::from_millis(ms) < MAX_TRANSACTION_TIMEOUT) {
-        return Err(Error::new(Exit::Unsafe, "the producer has written to the partition in the last 15 minutes")
-            .why("the transaction may still be active, under an id that this client is not authorized to describe")
-            .hint("wait, or add --force if the producer has stopped"));
+    if !args.force {
+        abort::require_idle(&transaction)?;
     }
-    if !args.confirm.ask(cx, "Abort this transaction?")? {
-        return Ok(());
+    if args.confirm.ask(cx, "Abort this transaction?")? {
+        let result = abort::abort_hanging(&admin, &transaction).await;
+        result.map_err(|error| Error::from(error).context("cannot abort the transaction"))?;
+        cx.note(format!("Aborted the transaction at offset {offset} of {partition}."));
     }
-    // Check again after the prompt, because the marker aborts whichever transaction the producer has open by then.
-    if find_hanging(&admin, partition, offset).await?.producer != transaction.producer {
-        return Err(Error::new(Exit::Conflict, "the producer has written again; nothing was changed"));
-    }
-    let result = admin.abort_hanging_transaction(partition, transaction.producer).await;
-    result.map_err(|error| Error::from(error).context("cannot abort the transaction"))?;
-    cx.note(format!("Aborted the transaction at offset {offset} of {partition}."));
     Ok(())
-}
-
-async fn find_hanging(admin: &Admin, partition: &TopicPartition, offset: i64) -> Result<OpenTransaction> {
-    let open = transactions::find_open(admin, vec![partition.clone()]).await?;
-    let found = open.items.iter().find(|it| it.first_offset == offset);
-    match found.map(|it| (it, &it.status)) {
-        Some((transaction, TransactionStatus::Hanging)) => Ok(transaction.clone()),
-        // Reject a transaction that can still commit. An abort marker in only one partition would break its atomicity.
-        Some((_, TransactionStatus::Open(id))) => {
-            Err(Error::new(Exit::Unsafe, format!("the transaction at offset {offset} of {partition} is not hanging"))
-                .why(format!("it belongs to \"{id}\", and may still commit"))
-                .hint(format!("`ottla txn abort {}` aborts it in all its partitions", shell_word(id))))
-        }
-        None if open.warnings.is_empty() => {
-            let error =
-                Error::new(Exit::NotFound, format!("no open transaction starts at offset {offset} of {partition}"));
-            Err(error.hint("`ottla txn list --hanging` shows the offsets"))
-        }
-        _ => {
-            let why = open.warnings.first().map_or("it has just ended", String::as_str);
-            Err(Error::new(Exit::Failure, "cannot confirm that the transaction is hanging").why(why))
-        }
-    }
 }
 
 /// Describes a transactional id that the user named.

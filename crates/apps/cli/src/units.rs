@@ -2,7 +2,6 @@
 //!
 //! The parsers serve as clap value parsers, so their errors describe the expected input.
 
-use std::fmt::Display;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -10,6 +9,7 @@ use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 pub(crate) use ottla_operations::now_ms;
 pub(crate) use ottla_operations::offsets::Position;
+pub(crate) use ottla_operations::text::{format_count, plural};
 pub(crate) use ottla_operations::units::{format_bytes, parse_bytes, parse_count, parse_duration};
 
 /// Parses `@earliest`, `@latest`, an offset, a shift such as `-10`, or a time (see [`parse_time`]).
@@ -63,22 +63,6 @@ pub(crate) fn parse_key_value(text: &str) -> Result<(String, String), String> {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
         _ => Err("expected KEY=VALUE".to_owned()),
     }
-}
-
-/// Formats an integer with thousands separators: `1,482`.
-pub(crate) fn format_count(count: impl TryInto<i128> + Display) -> String {
-    let mut text = count.to_string();
-    let first_digit = usize::from(text.starts_with('-'));
-    for index in (first_digit + 1..text.len().saturating_sub(2)).rev().step_by(3) {
-        text.insert(index, ',');
-    }
-    text
-}
-
-/// Formats a count with a regular noun: `1 record`, `1,482 records`.
-pub(crate) fn plural(count: impl TryInto<i128> + Display, noun: &str) -> String {
-    let count = format_count(count);
-    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
 }
 
 /// Formats a duration with about three significant digits: `0.42ms`, `4.1s`, `2h5m`, `7d`.

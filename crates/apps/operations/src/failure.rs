@@ -2,6 +2,60 @@
 
 use ottla_client::ErrorCode;
 
+/// Why an operation that checks its preconditions has failed.
+#[derive(Debug, Clone)]
+pub enum Error {
+    /// A request has failed.
+    Client(ottla_client::Error),
+    /// A precondition does not hold. Nothing was changed.
+    Rejected(Box<Rejection>),
+}
+
+/// A precondition that does not hold. The texts start in lower case and have no full stop.
+#[derive(Debug, Clone)]
+pub struct Rejection {
+    /// The class of the error.
+    pub failure: Failure,
+    /// What is wrong.
+    pub message: String,
+    /// The cause, if the message does not include it.
+    pub why: Option<String>,
+    /// What to try.
+    pub hint: Option<String>,
+    /// The error code that a broker has returned, or would return.
+    pub code: Option<ErrorCode>,
+}
+
+impl Rejection {
+    pub(crate) fn new(failure: Failure, message: impl Into<String>) -> Self {
+        Self { failure, message: message.into(), why: None, hint: None, code: None }
+    }
+
+    pub(crate) fn why(self, why: impl Into<String>) -> Self {
+        Self { why: Some(why.into()), ..self }
+    }
+
+    pub(crate) fn hint(self, hint: impl Into<String>) -> Self {
+        Self { hint: Some(hint.into()), ..self }
+    }
+
+    pub(crate) fn code(self, code: ErrorCode) -> Self {
+        Self { code: Some(code), ..self }
+    }
+}
+
+impl From<Rejection> for Error {
+    fn from(rejection: Rejection) -> Self {
+        Self::Rejected(Box::new(rejection))
+    }
+}
+
+impl From<ottla_client::Error> for Error {
+    fn from(error: ottla_client::Error) -> Self {
+        Self::Client(error)
+    }
+}
+
 /// The class of an error, which determines an exit code or an HTTP status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Failure {
@@ -19,6 +73,8 @@ pub enum Failure {
     NotAuthorized,
     /// The resource already exists, or is in the wrong state.
     Conflict,
+    /// The request could destroy something that the user has not meant to.
+    Unsafe,
     /// The cluster lacks a feature.
     Unsupported,
     /// Any other failure.

@@ -1,10 +1,13 @@
 //! The groups of a cluster.
 
 use futures_util::future::try_join;
-use ottla_client::{Admin, Result};
+use ottla_client::admin::{GroupDescription, Results};
+use ottla_client::{Admin, ErrorCode, Result};
 use serde::Serialize;
 
-use crate::Listing;
+use crate::failure::{Error, Failure, Rejection};
+use crate::text::{abbreviate, plural};
+use crate::{Listing, accepting};
 
 /// A group, as its coordinator lists it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -49,4 +52,25 @@ pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
     // Remove duplicates: a group's former coordinator may still list it.
     items.dedup_by(|a, b| a.group == b.group);
     Ok(Listing { items, warnings })
+}
+
+/// Checks that a group can be deleted, or its offsets moved.
+///
+/// # Errors
+/// Fails if the group has members.
+pub fn require_empty(id: &str, group: &GroupDescription) -> Result<(), Error> {
+    if group.members.is_empty() {
+        return Ok(());
+    }
+    let members: Vec<_> = group.members.iter().map(|it| format!("{} ({})", it.client_id, it.host)).collect();
+    let rejection = Rejection::new(Failure::Conflict, format!("group \"{id}\" is active"))
+        .why(format!("it has {}: {}", plural(members.len(), "member"), abbreviate(&members)))
+        .hint("stop its consumers; a member that was killed leaves when its session expires");
+    Err(rejection.code(ErrorCode::NonEmptyGroup).into())
+}
+
+/// Deletes groups that the caller has just described. A missing group counts as deleted, because the client has
+/// probably retried a deletion whose response was lost.
+pub async fn delete(admin: &Admin, ids: Vec<String>) -> Results<String, ()> {
+    accepting(ErrorCode::GroupIdNotFound, admin.delete_groups(ids).await)
 }

@@ -10,6 +10,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::brokers::{self, BrokerState, BrokerSummary};
+use crate::elections::can_elect_preferred;
 use crate::problems::{self, KINDS, Kind, Problem, Problems, UNKNOWN};
 use crate::quorum::{QuorumStatus, Role};
 use crate::topics::replication;
@@ -216,13 +217,6 @@ impl Snapshot {
                 .advise("Follow the moves with `ottla partition status`."),
         ]
     }
-}
-
-/// Returns whether a partition's preferred leader is in sync, but another replica leads.
-#[must_use]
-pub fn can_elect_preferred(partition: &PartitionDescription) -> bool {
-    let preferred = partition.replicas.first();
-    partition.leader.zip(preferred).is_some_and(|(leader, first)| leader != *first && partition.isr.contains(first))
 }
 
 impl Check {

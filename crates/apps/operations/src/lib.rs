@@ -6,14 +6,17 @@
 //! pure function computes a plan that the user can review. Then the plan is executed.
 #![warn(missing_docs)]
 
+pub mod abort;
 pub mod acls;
 pub mod brokers;
 pub mod configs;
 pub mod connect;
 pub mod diagnostics;
+pub mod elections;
 pub mod failure;
 pub mod groups;
 pub mod health;
+pub mod impact;
 pub mod lag;
 pub mod offsets;
 pub mod partitioning;
@@ -25,6 +28,7 @@ pub mod registry;
 pub mod responsive;
 pub mod seek;
 pub mod shell;
+pub mod text;
 pub mod throughput;
 pub mod topics;
 pub mod transactions;
@@ -84,6 +88,13 @@ pub fn now_ms() -> i64 {
 #[must_use]
 pub fn age_ms(timestamp: Timestamp) -> u64 {
     now_ms().saturating_sub(timestamp.get()).try_into().unwrap_or(0)
+}
+
+/// Turns the failures with `code` into successes. Use it if `code` means that nothing was left to do.
+fn accepting<K>(code: ErrorCode, mut results: Results<K, ()>) -> Results<K, ()> {
+    let accepted = results.values_mut().filter(|result| result.as_ref().is_err_and(|error| error.code() == Some(code)));
+    accepted.for_each(|result| *result = Ok(()));
+    results
 }
 
 fn ids(nodes: &[NodeId]) -> Vec<i32> {

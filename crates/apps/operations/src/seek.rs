@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::admin::Results;
-use ottla_client::{Admin, Offset, TopicPartition};
+use ottla_client::{Admin, ErrorCode, Offset, TopicPartition};
 use serde::Serialize;
 
+use crate::failure::{Error, Failure, Rejection};
 use crate::offsets::Located;
 
 /// The change of one committed offset. Execute it with [`commit`].
@@ -74,7 +75,7 @@ pub fn format_offsets(offsets: impl IntoIterator<Item = (TopicPartition, Offset)
     Vec::from_iter(offsets.into_iter().map(|(partition, offset)| format!("{partition}={offset}"))).join(",")
 }
 
-/// The deletion of one partition's oldest records. Execute it with [`ottla_client::Admin::delete_records`].
+/// The deletion of one partition's oldest records. Execute it with [`trim`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Trim {
     /// The topic name.
@@ -89,6 +90,29 @@ pub struct Trim {
     pub deleted_records: u64,
     /// The number of offsets that are kept.
     pub kept_records: u64,
+}
+
+impl Trim {
+    /// Returns the partition.
+    #[must_use]
+    pub fn topic_partition(&self) -> TopicPartition {
+        TopicPartition::new(Arc::clone(&self.topic), self.partition)
+    }
+}
+
+/// Deletes the records of a plan, and returns the outcome for each partition that has any to delete.
+pub async fn trim(admin: &Admin, plan: &[Trim]) -> BTreeMap<TopicPartition, Result<(), Error>> {
+    let trims = plan.iter().filter(|it| it.deleted_records > 0);
+    let offsets = Vec::from_iter(trims.map(|it| (it.topic_partition(), Offset::new(it.new_log_start_offset))));
+    let explain = |error: ottla_client::Error| match error.code() {
+        Some(code @ ErrorCode::PolicyViolation) => {
+            Rejection::new(Failure::Conflict, "the topic's cleanup.policy does not include \"delete\"")
+                .code(code)
+                .into()
+        }
+        _ => error.into(),
+    };
+    admin.delete_records(offsets).await.into_iter().map(|(name, it)| (name, it.map(drop).map_err(explain))).collect()
 }
 
 /// The reason that a partition has no plan.

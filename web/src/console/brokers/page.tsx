@@ -6,6 +6,7 @@ import { ConfigTable } from "../configs/config-table";
 import { Loaded } from "../ui/loaded";
 import { Page } from "../ui/page";
 import { Problem } from "../ui/status";
+import { BalanceButton, ElectButton } from "./balancing";
 import { BrokerTable } from "./broker-table";
 import { Quorum } from "./quorum";
 import { ReassignmentProgress } from "./reassignments";
@@ -13,7 +14,15 @@ import { ReassignmentProgress } from "./reassignments";
 /** Serves `brokers`, and `brokers/<id>` with that broker's configuration. */
 export default function BrokersPage({ path: [id] }: { path: string[] }) {
   return id === undefined ? (
-    <Page title="Brokers">
+    <Page
+      title="Brokers"
+      actions={
+        <>
+          <ElectButton />
+          <BalanceButton />
+        </>
+      }
+    >
       <Brokers />
       <Quorum />
       <ReassignmentProgress />

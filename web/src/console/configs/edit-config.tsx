@@ -1,6 +1,7 @@
 import { useState } from "preact/hooks";
 import type { Body } from "../api/client";
-import type { Config, ConfigChange } from "../api/schema";
+import type { AlteredConfigs, Config, ConfigChange } from "../api/schema";
+import { ImpactPreview } from "../topics/impact";
 import { ChangeDialog } from "../ui/change";
 import { Diff, type DiffLine } from "../ui/diff";
 import { Checkbox, TextField } from "../ui/fields";
@@ -29,13 +30,18 @@ export function EditConfig({ resource, config }: { resource: ConfigResource; con
   const body: Body<"/configs/alter"> = { ...resource, changes: { [config.name]: isReset ? null : value } };
   const scenario = SCENARIOS[config.name];
   return (
-    <ChangeDialog<ConfigChange[]>
+    <ChangeDialog<AlteredConfigs>
       title={`Edit ${config.name}`}
       action="Save"
-      risk="Changing this config can permanently remove records."
+      risk="This config determines which records are kept."
       path="configs/alter"
       body={isReset || value !== (config.value ?? "") ? body : null}
-      preview={(changes) => changes.length > 0 && !config.is_sensitive && <Diff lines={changes.flatMap(diffOf)} />}
+      preview={({ changes, impact }) => (
+        <>
+          {!config.is_sensitive && <Diff lines={changes.flatMap(diffOf)} />}
+          {impact && <ImpactPreview impact={impact} />}
+        </>
+      )}
       done={() => `Saved ${config.name}.`}
     >
       <p class="muted">

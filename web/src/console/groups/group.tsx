@@ -2,8 +2,10 @@ import type { FunctionComponent } from "preact";
 import type { Group } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { url } from "../router";
+import { ChangeButton } from "../ui/change";
 import { Loaded } from "../ui/loaded";
 import { NotFound, Page, Tabs } from "../ui/page";
+import { DeleteGroup } from "./delete";
 import { Lag } from "./lag";
 import { Members } from "./members";
 import { Rebalances } from "./rebalances";
@@ -27,7 +29,16 @@ export function GroupPage({ id, tab }: { id: string; tab: string }) {
       title={id}
       parent={{ name: "Consumer groups", href: "groups" }}
       status={data && <GroupVerdict group={data} />}
-      actions={data && <ResetButtons group={data} />}
+      actions={
+        data && (
+          <>
+            <ResetButtons group={data} />
+            <ChangeButton appearance="danger" dialog={<DeleteGroup id={id} />}>
+              Delete group
+            </ChangeButton>
+          </>
+        )
+      }
     >
       <Tabs base={url`groups/${id}`} tabs={TABS} current={tab} />
       {View ? <Loaded resource={resource}>{(group) => <View group={group} />}</Loaded> : <NotFound />}

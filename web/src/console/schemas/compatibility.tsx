@@ -3,9 +3,11 @@ import { ApiError, request, sentence } from "../api/client";
 import type { Compatibility, SchemaVersion, Subject } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { url } from "../router";
+import { ChangeButton } from "../ui/change";
 import { TextField } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { ErrorMessage, Problem, Status } from "../ui/status";
+import { RegisterSchema } from "./dialogs";
 
 /** Checks an edited copy of the latest version against the subject, without registering it. */
 export function CompatibilityCheck({ name, versions }: Subject) {
@@ -18,8 +20,8 @@ export function CompatibilityCheck({ name, versions }: Subject) {
 function Editor({ subject, format, references, text: original }: SchemaVersion) {
   const [text, setText] = useState(original);
   const [checked, setChecked] = useState<{ text: string; outcome: Compatibility | ApiError } | null>(null);
+  const body = { subject, format, references, text };
   const check = async () => {
-    const body = { subject, format, references, text };
     setChecked({ text, outcome: await request<Compatibility>("POST", "schema/check", body).catch(ApiError.from) });
   };
   return (
@@ -27,10 +29,11 @@ function Editor({ subject, format, references, text: original }: SchemaVersion) 
       <TextField label="Proposed schema" rows={25} value={text} onChange={setText} />
       <div class="stack" aria-live="polite">
         <p class="muted">Edit or paste a schema. The check registers nothing.</p>
-        <div>
+        <div class="toolbar">
           <button class="button primary" onClick={check}>
             Check
           </button>
+          <ChangeButton dialog={<RegisterSchema draft={body} />}>Register</ChangeButton>
         </div>
         {checked?.text === text && <Outcome outcome={checked.outcome} />}
       </div>

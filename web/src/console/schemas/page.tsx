@@ -2,12 +2,14 @@ import { count } from "../../text/format";
 import type { List } from "../api/client";
 import { useApi } from "../api/use-api";
 import { url } from "../router";
+import { ChangeButton } from "../ui/change";
 import { nameColumn, textColumn } from "../ui/columns";
 import { Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { Empty, Page } from "../ui/page";
 import { ScenarioLink } from "../ui/status";
 import { Table, type Column } from "../ui/table";
+import { RegisterSchema } from "./dialogs";
 import { SubjectPage } from "./subject";
 
 const POLL_MS = 5000;
@@ -31,14 +33,21 @@ export default function SchemasPage({ path: [subject, tab = ""] }: { path: strin
 
 function SubjectList() {
   return (
-    <Page title="Schemas">
+    <Page
+      title="Schemas"
+      actions={
+        <ChangeButton appearance="primary" dialog={<RegisterSchema />}>
+          Register schema
+        </ChangeButton>
+      }
+    >
       <Loaded resource={useApi<List<string>>("subjects", POLL_MS)}>
         {({ items }) =>
           items.length === 0 ? (
             <Empty title="No schemas yet">
               <p>
                 A subject holds the versions of an Avro, Protobuf or JSON schema. Serializers register schemas when they
-                first produce, or you can run <code>ottla schema register</code>.
+                first produce, or you can register one here.
               </p>
               <ScenarioLink scenario="schema-break">See schema evolution in the simulator</ScenarioLink>
             </Empty>

@@ -2,11 +2,13 @@ import type { SchemaDiff, SchemaVersion, Subject } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { queryParam, setQuery, url } from "../router";
 import { CopyButton } from "../../controls/command";
+import { ChangeButton } from "../ui/change";
 import { Diff } from "../ui/diff";
 import { SelectField } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { Empty, NotFound, Page, Tabs } from "../ui/page";
 import { CompatibilityCheck } from "./compatibility";
+import { DeleteSchemas, SetCompatibility } from "./dialogs";
 
 const POLL_MS = 5000;
 const TABS = { "": "Schema", diff: "Compare versions", check: "Check compatibility" };
@@ -20,6 +22,16 @@ export function SubjectPage({ name, tab }: { name: string; tab: string }) {
       title={name}
       parent={{ name: "Schemas", href: "schemas" }}
       status={level && <span class="tag">Compatibility: {level}</span>}
+      actions={
+        subject.data && (
+          <>
+            <ChangeButton dialog={<SetCompatibility {...subject.data} />}>Set compatibility</ChangeButton>
+            <ChangeButton appearance="danger" dialog={<DeleteSchemas {...subject.data} />}>
+              Delete
+            </ChangeButton>
+          </>
+        )
+      }
     >
       <Tabs base={url`schemas/${name}`} tabs={TABS} current={tab} />
       <Loaded resource={subject}>
@@ -84,7 +96,7 @@ function Comparison({ name, versions }: Subject) {
           </span>
         )}
       </div>
-      <Loaded resource={diff}>{({ lines }) => <Diff lines={lines} />}</Loaded>
+      <Loaded resource={diff}>{({ lines }) => <Diff lines={lines} revealsChange />}</Loaded>
     </>
   );
 }

@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
 import { count } from "../../text/format";
 import type { Body } from "../api/client";
-import type { CreatedTopic, Topic } from "../api/schema";
-import { bytes } from "../format";
+import type { CreatedTopic, Impact } from "../api/schema";
 import { navigate } from "../router";
 import { ChangeDialog } from "../ui/change";
 import { SelectField, TextField } from "../ui/fields";
 import { Problem } from "../ui/status";
+import { ImpactPreview } from "./impact";
 
 const DEFAULT = "Broker default";
 
@@ -104,20 +104,17 @@ export function AddPartitions({ name, current }: { name: string; current: number
 }
 
 /** Deletes a topic, and returns to the list. */
-export function DeleteTopic({ topic: { name, partition_count, size_bytes } }: { topic: Topic }) {
+export function DeleteTopic({ name }: { name: string }) {
   return (
-    <ChangeDialog
+    <ChangeDialog<Impact | null>
       title="Delete the topic"
       action="Delete"
       path="topics/delete"
       body={{ name } satisfies Body<"/topics/delete">}
       done={() => `Deleted the topic ${name}.`}
       onApplied={() => navigate("topics")}
-    >
-      <p>
-        This deletes {count(partition_count, "partition")} and all records{size_bytes ? ` (${bytes(size_bytes)})` : ""}.
-        It cannot be undone.
-      </p>
-    </ChangeDialog>
+      preview={(impact) => impact && <ImpactPreview impact={impact} />}
+      risk="A deleted topic cannot be restored."
+    />
   );
 }

@@ -10,6 +10,7 @@ import { NotFound, Page, Tabs } from "../ui/page";
 import { AddPartitions, DeleteTopic } from "./dialogs";
 import { Partitions } from "./partitions";
 import { TopicStatus } from "./replication";
+import { TrimTopic } from "./trim";
 
 const TABS = { records: "Records", partitions: "Partitions", consumers: "Consumers", config: "Configuration" };
 const Records = lazy(() => import("../records/page"));
@@ -21,7 +22,10 @@ export function TopicPage({ name, tab, path }: { name: string; tab: string; path
   const actions = data && (
     <>
       <ChangeButton dialog={<AddPartitions name={name} current={data.partition_count} />}>Add partitions</ChangeButton>
-      <ChangeButton appearance="danger" dialog={<DeleteTopic topic={data} />}>
+      <ChangeButton appearance="danger" dialog={<TrimTopic name={name} />}>
+        Delete records
+      </ChangeButton>
+      <ChangeButton appearance="danger" dialog={<DeleteTopic name={name} />}>
         Delete topic
       </ChangeButton>
     </>

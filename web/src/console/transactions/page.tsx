@@ -3,12 +3,14 @@ import type { OpenTransaction, Transaction, Transactions } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { integer, timeSpan } from "../format";
 import { url } from "../router";
+import { listPartitions } from "../topics/partition-list";
 import { nameColumn, numberColumn, textColumn } from "../ui/columns";
 import { Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { Empty, Page, Section } from "../ui/page";
 import { Problem, ScenarioLink, Status, type Tone } from "../ui/status";
 import { Table, type Column } from "../ui/table";
+import { AbortButton, AbortHangingButton } from "./abort";
 
 const POLL_MS = 5000;
 
@@ -25,6 +27,12 @@ const COLUMNS: Column<Transaction>[] = [
   numberColumn("Epoch", 80, (row) => row.producer_epoch),
   numberColumn("Timeout", 96, (row) => row.timeout_ms, timeSpan),
   numberColumn("Open for", 110, (row) => row.open_ms, timeSpan),
+  {
+    name: "Actions",
+    width: 90,
+    isNumeric: true,
+    cell: (row) => row.state === "Ongoing" && <AbortButton id={row.transactional_id} />,
+  },
 ];
 
 const OPEN_COLUMNS: Column<OpenTransaction>[] = [
@@ -44,6 +52,12 @@ const OPEN_COLUMNS: Column<OpenTransaction>[] = [
   { name: "Producer id", width: 110, isNumeric: true, cell: (row) => row.producer_id },
   { name: "First offset", width: 130, isNumeric: true, cell: (row) => integer(row.first_offset) },
   numberColumn("Idle for", 110, (row) => row.idle_ms, timeSpan),
+  {
+    name: "Actions",
+    width: 90,
+    isNumeric: true,
+    cell: (row) => row.status === "hanging" && <AbortHangingButton {...row} />,
+  },
 ];
 
 /** Lists the transactional ids, and the partitions where an open transaction is blocking the last stable offset. */
@@ -64,7 +78,7 @@ function Tables({ items, open }: Transactions) {
       {hanging > 0 && (
         <Problem scenario="hanging-tx">
           <b>{count(hanging, "partition has", "partitions have")} a hanging transaction.</b> No coordinator will end it,
-          so it blocks read_committed consumers until you run <code>ottla txn abort</code>.
+          so it blocks read_committed consumers until you abort it below.
         </Problem>
       )}
       <div class="toolbar">
@@ -107,12 +121,8 @@ function NoTransactions() {
   );
 }
 
-function partitionsOf({ partitions }: Transaction): string | null {
-  return (
-    Object.entries(partitions)
-      .map(([topic, indexes]) => `${topic} (${indexes.join(", ")})`)
-      .join(", ") || null
-  );
+function partitionsOf({ partitions }: Transaction) {
+  return listPartitions(partitions);
 }
 
 function toneOf(state: string): Tone {

@@ -4,18 +4,21 @@ use std::collections::BTreeMap;
 
 use clap::Args;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
+use ottla_operations::configs::ConfigChange;
+use ottla_operations::impact::Impact;
 use serde::Serialize;
 
 use super::{ResourceArgs, describe, find, parse_setting, readable};
-use crate::confirm::DryRun;
+use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
+use crate::impact::with_impact;
 use crate::output::{Cell, Report, Table, shell_word};
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
-    "ottla config set --topic orders retention.ms=3d segment.bytes=256MiB",
+    "ottla config set --topic orders retention.ms=3d segment.bytes=256MiB --yes",
     "ottla config set --cluster log.retention.ms=14d --dry-run",
 ]))]
 pub(super) struct SetArgs {
@@ -46,7 +49,7 @@ struct Options {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
-    dry_run: DryRun,
+    confirm: Confirm,
 }
 
 /// A change to one config. A value is `None` if it is sensitive, or is not set on the resource itself.
@@ -81,22 +84,30 @@ async fn apply(
     for (key, _) in values.iter().filter(|_| !options.force) {
         find(&entries, key, resource)?;
     }
-    let result = if options.dry_run.is_set() {
-        admin.validate_configs(resource, &values).await
-    } else {
-        admin.alter_configs(resource, &values).await
-    };
-    result.map_err(|error| {
+    let explain = |error: ottla_client::Error| {
         let is_invalid = error.code() == Some(ottla_client::ErrorCode::InvalidRequest);
         let error = Error::from(error).context(format!("cannot change the configs of {resource}"));
         if is_invalid { error.with_exit(Exit::Usage) } else { error }
-    })?;
+    };
     let changes: Vec<_> = values.iter().map(|(key, value)| change(key, value.as_deref(), &entries, resource)).collect();
     let rows = changes.iter().map(|it| [it.key.into(), it.cell(it.old_value), it.cell(it.new_value)]);
-    cx.print(&Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows)))?;
-    if !options.dry_run.stops(cx) {
-        undo_commands(resource, &changes).for_each(|command| cx.note_undo(&command));
+    let report = Report::new("ConfigChange", &changes).table(Table::new(["KEY", "OLD", "NEW"], rows));
+    let effective = Vec::from_iter(values.iter().filter_map(|(key, value)| {
+        Some(ConfigChange::new(resource, entries.iter().find(|it| it.name == *key)?, value.clone()))
+    }));
+    if options.confirm.dry_run.is_set() || effective.iter().any(ConfigChange::is_destructive) {
+        admin.validate_configs(resource, &values).await.map_err(explain)?;
+        let impact = Impact::of_configs(&cx.responsive_admin().await?, resource, &effective).await?;
+        cx.print(&impact.iter().fold(report, with_impact))?;
+        if !options.confirm.ask(cx, format!("Change the configs of {resource}? Deleted records cannot be restored."))? {
+            return Ok(());
+        }
+        admin.alter_configs(resource, &values).await.map_err(explain)?;
+    } else {
+        admin.alter_configs(resource, &values).await.map_err(explain)?;
+        cx.print(&report)?;
     }
+    undo_commands(resource, &changes).for_each(|command| cx.note_undo(&command));
     Ok(())
 }
 

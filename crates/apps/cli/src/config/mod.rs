@@ -26,7 +26,7 @@ pub(crate) struct ConfigArgs {
 enum Command {
     /// Show configs and where their values come from.
     Get(GetArgs),
-    /// Set configs.
+    /// Set configs. Asks first if the change can delete records, as a shorter retention does.
     Set(change::SetArgs),
     /// Remove configs, so that their defaults apply.
     Unset(change::UnsetArgs),

@@ -1,7 +1,7 @@
 //! Translates the client library's errors.
 
 use ottla_client::{Admin, ConnectionError, ConnectionFailure, Error as ClientError, ProduceError};
-use ottla_operations::failure::Failure;
+use ottla_operations::failure::{self, Failure, Rejection};
 use ottla_operations::responsive::missing_controller;
 use ottla_protocol::ErrorCode;
 
@@ -64,6 +64,18 @@ impl From<&ConnectionError> for Error {
     }
 }
 
+impl From<failure::Error> for Error {
+    fn from(error: failure::Error) -> Self {
+        let Rejection { failure, message, why, hint, code } = match error {
+            failure::Error::Client(error) => return error.into(),
+            failure::Error::Rejected(rejection) => *rejection,
+        };
+        let mut error = Self::new(failure.into(), message);
+        (error.0.why, error.0.hints, error.0.kafka) = (why, Vec::from_iter(hint), code);
+        error
+    }
+}
+
 impl From<ErrorCode> for Error {
     fn from(code: ErrorCode) -> Self {
         ClientError::from(code).into()
@@ -96,6 +108,7 @@ impl From<Failure> for Exit {
             Failure::Authentication => Self::Authentication,
             Failure::NotAuthorized => Self::NotAuthorized,
             Failure::Conflict => Self::Conflict,
+            Failure::Unsafe => Self::Unsafe,
             Failure::Unsupported => Self::Unsupported,
             Failure::Other => Self::Failure,
         }

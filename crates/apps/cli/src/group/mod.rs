@@ -17,9 +17,8 @@ use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
-use crate::outcome::{abbreviate, accepting, all_succeeded};
+use crate::outcome::{abbreviate, all_succeeded};
 use crate::output::{Cell, Report, Table};
-use crate::units::plural;
 use crate::watch::Watch;
 
 const NO_GROUPS: &str =
@@ -107,23 +106,13 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     {
         return Ok(());
     }
-    // Treat a missing group as deleted. It existed a moment ago, so the client has probably retried a deletion that
-    // succeeded but whose response was lost.
-    let results = accepting(ErrorCode::GroupIdNotFound, admin.delete_groups(ids).await);
+    let results = groups::delete(&admin, ids.into_iter().collect()).await;
     results.iter().filter(|(_, result)| result.is_ok()).for_each(|(id, _)| cx.note(format!("Deleted group {id}.")));
     all_succeeded("delete", "group", results)
 }
 
 fn require_empty(id: &str, group: &GroupDescription) -> Result<()> {
-    if group.members.is_empty() {
-        return Ok(());
-    }
-    let members: Vec<_> = group.members.iter().map(|it| format!("{} ({})", it.client_id, it.host)).collect();
-    Err(Error::new(Exit::Conflict, format!("group \"{id}\" is active"))
-        .why(format!("it has {}: {}", plural(members.len(), "member"), abbreviate(&members)))
-        .hint("stop its consumers; a member that was killed leaves when its session expires")
-        .code("GROUP_ACTIVE")
-        .kafka(ErrorCode::NonEmptyGroup))
+    groups::require_empty(id, group).map_err(|error| Error::from(error).code("GROUP_ACTIVE"))
 }
 
 /// Converts the error for a group that the user named.

@@ -3,15 +3,16 @@
 use std::time::{Duration, Instant};
 
 use clap::Args;
+use ottla_client::Admin;
 use ottla_client::admin::Election;
-use ottla_client::{Admin, ErrorCode};
+use ottla_operations::elections;
 use ottla_operations::reassign::{Move, Plan, Progress};
 
 use super::throttle::{self, REMOVE_HINT, format_rate, parse_rate};
 use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
-use crate::outcome::{abbreviate, accepting, all_succeeded};
+use crate::outcome::{abbreviate, all_succeeded};
 use crate::output::{Cell, Report, Table};
 use crate::units::{format_bytes, format_duration, plural};
 
@@ -178,8 +179,8 @@ async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Resu
 
 /// Elects the preferred leaders, because a reassignment keeps the old leader if it is still a replica.
 async fn elect_leaders(cx: &Context, moves: &[Move]) -> Result<()> {
-    let results = cx.admin().await?.elect_leaders(Election::Preferred, moves.iter().map(Move::topic_partition)).await;
-    let results = accepting(ErrorCode::ElectionNotNeeded, results);
+    let partitions = moves.iter().map(Move::topic_partition).collect();
+    let results = elections::run(&cx.admin().await?, Election::Preferred, partitions).await;
     if let Err(error) = all_succeeded("elect the preferred leader of", "partition", results) {
         cx.warn(format!("{error}; run `ottla partition elect` later"));
     }

@@ -16,7 +16,7 @@ use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
-use crate::outcome::{abbreviate, all_succeeded};
+use crate::outcome::all_succeeded;
 use crate::output::{Report, shell_word};
 use crate::topic;
 use crate::units::plural;
@@ -188,19 +188,7 @@ async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<Top
 /// Reads the layout of `partitions`, or of all partitions if it is `None`. Fails if any of them is being reassigned.
 pub(crate) async fn read_layout(cx: &Context, partitions: Option<Vec<TopicPartition>>) -> Result<Layout> {
     let (admin, _progress) = (cx.admin().await?, cx.progress("Planning", None));
-    // List the reassignments before reading the metadata. During a move, the metadata lists both the old and the new
-    // replicas. If the metadata were read first, a move that ends between the two calls would look like a larger
-    // replication factor.
-    let running = admin.list_partition_reassignments().await?;
-    let metadata = admin.metadata().await?;
-    let partitions = partitions.unwrap_or_else(|| metadata.partitions().map(|(partition, _)| partition).collect());
-    let moving: Vec<_> = partitions.iter().filter(|it| running.contains_key(it)).collect();
-    if !moving.is_empty() {
-        return Err(Error::new(Exit::Conflict, format!("a move is already in progress for {}", abbreviate(&moving)))
-            .hint("wait with `ottla partition status --wait`, or stop it with `ottla partition cancel`")
-            .kafka(ottla_client::ErrorCode::ReassignmentInProgress));
-    }
-    Ok(Layout::read(&admin, &metadata, &partitions).await)
+    Ok(Layout::read(&admin, &admin, partitions).await?)
 }
 
 impl From<PlanError> for Error {

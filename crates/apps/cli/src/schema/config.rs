@@ -2,7 +2,7 @@
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
-use ottla_operations::registry::{Registry, escape, if_found, unexpected_response};
+use ottla_operations::registry::{LEVELS, Registry, escape, if_found, unexpected_response};
 use serde::Serialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -11,9 +11,6 @@ use crate::context::Context;
 use crate::error::Result;
 use crate::help::examples;
 use crate::output::{Cell, Report, Table};
-
-const LEVELS: [&str; 7] =
-    ["backward", "backward_transitive", "forward", "forward_transitive", "full", "full_transitive", "none"];
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
@@ -82,11 +79,10 @@ async fn change_mode(args: &ConfigArgs, scope: &str, registry: &mut Registry) ->
 }
 
 async fn change_level(args: &ConfigArgs, scope: &str, registry: &mut Registry) -> Result<()> {
-    let path = format!("/config{scope}");
     if let Some(level) = &args.compatibility {
-        registry.put::<IgnoredAny>(&path, &json!({ "compatibility": level.to_uppercase() })).await?;
+        registry.set_compatibility(args.subject.as_deref(), level).await?;
     } else if args.reset {
-        if_found(registry.delete::<IgnoredAny>(&path).await)?;
+        if_found(registry.delete::<IgnoredAny>(&format!("/config{scope}")).await)?;
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use clap::{ArgGroup, Args, value_parser};
 use ottla_client::ErrorCode;
 use ottla_client::admin::NewTopic;
+use ottla_operations::impact::Impact;
 use ottla_operations::topics;
 use serde_json::json;
 
@@ -13,6 +14,7 @@ use crate::confirm::{Confirm, DryRun};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
+use crate::impact::with_impact;
 use crate::outcome::{abbreviate, all_succeeded};
 use crate::output::{Cell, Report, Table};
 use crate::units::plural;
@@ -126,11 +128,13 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
         [(*it.summary.name).into(), it.summary.partition_count.into(), records.into(), size.into()]
     });
     let table = Table::new(["TOPIC", "PARTITIONS", "RECORDS", "SIZE"], rows);
-    cx.print(&Report::new("TopicDetails", &found).table(table).if_empty("No topic to delete."))?;
+    let report = Report::new("TopicDetails", &found).table(table);
     let names: Vec<_> = found.iter().map(|it| &*it.summary.name).collect();
-    if names.is_empty()
-        || !args.confirm.ask(cx, format!("Permanently delete {} with all records?", abbreviate(&names)))?
-    {
+    if names.is_empty() {
+        return cx.print(&report.if_empty("No topic to delete."));
+    }
+    cx.print(&with_impact(report, &Impact::of_deletion(&responsive, &names).await?))?;
+    if !args.confirm.ask(cx, format!("Permanently delete {} with all records?", abbreviate(&names)))? {
         return Ok(());
     }
     let (admin, mut results) = (cx.admin().await?, Vec::new());

@@ -1,13 +1,14 @@
 //! `ottla topic trim`.
 
 use clap::Args;
-use ottla_client::{ErrorCode, Offset, TopicPartition};
-use ottla_operations::seek::plan_trim;
+use ottla_operations::impact::Impact;
+use ottla_operations::seek::{plan_trim, trim};
 
 use crate::confirm::Confirm;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, Result};
 use crate::help::examples;
+use crate::impact::with_impact;
 use crate::outcome::all_succeeded;
 use crate::output::{Cell, Report, Table};
 use crate::units::{Position, parse_position, plural};
@@ -44,9 +45,9 @@ pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
         let [deleted, kept] = [it.deleted_records, it.kept_records].map(Cell::count);
         [it.partition.into(), it.log_start_offset.into(), it.new_log_start_offset.into(), deleted, kept]
     });
-    cx.print(
-        &Report::new("Trim", &plan).table(Table::new(["PARTITION", "START", "NEW-START", "DELETE", "KEEP"], rows)),
-    )?;
+    let table = Table::new(["PARTITION", "START", "NEW-START", "DELETE", "KEEP"], rows);
+    let impact = Impact::of_trim(&cx.responsive_admin().await?, &plan).await;
+    cx.print(&with_impact(Report::new("Trim", &plan).table(table), &impact))?;
     let total = plan.iter().map(|it| u128::from(it.deleted_records)).sum::<u128>();
     if total == 0 {
         cx.note("No records to delete.");
@@ -56,24 +57,7 @@ pub(super) async fn run(args: TrimArgs, cx: &Context) -> Result<()> {
     if !args.confirm.ask(cx, format!("Permanently delete {records}?"))? {
         return Ok(());
     }
-    let offsets = plan.iter().filter(|it| it.deleted_records > 0);
-    let offsets =
-        offsets.map(|it| (TopicPartition::new(it.topic.clone(), it.partition), Offset::new(it.new_log_start_offset)));
-    let results = cx.admin().await?.delete_records(offsets).await;
-    all_succeeded(
-        "trim",
-        "partition",
-        results.into_iter().map(|(partition, result)| (partition, result.map_err(explain))),
-    )?;
+    all_succeeded("trim", "partition", trim(&cx.admin().await?, &plan).await)?;
     cx.note(format!("Deleted {records}."));
     Ok(())
-}
-
-fn explain(error: ottla_client::Error) -> Error {
-    match error.code() {
-        Some(code @ ErrorCode::PolicyViolation) => {
-            Error::new(Exit::Conflict, "the topic's cleanup.policy does not include \"delete\"").kafka(code)
-        }
-        _ => error.into(),
-    }
 }

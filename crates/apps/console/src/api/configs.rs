@@ -4,15 +4,13 @@ use std::collections::BTreeMap;
 
 use ottla_client::NodeId;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
-use ottla_operations::configs;
+use ottla_operations::configs::{self, ConfigChange, inherited_value};
+use ottla_operations::impact::Impact;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{ApiError, Change, Code, Command, List, Mode, Needs as _, Result, Routes, User};
-
-/// Changing a config can delete records if its name contains one of these strings.
-const DESTRUCTIVE: [&str; 3] = ["retention.", "cleanup.policy", "unclean.leader.election"];
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.report("configs", "Lists the configs of a topic or a broker", list);
@@ -102,21 +100,6 @@ impl Config {
     }
 }
 
-fn inherited_value(entry: &ConfigEntry, resource: &ConfigResource) -> Option<String> {
-    if entry.source != resource.source() {
-        return entry.value.clone();
-    }
-    let synonym = entry.synonyms.iter().find(|it| it.source != resource.source() && it.value.is_some())?;
-    // Convert the synonym's value to milliseconds if necessary. For example, `retention.ms` can inherit its value from
-    // `log.retention.hours`.
-    let unit_ms = match synonym.name.rsplit('.').next().filter(|_| entry.name.ends_with(".ms")) {
-        Some("hours") => 3_600_000,
-        Some("minutes") => 60_000,
-        _ => return synonym.value.clone(),
-    };
-    Some(synonym.value.as_ref()?.parse::<i64>().ok()?.saturating_mul(unit_ms).max(-1).to_string())
-}
-
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct AlterConfigs {
@@ -126,12 +109,11 @@ struct AlterConfigs {
     changes: BTreeMap<String, Option<String>>,
 }
 
-/// The values in effect before and after a change. Null if a value is sensitive, unset or not reported.
 #[derive(Serialize, JsonSchema)]
-struct ConfigChange {
-    name: String,
-    before: Option<String>,
-    after: Option<String>,
+struct AlteredConfigs {
+    changes: Vec<ConfigChange>,
+    /// In a dry run, what the change deletes. Null if it cannot delete records.
+    impact: Option<Impact>,
 }
 
 impl AlterConfigs {
@@ -154,7 +136,7 @@ impl AlterConfigs {
 }
 
 impl Change for AlterConfigs {
-    type Output = Vec<ConfigChange>;
+    type Output = AlteredConfigs;
 
     fn examples() -> Vec<Value> {
         vec![
@@ -173,35 +155,35 @@ impl Change for AlterConfigs {
     }
 
     fn confirmation(&self) -> Option<&str> {
-        self.changes.keys().any(|key| DESTRUCTIVE.iter().any(|it| key.contains(it))).then_some(&self.resource.name)
+        self.changes.keys().any(|key| configs::can_delete_records(key)).then_some(&self.resource.name)
     }
 
     fn permission(&self) -> String {
         self.resource.permission("ALTER_CONFIGS")
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Vec<ConfigChange>> {
+    async fn run(self, user: &User, mode: Mode) -> Result<AlteredConfigs> {
         if self.changes.is_empty() {
             return Err(ApiError::invalid("name at least one config"));
         }
         let (resource, names) = (self.resource.parse()?, Vec::from_iter(self.changes.keys().cloned()));
         let entries =
             user.admin().describe_named_configs([resource.clone()], &names).await.remove(&resource).transpose()?;
-        let (mut values, mut diff) = (Vec::new(), Vec::new());
+        let (mut values, mut changes) = (Vec::new(), Vec::new());
         for (name, value) in self.changes {
             // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would
             // silently have no effect.
             let entry = entries.iter().flatten().find(|it| it.name == name);
             let entry = entry.ok_or_else(|| ApiError::invalid(format!("{resource} has no config {name}")))?;
             let value = value.map(|value| parse_value(&name, &value)).transpose()?;
-            let after = value.clone().or_else(|| inherited_value(entry, &resource)).filter(|_| !entry.is_sensitive);
-            diff.push(ConfigChange { name: name.clone(), before: entry.value.clone(), after });
+            changes.push(ConfigChange::new(&resource, entry, value.clone()));
             values.push((name, value));
         }
-        match mode {
-            Mode::DryRun => user.admin().validate_configs(&resource, &values).await?,
-            Mode::Apply => user.admin().alter_configs(&resource, &values).await?,
+        if mode == Mode::Apply {
+            user.admin().alter_configs(&resource, &values).await?;
+            return Ok(AlteredConfigs { changes, impact: None });
         }
-        Ok(diff)
+        user.admin().validate_configs(&resource, &values).await?;
+        Ok(AlteredConfigs { impact: Impact::of_configs(user.admin(), &resource, &changes).await?, changes })
     }
 }

@@ -1,12 +1,14 @@
 //! The API's errors.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use axum::Json;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use ottla_client::{Error as ClientError, ErrorCode, ProduceError};
-use ottla_operations::failure::Failure;
+use ottla_operations::failure::{self, Failure, Rejection};
+use ottla_operations::text::abbreviate;
 use ottla_operations::{connect, registry};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -117,7 +119,7 @@ impl From<Failure> for Code {
             Failure::TimedOut => Self::TimedOut,
             Failure::Unreachable => Self::Unavailable,
             Failure::NotAuthorized => Self::Forbidden,
-            Failure::Conflict => Self::Conflict,
+            Failure::Conflict | Failure::Unsafe => Self::Conflict,
             Failure::Unsupported => Self::Unsupported,
             // Do not map an authentication failure to HTTP 401, because the browser would then prompt again for a
             // password that the node has just accepted.
@@ -142,6 +144,27 @@ impl From<ClientError> for ApiError {
         };
         Self::new(code, error.to_string())
     }
+}
+
+impl From<failure::Error> for ApiError {
+    fn from(error: failure::Error) -> Self {
+        let Rejection { failure, message, why, hint, .. } = match error {
+            failure::Error::Client(error) => return error.into(),
+            failure::Error::Rejected(rejection) => *rejection,
+        };
+        let message = why.into_iter().fold(message, |message, why| format!("{message}: {why}"));
+        Self { code: failure.into(), message, hints: Vec::from_iter(hint) }
+    }
+}
+
+/// Succeeds if a change has succeeded for every item. Otherwise returns the first error.
+pub(super) fn all_succeeded<K: fmt::Display, T, E: Into<ApiError>>(results: BTreeMap<K, Result<T, E>>) -> Result<()> {
+    let total = results.len();
+    let (items, errors): (Vec<_>, Vec<_>) =
+        results.into_iter().filter_map(|(item, it)| Some((item, it.err()?))).unzip();
+    let Some(error) = errors.into_iter().next().map(E::into) else { return Ok(()) };
+    let hint = format!("the change failed for {}, and was applied to the others", abbreviate(&items));
+    Err(if items.len() < total { error.hint(hint) } else { error })
 }
 
 impl From<registry::Error> for ApiError {

@@ -83,13 +83,14 @@ enum LineChange {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Candidate {
-    subject: String,
+#[serde(deny_unknown_fields)]
+pub(super) struct Candidate {
+    pub(super) subject: String,
     /// `AVRO`, `PROTOBUF` or `JSON`.
-    format: String,
+    pub(super) format: String,
     text: String,
     #[serde(default)]
-    references: Vec<Reference>,
+    pub(super) references: Vec<Reference>,
 }
 
 /// Runs a handler, but gives up soon if a broker is unresponsive. A registry responds only once it has read the end of
@@ -156,8 +157,16 @@ fn diff_lines(old: &str, new: &str) -> Vec<DiffLine> {
     lines.collect()
 }
 
-async fn check(user: User, Candidate { subject, format, text, references }: Candidate) -> Result<Verdict> {
-    let format = Format::from_name(&format).ok_or_else(|| ApiError::invalid("expected AVRO, PROTOBUF or JSON"))?;
-    let (against, schema) = (SubjectVersion { subject, version: None }, Definition { format, text, references });
-    Ok(user.registry()?.check(&against, &schema, Normalize::AsConfigured).await?)
+pub(super) async fn check(user: User, candidate: Candidate) -> Result<Verdict> {
+    let (subject, schema) = candidate.parse()?;
+    Ok(user.registry()?.check(&SubjectVersion { subject, version: None }, &schema, Normalize::AsConfigured).await?)
+}
+
+impl Candidate {
+    /// Returns the subject and the schema.
+    pub(super) fn parse(self) -> Result<(String, Definition)> {
+        let Self { subject, format, text, references } = self;
+        let format = Format::from_name(&format).ok_or_else(|| ApiError::invalid("expected AVRO, PROTOBUF or JSON"))?;
+        Ok((subject, Definition { format, text, references }))
+    }
 }

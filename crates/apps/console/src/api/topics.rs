@@ -7,6 +7,7 @@ use ottla_access::acl::Operation;
 use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, TopicPartition};
 use ottla_operations::Listing;
+use ottla_operations::impact::Impact;
 use ottla_operations::problems::Problem;
 use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 use schemars::JsonSchema;
@@ -116,7 +117,7 @@ pub(super) async fn find(user: &User, name: &str) -> Result<TopicDescription> {
     }
 }
 
-async fn find_external(user: &User, name: &str) -> Result<TopicDescription> {
+pub(super) async fn find_external(user: &User, name: &str) -> Result<TopicDescription> {
     Some(find(user, name).await?).filter(|topic| !topic.is_internal).ok_or_else(|| {
         ApiError::invalid(format!("topic \"{name}\" is internal: it holds the state of groups or transactions"))
     })
@@ -206,7 +207,8 @@ struct DeleteTopic {
 }
 
 impl Change for DeleteTopic {
-    type Output = ();
+    /// Null unless this is a dry run.
+    type Output = Option<Impact>;
 
     fn examples() -> Vec<Value> {
         vec![json!({ "name": "orders" }), json!({ "name": "-old" })]
@@ -224,12 +226,12 @@ impl Change for DeleteTopic {
         format!("DELETE on topic {}", self.name)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+    async fn run(self, user: &User, mode: Mode) -> Result<Option<Impact>> {
         find_external(user, &self.name).await?;
-        if mode == Mode::Apply {
-            user.admin().delete_topic(&self.name).await?;
-        }
-        Ok(())
+        Ok(match mode {
+            Mode::DryRun => Some(Impact::of_deletion(user.admin(), &[&self.name]).await?),
+            Mode::Apply => user.admin().delete_topic(&self.name).await.map(|()| None)?,
+        })
     }
 }
 

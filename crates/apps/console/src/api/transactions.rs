@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use futures_util::future::try_join;
-use ottla_operations::transactions;
+use ottla_client::TopicPartition;
+use ottla_operations::{abort, transactions};
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
-use super::{Int64, NoQuery, Result, Routes, User};
+use super::{Change, Command, Int64, Mode, NoQuery, Result, Routes, User};
 
 #[derive(Serialize, JsonSchema)]
 struct Transactions {
@@ -48,6 +50,8 @@ struct OpenTransaction {
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.report("transactions", "Lists the transactional ids and the open transactions", list);
+    routes.change::<Abort>("transactions/abort", "Aborts an ongoing transaction, and fences its producer");
+    routes.change::<AbortHanging>("transactions/abort-hanging", "Aborts a hanging transaction in one partition");
 }
 
 async fn list(user: User, _: NoQuery) -> Result<Transactions> {
@@ -77,4 +81,89 @@ async fn list(user: User, _: NoQuery) -> Result<Transactions> {
         transactional_id: it.status.transactional_id().map(ToString::to_string),
     });
     Ok(Transactions { items: items.collect(), open: open.collect(), warnings })
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Abort {
+    transactional_id: String,
+}
+
+impl Change for Abort {
+    /// The partitions of the transaction, by topic.
+    type Output = BTreeMap<Arc<str>, Vec<i32>>;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "transactional_id": "checkout-1" })]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("txn abort").arg(&self.transactional_id)
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.transactional_id)
+    }
+
+    fn permission(&self) -> String {
+        format!("WRITE on transactional id {}", self.transactional_id)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<Self::Output> {
+        let described = user.admin().describe_transactions([self.transactional_id]).await;
+        let (id, description) = described.into_iter().next().expect("every requested id has a result");
+        let transaction = transactions::Transaction::new(id, description?);
+        abort::require_ongoing(&transaction)?;
+        if mode == Mode::Apply {
+            user.admin().fence_producer(&transaction.transactional_id).await?;
+        }
+        Ok(transaction.partitions)
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct AbortHanging {
+    topic: String,
+    partition: i32,
+    first_offset: Int64,
+    /// Aborts the transaction even if its producer has written in the last 15 minutes.
+    #[serde(default)]
+    force: bool,
+}
+
+impl Change for AbortHanging {
+    type Output = ();
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "topic": "orders", "partition": 0, "first_offset": "42", "force": true })]
+    }
+
+    fn command(&self) -> Command {
+        let command = Command::new("txn abort")
+            .option("--topic", &self.topic)
+            .option("--partition", self.partition)
+            .option("--start-offset", self.first_offset.0);
+        if self.force { command.flag("--force") } else { command }
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.topic)
+    }
+
+    fn permission(&self) -> String {
+        format!("READ on topic {} and ALTER on the cluster", self.topic)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+        let partition = TopicPartition::new(self.topic, self.partition);
+        let transaction = abort::find_hanging(user.admin(), &partition, self.first_offset.0).await?;
+        if !self.force {
+            abort::require_idle(&transaction)?;
+        }
+        if mode == Mode::Apply {
+            abort::abort_hanging(user.admin(), &transaction).await?;
+        }
+        Ok(())
+    }
 }

@@ -14,25 +14,47 @@ mod progress;
 mod tests;
 pub mod throttle;
 
-use ottla_client::admin::{Metadata, Results};
-use ottla_client::{Admin, NodeId, TopicPartition};
+use ottla_client::admin::Results;
+use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
 
 pub use self::plan::{BrokerLoad, Layout, Move, Placement, Plan, PlanError};
 pub use self::progress::Progress;
+use crate::failure::{Error, Failure, Rejection};
+use crate::text::abbreviate;
 use crate::topics::partition_sizes;
 use crate::{DETAIL_TIMEOUT, ids};
 
 impl Layout {
-    /// Returns the layout of these partitions, with the sizes that the brokers report. The partitions must not be in
-    /// the middle of a reassignment, because the metadata then lists both the old and the new replicas.
-    pub async fn read(admin: &Admin, metadata: &Metadata, partitions: &[TopicPartition]) -> Self {
-        let sizes = partition_sizes(&admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(partitions)).await);
+    /// Reads the layout of `partitions`, or of all partitions if it is `None`, with the sizes that the brokers report.
+    /// `forwarder` sends the request to the controller.
+    ///
+    /// # Errors
+    /// Fails if a partition is being reassigned, because the metadata then lists both its old and its new replicas.
+    pub async fn read(
+        admin: &Admin,
+        forwarder: &Admin,
+        partitions: Option<Vec<TopicPartition>>,
+    ) -> Result<Self, Error> {
+        // In the other order, a move that ends between the two calls would look like a larger replication factor.
+        let running = forwarder.list_partition_reassignments().await?;
+        let metadata = admin.metadata().await?;
+        let partitions = partitions.unwrap_or_else(|| metadata.partitions().map(|(partition, _)| partition).collect());
+        let moving: Vec<_> = partitions.iter().filter(|it| running.contains_key(it)).collect();
+        if !moving.is_empty() {
+            let message = format!("a move is already in progress for {}", abbreviate(&moving));
+            let hint = "wait with `ottla partition status --wait`, or stop it with `ottla partition cancel`";
+            return Err(Rejection::new(Failure::Conflict, message)
+                .hint(hint)
+                .code(ErrorCode::ReassignmentInProgress)
+                .into());
+        }
+        let sizes = partition_sizes(&admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await);
         let partitions = partitions.iter().filter_map(|partition| {
             let replicas = ids(&metadata.partition(partition)?.replicas);
             Some(Placement { partition: partition.clone(), replicas, size_bytes: sizes.get(partition).copied() })
         });
         let brokers = metadata.brokers.iter().map(|it| (it.id.get(), it.rack.clone())).collect();
-        Self { brokers, partitions: partitions.collect() }
+        Ok(Self { brokers, partitions: partitions.collect() })
     }
 }
 

@@ -54,7 +54,7 @@ pub struct Move {
 }
 
 /// The load of a broker before and after a plan.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct BrokerLoad {
     /// The node id.
     pub broker: i32,

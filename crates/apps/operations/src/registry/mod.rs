@@ -1,6 +1,7 @@
 //! A client for Confluent's schema registry API, which Ottla's registry implements too.
 
 mod decoder;
+mod deletion;
 mod encoder;
 mod error;
 pub(crate) mod http;
@@ -20,10 +21,11 @@ use ottla_schema::limits::excerpt;
 use ottla_schema::wire::SchemaKey;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
+use serde::de::{self, DeserializeOwned};
 use serde_json::json;
 
 pub use self::decoder::{Decoder, Field};
+pub use self::deletion::Deletion;
 pub use self::encoder::Encoder;
 pub use self::error::{Error, ErrorKind, Result};
 use self::http::HttpClient;
@@ -31,6 +33,10 @@ pub use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVers
 pub use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, SASL_INHERIT, USER_INFO};
 use self::security::{Security, connector};
 pub use self::url::Url;
+
+/// The compatibility levels.
+pub const LEVELS: [&str; 7] =
+    ["backward", "backward_transitive", "forward", "forward_transitive", "full", "full_transitive", "none"];
 
 /// A client that connects on its first request. A call fails if no server responds or the registry rejects it;
 /// [`ErrorKind`] lists the reasons.
@@ -154,6 +160,12 @@ impl Registry {
             self.post::<Verdict>(&format!("{path}{}", query(&[], normalize)), schema).await?;
         }
         Ok(verdict)
+    }
+
+    /// Sets the compatibility level of a subject, or the global one. `level` is one of [`LEVELS`], in any case.
+    pub async fn set_compatibility(&mut self, subject: Option<&str>, level: &str) -> Result<()> {
+        let path = format!("/config{}", subject.map(|subject| format!("/{}", escape(subject))).unwrap_or_default());
+        self.put::<de::IgnoredAny>(&path, &json!({ "compatibility": level.to_uppercase() })).await.map(drop)
     }
 
     /// Sends a GET request. Subjects in `path` must be escaped with [`escape`].

@@ -26,7 +26,8 @@ fn topic_is_created_changed_and_deleted() {
 
     let retention = |value: Value| json!({ "kind": "topic", "name": name, "changes": { "retention.ms": value } });
     let preview = console.post("configs/alter?dry_run=true", &retention("2h".into()));
-    assert_eq!(preview["result"], json!([{ "name": "retention.ms", "before": "3600000", "after": "7200000" }]));
+    let changes = json!([{ "name": "retention.ms", "before": "3600000", "after": "7200000" }]);
+    assert_eq!(preview["result"], json!({ "changes": changes, "impact": null }));
     // Run the CLI command that the preview shows, and check that it makes the previewed change.
     cluster.ottla(&Vec::from_iter(preview["command"].as_str().unwrap().split(' ').skip(1))).success();
     let configs = format!("configs?kind=topic&name={name}");
@@ -34,6 +35,11 @@ fn topic_is_created_changed_and_deleted() {
     assert_eq!(console.rejection("configs/alter", &retention(Value::Null)), "confirmation_required");
     console.post(&format!("configs/alter?confirm={name}"), &retention(Value::Null));
     console.until(&configs, |it| item(&it["items"], "name", "retention.ms")["is_overridden"] == false);
+
+    let trim = json!({ "name": name, "before": "latest" });
+    assert!(console.post("topics/trim?dry_run=true", &trim)["result"]["summary"].to_string().contains("up to 1"));
+    console.post(&format!("topics/trim?confirm={name}"), &trim);
+    console.until(&path, |it| it["partitions"][0]["log_start_offset"] == "1");
 
     console.post(&format!("topics/add-partitions?confirm={name}"), &json!({ "name": name, "total": 3 }));
     console.until(&path, |it| it["partition_count"] == 3);
@@ -64,11 +70,13 @@ fn cluster_is_described() {
         console.until("transactions", |it| item(&it["items"], "transactional_id", &topic)["state"] == "Ongoing");
     assert!(item(&listed["items"], "transactional_id", &topic)["producer_id"].is_string());
     console.until("transactions", |it| item(&it["open"], "topic", &topic)["status"] == "open");
-    producer.wait().success();
+    console.post(&format!("transactions/abort?confirm={topic}"), &json!({ "transactional_id": topic }));
+    console.until("transactions", |it| item(&it["open"], "topic", &topic).is_null());
+    assert_ne!(producer.wait().code, 0);
 }
 
 #[test]
-fn schemas_are_compared_and_checked() {
+fn schemas_are_compared_checked_and_changed() {
     let cluster = Cluster::own(1);
     let (_running, console) = start(&cluster);
     for schema in ["\"int\"", "\"long\""] {
@@ -86,6 +94,12 @@ fn schemas_are_compared_and_checked() {
     assert_eq!(console.post("schema/check", &candidate("\"double\""))["is_compatible"], true);
     assert_eq!(console.post("schema/check", &candidate("\"string\""))["is_compatible"], false);
     assert_eq!(console.rejection("schema/check", &candidate("{")), "invalid");
+
+    assert_eq!(console.rejection("schemas/register?dry_run=true", &candidate("\"string\"")), "conflict");
+    console.post("schemas/compatibility", &json!({ "subject": "a/b", "level": "NONE" }));
+    assert_eq!(console.post("schemas/register", &candidate("\"string\""))["result"], 3);
+    console.post("schemas/delete?confirm=a/b", &json!({ "subject": "a/b", "version": 2 }));
+    assert_eq!(console.get("subject?name=a/b"), json!({ "name": "a/b", "versions": [1, 3], "compatibility": "NONE" }));
 }
 
 #[test]
@@ -115,6 +129,8 @@ fn group_is_reset_only_while_empty_and_the_reset_can_be_undone() {
     console.until(&path, |it| it["member_count"] == 1);
     let rewind = json!({ "group": group, "to": "earliest" });
     assert_eq!(console.rejection(&reset, &rewind), "conflict");
+    let (delete, target) = (format!("groups/delete?confirm={group}"), json!({ "group": group }));
+    assert_eq!(console.rejection(&delete, &target), "conflict");
 
     console.post("records/produce", &json!({ "topic": topic, "value": "b" }));
     consumer.wait().success();
@@ -126,5 +142,7 @@ fn group_is_reset_only_while_empty_and_the_reset_can_be_undone() {
     assert_eq!(console.post(&reset, &rewind)["result"], preview);
     console.until(&path, |it| it["lag_records"] == 2 && it["verdict"] == "no_members");
     console.post(&reset, &json!({ "group": group, "to": { "offsets": preview["undo"] } }));
-    console.until(&path, |it| it["lag_records"] == 0);
+    assert_eq!(console.get(&path)["lag_records"], 0);
+    assert_eq!(console.post(&delete, &target)["result"], json!({ topic: [0] }));
+    assert_eq!(console.send(&path, &[], None).0, 404);
 }

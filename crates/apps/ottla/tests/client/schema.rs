@@ -188,7 +188,7 @@ fn registry_loads_a_topic_that_does_not_start_at_offset_0() {
     };
     it.pipe("produce _schemas --key-sep | -X linger.ms=10000", record("trimmed", 1) + &record("kept", 2)).success();
     it.run("topic trim _schemas --before 1 --yes").success();
-    it.run("config set --topic _schemas cleanup.policy=compact").success();
+    it.run("config set --topic _schemas cleanup.policy=compact --yes").success();
     // The registry is read-only (exit code 8) until the broker has applied the new policy.
     eventually(|| Some(it.run("schema register ./order.avsc -s new")).filter(|outcome| outcome.code != 8)).success();
     assert_eq!(it.run("schema list -o name").success(), "kept\nnew\n");

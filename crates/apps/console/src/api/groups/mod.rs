@@ -1,5 +1,6 @@
 //! Consumer groups: lag and its causes, members, rebalances and offset resets.
 
+mod delete;
 mod monitor;
 mod reset;
 mod timeline;
@@ -22,6 +23,7 @@ pub(super) fn routes(routes: &mut Routes) {
     routes.get("groups", "Lists the consumer groups with their lag", list);
     routes.get("group", "Describes a consumer group, and explains its lag", describe);
     routes.change::<reset::ResetOffsets>("groups/reset", "Moves the committed offsets of a group that has no members");
+    routes.change::<delete::DeleteGroup>("groups/delete", "Deletes a group that has no members, and its offsets");
 }
 
 #[derive(Debug, Deserialize, JsonSchema)]

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::{Admin, Offset, TopicPartition};
+use ottla_operations::groups::require_empty;
 use ottla_operations::offsets::{Located, Position, locate_all};
 use ottla_operations::seek::{Seek, commit, default_partitions, format_offsets, plan_seek};
 use schemars::JsonSchema;
@@ -108,8 +109,8 @@ impl Change for ResetOffsets {
         let (admin, id) = (user.admin(), &self.group);
         let group = admin.describe_groups([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
         // A dry run works on an active group, so that users can preview the reset before they stop the consumers.
-        if mode == Mode::Apply && !group.members.is_empty() {
-            return Err(ApiError::new(Code::Conflict, format!("group {id} is active")).hint("stop its consumers first"));
+        if mode == Mode::Apply {
+            require_empty(id, &group)?;
         }
         let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
         let targets = Box::pin(self.targets(admin, &committed)).await?;

@@ -14,7 +14,7 @@ fn a_config_is_set_explained_and_restored() {
         let explain = || cluster.items(&format!("config explain -t {topic} retention.ms"))[0].take();
         eventually(|| Some(explain()).filter(|config| config["source"] == source))
     };
-    let set = cluster.run(&format!("config set -t {topic} retention.ms=3d"));
+    let set = cluster.run(&format!("config set -t {topic} retention.ms=3d --yes"));
     set.success();
     cluster.await_metadata();
     let config = wait_for_source("topic");
@@ -42,6 +42,31 @@ fn a_config_is_set_explained_and_restored() {
         assert_eq!(cluster.items(&format!("config get --broker {broker} node.id"))[0]["value"], broker);
     }
     cluster.run("config get --broker 99").failure(3);
+}
+
+#[test]
+fn destructive_changes_show_their_impact_and_ask() {
+    let (cluster, behind, current) = (Cluster::start(), unique("behind"), unique("current"));
+    let topic = cluster.create_topic(1);
+    let old = format!("{{\"value\": \"a\", \"timestamp\": {}}}\n", ottla_operations::now_ms() - 7_200_000);
+    cluster.ottla_with_input(&["produce", &topic, "--json"], old.repeat(3)).success();
+    cluster.run(&format!("produce {topic} new")).success();
+    for (group, offset) in [(&behind, 1), (&current, 3)] {
+        cluster.run(&format!("group seek {group} --create --to {offset} -t {topic} --yes")).success();
+    }
+    let rewrite = |text: String| Vec::from_iter(text.split_whitespace()).join(" ");
+    for (command, summary, groups) in [
+        (format!("config set -t {topic} retention.ms=1h"), "delete up to 3 of 4 records", format!("{behind} 0 2")),
+        (format!("topic trim {topic} --before 2"), "deletes up to 2 of 4 records", format!("{behind} 0 1")),
+        (format!("topic delete {topic}"), "deletes all records: up to 4", format!("{behind} 0 3 {current} 0 1")),
+    ] {
+        let outcome = cluster.run(&command);
+        let plan = rewrite(outcome.text());
+        assert_eq!(outcome.code, 11, "{command}: {}", outcome.stderr);
+        assert!(plan.contains(summary) && plan.ends_with(&format!("UNREAD-RECORDS {groups}")), "{command}: {plan}");
+    }
+    assert_eq!(cluster.items(&format!("config get -t {topic} retention.ms"))[0]["source"], "default");
+    cluster.run(&format!("config set -t {topic} retention.ms=30d")).success();
 }
 
 #[test]

@@ -1,0 +1,92 @@
+//! Changes to the leaders and the replicas of all partitions.
+
+use ottla_client::admin::Election;
+use ottla_operations::elections::{self, LeaderChange};
+use ottla_operations::reassign::{BrokerLoad, Layout};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{ApiError, Change, Code, Command, List, Mode, Result, Routes, User, all_succeeded};
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.change::<ElectLeaders>("partitions/elect", "Hands leadership back to the preferred replicas");
+    routes.change::<Balance>("partitions/balance", "Starts the moves that even out the replicas of the brokers");
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct ElectLeaders {}
+
+impl Change for ElectLeaders {
+    type Output = List<LeaderChange>;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({})]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("partition elect")
+    }
+
+    fn permission(&self) -> String {
+        "ALTER on the cluster".to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<List<LeaderChange>> {
+        let plan = elections::plan(&user.admin().metadata().await?, Election::Preferred, |_| true);
+        if mode == Mode::Apply {
+            let partitions = plan.items.iter().map(LeaderChange::topic_partition).collect();
+            all_succeeded(elections::run(user.admin(), Election::Preferred, partitions).await)?;
+        }
+        Ok(plan.into())
+    }
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct Balance {}
+
+#[derive(Serialize, JsonSchema)]
+struct BalancePlan {
+    /// The number of partitions whose replicas or preferred leader change.
+    move_count: usize,
+    /// The number of replicas that are copied.
+    new_replicas: usize,
+    copy_bytes: Option<u64>,
+    brokers: Vec<BrokerLoad>,
+}
+
+impl Change for Balance {
+    type Output = BalancePlan;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({})]
+    }
+
+    fn command(&self) -> Command {
+        Command::new("partition balance").flag("--no-wait")
+    }
+
+    /// Requires confirmation, because the copying competes with the clients for the disks and the network.
+    fn confirmation(&self) -> Option<&str> {
+        Some("balance")
+    }
+
+    fn permission(&self) -> String {
+        "ALTER on the cluster".to_owned()
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<BalancePlan> {
+        let layout = Layout::read(user.admin(), user.forwarder(), None).await?;
+        // Planning takes long on a large cluster, and would delay the requests of all users.
+        let plan = tokio::task::spawn_blocking(move || layout.plan_balance()).await;
+        let plan = plan.map_err(|error| ApiError::new(Code::Unavailable, error.to_string()))?;
+        let plan = plan.map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
+        if mode == Mode::Apply {
+            all_succeeded(plan.start(user.admin()).await)?;
+        }
+        let (move_count, new_replicas, copy_bytes) = (plan.moves.len(), plan.new_replicas(), plan.copy_bytes());
+        Ok(BalancePlan { move_count, new_replicas, copy_bytes, brokers: plan.brokers })
+    }
+}

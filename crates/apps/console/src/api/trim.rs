@@ -1,0 +1,88 @@
+//! Deletes a topic's oldest records, as `ottla topic trim` does.
+
+use ottla_operations::impact::Impact;
+use ottla_operations::offsets::{Position, locate_all};
+use ottla_operations::seek::{plan_trim, trim};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::topics::find_external;
+use super::{ApiError, Change, Command, Int64, Mode, Result, Routes, User, all_succeeded};
+
+pub(super) fn routes(routes: &mut Routes) {
+    routes.change::<TrimTopic>("topics/trim", "Deletes a topic's oldest records");
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TrimTopic {
+    name: String,
+    before: FirstKept,
+    /// The only partition to trim.
+    partition: Option<i32>,
+}
+
+/// The first record to keep.
+#[derive(Clone, Copy, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum FirstKept {
+    /// Keeps no record.
+    Latest,
+    /// The first record at or after this Unix time.
+    TimeMs(i64),
+    Offset(Int64),
+}
+
+impl Change for TrimTopic {
+    /// Null unless this is a dry run.
+    type Output = Option<Impact>;
+
+    fn examples() -> Vec<Value> {
+        vec![
+            json!({ "name": "orders", "before": "latest" }),
+            json!({ "name": "orders", "before": { "time_ms": 1_796_040_000_000_i64 } }),
+            json!({ "name": "orders", "before": { "offset": "42" }, "partition": 0 }),
+        ]
+    }
+
+    fn command(&self) -> Command {
+        let before = match self.before {
+            FirstKept::Latest => "@latest".to_owned(),
+            FirstKept::TimeMs(time_ms) => format!("@{time_ms}"),
+            FirstKept::Offset(offset) => offset.0.to_string(),
+        };
+        Command::new("topic trim").arg(&self.name).option("--before", before).options("--partition", self.partition)
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.name)
+    }
+
+    fn permission(&self) -> String {
+        format!("DELETE on topic {}", self.name)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<Option<Impact>> {
+        let position = match self.before {
+            FirstKept::TimeMs(..0) | FirstKept::Offset(Int64(..0)) => {
+                return Err(ApiError::invalid("the position must not be negative"));
+            }
+            FirstKept::Latest => Position::Latest,
+            FirstKept::TimeMs(time_ms) => Position::Time(time_ms),
+            FirstKept::Offset(offset) => Position::Offset(offset.0),
+        };
+        let mut partitions = Vec::from_iter(find_external(user, &self.name).await?.topic_partitions());
+        partitions.retain(|it| self.partition.is_none_or(|index| index == it.partition.get()));
+        if partitions.is_empty() {
+            return Err(ApiError::invalid(format!("topic \"{}\" has no such partition", self.name)));
+        }
+        let located = locate_all(user.admin(), &partitions, position).await;
+        let located = located.map_err(|(it, error)| ApiError::from(error).hint(format!("check partition {it}")))?;
+        let plan = plan_trim(&located).map_err(|error| ApiError::invalid(error.to_string()))?;
+        match mode {
+            Mode::DryRun => Ok(Some(Impact::of_trim(user.admin(), &plan).await)),
+            Mode::Apply => all_succeeded(trim(user.admin(), &plan).await).map(|()| None),
+        }
+    }
+}

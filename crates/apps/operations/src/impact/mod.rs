@@ -1,0 +1,198 @@
+//! How much data a destructive change deletes, and which consumer groups it affects.
+//!
+//! The counts are upper bounds, because they count offsets, which include compacted records and transaction markers.
+
+mod retention;
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join;
+use ottla_client::admin::{ConfigResource, GroupDescription, Metadata};
+use ottla_client::{Admin, Offset, Result, TopicPartition};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use self::retention::{Sizes, share};
+use crate::configs::ConfigChange;
+use crate::offsets::{Position, locate};
+use crate::seek::{Trim, plan_trim};
+use crate::text::{format_count, plural};
+use crate::topics::partition_sizes;
+use crate::units::format_bytes;
+use crate::{DETAIL_TIMEOUT, groups};
+
+/// The effect of a destructive change.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Impact {
+    /// What is deleted, in full sentences.
+    pub summary: Vec<String>,
+    /// The affected groups among those that the user may describe, starting with the most unread records.
+    pub groups: Vec<AffectedGroup>,
+    /// What could not be counted, and why.
+    pub warnings: Vec<String>,
+}
+
+/// A group that loses records.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct AffectedGroup {
+    /// The group id.
+    pub group: String,
+    /// The number of its members.
+    pub member_count: usize,
+    /// The number of offsets that are deleted before the group has consumed them.
+    pub unread_records: u64,
+}
+
+impl Impact {
+    /// Measures the deletion of whole topics. It affects every group that consumes them.
+    ///
+    /// # Errors
+    /// Fails if no broker returns the metadata.
+    pub async fn of_deletion(admin: &Admin, topics: &[&str]) -> Result<Self> {
+        let (metadata, admin, mut impact) =
+            (admin.metadata().await?, &admin.limited_to(DETAIL_TIMEOUT), Self::default());
+        let topics = topics.iter().filter_map(|name| metadata.topic(name));
+        let partitions = Vec::from_iter(topics.flat_map(|topic| topic.topic_partitions()));
+        let plan = impact.plan(admin, &metadata, &partitions, Position::Latest).await;
+        impact.summary.push(impact.summarize("This deletes", &plan, &read_sizes(admin, &partitions).await));
+        impact.add_groups(admin, &partitions, &plan).await;
+        Ok(impact)
+    }
+
+    /// Measures a trim. It affects the groups that have not consumed the deleted records.
+    pub async fn of_trim(admin: &Admin, plan: &[Trim]) -> Self {
+        let (admin, mut impact) = (&admin.limited_to(DETAIL_TIMEOUT), Self::default());
+        let sizes = read_sizes(admin, &Vec::from_iter(plan.iter().map(Trim::topic_partition))).await;
+        impact.summary.push(impact.summarize("This deletes", plan, &sizes));
+        impact.add_lagging_groups(admin, plan).await;
+        impact
+    }
+
+    /// Measures config changes of a topic, or of a broker or the cluster with the topics that inherit them. Returns
+    /// `None` unless a change [is destructive](ConfigChange::is_destructive).
+    ///
+    /// # Errors
+    /// Fails if no broker returns the metadata.
+    pub async fn of_configs(
+        admin: &Admin,
+        resource: &ConfigResource,
+        changes: &[ConfigChange],
+    ) -> Result<Option<Self>> {
+        if !changes.iter().any(ConfigChange::is_destructive) {
+            return Ok(None);
+        }
+        let (metadata, admin, mut impact) =
+            (admin.metadata().await?, &admin.limited_to(DETAIL_TIMEOUT), Self::default());
+        let policies = retention::changed_policies(admin, &metadata, resource, changes, &mut impact.warnings).await;
+        let sizes = read_sizes(admin, &Vec::from_iter(policies.values().flatten().cloned())).await;
+        let (mut expired, mut compacted) = (Vec::new(), Vec::new());
+        for (policy, partitions) in &policies {
+            let plan = impact.plan(admin, &metadata, partitions, policy.first_retained()).await;
+            if policy.max_bytes.is_some() && partitions.iter().any(|it| !sizes.contains_key(it)) {
+                impact.warnings.push("retention.bytes is not counted where the size is unknown".to_owned());
+            }
+            compacted.extend(plan.iter().filter(|_| policy.starts_compacting).map(|it| it.kept_records));
+            expired.extend(plan.into_iter().map(|trim| policy.limit_size(trim, &sizes)));
+        }
+        impact.summary.push(impact.summarize("Retention will now delete", &expired, &sizes));
+        if !compacted.is_empty() {
+            let records = plural(compacted.into_iter().fold(0, u64::saturating_add), "record");
+            impact.summary.push(format!("Of up to {records}, compaction will keep only the last one of each key."));
+        }
+        impact.summary.extend(changes.iter().filter_map(retention::other_risk).map(str::to_owned));
+        impact.add_lagging_groups(admin, &expired).await;
+        Ok(Some(impact))
+    }
+
+    /// Plans to trim the partitions at a position within their logs, and warns about those that it cannot read.
+    async fn plan(
+        &mut self,
+        admin: &Admin,
+        metadata: &Metadata,
+        partitions: &[TopicPartition],
+        position: Position,
+    ) -> Vec<Trim> {
+        let is_online = |it: &&TopicPartition| metadata.partition(it).is_some_and(|it| it.leader.is_some());
+        let located = locate(admin, &Vec::from_iter(partitions.iter().filter(is_online).cloned()), position).await;
+        let why = located.values().find_map(|it| Some(it.as_ref().err()?.to_string()));
+        let located = BTreeMap::from_iter(located.into_iter().filter_map(|(name, it)| Some((name, it.ok()?))));
+        if let missing @ 1.. = partitions.len() - located.len() {
+            let why = why.unwrap_or_else(|| "no leader".to_owned());
+            self.warnings.push(format!("the counts omit {}: {why}", plural(missing, "partition")));
+        }
+        plan_trim(&located).expect("the start, the end and a time are within the log")
+    }
+
+    /// Assumes that the records of a partition have the same size.
+    fn summarize(&self, subject: &str, plan: &[Trim], sizes: &Sizes) -> String {
+        let total = |count: fn(&Trim) -> u64| plan.iter().map(count).fold(0, u64::saturating_add);
+        let (deleted, kept) = (total(|it| it.deleted_records), total(|it| it.kept_records));
+        let size_bytes = crate::total(plan.iter().filter(|it| it.deleted_records > 0).map(|it| {
+            let offsets = it.deleted_records.saturating_add(it.kept_records);
+            Some(share(*sizes.get(&it.topic_partition())?, it.deleted_records, offsets))
+        }));
+        let size = size_bytes.map(|bytes| format!(" (about {})", format_bytes(bytes))).unwrap_or_default();
+        let rest = if self.warnings.is_empty() { "" } else { ", not counting what could not be read" };
+        match (deleted, kept) {
+            (0, _) => format!("{subject} no records{rest}."),
+            (_, 0) => format!("{subject} all records: up to {}{size}{rest}.", format_count(deleted)),
+            _ => format!(
+                "{subject} up to {} of {}{size}{rest}.",
+                format_count(deleted),
+                plural(deleted.saturating_add(kept), "record")
+            ),
+        }
+    }
+
+    async fn add_lagging_groups(&mut self, admin: &Admin, plan: &[Trim]) {
+        let partitions = Vec::from_iter(plan.iter().filter(|it| it.deleted_records > 0).map(Trim::topic_partition));
+        if !partitions.is_empty() {
+            self.add_groups(admin, &partitions, plan).await;
+            self.groups.retain(|group| group.unread_records > 0);
+        }
+    }
+
+    /// Adds the groups that have an offset or an assignment in one of `partitions`.
+    async fn add_groups(&mut self, admin: &Admin, partitions: &[TopicPartition], plan: &[Trim]) {
+        let listed = match groups::list(admin).await {
+            Ok(listed) => listed,
+            Err(error) => return self.warnings.push(format!("cannot list the groups: {error}")),
+        };
+        self.warnings.extend(listed.warnings.iter().map(|warning| format!("groups may be missing: {warning}")));
+        let ids = Vec::from_iter(listed.items.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group));
+        let (mut described, committed) = join(admin.describe_groups(ids.clone()), admin.list_group_offsets(ids)).await;
+        let mut trims = BTreeMap::from_iter(partitions.iter().map(|it| (it.clone(), None)));
+        trims.extend(plan.iter().map(|it| (it.topic_partition(), Some(it))));
+        for (id, committed) in committed {
+            match committed.and_then(|committed| Ok((committed, described.remove(&id).transpose()?))) {
+                Ok((committed, group)) => {
+                    self.groups.extend(affected(id, &group.unwrap_or_default(), committed, &trims))
+                }
+                Err(error) => self.warnings.push(format!("cannot check group {id}: {error}")),
+            }
+        }
+        self.groups.sort_by_key(|group| std::cmp::Reverse(group.unread_records));
+    }
+}
+
+fn affected(
+    id: String,
+    group: &GroupDescription,
+    committed: BTreeMap<TopicPartition, Offset>,
+    trims: &BTreeMap<TopicPartition, Option<&Trim>>,
+) -> Option<AffectedGroup> {
+    // Without a committed offset, a member may still be at the start of the log.
+    let assigned = group.members.iter().flat_map(|member| member.assignment.iter().flatten());
+    let positions = BTreeMap::from_iter(assigned.map(|it| (it.clone(), Offset::ZERO)).chain(committed));
+    let unread = positions.iter().filter_map(|(partition, position)| {
+        let unread = |it: &Trim| Offset::new(it.new_log_start_offset).distance_from(*position).min(it.deleted_records);
+        Some(trims.get(partition)?.map_or(0, unread))
+    });
+    let unread_records = unread.reduce(u64::saturating_add)?;
+    Some(AffectedGroup { group: id, member_count: group.members.len(), unread_records })
+}
+
+/// The sizes are optional, because reading them needs DESCRIBE on the cluster.
+async fn read_sizes(admin: &Admin, partitions: &[TopicPartition]) -> Sizes {
+    partition_sizes(&admin.describe_log_dirs(Some(partitions)).await)
+}

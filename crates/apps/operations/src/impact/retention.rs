@@ -1,0 +1,176 @@
+//! The cleanup policies that result from a change of configs.
+
+use std::collections::BTreeMap;
+
+use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata};
+use ottla_client::{Admin, TopicPartition};
+
+use crate::configs::{ConfigChange, parse_limit};
+use crate::now_ms;
+use crate::offsets::Position;
+use crate::seek::Trim;
+use crate::text::abbreviate;
+
+/// The topic configs. The names of the broker configs that they inherit start with `log.`.
+const NAMES: [&str; 3] = ["cleanup.policy", "retention.ms", "retention.bytes"];
+
+/// The size of each partition in bytes.
+pub(super) type Sizes = BTreeMap<TopicPartition, u64>;
+
+/// What a topic keeps after the change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Policy {
+    max_age_ms: Option<u64>,
+    pub(super) max_bytes: Option<u64>,
+    pub(super) starts_compacting: bool,
+}
+
+impl Policy {
+    /// Applies the changes to a topic's configs. Returns `None` if a resulting value is unknown.
+    fn after(entries: &[ConfigEntry], resource: &ConfigResource, changes: &[ConfigChange]) -> Option<Self> {
+        let entry = |name| entries.iter().find(|it| it.name == name);
+        let [policy, age, size] = NAMES.map(|name| {
+            let entry = entry(name)?;
+            change_of(entry, resource, changes).map_or(&entry.value, |change| &change.after).as_deref()
+        });
+        let (policy, was_compacted) = (policy?, entry(NAMES[0])?.value.as_ref()?.contains("compact"));
+        let limit = |value: Option<&str>| if policy.contains("delete") { parse_limit(value?) } else { Some(None) };
+        let starts_compacting = policy.contains("compact") && !was_compacted;
+        Some(Self { max_age_ms: limit(age)?, max_bytes: limit(size)?, starts_compacting })
+    }
+
+    pub(super) fn first_retained(self) -> Position {
+        self.max_age_ms.map_or(Position::Earliest, |age| Position::Time(now_ms().saturating_sub_unsigned(age).max(0)))
+    }
+
+    /// Extends a trim until the partition fits into `retention.bytes`, assuming that its records have the same size.
+    pub(super) fn limit_size(self, trim: Trim, sizes: &Sizes) -> Trim {
+        let Some((max_bytes, &size_bytes)) = self.max_bytes.zip(sizes.get(&trim.topic_partition())) else {
+            return trim;
+        };
+        let offsets = trim.deleted_records.saturating_add(trim.kept_records);
+        let deleted_records =
+            share(offsets, size_bytes.saturating_sub(max_bytes), size_bytes).max(trim.deleted_records);
+        let new_log_start_offset = trim.log_start_offset.saturating_add_unsigned(deleted_records);
+        Trim { new_log_start_offset, deleted_records, kept_records: offsets - deleted_records, ..trim }
+    }
+}
+
+/// Returns the partitions whose policy the changes affect, by their new policy.
+pub(super) async fn changed_policies(
+    admin: &Admin,
+    metadata: &Metadata,
+    resource: &ConfigResource,
+    changes: &[ConfigChange],
+    warnings: &mut Vec<String>,
+) -> BTreeMap<Policy, Vec<TopicPartition>> {
+    let mut partitions = BTreeMap::<_, Vec<_>>::new();
+    for (name, partition) in metadata.partitions() {
+        let is_covered = match resource {
+            ConfigResource::Topic(topic) => **topic == *name.topic,
+            ConfigResource::Broker(id) => partition.replicas.contains(id),
+            ConfigResource::Cluster => true,
+            ConfigResource::Group(_) => false,
+        };
+        if is_covered {
+            partitions.entry(ConfigResource::Topic(name.topic.to_string())).or_default().push(name);
+        }
+    }
+    let topics = Vec::from_iter(partitions.keys().cloned());
+    let (mut policies, mut unknown) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+    for (topic, entries) in admin.describe_named_configs(topics, &NAMES.map(str::to_owned)).await {
+        if entries.as_ref().is_ok_and(|entries| entries.iter().all(|it| change_of(it, resource, changes).is_none())) {
+            continue;
+        }
+        match entries.ok().and_then(|entries| Policy::after(&entries, resource, changes)) {
+            Some(policy) => policies.entry(policy).or_default().extend(partitions.remove(&topic).unwrap_or_default()),
+            None => unknown.push(topic),
+        }
+    }
+    warnings.extend((!unknown.is_empty()).then(|| format!("the new retention of {} is unknown", abbreviate(&unknown))));
+    policies
+}
+
+/// Describes a destructive change whose effect cannot be counted.
+pub(super) fn other_risk(change: &ConfigChange) -> Option<&'static str> {
+    let name = change.name.trim_start_matches("log.");
+    (change.is_destructive() && !NAMES.contains(&name)).then_some(if name.starts_with("unclean.") {
+        "If all in-sync replicas of a partition fail, it will lose the records that only they have."
+    } else if name.ends_with("delete.retention.ms") {
+        "Tombstones will be removed sooner, so a slow consumer can miss the deletion of a key."
+    } else {
+        "Other data may be removed sooner."
+    })
+}
+
+/// Returns `total * part / whole`, or 0 if `whole` is 0.
+pub(super) fn share(total: u64, part: u64, whole: u64) -> u64 {
+    let share = (u128::from(total) * u128::from(part)).checked_div(whole.into()).unwrap_or(0);
+    share.try_into().unwrap_or(u64::MAX)
+}
+
+/// Returns the change that determines a topic's config, unless a more specific setting overrides it.
+fn change_of<'a>(
+    entry: &ConfigEntry,
+    resource: &ConfigResource,
+    changes: &'a [ConfigChange],
+) -> Option<&'a ConfigChange> {
+    let is_overridden =
+        entry.source != resource.source() && [ConfigSource::Topic, ConfigSource::Broker].contains(&entry.source);
+    let applies = matches!(resource, ConfigResource::Topic(_)) || !is_overridden;
+    changes.iter().find(|change| applies && change.name.trim_start_matches("log.") == entry.name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn policy_after(
+        resource: &ConfigResource,
+        source: ConfigSource,
+        policy: &str,
+        (name, value): (&str, &str),
+    ) -> Policy {
+        let entries = NAMES.into_iter().zip([policy, "1000", "-1"]).map(|(name, value)| ConfigEntry {
+            name: name.into(),
+            value: Some(value.into()),
+            source,
+            is_read_only: false,
+            is_sensitive: false,
+            type_name: None,
+            documentation: None,
+            synonyms: Vec::new(),
+        });
+        let change = ConfigChange { name: name.into(), before: None, after: Some(value.into()) };
+        Policy::after(&Vec::from_iter(entries), resource, &[change]).unwrap()
+    }
+
+    #[test]
+    fn retention_applies_only_with_the_delete_policy() {
+        let after =
+            |policy, change| policy_after(&ConfigResource::Topic("t".into()), ConfigSource::Default, policy, change);
+        assert_eq!(after("delete", ("retention.ms", "7")).max_age_ms, Some(7));
+        assert_eq!(after("compact", ("retention.ms", "7")).max_age_ms, None);
+        assert_eq!(after("compact", ("cleanup.policy", "delete")).max_age_ms, Some(1000));
+        assert!(after("delete", ("cleanup.policy", "compact")).starts_compacting);
+    }
+
+    #[test]
+    fn a_cluster_default_does_not_replace_an_override() {
+        let after = |source| policy_after(&ConfigResource::Cluster, source, "delete", ("log.retention.ms", "7"));
+        let sources = [ConfigSource::Topic, ConfigSource::Broker, ConfigSource::Cluster, ConfigSource::Default];
+        assert_eq!(sources.map(|source| after(source).max_age_ms.unwrap()), [1000, 1000, 7, 7]);
+    }
+
+    #[test]
+    fn the_stricter_of_the_two_limits_applies() {
+        let (topic, log_start_offset, new_log_start_offset) = ("t".into(), 10, 30);
+        let trim =
+            Trim { topic, partition: 0, log_start_offset, new_log_start_offset, deleted_records: 20, kept_records: 80 };
+        let first_kept = |max_bytes| {
+            let policy = Policy { max_age_ms: None, max_bytes: Some(max_bytes), starts_compacting: false };
+            policy.limit_size(trim.clone(), &[(trim.topic_partition(), 1000)].into()).new_log_start_offset
+        };
+        assert_eq!([5000, 900, 250, 0].map(first_kept), [30, 30, 85, 110]);
+    }
+}

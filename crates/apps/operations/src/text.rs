@@ -1,0 +1,31 @@
+//! Counts and lists in messages.
+
+use std::fmt::Display;
+
+/// How many items a message names.
+const NAMED_ITEMS_MAX: usize = 5;
+
+/// Formats an integer with thousands separators: `1,482`.
+pub fn format_count(count: impl TryInto<i128> + Display) -> String {
+    let mut text = count.to_string();
+    let first_digit = usize::from(text.starts_with('-'));
+    for index in (first_digit + 1..text.len().saturating_sub(2)).rev().step_by(3) {
+        text.insert(index, ',');
+    }
+    text
+}
+
+/// Formats a count with a regular noun: `1 record`, `1,482 records`.
+pub fn plural(count: impl TryInto<i128> + Display, noun: &str) -> String {
+    let count = format_count(count);
+    format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
+}
+
+/// Lists the first few items, and counts the rest.
+pub fn abbreviate(items: &[impl Display]) -> String {
+    let names = items.iter().take(NAMED_ITEMS_MAX).map(ToString::to_string).collect::<Vec<_>>().join(", ");
+    match items.len().saturating_sub(NAMED_ITEMS_MAX) {
+        0 => names,
+        rest => format!("{names} and {rest} more"),
+    }
+}

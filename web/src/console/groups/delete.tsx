@@ -1,0 +1,24 @@
+import type { Body } from "../api/client";
+import { navigate } from "../router";
+import { listPartitions } from "../topics/partition-list";
+import { ChangeDialog } from "../ui/change";
+
+/** Deletes a group without members, and returns to the list. */
+export function DeleteGroup({ id }: { id: string }) {
+  return (
+    <ChangeDialog<Record<string, number[]>>
+      title="Delete the group"
+      action="Delete"
+      path="groups/delete"
+      body={{ group: id } satisfies Body<"/groups/delete">}
+      preview={(partitions) => (
+        <p>
+          This deletes the committed offsets of {listPartitions(partitions) ?? "no partitions"}. A consumer that joins
+          later starts where its <code>auto.offset.reset</code> says. No records are deleted.
+        </p>
+      )}
+      done={() => `Deleted the group ${id}.`}
+      onApplied={() => navigate("groups")}
+    />
+  );
+}
