@@ -62,17 +62,18 @@ export function startRouter() {
 
 /**
  * Encodes a path segment. A name that consists only of dots gets two extra dots, because browsers resolve the segments
- * `.` and `..` even when they are percent-encoded.
+ * `.` and `..` even when they are percent-encoded. A slash becomes `~1` and a tilde `~0`, as in a JSON Pointer, because
+ * proxies such as nginx decode `%2F`, which would change the depth of the path and so the page's `<base>`.
  */
 function encode(name: string): string {
-  return /^\.+$/.test(name) ? `..${name}` : encodeURIComponent(name);
+  return /^\.+$/.test(name) ? `..${name}` : encodeURIComponent(name.replaceAll("~", "~0").replaceAll("/", "~1"));
 }
 
 /** Decodes a path segment. Invalid percent-encoding, such as a hand-typed `100%`, is taken literally. */
 function decode(segment: string): string {
   if (/^\.{3,}$/.test(segment)) return segment.slice(2);
   try {
-    return decodeURIComponent(segment);
+    return decodeURIComponent(segment).replaceAll("~1", "/").replaceAll("~0", "~");
   } catch {
     return segment;
   }

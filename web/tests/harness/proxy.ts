@@ -9,7 +9,8 @@ export async function startProxy(target: string, prefix: string) {
   const strays: string[] = [];
   const inner = (url = "") => {
     if (!url.startsWith(prefix)) strays.push(url);
-    return `/${url.slice(prefix.length)}`;
+    // nginx decodes the path.
+    return `/${url.slice(prefix.length).replace(/^[^?]*/, (path) => path.replaceAll("%2F", "/"))}`;
   };
   const server = createServer((incoming, response) => {
     const { method, url, headers } = incoming;
