@@ -1,29 +1,35 @@
 import { count } from "../../text/format";
 import type { AffectedGroup, Impact } from "../api/schema";
-import { nameColumn, numberColumn } from "../ui/columns";
 import { Missing } from "../ui/loaded";
-import { Table, type Column } from "../ui/table";
 
-const COLUMNS: Column<AffectedGroup>[] = [
-  nameColumn("Affected group", ({ group }) => group),
-  numberColumn("Members", 96, (row) => row.member_count),
-  numberColumn("Unread records", 136, (row) => row.unread_records),
-];
+/** Further groups are folded, so that the dialog's confirmation stays in view. */
+const MAX_GROUPS = 3;
 
 /** How many records a change deletes, and which groups lose records that they have not consumed. */
 export function ImpactPreview({ impact: { summary, groups, warnings } }: { impact: Impact }) {
+  const rest = groups.slice(MAX_GROUPS);
   return (
     <>
-      <p role="status">
-        <b>{summary.join(" ")}</b>{" "}
-        {groups.length > 0
-          ? `It affects ${count(groups.length, "consumer group")}.`
-          : warnings.length === 0 && "No consumer group loses unread records."}
-      </p>
+      <div role="status">
+        <p>
+          <b>{summary.join(" ")}</b>
+        </p>
+        {groups.slice(0, MAX_GROUPS).map(describe)}
+        {rest.length > 0 && (
+          <details>
+            <summary>{count(rest.length, "more group")}</summary>
+            {rest.map(describe)}
+          </details>
+        )}
+        {groups.length + warnings.length === 0 && <p>No consumer group loses unread records.</p>}
+      </div>
       <Missing reasons={warnings} />
-      {groups.length > 0 && (
-        <Table name="Affected groups" rows={groups} columns={COLUMNS} rowKey={(row) => row.group} />
-      )}
     </>
   );
 }
+
+const describe = ({ group, member_count, unread_records }: AffectedGroup) => (
+  <p>
+    Group <code>{group}</code> ({count(member_count, "member")}) loses {count(unread_records, "unread record")}.
+  </p>
+);

@@ -4,6 +4,7 @@
 
 mod retention;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use futures_util::future::join;
@@ -26,7 +27,7 @@ use crate::{DETAIL_TIMEOUT, groups};
 pub struct Impact {
     /// What is deleted, in full sentences.
     pub summary: Vec<String>,
-    /// The affected groups among those that the user may describe, starting with the most unread records.
+    /// The affected groups among those that the user may describe, active ones first.
     pub groups: Vec<AffectedGroup>,
     /// What could not be counted, and why.
     pub warnings: Vec<String>,
@@ -171,7 +172,7 @@ impl Impact {
                 Err(error) => self.warnings.push(format!("cannot check group {id}: {error}")),
             }
         }
-        self.groups.sort_by_key(|group| std::cmp::Reverse(group.unread_records));
+        self.groups.sort_by_key(|group| (group.member_count == 0, Reverse(group.unread_records)));
     }
 }
 
