@@ -155,7 +155,9 @@ test.describe.serial("three nodes with a real client", () => {
     await page.setViewportSize({ width: 390, height: 844 });
     const problem = page.getByRole("region", { name: "Unhealthy partitions" });
     cluster.writeLine("kill 2");
-    await expect(narration(page)).toContainText("Broker 2 is down. 17 partitions are under-replicated.");
+    await expect(narration(page)).toContainText(
+      "Broker 2 is down. 67 partitions are under-replicated, 50 of them internal.",
+    );
     await expect(entity(page, /^Broker 2, (stopped|fenced)/)).toBeVisible();
     await expect(problem.getByRole("row", { name: "P2 of orders" })).toContainText("under-replicated");
     await expectCleanLayout(page);

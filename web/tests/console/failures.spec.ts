@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { clientOf, expect, expectAccessibleInBothThemes, follow, rowOf, test } from "../harness/console";
+import { applyChange, clientOf, expect, expectAccessibleInBothThemes, follow, rowOf, test } from "../harness/console";
 
 // Shorten the broker session. Tests share a cluster only if their flags match, so this test also gets its own cluster.
 test.use({ clusterFlags: "--set broker.session.timeout.ms=3000 --set broker.heartbeat.interval.ms=500" });
@@ -41,6 +41,9 @@ test("the pages show what a killed broker affects and what is unknown, until it 
   await expect(rowOf(page, /orders.*Under-replicated/, "Affected partitions")).toHaveCount(3);
   await expectAccessibleInBothThemes(page);
 
+  await follow(page, "Open broker 2");
+  await expect(page.getByText("ottla broker drain 2")).toBeVisible();
+  await page.goBack();
   await follow(page, "Affected topics");
   await expect(rowOf(page, "orders")).toContainText("3 under-replicated");
   await expect(rowOf(page, "unaffected")).toBeHidden();
@@ -59,4 +62,7 @@ test("the pages show what a killed broker affects and what is unknown, until it 
   await follow(page, "Overview");
   await expect(page.getByText("Healthy", { exact: true })).toBeVisible();
   await expect(page.getByRole("table", { name: "Affected partitions" })).toBeHidden();
+  await problems.getByRole("button", { name: "Elect leaders" }).click();
+  await applyChange(page, "Elect");
+  await expect(page.getByText("not led by the preferred leader")).toBeHidden();
 });

@@ -22,7 +22,28 @@ test("the overview shows health, throughput, lag and brokers", async ({ page }) 
   const chart = page.getByRole("figure", { name: "Records per second" });
   await expect(chart).toContainText(/Produced [1-9]/);
   await expect(chart.locator("canvas")).toBeVisible();
+  await expect(page.getByRole("figure", { name: "Bytes per second" })).toContainText(/Fetched [1-9]/);
   await expectAccessibleInBothThemes(page);
+});
+
+test("the overview leads with a group that needs action, however far abandoned groups are behind", async ({ page }) => {
+  // A real group is reported as stalled only after 30 s.
+  await page.route("**/console/groups", async (route) => {
+    const { items } = (await (await route.fetch()).json()) as { items: { id: string }[] };
+    const billing = items.find(({ id }) => id === "billing");
+    const old = { ...billing, member_count: 0, lag_records_at_least: 1e6, verdict: "no_members", problem: null };
+    const problem = { verdict: "stalled", partitions: ["orders-0"], cause: "No commits.", advice: null };
+    const groups = [...Array.from("abcde", (id) => ({ ...old, id })), { ...billing, problem }];
+    await route.fulfill({ json: { items: groups, warnings: [] } });
+  });
+  await page.goto("./");
+  await expect(page.getByText("1 group needs attention")).toBeVisible();
+  await expect(page.getByRole("link", { name: "Open billing" })).toBeInViewport();
+  await expect(rowOf(page, /Stalled|No members/, "Consumer groups").first()).toContainText("billing");
+  await follow(page, "All groups");
+  await page.getByLabel("Only with problems").check();
+  await expect(rowOf(page, /Stalled|No members/)).toHaveText([/billing/]);
+  await page.unrouteAll({ behavior: "wait" });
 });
 
 test("the pages are accessible, and work under a proxy prefix", async ({ page, cluster }) => {
@@ -75,12 +96,13 @@ test("a remote visitor of an open cluster gets a read-only console, with the rea
   await expect(page.getByText("ottla.console.anonymous.access")).toBeVisible();
 });
 
-test("groups and subjects whose names are only dots can be opened", async ({ page, cluster }) => {
-  for (const name of [".", "..", "..."]) {
+test("groups and subjects whose names look like paths can be opened behind a proxy", async ({ page, cluster }) => {
+  const proxy = await startProxy(cluster.url, "/ottla/");
+  for (const name of [".", "..", "...", "dc-1/a~1"]) {
     await cluster.ottla(["group", "seek", name, "--create", "--to", "@latest", "--topic", "orders", "--yes"]);
     await cluster.ottla(["schema", "register", "-", "--format", "avro", "--subject", name], '"int"');
     for (const section of ["groups", "schemas"]) {
-      await page.goto(section);
+      await page.goto(proxy.url + section);
       await follow(page, name);
       await page.reload();
       await expect(page.getByRole("heading", { name, exact: true })).toBeVisible();
@@ -88,4 +110,5 @@ test("groups and subjects whose names are only dots can be opened", async ({ pag
     }
     await cluster.ottla(["group", "delete", name, "--yes"]);
   }
+  proxy.stop();
 });

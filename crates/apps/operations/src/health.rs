@@ -133,8 +133,10 @@ impl Snapshot {
         let mut checks = vec![
             Check::new("brokers", down, "down", in_state(BrokerState::Down))
                 .advise("Start the broker. If it will not return, move its replicas with `ottla broker drain`."),
-            Check::new("connections", Status::Failing, "not responding", in_state(BrokerState::Unreachable))
-                .advise("Run `ottla doctor` to check the broker's advertised address, and read the broker's log."),
+            Check::new("connections", Status::Failing, "not responding", in_state(BrokerState::Unreachable)).advise(
+                "Check the broker's host and process, and read its log. If it is running, `ottla doctor` checks \
+                 its advertised address.",
+            ),
             Check::new("log_dirs", Status::Degraded, "failed", log_dirs)
                 .advise("Repair the device, or remove the directory from log.dirs. Then restart the broker."),
         ];

@@ -1,13 +1,77 @@
-//! Measures the rate of writes from the growth of the logs, because the Kafka protocol reports no rates.
+//! The rates of writes and reads. Ottla's brokers report a [`history`]. The Kafka protocol reports no rates, so on other
+//! clusters successive [`Reading`]s measure the writes from the growth of the logs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 
-use ottla_client::admin::OffsetSpec;
-use ottla_client::{Admin, IsolationLevel, Result, TopicPartition};
+use futures_util::future::{join, join_all};
+use ottla_client::admin::{Diagnostic, OffsetSpec};
+use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Result, TopicPartition};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
-use crate::{DETAIL_TIMEOUT, Listing, topics};
+use crate::{DETAIL_TIMEOUT, Listing, diagnostics, topics};
+
+/// A broker whose history starts this much later than another's has restarted or joined in the meantime.
+const LATE_START_MS: i64 = 60_000;
+
+/// The mean rates since the previous sample.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ThroughputSample {
+    /// Milliseconds since the Unix epoch.
+    pub time_ms: i64,
+    /// The records that were written.
+    pub records_per_second: Option<f64>,
+    /// The bytes that were written, after compression and without replication.
+    pub bytes_per_second: Option<f64>,
+    /// The bytes that consumers have fetched.
+    pub fetched_bytes_per_second: Option<f64>,
+}
+
+/// Returns up to an hour of the cluster's rates, including those of internal topics, oldest first. Returns `None` if a
+/// broker cannot report them, or if the user lacks DESCRIBE on the cluster.
+///
+/// # Errors
+/// Fails if no broker returns the metadata.
+pub async fn history(admin: &Admin) -> Result<Option<Listing<ThroughputSample>>> {
+    let read = async |id| (id, diagnostics::read(admin, id, Diagnostic::Traffic).await);
+    let reports = join_all(admin.describe_cluster().await?.brokers.into_iter().map(|broker| read(broker.id)));
+    let (reports, fenced) = join(reports, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
+    let (mut histories, mut missing) = (BTreeMap::new(), Vec::from_iter(fenced.iter().flatten().map(|it| it.id)));
+    for (broker, report) in reports {
+        match report.map_err(|error| error.code()) {
+            Ok(samples) => _ = histories.insert(broker, samples),
+            Err(Some(ErrorCode::UnsupportedVersion | ErrorCode::ClusterAuthorizationFailed)) => return Ok(None),
+            Err(_) => missing.push(broker),
+        }
+    }
+    let mut history = add_up(&histories);
+    history.warnings.extend(missing.iter().map(|id| format!("the rates omit broker {id}, which does not report them")));
+    Ok(Some(history))
+}
+
+/// Adds the samples of the same time, up to the last time for which every broker has one.
+fn add_up(histories: &BTreeMap<NodeId, Vec<ThroughputSample>>) -> Listing<ThroughputSample> {
+    let end_ms = histories.values().filter_map(|it| Some(it.last()?.time_ms)).min().unwrap_or(0);
+    let mut totals = BTreeMap::new();
+    for sample in histories.values().flatten().filter(|it| it.time_ms <= end_ms) {
+        totals.entry(sample.time_ms).and_modify(|total: &mut ThroughputSample| total.add(sample)).or_insert(*sample);
+    }
+    let start_ms = totals.keys().next().map_or(end_ms, |first| first.saturating_add(LATE_START_MS));
+    let late = histories.iter().filter(|(_, samples)| samples.first().map_or(end_ms, |it| it.time_ms) > start_ms);
+    let warnings = late.map(|(id, _)| format!("the rates omit broker {id} before it last started")).collect();
+    Listing { items: totals.into_values().collect(), warnings }
+}
+
+impl ThroughputSample {
+    fn add(&mut self, other: &Self) {
+        let sum = |own: Option<f64>, other: Option<f64>| Some(own? + other?);
+        self.records_per_second = sum(self.records_per_second, other.records_per_second);
+        self.bytes_per_second = sum(self.bytes_per_second, other.bytes_per_second);
+        self.fetched_bytes_per_second = sum(self.fetched_bytes_per_second, other.fetched_bytes_per_second);
+    }
+}
 
 /// A snapshot of the end offsets and sizes of all logs, excluding internal topics.
 #[derive(Debug)]
@@ -83,6 +147,17 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
+
+    #[test]
+    fn histories_are_added_up_to_their_common_end_and_a_restart_is_named() {
+        let history = |minutes: std::ops::Range<i64>| {
+            let sample = ThroughputSample { records_per_second: Some(1.0), ..Default::default() };
+            Vec::from_iter(minutes.map(|minute| ThroughputSample { time_ms: minute * 60_000, ..sample }))
+        };
+        let total = add_up(&[(NodeId::new(1), history(0..5)), (NodeId::new(2), history(2..4))].into());
+        assert_eq!(Vec::from_iter(total.items.iter().filter_map(|it| it.records_per_second)), [1.0, 1.0, 2.0, 2.0]);
+        assert_eq!(total.warnings, ["the rates omit broker 2 before it last started"]);
+    }
 
     #[test]
     fn partitions_that_appear_or_shrink_do_not_distort_the_rate() {

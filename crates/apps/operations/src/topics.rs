@@ -68,8 +68,8 @@ pub struct TopicDetails {
     /// The name and the counts.
     #[serde(flatten)]
     pub summary: TopicSummary,
-    /// The total of the partitions' `records`.
-    pub records: Option<u64>,
+    /// The total of the partitions' `offsets`.
+    pub offsets: Option<u64>,
     /// The total of the partitions' `size_bytes`.
     pub size_bytes: Option<u64>,
     /// The configs that are set for the topic itself, if they could be read.
@@ -107,7 +107,7 @@ pub struct PartitionDetails {
     /// The end offset for all other consumers.
     pub high_watermark: Option<i64>,
     /// The number of offsets in the log. Compaction and transaction markers make the number of records smaller.
-    pub records: Option<u64>,
+    pub offsets: Option<u64>,
     /// The size of the largest replica.
     pub size_bytes: Option<u64>,
 }
@@ -225,7 +225,7 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
             log_start_offset: bounds.map(|it| it.log_start_offset.get()),
             last_stable_offset: bounds.map(|it| it.last_stable_offset.get()),
             high_watermark: bounds.map(|it| it.high_watermark.get()),
-            records: bounds.map(|it| it.high_watermark.distance_from(it.log_start_offset)),
+            offsets: bounds.map(|it| it.high_watermark.distance_from(it.log_start_offset)),
             size_bytes: sizes.get(&partition).copied(),
         }
     });
@@ -233,9 +233,9 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     let configs = configs.ok().flatten().map(|entries| {
         entries.into_iter().filter(|it| it.source == ConfigSource::Topic).map(|it| (it.name, it.value)).collect()
     });
-    let records = crate::total(partitions.iter().map(|it| it.records));
+    let offsets = crate::total(partitions.iter().map(|it| it.offsets));
     let size_bytes = crate::total(partitions.iter().map(|it| it.size_bytes));
-    TopicDetails { summary, records, size_bytes, configs, partitions, warnings }
+    TopicDetails { summary, offsets, size_bytes, configs, partitions, warnings }
 }
 
 /// Returns the size in bytes of each partition's largest replica, among the brokers that respond.

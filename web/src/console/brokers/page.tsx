@@ -29,7 +29,7 @@ export default function BrokersPage({ path: [id] }: { path: string[] }) {
     </Page>
   ) : (
     <Page title={`Broker ${id}`} parent={{ name: "Brokers", href: "brokers" }}>
-      <ConfigTable kind="broker" name={id} />
+      <Broker id={id} />
     </Page>
   );
 }
@@ -49,6 +49,18 @@ function Brokers() {
   );
 }
 
+/** Only a running broker reports its configuration, so a broker that is not up shows its state instead. */
+function Broker({ id }: { id: string }) {
+  const broker = useApi<List<BrokerSummary>>("brokers").data?.items.find((broker) => String(broker.id) === id);
+  return (
+    <>
+      {broker && <BrokerProblem {...broker} />}
+      {broker && <BrokerTable brokers={[broker]} />}
+      {(broker?.state ?? "up") === "up" && <ConfigTable kind="broker" name={id} />}
+    </>
+  );
+}
+
 function BrokerProblem({ id, state, replicas, offline_log_dirs }: BrokerSummary) {
   if (state === "up" && offline_log_dirs.length === 0) return null;
   return (
@@ -56,6 +68,12 @@ function BrokerProblem({ id, state, replicas, offline_log_dirs }: BrokerSummary)
       {state === "up"
         ? `Broker ${id} cannot use ${offline_log_dirs.join(", ")}. `
         : `Broker ${id} is ${state}. It has ${count(replicas, "replica")}. `}
+      {state === "unreachable" && "Check its host and its process. If it stays silent, the controller fences it. "}
+      {state === "down" && (
+        <>
+          Start it or, if it will not return, run <code>ottla broker drain {id}</code>.{" "}
+        </>
+      )}
       <a class="link" href="topics?unhealthy=true&internal=true">
         Affected topics
       </a>

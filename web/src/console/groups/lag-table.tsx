@@ -3,14 +3,13 @@ import type { List } from "../api/client";
 import type { GroupRow } from "../api/schema";
 import { useApi } from "../api/use-api";
 import { timeSpan } from "../format";
-import { url, withQuery } from "../router";
+import { url } from "../router";
 import { Loaded } from "../ui/loaded";
 import { Name } from "../ui/name";
 import { Table, type Column } from "../ui/table";
-import { GroupVerdict, describeVerdict, totalLag } from "./verdict";
+import { GroupVerdict, byUrgency, describeVerdict, totalLag } from "./verdict";
 
-/** The columns of a table of groups. */
-export const GROUP_COLUMNS: Column<GroupRow>[] = [
+const COLUMNS: Column<GroupRow>[] = [
   { name: "Group", cell: ({ id }) => <Name name={id} href={url`groups/${id}`} />, sortBy: ({ id }) => id },
   {
     name: "Lag",
@@ -32,7 +31,7 @@ export const GROUP_COLUMNS: Column<GroupRow>[] = [
     name: "Status",
     width: 200,
     cell: (group) => <GroupVerdict group={group} />,
-    sortBy: ({ verdict }) => describeVerdict(verdict).join(),
+    sortBy: ({ problem, verdict }) => describeVerdict(problem?.verdict ?? verdict).join(),
   },
   {
     name: "Members",
@@ -53,21 +52,18 @@ export const GROUP_COLUMNS: Column<GroupRow>[] = [
   },
 ];
 
-/** The groups of the cluster or of one topic. With a `limit`, shows only the groups with the highest lag. */
-export function LagTable({ topic, limit }: { topic?: string; limit?: number }) {
-  const groups = useApi<List<GroupRow>>(withQuery("groups", { topic }));
+/** The groups that consume a topic. */
+export function LagTable({ topic }: { topic: string }) {
   return (
-    <Loaded resource={groups}>
-      {({ items }) => (
-        <Table
-          name="Consumer groups"
-          rows={items.toSorted((a, b) => b.lag_records_at_least - a.lag_records_at_least).slice(0, limit)}
-          columns={GROUP_COLUMNS}
-          rowKey={({ id }) => id}
-          sort="-Lag"
-          empty={topic ? "No group consumes this topic." : "No consumer groups."}
-        />
-      )}
+    <Loaded resource={useApi<List<GroupRow>>(url`groups?topic=${topic}`)}>
+      {({ items }) => <GroupTable groups={items} empty="No group consumes this topic." />}
     </Loaded>
   );
+}
+
+/** Groups, starting with those that need action. With a `limit`, shows only that many. */
+export function GroupTable(props: { groups: GroupRow[]; empty: string; limit?: number; sortParam?: string }) {
+  const { groups, limit, ...table } = props;
+  const rows = byUrgency(groups).slice(0, limit);
+  return <Table name="Consumer groups" rows={rows} columns={COLUMNS} rowKey={({ id }) => id} {...table} />;
 }

@@ -5,7 +5,7 @@ import { recordLink } from "../records/link";
 import { url } from "../router";
 import { Chart } from "../ui/chart";
 import { Name } from "../ui/name";
-import { Problem } from "../ui/status";
+import { Problem, WithCommands } from "../ui/status";
 import { Table, type Column } from "../ui/table";
 import { Verdict, describeVerdict } from "./verdict";
 
@@ -107,7 +107,7 @@ function Finding({ finding, group }: { finding: LagFinding; group: Group }) {
       {cause}{" "}
       {verdict === "slower_than_producers" &&
         `Records per second: ${compact(produced_per_second)} produced, ${compact(consumed_per_second)} consumed. `}
-      {advice?.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}{" "}
+      <WithCommands text={advice} />{" "}
       {worst?.lag_records ? <NextRecord row={worst} text="Open the next record to consume" /> : null}
     </Problem>
   );

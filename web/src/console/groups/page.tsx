@@ -4,12 +4,12 @@ import type { GroupRow } from "../api/schema";
 import { useSession } from "../api/session";
 import { useApi } from "../api/use-api";
 import { Command } from "../../controls/command";
-import { Search, searched } from "../ui/fields";
+import { queryParam } from "../router";
+import { QueryCheckbox, Search, searched } from "../ui/fields";
 import { Loaded } from "../ui/loaded";
 import { Empty, Page } from "../ui/page";
-import { Table } from "../ui/table";
 import { GroupPage } from "./group";
-import { GROUP_COLUMNS } from "./lag-table";
+import { GroupTable } from "./lag-table";
 
 /** The list of groups or, if `path` starts with a group id, that group. */
 export default function Groups({ path: [id, ...tab] }: { path: string[] }) {
@@ -21,29 +21,24 @@ function GroupList() {
   return (
     <Page title="Consumer groups">
       <Loaded resource={groups}>
-        {({ items }) => (items.length > 0 ? <GroupTable groups={items} /> : <NoGroups />)}
+        {({ items }) => (items.length > 0 ? <FilteredGroups groups={items} /> : <NoGroups />)}
       </Loaded>
     </Page>
   );
 }
 
-function GroupTable({ groups }: { groups: GroupRow[] }) {
-  const rows = searched(groups, ({ id, topics }) => [id, ...topics].join(" "));
+function FilteredGroups({ groups }: { groups: GroupRow[] }) {
+  const rows = searched(groups, ({ id, topics }) => [id, ...topics].join(" ")).filter(
+    ({ problem }) => problem || !queryParam("unhealthy"),
+  );
   return (
     <>
       <div class="toolbar">
         <Search label="Search groups" />
+        <QueryCheckbox label="Only with problems" param="unhealthy" />
         <span class="actions muted">{count(rows.length, "group")}</span>
       </div>
-      <Table
-        name="Consumer groups"
-        rows={rows}
-        columns={GROUP_COLUMNS}
-        rowKey={({ id }) => id}
-        sort="-Lag"
-        sortParam="sort"
-        empty="No group or consumed topic matches the search."
-      />
+      <GroupTable groups={rows} sortParam="sort" empty="No group matches the filters." />
     </>
   );
 }

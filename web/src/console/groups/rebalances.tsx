@@ -60,6 +60,7 @@ export function Rebalances({ group: { timeline } }: { group: Group }) {
   return (
     <>
       {entries[0] && <p class="verdict">The last rebalance was {ago(entries[0].time_ms)}.</p>}
+      {!inferred_because && <p class="muted">The list starts when the group's current coordinator took over.</p>}
       {inferred_because && (
         <p class="callout">
           {sentence(inferred_because)} This timeline is inferred from periodic snapshots, so it can miss a short-lived

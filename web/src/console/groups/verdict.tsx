@@ -30,9 +30,17 @@ export function Verdict({ verdict }: { verdict: string | null }) {
   return <Status tone={tone}>{name}</Status>;
 }
 
-/** The reason for the lag of a group. */
-export const GroupVerdict = ({ group }: { group: GroupRow }) =>
-  group.topics.length > 0 ? <Verdict verdict={group.verdict} /> : <Status tone="idle">No offsets</Status>;
+/** What needs action in a group, or else the reason for its largest lag. */
+export function GroupVerdict({ group: { problem, verdict, topics } }: { group: GroupRow }) {
+  if (problem) return <Status tone="bad">{describeVerdict(problem.verdict)[1]}</Status>;
+  return topics.length > 0 ? <Verdict verdict={verdict} /> : <Status tone="idle">No offsets</Status>;
+}
+
+/** Sorts the groups that need action first and those without members last, each by their lag. */
+export function byUrgency(groups: GroupRow[]): GroupRow[] {
+  const rank = ({ problem, member_count }: GroupRow) => (problem ? 0 : member_count > 0 ? 1 : 2);
+  return groups.toSorted((a, b) => rank(a) - rank(b) || b.lag_records_at_least - a.lag_records_at_least);
+}
 
 /** Formats a group's lag in records, as a lower bound if the lag of some partitions is unknown. */
 export const totalLag = ({ lag_records, lag_records_at_least }: GroupRow) =>

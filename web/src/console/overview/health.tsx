@@ -1,12 +1,15 @@
-// Puts the results of the health checks into words.
+// Puts the results of the health checks and the problems of groups into words.
 
 import { capitalize, count, list, number } from "../../text/format";
-import type { HealthCheck, Overview } from "../api/schema";
+import type { GroupRow, HealthCheck, Overview } from "../api/schema";
+import { ElectButton } from "../brokers/balancing";
+import { byUrgency, describeVerdict } from "../groups/verdict";
+import { url } from "../router";
 import { Icon } from "../ui/icon";
-import { Problem, ScenarioLink, Status } from "../ui/status";
+import { Problem, ScenarioLink, Status, WithCommands } from "../ui/status";
 
 const MAX_SUBJECTS = 4;
-const WORST_FIRST = ["failing", "degraded", "notice"];
+const MAX_GROUPS = 3;
 
 /** What a failed check means for clients, by the check's name. */
 const CONSEQUENCES: Record<string, string> = {
@@ -17,34 +20,82 @@ const CONSEQUENCES: Record<string, string> = {
 };
 
 /** The overall result. The cluster is shown as healthy only if every check was able to run. */
-export function HealthStatus({ overview: { status, warnings } }: { overview: Overview }) {
+export function HealthStatus({ overview: { status, warnings }, groups }: { overview: Overview; groups: GroupRow[] }) {
+  const troubled = groups.filter(({ problem }) => problem).length;
   if (status === "degraded" || status === "failing") return <Status tone="bad">{capitalize(status)}</Status>;
+  if (troubled > 0) return <Status tone="bad">{count(troubled, "group needs", "groups need")} attention</Status>;
   return warnings.length > 0 ? <Status tone="idle">Partly checked</Status> : <Status tone="ok">Healthy</Status>;
 }
 
-/** The checks that found something, worst first, each with the scenario that explains it. */
-export function Findings({ checks }: { checks: HealthCheck[] }) {
-  const findings = WORST_FIRST.flatMap((status) => checks.filter((check) => check.status === status));
-  if (findings.length === 0) return null;
+/** What needs action, worst first: failed checks, groups that do not keep up, and then notices. */
+export function Findings({ checks, groups }: { checks: HealthCheck[]; groups: GroupRow[] }) {
+  const withStatus = (status: HealthCheck["status"]) => checks.filter((check) => check.status === status);
+  const troubled = byUrgency(groups.filter(({ problem }) => problem));
+  if (troubled.length === 0 && checks.every(({ status }) => status === "ok")) return null;
   return (
     <section class="stack" aria-label="Problems">
-      {findings.map((finding) =>
-        finding.status === "notice" ? (
-          <div class="callout">
-            <Icon name="busy" />
-            <div>
-              {describe(finding)} {finding.next_step}
-            </div>
-            {finding.scenario && <ScenarioLink scenario={finding.scenario} />}
-          </div>
-        ) : (
-          <Problem scenario={finding.scenario}>
-            <b>{describe(finding)}</b> {CONSEQUENCES[finding.check]} {finding.next_step}
-          </Problem>
-        ),
+      {[...withStatus("failing"), ...withStatus("degraded")].map((check) => (
+        <Problem>
+          <b>{describe(check)}</b> {CONSEQUENCES[check.check]} <WithCommands text={check.next_step} />{" "}
+          <CauseLink {...check} /> · <ScenarioLink scenario={check.scenario}>Learn more</ScenarioLink>
+        </Problem>
+      ))}
+      {troubled.slice(0, MAX_GROUPS).map((group) => (
+        <GroupProblem {...group} />
+      ))}
+      {troubled.length > MAX_GROUPS && (
+        <a class="link" href="groups?unhealthy=true">
+          All {number(troubled.length)} groups with problems
+        </a>
       )}
+      {withStatus("notice").map((check) => (
+        <div class="callout">
+          <Icon name="busy" />
+          <div>
+            {describe(check)} <WithCommands text={check.next_step} /> <CauseLink {...check} />
+          </div>
+          {check.check === "preferred_leaders" && <ElectButton appearance="small" />}
+        </div>
+      ))}
     </section>
   );
+}
+
+function GroupProblem({ id, problem }: GroupRow) {
+  return (
+    problem && (
+      <Problem>
+        <b>
+          Group {id}: {describeVerdict(problem.verdict)[1].toLowerCase()}.
+        </b>{" "}
+        {problem.cause} <WithCommands text={problem.advice} />{" "}
+        <a class="link" href={url`groups/${id}`}>
+          Open {id}
+        </a>
+      </Problem>
+    )
+  );
+}
+
+/** Links to the page that shows the subjects of a check. */
+function CauseLink(check: HealthCheck) {
+  const [href, text] = causeOf(check);
+  return (
+    <a class="link" href={href}>
+      {text}
+    </a>
+  );
+}
+
+function causeOf({ check, subjects: [first = ""], subject_count }: HealthCheck): [href: string, text: string] {
+  // A subject is a partition, a broker, or something on a broker.
+  const topic = /^([\w.-]+)-\d+(?: on |$)/.exec(first)?.[1];
+  const broker = /\bbroker (\d+)/.exec(first)?.[1];
+  if (check === "preferred_leaders" || check === "reassignments") return ["brokers", "Open the brokers"];
+  if (topic && subject_count === 1) return [url`topics/${topic}/partitions`, `Open ${topic}`];
+  if (topic) return ["topics?unhealthy=true&internal=true", "Open the affected topics"];
+  if (broker && subject_count === 1) return [`brokers/${broker}`, `Open broker ${broker}`];
+  return ["brokers", check === "quorum" ? "Open the quorum" : "Open the brokers"];
 }
 
 function describe({ check, status, problem, subjects, subject_count }: HealthCheck): string {

@@ -1,33 +1,46 @@
 import { count, number } from "../../text/format";
-import type { AffectedPartition, Overview, Throughput } from "../api/schema";
-import { useApi } from "../api/use-api";
+import type { List } from "../api/client";
+import type { AffectedPartition, GroupRow, Overview } from "../api/schema";
+import { useApi, type Resource } from "../api/use-api";
 import { BrokerTable } from "../brokers/broker-table";
 import { bytes } from "../format";
-import { LagTable } from "../groups/lag-table";
+import { GroupTable } from "../groups/lag-table";
 import { url } from "../router";
 import { NoTopics } from "../topics/no-topics";
 import { REPLICATION_COLUMNS } from "../topics/replication";
-import { Chart } from "../ui/chart";
 import { Loaded } from "../ui/loaded";
 import { Name } from "../ui/name";
 import { Page, Section, Stats } from "../ui/page";
 import { Table } from "../ui/table";
 import { Findings, HealthStatus } from "./health";
+import { TrafficCharts } from "./traffic";
 
 const MAX_GROUPS = 5;
 
-/** The cluster's health, throughput, most lagging groups and disk use. Problems come first. */
+/** The cluster's health, throughput, groups and disk use. Problems come first. */
 export default function OverviewPage() {
   const overview = useApi<Overview>("overview");
+  const groups = useApi<List<GroupRow>>("groups");
+  const rows = groups.data?.items ?? [];
   return (
-    <Page title="Overview" status={overview.data && !overview.error && <HealthStatus overview={overview.data} />}>
+    <Page
+      title="Overview"
+      status={overview.data && !overview.error && <HealthStatus overview={overview.data} groups={rows} />}
+    >
       <Loaded resource={overview}>
         {(data) => (
           <>
+            <Findings checks={data.checks} groups={rows} />
             <Totals {...data} />
-            <Findings checks={data.checks} />
             {data.affected.length > 0 && <AffectedPartitions {...data} />}
-            {data.topics === 0 ? <NoTopics /> : <Traffic />}
+            {data.topics === 0 ? (
+              <NoTopics />
+            ) : (
+              <>
+                <TrafficCharts />
+                <Groups groups={groups} />
+              </>
+            )}
             <Section title="Brokers and disk use">
               <BrokerTable brokers={data.brokers} />
             </Section>
@@ -38,21 +51,31 @@ export default function OverviewPage() {
   );
 }
 
-function Totals({ brokers, topics, partitions, offline_partitions, under_replicated_partitions }: Overview) {
+function Totals(overview: Overview) {
+  const { brokers, topics, partitions, offline_partitions, under_replicated_partitions } = overview;
+  const internal = (total: number) => (total > 0 ? `+ ${number(total)} internal` : undefined);
+  const includingInternal = (total: number) =>
+    total > 0 && overview.internal_topics > 0 ? "incl. internal" : undefined;
   const up = brokers.filter(({ state }) => state === "up").length;
   const sizes = brokers.flatMap(({ size_bytes }) => size_bytes ?? []);
   return (
     <Stats
       items={[
         { name: "Brokers up", value: `${up} of ${brokers.length}`, isBad: up < brokers.length },
-        { name: "Topics", value: number(topics) },
-        { name: "Partitions", value: number(partitions) },
+        { name: "Topics", value: number(topics), note: internal(overview.internal_topics) },
+        { name: "Partitions", value: number(partitions), note: internal(overview.internal_partitions) },
         {
           name: "Under-replicated",
           value: number(under_replicated_partitions),
+          note: includingInternal(under_replicated_partitions),
           isBad: under_replicated_partitions > 0,
         },
-        { name: "Offline", value: number(offline_partitions), isBad: offline_partitions > 0 },
+        {
+          name: "Offline",
+          value: number(offline_partitions),
+          note: includingInternal(offline_partitions),
+          isBad: offline_partitions > 0,
+        },
         {
           name: "Log size",
           value: bytes(sizes.length > 0 ? sizes.reduce((sum, size) => sum + size) : null),
@@ -94,42 +117,19 @@ function AffectedPartitions({ affected, offline_partitions, under_replicated_par
   );
 }
 
-function Traffic() {
+function Groups({ groups }: { groups: Resource<List<GroupRow>> }) {
   return (
-    <>
-      <Loaded resource={useApi<Throughput>("throughput")}>{(data) => <ThroughputCharts {...data} />}</Loaded>
-      <Section
-        title="Most lagging groups"
-        aside={
-          <a class="link" href="groups">
-            All groups
-          </a>
-        }
-      >
-        <LagTable limit={MAX_GROUPS} />
-      </Section>
-    </>
-  );
-}
-
-function ThroughputCharts(throughput: Throughput) {
-  // Skip the first sample if it has no rate. Computing a rate requires an earlier sample.
-  const samples = throughput.samples.filter((sample, index) => index > 0 || sample.records_per_second !== null);
-  const times_ms = samples.map(({ time_ms }) => time_ms);
-  return (
-    <div class="columns">
-      <Chart
-        title="Records per second"
-        times_ms={times_ms}
-        series={[{ name: "Produced", values: samples.map((sample) => sample.records_per_second) }]}
-      />
-      <Chart
-        title="Bytes per second"
-        times_ms={times_ms}
-        series={[{ name: "Log growth", values: samples.map((sample) => sample.bytes_per_second) }]}
-        format={bytes}
-        isBinary
-      />
-    </div>
+    <Section
+      title="Consumer groups"
+      aside={
+        <a class="link" href="groups">
+          All groups
+        </a>
+      }
+    >
+      <Loaded resource={groups}>
+        {({ items }) => <GroupTable groups={items} limit={MAX_GROUPS} empty="No consumer groups." />}
+      </Loaded>
+    </Section>
   );
 }

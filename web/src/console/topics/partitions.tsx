@@ -16,7 +16,7 @@ const MAX_PROBLEMS = 5;
 /** A topic's partitions: their replicas, offsets and share of the records. */
 export function Partitions({ topic }: { topic: Topic }) {
   const { partitions, skew } = topic;
-  const most = partitions.reduce((most, { records }) => Math.max(most, Number(records)), 0);
+  const most = partitions.reduce((most, { offsets }) => Math.max(most, Number(offsets)), 0);
   const isSkewed = skew !== null && skew >= HOT_PARTITION.skew && most >= HOT_PARTITION.records;
   return (
     <>
@@ -24,7 +24,7 @@ export function Partitions({ topic }: { topic: Topic }) {
         items={[
           { name: "Partitions", value: number(topic.partition_count) },
           { name: "Replication factor", value: number(topic.replication_factor) },
-          { name: "Records", value: integer(topic.records) },
+          { name: "Offsets", value: integer(topic.offsets), note: "≥ records" },
           { name: "Size", value: bytes(topic.size_bytes) },
           {
             name: "Skew",
@@ -50,8 +50,8 @@ export function Partitions({ topic }: { topic: Topic }) {
       )}
       {isSkewed && (
         <Problem scenario="hot-partition">
-          Partition {partitions.find(({ records }) => Number(records) === most)?.partition} has {number(skew)} times the
-          mean number of records. A frequent key or recently added partitions can cause this.
+          Partition {partitions.find(({ offsets }) => offsets === most)?.partition} has {number(skew)} times the mean
+          number of offsets. A frequent key or recently added partitions can cause this.
         </Problem>
       )}
       <Table<Partition>
@@ -66,10 +66,10 @@ export function Partitions({ topic }: { topic: Topic }) {
           { name: "High watermark", width: 128, isNumeric: true, cell: (row) => integer(row.high_watermark) },
           numberColumn("Size", 94, (row) => row.size_bytes, bytes),
           {
-            name: "Records",
-            hint: "The number of offsets. Compacted records and transaction markers count too.",
-            cell: ({ records }) => <Meter fraction={Number(records) / most}>{integer(records)}</Meter>,
-            sortBy: ({ records }) => (records === null ? null : Number(records)),
+            name: "Offsets",
+            hint: "The high watermark minus the start offset. Compacted records and transaction markers count too.",
+            cell: ({ offsets }) => <Meter fraction={Number(offsets) / most}>{integer(offsets)}</Meter>,
+            sortBy: ({ offsets }) => offsets,
           },
         ]}
       />

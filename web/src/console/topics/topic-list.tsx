@@ -36,9 +36,8 @@ export function TopicList() {
 function TopicTable({ topics }: { topics: TopicRow[] }) {
   const rateOf = useRates();
   const [showsInternal, hidesHealthy] = [queryParam("internal"), queryParam("unhealthy")];
-  const rows = searched(topics, ({ name }) => name).filter(
-    (topic) => (showsInternal || !topic.is_internal) && (!hidesHealthy || severity(topic) > 0),
-  );
+  const listed = topics.filter((topic) => showsInternal || !topic.is_internal);
+  const rows = searched(listed, ({ name }) => name).filter((topic) => !hidesHealthy || severity(topic) > 0);
   return (
     <>
       <div class="toolbar">
@@ -46,8 +45,8 @@ function TopicTable({ topics }: { topics: TopicRow[] }) {
         <QueryCheckbox label="Show internal" param="internal" />
         <QueryCheckbox label="Only with problems" param="unhealthy" />
         <span class="actions">
-          {rows.length < topics.length && `${number(rows.length)} of `}
-          {count(topics.length, "topic")}
+          {rows.length < listed.length && `${number(rows.length)} of `}
+          {count(listed.length, "topic")}
         </span>
       </div>
       <Table<TopicRow>

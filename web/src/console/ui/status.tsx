@@ -53,3 +53,8 @@ export function Meter(props: { fraction: number; isBad?: boolean; children: Comp
     </span>
   );
 }
+
+/** A message from the server, whose commands are in backquotes. */
+export function WithCommands({ text }: { text: string | null }) {
+  return <>{text?.split("`").map((part, index) => (index % 2 ? <code>{part}</code> : part))}</>;
+}

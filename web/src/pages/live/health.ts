@@ -81,11 +81,11 @@ function summarizePartitions(state: State, isWhole: boolean): NarrationText | nu
   for (const condition of CONDITIONS) {
     const { word, metric, impact } = condition;
     const shown = partitions.filter((each) => each.condition === condition).length;
-    // Fall back to the metric, because it also counts internal topics and topics omitted from the state.
+    // Use the metric, as the console's overview does. It also counts internal topics and topics omitted from the state.
     const all = state.metrics.find(({ id }) => id === metric)?.value ?? 0;
-    const many = (isWhole && shown) || all;
     const kind = isWhole && shown === 0 ? "internal partition" : "partition";
-    if (many > 0) return [`${count(many, `${kind} is`, `${kind}s are`)} ${word}.`, impact];
+    const internal = isWhole && shown > 0 && all > shown ? `, ${all - shown} of them internal` : "";
+    if (all > 0) return [`${count(all, `${kind} is`, `${kind}s are`)} ${word}${internal}.`, impact];
   }
   return null;
 }

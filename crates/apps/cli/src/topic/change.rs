@@ -124,10 +124,10 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
         }
     }
     let rows = found.iter().map(|it| {
-        let (records, size) = (it.records.map(Cell::count), it.size_bytes.map(Cell::bytes));
-        [(*it.summary.name).into(), it.summary.partition_count.into(), records.into(), size.into()]
+        let (offsets, size) = (it.offsets.map(Cell::count), it.size_bytes.map(Cell::bytes));
+        [(*it.summary.name).into(), it.summary.partition_count.into(), offsets.into(), size.into()]
     });
-    let table = Table::new(["TOPIC", "PARTITIONS", "RECORDS", "SIZE"], rows);
+    let table = Table::new(["TOPIC", "PARTITIONS", "OFFSETS", "SIZE"], rows);
     let report = Report::new("TopicDetails", &found).table(table);
     let names: Vec<_> = found.iter().map(|it| &*it.summary.name).collect();
     if names.is_empty() {

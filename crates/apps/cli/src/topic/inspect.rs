@@ -104,10 +104,10 @@ fn details(topic: &TopicDetails) -> Report {
         ("Topic", (*topic.summary.name).into()),
         ("Id", topic.summary.id.as_ref().into()),
         ("Status", status(&topic.summary)),
-        ("Records", topic.records.map(Cell::count).into()),
+        ("Offsets", topic.offsets.map(Cell::count).into()),
         ("Size", topic.size_bytes.map(Cell::bytes).into()),
     ];
-    let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "RECORDS", "SIZE"];
+    let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "OFFSETS", "SIZE"];
     let configs = topic.configs.iter().flatten().map(|(key, value)| [key.into(), readable(key, value.as_deref())]);
     let problems = topic.partitions.iter().flat_map(|it| &it.problems).map(Problem::explain);
     Report::new("TopicDetails", [topic])
@@ -127,7 +127,7 @@ fn partition_row(partition: &PartitionDetails) -> [Cell; 8] {
         if matches!(partition.state, PartitionState::InSync | PartitionState::Reassigning) { isr } else { isr.warn() },
         partition.log_start_offset.into(),
         partition.high_watermark.into(),
-        partition.records.map(Cell::count).into(),
+        partition.offsets.map(Cell::count).into(),
         partition.size_bytes.map(Cell::bytes).into(),
     ]
 }

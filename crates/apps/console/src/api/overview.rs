@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ottla_access::acl::Operation;
 use ottla_client::NodeId;
-use ottla_client::admin::Metadata;
+use ottla_client::admin::{Metadata, TopicDescription};
 use ottla_operations::Listing;
 use ottla_operations::brokers::{self, BrokerSummary};
 use ottla_operations::health::{self, Check, Status};
@@ -17,15 +17,21 @@ use super::{NoQuery, Result, Routes, User};
 const MAX_SUBJECTS: usize = 100;
 const MAX_AFFECTED: usize = 1000;
 
-/// The state of the cluster. It covers the topics that the user may describe, including internal ones.
+/// The state of the cluster. It covers the topics that the user may describe.
 #[derive(Serialize, JsonSchema)]
 struct Overview {
     cluster_id: Option<String>,
     /// The worst status of any check.
     status: Status,
+    /// Excluding internal topics, as in `ottla cluster info`.
     topics: usize,
+    /// Excluding those of internal topics.
     partitions: usize,
+    internal_topics: usize,
+    internal_partitions: usize,
+    /// Including those of internal topics, as in the metrics.
     offline_partitions: usize,
+    /// Including those of internal topics, as in the metrics.
     under_replicated_partitions: usize,
     brokers: Vec<BrokerSummary>,
     checks: Vec<HealthCheck>,
@@ -72,10 +78,14 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
     let offline_partitions = affected.iter().filter(|it| it.leader.is_none()).count();
     let under_replicated_partitions = affected.len() - offline_partitions;
     affected.truncate(MAX_AFFECTED);
+    let (internal, external): (Vec<_>, Vec<_>) = metadata.topics.iter().partition(|topic| topic.is_internal);
+    let partitions = |topics: &[&TopicDescription]| topics.iter().map(|topic| topic.partitions.len()).sum();
     Ok(Overview {
         status: health.items.iter().map(|it| it.status).max().unwrap_or(Status::Ok),
-        topics: metadata.topics.len(),
-        partitions: metadata.partitions().count(),
+        topics: external.len(),
+        partitions: partitions(&external),
+        internal_topics: internal.len(),
+        internal_partitions: partitions(&internal),
         cluster_id: metadata.cluster_id,
         offline_partitions,
         under_replicated_partitions,

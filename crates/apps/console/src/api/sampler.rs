@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 
-use ottla_operations::throughput::Reading;
+use ottla_operations::throughput::{Reading, ThroughputSample};
 use parking_lot::Mutex;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -43,18 +43,9 @@ impl Throughput {
             time_ms,
             records_per_second: pair.map(|_| self.topics.iter().fold(0.0, |total, it| total + it.records_per_second)),
             bytes_per_second: pair.and_then(|(now, before)| now.byte_rate(before)),
+            fetched_bytes_per_second: None,
         });
     }
-}
-
-/// The mean rates since the previous sample.
-#[derive(Clone, Serialize, JsonSchema)]
-pub(super) struct ThroughputSample {
-    /// Milliseconds since the Unix epoch.
-    time_ms: i64,
-    records_per_second: Option<f64>,
-    /// The growth of the logs, after compression and without replication.
-    bytes_per_second: Option<f64>,
 }
 
 #[derive(Clone, Serialize, JsonSchema)]

@@ -1,14 +1,17 @@
-//! The recent rate of writes. Each session measures it with its own client, so it covers only that user's topics.
+//! The recent rates of writes and reads. Where the brokers do not report them, each session measures the writes with its
+//! own client, so they cover only that user's topics.
 
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use ottla_access::acl::Operation;
 use ottla_operations::responsive;
-use ottla_operations::throughput::Reading;
+use ottla_operations::throughput::{Reading, ThroughputSample, history};
+use schemars::JsonSchema;
+use serde::Serialize;
 
 use super::sampler::Throughput;
-use super::{NoQuery, Routes, Session, User};
+use super::{NoQuery, Result, Routes, Session, User};
 
 const MIN_INTERVAL: Duration = Duration::from_secs(2);
 const MAX_INTERVAL: Duration = Duration::from_secs(30);
@@ -18,8 +21,31 @@ const PAUSE_FACTOR: u32 = 10;
 /// How long sampling continues after the last request.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 
+/// The recent rates of the whole cluster.
+#[derive(Serialize, JsonSchema)]
+struct Traffic {
+    /// Up to an hour, oldest first.
+    samples: Vec<ThroughputSample>,
+    /// Whether the brokers have reported the rates. Otherwise they are the `samples` of `throughput`, without reads.
+    is_reported: bool,
+    /// What the samples leave out.
+    omissions: Vec<String>,
+}
+
 pub(super) fn routes(routes: &mut Routes) {
     routes.get("throughput", "Returns the recent rate of writes", async |user: User, _: NoQuery| Ok(current(&user)));
+    routes.report("traffic", "Returns the cluster's recent rates of writes and reads", traffic);
+}
+
+async fn traffic(user: User, _: NoQuery) -> Result<Traffic> {
+    let reported = if user.may_on_cluster(Operation::Describe) { history(user.admin()).await? } else { None };
+    Ok(match reported {
+        Some(history) => Traffic { samples: history.items, is_reported: true, omissions: history.warnings },
+        None => {
+            let Throughput { samples, warnings, .. } = current(&user);
+            Traffic { samples: samples.into(), is_reported: false, omissions: warnings }
+        }
+    })
 }
 
 fn current(user: &User) -> Throughput {

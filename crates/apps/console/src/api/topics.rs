@@ -37,9 +37,9 @@ struct TopicRow {
 struct Topic {
     #[serde(flatten)]
     row: TopicRow,
-    /// The total of the partitions' `records`.
-    records: Option<u64>,
-    /// The records of the largest partition, divided by the mean. Null for an empty topic.
+    /// The total of the partitions' `offsets`.
+    offsets: Option<u64>,
+    /// The offsets of the largest partition, divided by the mean. Null for an empty topic.
     skew: Option<f64>,
     partitions: Vec<Partition>,
     /// The problems that brokers report about their replicas, each with its next step.
@@ -63,7 +63,7 @@ struct Partition {
     last_stable_offset: Option<Int64>,
     high_watermark: Option<Int64>,
     /// The number of offsets in the log. Compaction and transaction markers make the number of records smaller.
-    records: Option<u64>,
+    offsets: Option<u64>,
     /// The size of the largest replica.
     size_bytes: Option<u64>,
 }
@@ -91,16 +91,16 @@ async fn sizes(user: &User) -> Listing<(TopicPartition, u64)> {
 
 async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
     let topic = find(&user, &name).await.needs(&format!("DESCRIBE on topic {name}"))?;
-    let TopicDetails { summary, records, size_bytes, partitions, mut warnings, .. } =
+    let TopicDetails { summary, offsets, size_bytes, partitions, mut warnings, .. } =
         topics::describe(user.admin(), forwarder(&user), topic).await;
     if summary.offline_partitions > 0 {
-        warnings.insert(0, "the offsets and record counts of offline partitions are unknown".to_owned());
+        warnings.insert(0, "the offsets of offline partitions are unknown".to_owned());
     }
-    let mean = records.filter(|total| *total > 0).map(|total| total as f64 / partitions.len() as f64);
-    let skew = partitions.iter().filter_map(|it| it.records).max().zip(mean).map(|(max, mean)| max as f64 / mean);
+    let mean = offsets.filter(|total| *total > 0).map(|total| total as f64 / partitions.len() as f64);
+    let skew = partitions.iter().filter_map(|it| it.offsets).max().zip(mean).map(|(max, mean)| max as f64 / mean);
     let problems = partitions.iter().flat_map(|it| &it.problems).map(Problem::explain).collect();
     let partitions = partitions.into_iter().map(Partition::from).collect();
-    Ok(Topic { row: TopicRow { summary, size_bytes }, records, skew, partitions, problems, warnings })
+    Ok(Topic { row: TopicRow { summary, size_bytes }, offsets, skew, partitions, problems, warnings })
 }
 
 /// Returns the client for requests to the controller, unless they would be denied.
@@ -136,7 +136,7 @@ impl From<PartitionDetails> for Partition {
             log_start_offset: it.log_start_offset.map(Int64),
             last_stable_offset: it.last_stable_offset.map(Int64),
             high_watermark: it.high_watermark.map(Int64),
-            records: it.records,
+            offsets: it.offsets,
             size_bytes: it.size_bytes,
         }
     }

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_lag::{Advance, GroupLag, PartitionLag, TransactionStatus, Trend, Verdict};
+use ottla_protocol::activity::STALL_THRESHOLD_MS;
 use serde::{Serialize, Serializer};
 
 use crate::shell::shell_word;
@@ -73,6 +74,38 @@ pub fn explain(lag: &GroupLag) -> Explanation {
     groups.sort_by_key(|it| Reverse((it[0].conclusive_verdict() == verdict, it[0].severity())));
     let findings = groups.iter().map(|partitions| finding(lag, partitions)).collect();
     Explanation { group: lag.group.id.to_string(), verdict, findings }
+}
+
+/// Returns the finding that needs action most, if any does. A small lag that is stuck comes before a large one that is
+/// growing. A group without members needs none, because it may have been abandoned.
+#[must_use]
+pub fn problem(lag: &GroupLag) -> Option<Finding> {
+    let mut affected =
+        Vec::from_iter(lag.partitions.iter().filter(|it| !lag.group.members.is_empty() && needs_action(it)));
+    affected.sort_by_key(|it| (it.verdict == Verdict::SlowerThanProducers, Reverse(it.severity())));
+    let verdict = affected.first()?.verdict;
+    affected.retain(|it| it.verdict == verdict);
+    Some(finding(lag, &affected))
+}
+
+fn needs_action(lag: &PartitionLag) -> bool {
+    match lag.verdict {
+        // An unknown lag is a problem of a broker, and a rebalance normally ends soon.
+        Verdict::CaughtUp | Verdict::CatchingUp | Verdict::NoMembers | Verdict::Rebalancing | Verdict::Unknown => false,
+        Verdict::OpenTransaction => {
+            let is_hanging = lag.blocked_by.as_ref().is_some_and(|it| it.status == TransactionStatus::Hanging);
+            is_hanging || lag.age_ms >= Some(STALL_THRESHOLD_MS.unsigned_abs())
+        }
+        Verdict::PartitionOffline
+        | Verdict::OffsetBeyondEnd
+        | Verdict::NoOwner
+        | Verdict::RecordsDeleted
+        | Verdict::NotFetching
+        | Verdict::StuckAtOffset
+        | Verdict::NotCommitting
+        | Verdict::Stalled
+        | Verdict::SlowerThanProducers => true,
+    }
 }
 
 /// Builds the finding for partitions that share a verdict. `partitions` must not be empty.
@@ -154,11 +187,13 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
             "The consumer applies auto.offset.reset. Increase the retention, or consume faster.".into(),
         ),
         Some(Verdict::StuckAtOffset) => (
-            "The owner has not committed for 30 s, while the group has rebalanced repeatedly.".into(),
+            "The owner has not committed for at least 30 s, and the members or their assignments have changed at \
+             least twice in that time."
+                .into(),
             format!("Check whether the record at offset {committed} of {name} makes the consumer fail."),
         ),
         Some(Verdict::Stalled | Verdict::NotFetching | Verdict::NotCommitting) => (
-            "The owner has not committed for 30 s, although records are waiting.".into(),
+            "The owner has not committed for at least 30 s, although records are waiting.".into(),
             "Check whether the consumer is busy, paused or hung, and whether its commits fail.".into(),
         ),
         Some(Verdict::SlowerThanProducers) => (
@@ -252,6 +287,26 @@ mod tests {
             summary,
             [(Some(Verdict::Stalled), "t-3 t-2".into(), Some(10)), (Some(Verdict::NoOwner), "t-1".into(), Some(5))]
         );
+    }
+
+    #[test]
+    fn a_stalled_partition_is_a_problem_whatever_the_lag_of_the_others() {
+        let verdict = |member_count, partitions: &[PartitionLag]| {
+            let group =
+                Group { members: vec![MemberDescription::default().into(); member_count], ..Default::default() };
+            problem(&GroupLag { group: group.into(), partitions: partitions.to_vec(), ..Default::default() })?.verdict
+        };
+        let partitions = [
+            partition(0, 900, Verdict::CatchingUp, "a"),
+            PartitionLag { age_ms: Some(100), ..partition(1, 90, Verdict::OpenTransaction, "a") },
+            partition(2, 9, Verdict::SlowerThanProducers, "a"),
+            partition(3, 1, Verdict::Stalled, "a"),
+        ];
+        assert_eq!(verdict(1, &partitions[..2]), None);
+        assert_eq!(verdict(1, &partitions[..3]), Some(Verdict::SlowerThanProducers));
+        assert_eq!([verdict(1, &partitions), verdict(0, &partitions)], [Some(Verdict::Stalled), None]);
+        let blocked = PartitionLag { age_ms: Some(60_000), ..partitions[1].clone() };
+        assert_eq!(verdict(1, &[blocked]), Some(Verdict::OpenTransaction));
     }
 
     #[test]

@@ -15,5 +15,5 @@ mod history;
 pub use ottla_lag::{GroupLag, PartitionLag, Trend, Verdict};
 
 pub use self::client::LagClient;
-pub use self::explain::{Explanation, Finding, Rates, explain};
+pub use self::explain::{Explanation, Finding, Rates, explain, problem};
 pub use self::history::{GroupHistory, History, LagSample, MembershipChange};

@@ -20,7 +20,7 @@ fn topic_is_created_changed_and_deleted() {
     cluster.await_metadata();
     assert_eq!(console.rejection("topics/create?dry_run=true", &new), "conflict");
     cluster.ottla(&["produce", &name, "a", "--partition", "0"]).success();
-    let topic = console.until(&path, |it| it["records"] == 1);
+    let topic = console.until(&path, |it| it["offsets"] == 1);
     assert_eq!([&topic["skew"], &topic["partitions"][0]["high_watermark"]], [&json!(2.0), &json!("1")]);
     console.until("topics", |it| item(&it["items"], "name", &name)["size_bytes"].as_u64() > Some(0));
 
@@ -63,6 +63,10 @@ fn cluster_is_described() {
     console.until("throughput", |it| {
         cluster.ottla(&["produce", &topic, "a"]).success();
         item(&it["topics"], "name", &topic)["records_per_second"].as_f64() > Some(0.0)
+    });
+    console.until("traffic", |it| {
+        cluster.ottla(&["produce", &topic, "a"]).success();
+        it["samples"].as_array().unwrap().iter().any(|sample| sample["records_per_second"].as_f64() > Some(0.0))
     });
     let mut producer = cluster.spawn(&["produce", &topic, "--transactional-id", &topic]);
     producer.write("a\n");

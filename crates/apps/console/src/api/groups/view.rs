@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ottla_client::NodeId;
 use ottla_client::admin::MemberDescription;
 use ottla_operations::by_topic;
-use ottla_operations::lag::{Finding, GroupLag, PartitionLag, Verdict};
+use ottla_operations::lag::{Finding, GroupLag, PartitionLag, Verdict, problem};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -33,6 +33,8 @@ pub(super) struct GroupRow {
     lag_ms: Option<u64>,
     /// The verdict of the partition with the largest lag, such as `no_members`.
     verdict: Option<&'static str>,
+    /// What needs action most. Null for a group that is keeping up, or has no members.
+    problem: Option<LagFinding>,
 }
 
 /// The position of a group in one partition.
@@ -92,6 +94,7 @@ impl From<&GroupLag> for GroupRow {
             lag_records: lag.records(),
             lag_records_at_least: lag.known_records().unwrap_or(0),
             lag_ms: lag.age_ms(),
+            problem: problem(lag).map(LagFinding::from),
             verdict: lag.conclusive_verdict().map(Verdict::name),
         }
     }

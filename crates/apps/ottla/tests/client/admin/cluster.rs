@@ -45,7 +45,7 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     cluster.await_metadata();
     let lag = &cluster.items("group lag billing")[0];
     assert_eq!((&lag["verdict"], &lag["lag_records"]), (&json!("partition_offline"), &json!(null)));
-    assert_eq!(cluster.items(&format!("topic describe {single}"))[0]["records"], json!(null));
+    assert_eq!(cluster.items(&format!("topic describe {single}"))[0]["offsets"], json!(null));
     cluster.run("topic delete after-failure --yes").success();
 
     cluster.restart(victim);

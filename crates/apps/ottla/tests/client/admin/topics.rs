@@ -20,7 +20,7 @@ fn a_topic_is_created_grown_and_deleted() {
     assert_eq!(cluster.items(&format!("{create} --if-not-exists"))[0]["is_created"], false);
 
     let described = &cluster.items(&format!("topic describe {topic}"))[0];
-    assert_eq!((&described["replication_factor"], &described["records"]), (&json!(3), &json!(0)));
+    assert_eq!((&described["replication_factor"], &described["offsets"]), (&json!(3), &json!(0)));
     assert_eq!(described["configs"], json!({ "retention.ms": "7200000" }));
 
     cluster.run(&format!("topic add-partitions {topic} --total 1 --yes")).failure(8);

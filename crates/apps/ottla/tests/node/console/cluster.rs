@@ -28,7 +28,7 @@ fn killed_broker_and_its_partitions_are_named() {
     assert_eq!(item(&overview["checks"], "check", "brokers")["subjects"], json!(["broker 2"]));
     assert_eq!([0, 1].map(|index| &overview["affected"][index]["topic"]), ["single", "shared"]);
     assert_eq!(
-        ["single", "shared"].map(|it| console.get(&format!("topic?name={it}"))["records"].as_u64()),
+        ["single", "shared"].map(|it| console.get(&format!("topic?name={it}"))["offsets"].as_u64()),
         [None, Some(0)]
     );
     assert!(console.get("topic?name=single")["warnings"].to_string().contains("offline"));
@@ -82,7 +82,7 @@ fn node_does_not_need_to_reach_its_advertised_address() {
     let node = Node::start_empty(&["--set", "advertised.listeners=PLAINTEXT://outside.invalid:1"]);
     let created = Console(node.http).post("topics/create", &json!({ "name": "a" }));
     assert_eq!(created["command"], "ottla topic create a -b outside.invalid:1");
-    Console(node.http).until("topic?name=a", |it| it["records"] == 0);
+    Console(node.http).until("topic?name=a", |it| it["offsets"] == 0);
 }
 
 #[test]
