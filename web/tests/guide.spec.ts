@@ -159,7 +159,7 @@ test("the reader can take over a figure at a step, reset it, and open its run", 
   await expect.poll(() => simulations).toEqual({ opened: 2, closed: 2 });
 
   await shown.getByRole("button", { name: "Pause" }).click();
-  await shown.getByRole("button", { name: "Open in the simulator" }).click();
+  await shown.getByRole("button", { name: "Open in the explorer" }).click();
   await expect(page.getByRole("region", { name: "Events" })).toContainText("user-42");
   await page.goBack();
   await (await figure(page)).getByRole("button", { name: "Send" }).click();

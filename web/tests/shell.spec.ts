@@ -16,7 +16,7 @@ test("every page works under a proxy prefix and makes no requests outside it", a
   page.on("response", (response) => response.status() >= 400 && failed.push(response.url()));
   await page.goto(proxy.url);
   for (const name of [
-    "Simulator",
+    "Explorer",
     "Walkthrough",
     "Cluster",
     "Producing",

@@ -38,7 +38,7 @@ interface FigureProps {
   controls?: ComponentChildren;
   /** The kinds of control in the drawing. Default: all. */
   kinds?: ControlKind[];
-  /** Describes the selected record or component. Default: as in the simulator's panel. */
+  /** Describes the selected record or component. Default: as in the explorer's panel. */
   details?: ComponentType<DetailsProps>;
   /** A frame of the first step that was recorded at build time. It is shown while the engine loads. */
   placeholder?: Frame;

@@ -19,7 +19,7 @@ const KEY_STEPS: Record<string, number> = {
   End: Infinity,
 };
 
-/** The row below a figure: play, the timeline, reset, and the link to the simulator. */
+/** The row below a figure: play, the timeline, reset, and the link to the explorer. */
 export function Transport({ playback }: { playback: Playback }) {
   const [attempt, errorMessage] = useActionError();
   const moment = playback.shown.value?.moment;
@@ -32,7 +32,7 @@ export function Transport({ playback }: { playback: Playback }) {
       <span class="elapsed">{moment && clock(moment.t_us)}</span>
       <button onClick={() => playback.reset()}>Reset</button>
       <button disabled={!moment} onClick={() => attempt(open)}>
-        Open in the simulator
+        Open in the explorer
       </button>
       {errorMessage}
     </div>

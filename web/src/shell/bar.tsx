@@ -4,7 +4,7 @@ import { isDark } from "./preferences";
 import { IS_EMBEDDED, pagePath, route } from "./route";
 import { IS_SITE } from "./site";
 
-/** The simulator's pages, by their directory in `pages/`. */
+/** The explorer's pages, by their directory in `pages/`. */
 const PAGES = Object.entries({
   walkthrough: "Walkthrough",
   cluster: "Cluster",
@@ -22,7 +22,7 @@ const PAGES = Object.entries({
 /** The navigation bar. `children` are page-specific controls. */
 export function Bar({ children }: { children?: ComponentChildren }) {
   if (IS_EMBEDDED) return <EmbeddedBar />;
-  const isInSimulator = route.page === "run" || PAGES.some(([page]) => page === route.page);
+  const isInExplorer = route.page === "run" || PAGES.some(([page]) => page === route.page);
   return (
     <header class="bar">
       <a class="brand" href="./">
@@ -35,14 +35,14 @@ export function Bar({ children }: { children?: ComponentChildren }) {
           </a>
         )}
         <PageLink page="learn" href="learn" name="Guide" />
-        <a href="explore" aria-current={(isInSimulator && route.page !== "challenges") || undefined}>
-          Simulator
+        <a href="explore" aria-current={(isInExplorer && route.page !== "challenges") || undefined}>
+          Explorer
         </a>
         <PageLink page="challenges" href="explore/challenges" name="Challenges" />
       </nav>
       {children}
       <button onClick={isDark.toggle}>{isDark.value ? "Light" : "Dark"}</button>
-      {isInSimulator && <SimulatorPages />}
+      {isInExplorer && <ExplorerPages />}
     </header>
   );
 }
@@ -58,9 +58,9 @@ function EmbeddedBar() {
   );
 }
 
-function SimulatorPages() {
+function ExplorerPages() {
   return (
-    <nav class="simulator" aria-label="Simulator">
+    <nav class="explorer" aria-label="Explorer">
       <Menu appearance="dropdown scenarios" items={async () => (await import("./scenarios")).scenarioMenu()}>
         <span aria-current={route.page === "run" || undefined}>Scenarios</span>
       </Menu>

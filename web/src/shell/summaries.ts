@@ -26,7 +26,7 @@ const SCENES: [page: string, title: string, summary: string][] = [
     "Kafka challenges",
     "Eight production incidents to cause or to prevent, judged by a real Kafka engine.",
   ],
-  ["legend", "Legend", "The meaning of each mark in the simulator’s drawings."],
+  ["legend", "Legend", "The meaning of each mark in the explorer’s drawings."],
 ];
 
 export const summaries = (): PageSummary[] => [

@@ -370,7 +370,7 @@ export class Player {
     this.stepOrigins = [];
     if (view.stopped === "limit") {
       this.isPlaying.value = false;
-      this.notice.value = "This run has reached the simulator’s limit. Rewind it or start over.";
+      this.notice.value = "This run has reached the explorer’s limit. Rewind it or start over.";
     }
   }
 

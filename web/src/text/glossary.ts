@@ -286,7 +286,7 @@ const TERMS = {
     meaning: "The time without a heartbeat after which a member is removed.",
     chapter: "rebalancing",
     also: ["session.timeout.ms"],
-    note: "Kafka’s default for consumers is 45 s. The simulator uses 10 s.",
+    note: "Kafka’s default for consumers is 45 s. The explorer uses 10 s.",
   },
   Rebalance: {
     meaning: "Reassigning a group’s partitions when a consumer joins, leaves or fails.",
@@ -340,7 +340,7 @@ const TERMS = {
   "auto.offset.reset": {
     meaning: "Where a group without a valid offset starts: earliest or latest.",
     chapter: "offsets",
-    note: "Kafka’s default is latest. The simulator uses earliest.",
+    note: "Kafka’s default is latest. The explorer uses earliest.",
   },
   "At-least-once": {
     meaning: "Process, then commit. After a crash, uncommitted records are redelivered.",
@@ -419,7 +419,7 @@ const TERMS = {
   "Kafka Connect": {
     meaning: "A framework that runs connectors between Kafka and external systems.",
     chapter: "connect-and-streams",
-    note: "The simulator’s connectors are stand-ins built on Ottla’s client library.",
+    note: "The explorer’s connectors are stand-ins built on Ottla’s client library.",
   },
   "Source connector": {
     meaning: "Reads an external system and produces its data to a topic.",
@@ -434,7 +434,7 @@ const TERMS = {
     meaning: "An application that reads topics and writes its results to other topics.",
     chapter: "connect-and-streams",
     also: ["Kafka Streams", "Flink"],
-    note: "The simulator’s processor is a stand-in built on Ottla’s client library.",
+    note: "The explorer’s processor is a stand-in built on Ottla’s client library.",
   },
 } satisfies Record<string, GlossaryEntry>;
 

@@ -82,7 +82,7 @@ test("a long table renders only the rows in view, and skew links to its scenario
   await page.locator(".data-table").press("End");
   await expect(rowOf(page, /^119/)).toBeInViewport();
   expect(await page.getByRole("row").count()).toBeLessThan(60);
-  await follow(page, "See it in the simulator");
+  await follow(page, "See it in the explorer");
   await expect(page).toHaveTitle(/Hot partition/);
   await cluster.ottla(["topic", "delete", "skewed", "--yes"]);
 });

@@ -49,7 +49,7 @@ function SubjectList() {
                 A subject holds the versions of an Avro, Protobuf or JSON schema. Serializers register schemas when they
                 first produce, or you can register one here.
               </p>
-              <ScenarioLink scenario="schema-break">See schema evolution in the simulator</ScenarioLink>
+              <ScenarioLink scenario="schema-break">See schema evolution in the explorer</ScenarioLink>
             </Empty>
           ) : (
             <>

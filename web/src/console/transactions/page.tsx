@@ -116,7 +116,7 @@ function NoTransactions() {
         A producer with a <code>transactional.id</code> writes to several partitions atomically. Its transactions appear
         here, with the partitions in which they hold back read_committed consumers.
       </p>
-      <ScenarioLink scenario="eos">See exactly-once processing in the simulator</ScenarioLink>
+      <ScenarioLink scenario="eos">See exactly-once processing in the explorer</ScenarioLink>
     </Empty>
   );
 }

@@ -14,7 +14,7 @@ export function Status({ tone, children }: { tone: Tone; children: ComponentChil
   );
 }
 
-/** A problem in the cluster, with a link to the simulator scenario that explains it. */
+/** A problem in the cluster, with a link to the explorer scenario that explains it. */
 export function Problem({ scenario, children }: { scenario?: string | null; children: ComponentChildren }) {
   return (
     <div class="callout problem">
@@ -25,11 +25,11 @@ export function Problem({ scenario, children }: { scenario?: string | null; chil
   );
 }
 
-/** A link to a simulator scenario, by its slug in `shell/themes.ts`. */
+/** A link to a explorer scenario, by its slug in `shell/themes.ts`. */
 export function ScenarioLink({ scenario, children }: { scenario: string; children?: ComponentChildren }) {
   return (
     <a class="link scenario-link" href={`explore/run/${scenario}`}>
-      {children ?? "See it in the simulator"}
+      {children ?? "See it in the explorer"}
     </a>
   );
 }

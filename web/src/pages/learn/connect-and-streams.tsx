@@ -165,7 +165,7 @@ export function ConnectAndStreams() {
         controls={<FaultButton target="cons:aggregator/C1" labels={["Crash aggregator", "Restart aggregator"]} />}
       />
       <InOttla>
-        The connectors and the processor in the simulator are stand-ins: small, stateless applications built on Ottla’s
+        The connectors and the processor in the explorer are stand-ins: small, stateless applications built on Ottla’s
         client library. Ottla has no connector runtime or stream processor of its own. Kafka Connect, Kafka Streams and
         Flink run against it unchanged, as <Link to={EXAMPLE}>examples/pipeline</Link> shows. Streams groups (KIP-1071)
         are not implemented.

@@ -235,7 +235,7 @@ export function ExactlyOnce() {
         While a transaction is open, the LSO cannot advance. Consumers with <code>read_committed</code> then receive no
         later records in that partition, even from other producers. If the producer never returns, the coordinator
         aborts the transaction after <code>transaction.timeout.ms</code>: 1 minute by default, and 10 seconds in the
-        simulator.
+        explorer.
       </p>
       <p>
         A transaction that is open in a partition but unknown to its coordinator is called <i>hanging</i>. It never

@@ -40,7 +40,7 @@ export function Rebalancing() {
       <p>
         Each consumer sends a <i>heartbeat</i> to the group coordinator every few seconds. If the heartbeats stop for
         longer than the <i>session timeout</i>, the coordinator considers the consumer dead and removes it from the
-        group. <code>session.timeout.ms</code> is 45 seconds by default, and 10 seconds in the simulator.
+        group. <code>session.timeout.ms</code> is 45 seconds by default, and 10 seconds in the explorer.
       </p>
       <p>
         The coordinator then triggers a <i>rebalance</i>, which redistributes the group’s partitions among the remaining

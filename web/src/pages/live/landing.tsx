@@ -7,7 +7,7 @@ import { range } from "../../marks/geometry";
 import { writeLink } from "../../simulation/permalink";
 import { GuideCard, ScenarioCards, ScenarioList } from "./cards";
 
-/** Links to the simulator, guide, walkthrough and scenarios. `children` shows the live cluster's status. */
+/** Links to the explorer, guide, walkthrough and scenarios. `children` shows the live cluster's status. */
 export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; children?: ComponentChildren }) {
   return (
     <div class="home">
@@ -15,12 +15,12 @@ export function Landing({ heading: Heading, children }: { heading: "h1" | "h2"; 
         <div class="welcome">
           <Heading>Watch a Kafka cluster work. Then&nbsp;break&nbsp;it.</Heading>
           <p>
-            Ottla is a Kafka-compatible streaming platform. The simulator runs its real broker and client code on a
+            Ottla is a Kafka-compatible streaming platform. The explorer runs its real broker and client code on a
             simulated network, which you can pause, rewind and break.
           </p>
           <div class="row">
             <a class="button first" href="explore">
-              Open the simulator
+              Open the explorer
             </a>
             <a class="button" href="explore/walkthrough">
               Read the walkthrough

@@ -13,7 +13,7 @@ import type { Player } from "../../../simulation/player";
 import { ofKind } from "../../../simulation/view";
 import { nameOf } from "../../../text/names";
 
-/** Describes the selection without the terms of the simulator's panel, most of which the reader has not met yet. */
+/** Describes the selection without the terms of the explorer's panel, most of which the reader has not met yet. */
 export function PlainDetails(props: DetailsProps) {
   const { state, selected, player } = props;
   const id = selected.value ?? "";
