@@ -1,5 +1,5 @@
-//! The rates of writes and reads. Ottla's brokers report a [`history`]. The Kafka protocol reports no rates, so on other
-//! clusters successive [`Reading`]s measure the writes from the growth of the logs.
+//! The rates of writes and reads. Ottla's brokers report a [`history`]. The Kafka protocol reports no rates, so on
+//! other clusters successive [`Reading`]s measure the writes from the growth of the logs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -25,7 +25,7 @@ export function Problem({ scenario, children }: { scenario?: string | null; chil
   );
 }
 
-/** A link to a explorer scenario, by its slug in `shell/themes.ts`. */
+/** A link to an explorer scenario, by its slug in `shell/themes.ts`. */
 export function ScenarioLink({ scenario, children }: { scenario: string; children?: ComponentChildren }) {
   return (
     <a class="link scenario-link" href={`explore/run/${scenario}`}>

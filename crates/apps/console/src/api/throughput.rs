@@ -1,5 +1,5 @@
-//! The recent rates of writes and reads. Where the brokers do not report them, each session measures the writes with its
-//! own client, so they cover only that user's topics.
+//! The recent rates of writes and reads. Where the brokers do not report them, each session measures the writes with
+//! its own client, so they cover only that user's topics.
 
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
