@@ -6,6 +6,9 @@ use serde::Serialize;
 
 use crate::units::{parse_bytes, parse_duration};
 
+/// Seven days.
+const DEFAULT_RETENTION_MS: u64 = 604_800_000;
+
 /// The values in effect before and after a change. A value is absent if it is sensitive, unset or not reported.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct ConfigChange {
@@ -53,7 +56,10 @@ pub fn inherited_value(entry: &ConfigEntry, resource: &ConfigResource) -> Option
     if entry.source != resource.source() {
         return entry.value.clone();
     }
-    let synonym = entry.synonyms.iter().find(|it| it.source != resource.source() && it.value.is_some())?;
+    let Some(synonym) = entry.synonyms.iter().find(|it| it.source != resource.source() && it.value.is_some()) else {
+        // Brokers list no default for `retention.ms`, because it belongs to `log.retention.hours`.
+        return (entry.name == "retention.ms" && !entry.synonyms.is_empty()).then(|| DEFAULT_RETENTION_MS.to_string());
+    };
     // Convert the synonym's value to milliseconds if necessary. For example, `retention.ms` can inherit its value from
     // `log.retention.hours`.
     let unit_ms = match synonym.name.rsplit('.').next().filter(|_| entry.name.ends_with(".ms")) {

@@ -31,7 +31,7 @@ async fn partitions_are_moved_and_balanced_with_their_records() {
     let plan = &cluster.items(&format!("partition balance -t {topic} --yes"))[0];
     assert_eq!(column(&plan["brokers"], "replicas_after"), json!([2, 2, 2]));
     wait_until(|| sorted(&cluster.partitions(&topic, "leader")) == brokers);
-    wait_until(|| cluster.partitions(&topic, "records") == json!([2, 0, 0]));
+    wait_until(|| cluster.partitions(&topic, "offsets") == json!([2, 0, 0]));
     cluster.await_metadata();
     assert_eq!(cluster.items(&format!("partition balance -t {topic}"))[0]["moves"], json!([]));
 }
@@ -137,7 +137,7 @@ async fn throttled_move_is_held_back_until_its_rate_is_raised() {
     cluster.run("partition throttle 1GiB/s").success();
     waiting.wait().success();
     assert_eq!([of_topic(&slow).await.len(), of_broker(1).await.len(), of_broker(2).await.len()], [0, 0, 0]);
-    wait_until(|| cluster.partitions(&slow, "records") == json!([10]));
+    wait_until(|| cluster.partitions(&slow, "offsets") == json!([10]));
 
     // If no command waits for the move, its throttle remains after it completes.
     cluster.run(&format!("partition move {slow} -p 0 --to 3 --throttle 1GiB --no-wait --yes")).success();

@@ -56,7 +56,7 @@ async fn exclusive_hanging_transaction_is_found_and_aborted() {
     let admin = cluster.admin_client().await;
     let leader = admin.describe_topic(&topic).await.unwrap().partitions[0].leader.unwrap();
     // Wait until the leader serves the partition, because the raw request is not retried.
-    wait_until(|| cluster.partitions(&topic, "records") == json!([0]));
+    wait_until(|| cluster.partitions(&topic, "offsets") == json!([0]));
     let producer =
         ProducerBatch { id: ProducerId::new(77), epoch: ProducerEpoch::new(0), base_sequence: Some(Sequence::new(0)) };
     let now_ms = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis().try_into().unwrap();
