@@ -25,7 +25,7 @@ test("a stopped group is diagnosed, and its offsets can be rewound ten minutes a
   await page.goto("groups");
   await follow(page, group);
   await expect(page.getByText("The group has no members")).toBeVisible();
-  await expect(page.getByRole("link", { name: "See it in the simulator" })).toHaveAttribute("href", /consumer-crash/);
+  await expect(page.getByRole("link", { name: "See it in the explorer" })).toHaveAttribute("href", /consumer-crash/);
   await follow(page, "Open the next record to consume");
   await expect(page.getByRole("region", { name: "Value" })).toContainText("age 4");
   await page.goBack();
@@ -39,6 +39,10 @@ test("a stopped group is diagnosed, and its offsets can be rewound ten minutes a
   await page.getByRole("button", { name: "Undo reset" }).click();
   await applyChange(page, "Restore offsets", group);
   await expect(page.getByText("The group is 1 record ")).toBeVisible();
+  await page.getByRole("button", { name: "Delete group" }).click();
+  await applyChange(page, "Delete", group);
+  await expect(rowOf(page, "billing")).toBeVisible();
+  await expect(rowOf(page, group)).toBeHidden();
 });
 
 test("the timeline names the member that left and the duration of the rebalance", async ({ page, cluster }) => {

@@ -68,8 +68,8 @@ pub struct TopicDetails {
     /// The name and the counts.
     #[serde(flatten)]
     pub summary: TopicSummary,
-    /// The total of the partitions' `records`.
-    pub records: Option<u64>,
+    /// The total of the partitions' `offsets`.
+    pub offsets: Option<u64>,
     /// The total of the partitions' `size_bytes`.
     pub size_bytes: Option<u64>,
     /// The configs that are set for the topic itself, if they could be read.
@@ -107,7 +107,7 @@ pub struct PartitionDetails {
     /// The end offset for all other consumers.
     pub high_watermark: Option<i64>,
     /// The number of offsets in the log. Compaction and transaction markers make the number of records smaller.
-    pub records: Option<u64>,
+    pub offsets: Option<u64>,
     /// The size of the largest replica.
     pub size_bytes: Option<u64>,
 }
@@ -116,8 +116,8 @@ impl Conditions {
     /// Reads the problems of the live brokers that host the topics of `metadata`, and the reassignments if a replica is
     /// out of sync.
     ///
-    /// `forwarder` is the client for requests to the controller. Pass `None` if the user is known to lack DESCRIBE on
-    /// the cluster, so that polling does not fill the audit log.
+    /// `forwarder` is the [client for the controller](crate::responsive::forwarder). Pass `None` if the user is known
+    /// to lack DESCRIBE on the cluster, so that polling does not fill the audit log.
     pub async fn read(admin: &Admin, forwarder: Option<&Admin>, metadata: &Metadata) -> Self {
         let Metadata { brokers, topics, .. } = metadata;
         let partitions = || topics.iter().flat_map(|topic| &topic.partitions);
@@ -126,10 +126,9 @@ impl Conditions {
         let missing = reports.missing.iter();
         let mut warnings =
             Vec::from_iter(missing.map(|(id, error)| format!("cannot read the problems of broker {id}: {error}")));
-        // Ask the controller last. Without an active controller the request hangs, and blocks its connection.
         let listed = match forwarder {
             _ if !partitions().any(|it| replication(it, None).is_under_replicated()) => Ok(BTreeMap::new()),
-            Some(forwarder) => forwarder.limited_to(DETAIL_TIMEOUT).list_partition_reassignments().await,
+            Some(forwarder) => forwarder.list_partition_reassignments().await,
             None => Err(ErrorCode::ClusterAuthorizationFailed.into()),
         };
         let reassignments = listed.unwrap_or_else(|error| {
@@ -226,7 +225,7 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
             log_start_offset: bounds.map(|it| it.log_start_offset.get()),
             last_stable_offset: bounds.map(|it| it.last_stable_offset.get()),
             high_watermark: bounds.map(|it| it.high_watermark.get()),
-            records: bounds.map(|it| it.high_watermark.distance_from(it.log_start_offset)),
+            offsets: bounds.map(|it| it.high_watermark.distance_from(it.log_start_offset)),
             size_bytes: sizes.get(&partition).copied(),
         }
     });
@@ -234,9 +233,9 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     let configs = configs.ok().flatten().map(|entries| {
         entries.into_iter().filter(|it| it.source == ConfigSource::Topic).map(|it| (it.name, it.value)).collect()
     });
-    let records = crate::total(partitions.iter().map(|it| it.records));
+    let offsets = crate::total(partitions.iter().map(|it| it.offsets));
     let size_bytes = crate::total(partitions.iter().map(|it| it.size_bytes));
-    TopicDetails { summary, records, size_bytes, configs, partitions, warnings }
+    TopicDetails { summary, offsets, size_bytes, configs, partitions, warnings }
 }
 
 /// Returns the size in bytes of each partition's largest replica, among the brokers that respond.

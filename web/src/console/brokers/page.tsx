@@ -6,6 +6,7 @@ import { ConfigTable } from "../configs/config-table";
 import { Loaded } from "../ui/loaded";
 import { Page } from "../ui/page";
 import { Problem } from "../ui/status";
+import { BalanceButton, ElectButton } from "./balancing";
 import { BrokerTable } from "./broker-table";
 import { Quorum } from "./quorum";
 import { ReassignmentProgress } from "./reassignments";
@@ -13,14 +14,22 @@ import { ReassignmentProgress } from "./reassignments";
 /** Serves `brokers`, and `brokers/<id>` with that broker's configuration. */
 export default function BrokersPage({ path: [id] }: { path: string[] }) {
   return id === undefined ? (
-    <Page title="Brokers">
+    <Page
+      title="Brokers"
+      actions={
+        <>
+          <ElectButton />
+          <BalanceButton />
+        </>
+      }
+    >
       <Brokers />
       <Quorum />
       <ReassignmentProgress />
     </Page>
   ) : (
     <Page title={`Broker ${id}`} parent={{ name: "Brokers", href: "brokers" }}>
-      <ConfigTable kind="broker" name={id} />
+      <Broker id={id} />
     </Page>
   );
 }
@@ -40,6 +49,18 @@ function Brokers() {
   );
 }
 
+/** Only a running broker reports its configuration, so a broker that is not up shows its state instead. */
+function Broker({ id }: { id: string }) {
+  const broker = useApi<List<BrokerSummary>>("brokers").data?.items.find((broker) => String(broker.id) === id);
+  return (
+    <>
+      {broker && <BrokerProblem {...broker} />}
+      {broker && <BrokerTable brokers={[broker]} />}
+      {(broker?.state ?? "up") === "up" && <ConfigTable kind="broker" name={id} />}
+    </>
+  );
+}
+
 function BrokerProblem({ id, state, replicas, offline_log_dirs }: BrokerSummary) {
   if (state === "up" && offline_log_dirs.length === 0) return null;
   return (
@@ -47,6 +68,12 @@ function BrokerProblem({ id, state, replicas, offline_log_dirs }: BrokerSummary)
       {state === "up"
         ? `Broker ${id} cannot use ${offline_log_dirs.join(", ")}. `
         : `Broker ${id} is ${state}. It has ${count(replicas, "replica")}. `}
+      {state === "unreachable" && "Check its host and its process. If it stays silent, the controller fences it. "}
+      {state === "down" && (
+        <>
+          Start it or, if it will not return, run <code>ottla broker drain {id}</code>.{" "}
+        </>
+      )}
       <a class="link" href="topics?unhealthy=true&internal=true">
         Affected topics
       </a>

@@ -17,9 +17,8 @@ use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
-use crate::outcome::{abbreviate, accepting, all_succeeded};
+use crate::outcome::{abbreviate, all_succeeded};
 use crate::output::{Cell, Report, Table};
-use crate::units::plural;
 use crate::watch::Watch;
 
 const NO_GROUPS: &str =
@@ -77,7 +76,7 @@ pub(crate) async fn run(args: GroupArgs, cx: &Context) -> Result<()> {
 }
 
 async fn list(cx: &Context) -> Result<Report> {
-    let groups = groups::list(&cx.admin().await?).await?;
+    let groups = groups::list(&cx.responsive_admin().await?).await?;
     let rows = groups.items.iter().map(|it| {
         let state = it.state.as_deref().map(state).into();
         [(&it.group).into(), state, (&it.group_type).into(), (&it.protocol_type).into(), it.coordinator.into()]
@@ -107,23 +106,13 @@ async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     {
         return Ok(());
     }
-    // Treat a missing group as deleted. It existed a moment ago, so the client has probably retried a deletion that
-    // succeeded but whose response was lost.
-    let results = accepting(ErrorCode::GroupIdNotFound, admin.delete_groups(ids).await);
+    let results = groups::delete(&admin, ids.into_iter().collect()).await;
     results.iter().filter(|(_, result)| result.is_ok()).for_each(|(id, _)| cx.note(format!("Deleted group {id}.")));
     all_succeeded("delete", "group", results)
 }
 
 fn require_empty(id: &str, group: &GroupDescription) -> Result<()> {
-    if group.members.is_empty() {
-        return Ok(());
-    }
-    let members: Vec<_> = group.members.iter().map(|it| format!("{} ({})", it.client_id, it.host)).collect();
-    Err(Error::new(Exit::Conflict, format!("group \"{id}\" is active"))
-        .why(format!("it has {}: {}", plural(members.len(), "member"), abbreviate(&members)))
-        .hint("stop its consumers; a member that was killed leaves when its session expires")
-        .code("GROUP_ACTIVE")
-        .kafka(ErrorCode::NonEmptyGroup))
+    groups::require_empty(id, group).map_err(|error| Error::from(error).code("GROUP_ACTIVE"))
 }
 
 /// Converts the error for a group that the user named.
@@ -132,8 +121,10 @@ pub(crate) async fn explain_error(cx: &Context, id: &str, error: ottla_client::E
         return Error::from(error).context(format!("cannot describe group \"{id}\""));
     }
     // Ignore a failure to list the groups, because the list only makes the error more helpful.
-    let groups =
-        async { groups::list(&cx.admin().await.ok()?).await.ok() }.await.map(|it| it.items).unwrap_or_default();
+    let groups = async { groups::list(&cx.responsive_admin().await.ok()?).await.ok() }
+        .await
+        .map(|it| it.items)
+        .unwrap_or_default();
     match groups.iter().find(|it| it.group == id && !it.has_consumer_lag()) {
         Some(other) => Error::new(Exit::Unsupported, format!("\"{id}\" is a {} group", other.group_type))
             .why("this command supports only classic groups and consumer groups"),

@@ -16,7 +16,7 @@ use crate::confirm::Confirm;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
-use crate::outcome::{abbreviate, all_succeeded};
+use crate::outcome::all_succeeded;
 use crate::output::{Report, shell_word};
 use crate::topic;
 use crate::units::plural;
@@ -138,11 +138,15 @@ fn undo_command(moves: &[Move]) -> Option<String> {
 }
 
 async fn status(args: StatusArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
     if !args.wait {
-        return args.watch.run(cx, async || Ok(moves_report(&Move::list_running(&admin).await?))).await;
+        let query = async || {
+            let (admin, forwarder) = cx.responsive_admins().await?;
+            let moves = Move::list_running(&admin, &forwarder).await;
+            Ok(moves_report(&moves.map_err(|error| Error::of_controller(&forwarder, error))?))
+        };
+        return args.watch.run(cx, query).await;
     }
-    let moves = Move::list_running(&admin).await?;
+    let moves = running_moves(cx, &[]).await?;
     cx.print(&moves_report(&moves))?;
     if moves.is_empty() { Ok(()) } else { follow(cx, &moves).await }
 }
@@ -166,8 +170,8 @@ async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
 
 /// Returns the running moves of the topics that the user named, or of all topics if there are no names.
 async fn running_moves(cx: &Context, topics: &[String]) -> Result<Vec<Move>> {
-    let selected = partitions_of(cx, topics).await?;
-    let mut moves = Move::list_running(&cx.admin().await?).await?;
+    let (admin, selected) = (cx.admin().await?, partitions_of(cx, topics).await?);
+    let mut moves = Move::list_running(&admin, &admin).await?;
     moves.retain(|it| selected.is_none() || topics.iter().any(|topic| **topic == *it.topic));
     Ok(moves)
 }
@@ -184,19 +188,7 @@ async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<Top
 /// Reads the layout of `partitions`, or of all partitions if it is `None`. Fails if any of them is being reassigned.
 pub(crate) async fn read_layout(cx: &Context, partitions: Option<Vec<TopicPartition>>) -> Result<Layout> {
     let (admin, _progress) = (cx.admin().await?, cx.progress("Planning", None));
-    // List the reassignments before reading the metadata. During a move, the metadata lists both the old and the new
-    // replicas. If the metadata were read first, a move that ends between the two calls would look like a larger
-    // replication factor.
-    let running = admin.list_partition_reassignments().await?;
-    let metadata = admin.metadata().await?;
-    let partitions = partitions.unwrap_or_else(|| metadata.partitions().map(|(partition, _)| partition).collect());
-    let moving: Vec<_> = partitions.iter().filter(|it| running.contains_key(it)).collect();
-    if !moving.is_empty() {
-        return Err(Error::new(Exit::Conflict, format!("a move is already in progress for {}", abbreviate(&moving)))
-            .hint("wait with `ottla partition status --wait`, or stop it with `ottla partition cancel`")
-            .kafka(ottla_client::ErrorCode::ReassignmentInProgress));
-    }
-    Ok(Layout::read(&admin, &metadata, &partitions).await)
+    Ok(Layout::read(&admin, &admin, partitions).await?)
 }
 
 impl From<PlanError> for Error {

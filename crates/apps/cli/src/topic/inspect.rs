@@ -51,11 +51,11 @@ pub(super) struct WhichPartitionArgs {
 }
 
 pub(super) async fn list(args: ListArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
     let query = async || {
+        let (admin, forwarder) = cx.responsive_admins().await?;
         let mut metadata = admin.metadata().await?;
         metadata.topics.retain(|topic| args.internal || !topic.is_internal);
-        let conditions = Conditions::read(&admin, Some(&admin), &metadata).await;
+        let conditions = Conditions::read(&admin, Some(&forwarder), &metadata).await;
         let topics: Vec<_> = metadata.topics.iter().map(|topic| conditions.summarize(topic)).collect();
         let rows = topics
             .iter()
@@ -68,9 +68,11 @@ pub(super) async fn list(args: ListArgs, cx: &Context) -> Result<()> {
 }
 
 pub(super) async fn describe(args: DescribeArgs, cx: &Context) -> Result<()> {
-    let admin = cx.admin().await?;
-    let query =
-        async || Ok(details(&topics::describe(&admin, Some(&admin), super::find(cx, &args.topic).await?).await));
+    let query = async || {
+        let (admin, forwarder) = cx.responsive_admins().await?;
+        let topic = super::find_with(cx, &admin, &args.topic).await?;
+        Ok(details(&topics::describe(&admin, Some(&forwarder), topic).await))
+    };
     args.watch.run(cx, query).await
 }
 
@@ -102,10 +104,10 @@ fn details(topic: &TopicDetails) -> Report {
         ("Topic", (*topic.summary.name).into()),
         ("Id", topic.summary.id.as_ref().into()),
         ("Status", status(&topic.summary)),
-        ("Records", topic.records.map(Cell::count).into()),
+        ("Offsets", topic.offsets.map(Cell::count).into()),
         ("Size", topic.size_bytes.map(Cell::bytes).into()),
     ];
-    let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "RECORDS", "SIZE"];
+    let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "OFFSETS", "SIZE"];
     let configs = topic.configs.iter().flatten().map(|(key, value)| [key.into(), readable(key, value.as_deref())]);
     let problems = topic.partitions.iter().flat_map(|it| &it.problems).map(Problem::explain);
     Report::new("TopicDetails", [topic])
@@ -125,7 +127,7 @@ fn partition_row(partition: &PartitionDetails) -> [Cell; 8] {
         if matches!(partition.state, PartitionState::InSync | PartitionState::Reassigning) { isr } else { isr.warn() },
         partition.log_start_offset.into(),
         partition.high_watermark.into(),
-        partition.records.map(Cell::count).into(),
+        partition.offsets.map(Cell::count).into(),
         partition.size_bytes.map(Cell::bytes).into(),
     ]
 }

@@ -1,10 +1,12 @@
 //! The subjects of the schema registry.
 
+use std::future::pending;
 use std::time::Duration;
 
 use ottla_operations::registry::{
     Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, escape, if_found, pretty,
 };
+use ottla_operations::responsive::missing_brokers;
 use ottla_schema::Format;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,12 +16,14 @@ use super::{ApiError, Code, List, Named, NoQuery, Result, Routes, User};
 
 /// After this time, the diff algorithm falls back to a result that may not be minimal.
 const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
+/// How much longer a request waits for the registry once a broker has proved unresponsive.
+const OUTAGE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("subjects", "Lists the subjects", subjects);
-    routes.get("subject", "Lists the versions of a subject", subject);
-    routes.get("schema", "Returns a version of a subject", schema);
-    routes.get("schema/diff", "Compares two versions of a subject", diff);
+    routes.get("subjects", "Lists the subjects", |user, query| promptly(subjects, user, query));
+    routes.get("subject", "Lists the versions of a subject", |user, query| promptly(subject, user, query));
+    routes.get("schema", "Returns a version of a subject", |user, query| promptly(schema, user, query));
+    routes.get("schema/diff", "Compares two versions of a subject", |user, query| promptly(diff, user, query));
     routes.post("schema/check", "Checks a schema against a subject's compatibility level", check);
 }
 
@@ -79,13 +83,28 @@ enum LineChange {
 }
 
 #[derive(Deserialize, JsonSchema)]
-struct Candidate {
-    subject: String,
+#[serde(deny_unknown_fields)]
+pub(super) struct Candidate {
+    pub(super) subject: String,
     /// `AVRO`, `PROTOBUF` or `JSON`.
-    format: String,
+    pub(super) format: String,
     text: String,
     #[serde(default)]
-    references: Vec<Reference>,
+    pub(super) references: Vec<Reference>,
+}
+
+/// Runs a handler, but gives up soon if a broker is unresponsive. A registry responds only once it has read the end of
+/// its topic, for which it would otherwise wait until a failover.
+async fn promptly<Q, T, F: Future<Output = Result<T>>>(handler: fn(User, Q) -> F, user: User, query: Q) -> Result<T> {
+    let outage = async {
+        let Some(brokers) = missing_brokers(user.clone().probed().await.admin()) else { return pending().await };
+        tokio::time::sleep(OUTAGE_TIMEOUT).await;
+        ApiError::new(Code::Unavailable, format!("the schema registry cannot read its topic in time: {brokers}"))
+    };
+    tokio::select! {
+        result = Box::pin(handler(user.clone(), query)) => result,
+        error = Box::pin(outage) => Err(error),
+    }
 }
 
 async fn subjects(user: User, _: NoQuery) -> Result<List<String>> {
@@ -138,8 +157,16 @@ fn diff_lines(old: &str, new: &str) -> Vec<DiffLine> {
     lines.collect()
 }
 
-async fn check(user: User, Candidate { subject, format, text, references }: Candidate) -> Result<Verdict> {
-    let format = Format::from_name(&format).ok_or_else(|| ApiError::invalid("expected AVRO, PROTOBUF or JSON"))?;
-    let (against, schema) = (SubjectVersion { subject, version: None }, Definition { format, text, references });
-    Ok(user.registry()?.check(&against, &schema, Normalize::AsConfigured).await?)
+pub(super) async fn check(user: User, candidate: Candidate) -> Result<Verdict> {
+    let (subject, schema) = candidate.parse()?;
+    Ok(user.registry()?.check(&SubjectVersion { subject, version: None }, &schema, Normalize::AsConfigured).await?)
+}
+
+impl Candidate {
+    /// Returns the subject and the schema.
+    pub(super) fn parse(self) -> Result<(String, Definition)> {
+        let Self { subject, format, text, references } = self;
+        let format = Format::from_name(&format).ok_or_else(|| ApiError::invalid("expected AVRO, PROTOBUF or JSON"))?;
+        Ok((subject, Definition { format, text, references }))
+    }
 }

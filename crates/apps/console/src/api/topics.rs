@@ -7,6 +7,7 @@ use ottla_access::acl::Operation;
 use ottla_client::admin::{NewTopic, TopicDescription};
 use ottla_client::{Admin, TopicPartition};
 use ottla_operations::Listing;
+use ottla_operations::impact::Impact;
 use ottla_operations::problems::Problem;
 use ottla_operations::topics::{self, Conditions, PartitionDetails, PartitionState, TopicDetails, TopicSummary};
 use schemars::JsonSchema;
@@ -17,8 +18,8 @@ use super::configs::parse_value;
 use super::{ApiError, Change, Code, Command, Int64, List, Mode, Named, Needs as _, NoQuery, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("topics", "Lists the topics", list);
-    routes.get("topic", "Describes a topic", describe);
+    routes.report("topics", "Lists the topics", list);
+    routes.report("topic", "Describes a topic", describe);
     routes.change::<CreateTopic>("topics/create", "Creates a topic");
     routes.change::<DeleteTopic>("topics/delete", "Deletes a topic and all its records");
     routes.change::<AddPartitions>("topics/add-partitions", "Adds partitions to a topic");
@@ -36,9 +37,9 @@ struct TopicRow {
 struct Topic {
     #[serde(flatten)]
     row: TopicRow,
-    /// The total of the partitions' `records`.
-    records: Option<u64>,
-    /// The records of the largest partition, divided by the mean. Null for an empty topic.
+    /// The total of the partitions' `offsets`.
+    offsets: Option<u64>,
+    /// The offsets of the largest partition, divided by the mean. Null for an empty topic.
     skew: Option<f64>,
     partitions: Vec<Partition>,
     /// The problems that brokers report about their replicas, each with its next step.
@@ -62,7 +63,7 @@ struct Partition {
     last_stable_offset: Option<Int64>,
     high_watermark: Option<Int64>,
     /// The number of offsets in the log. Compaction and transaction markers make the number of records smaller.
-    records: Option<u64>,
+    offsets: Option<u64>,
     /// The size of the largest replica.
     size_bytes: Option<u64>,
 }
@@ -90,21 +91,21 @@ async fn sizes(user: &User) -> Listing<(TopicPartition, u64)> {
 
 async fn describe(user: User, Named { name }: Named) -> Result<Topic> {
     let topic = find(&user, &name).await.needs(&format!("DESCRIBE on topic {name}"))?;
-    let TopicDetails { summary, records, size_bytes, partitions, mut warnings, .. } =
+    let TopicDetails { summary, offsets, size_bytes, partitions, mut warnings, .. } =
         topics::describe(user.admin(), forwarder(&user), topic).await;
     if summary.offline_partitions > 0 {
-        warnings.insert(0, "the offsets and record counts of offline partitions are unknown".to_owned());
+        warnings.insert(0, "the offsets of offline partitions are unknown".to_owned());
     }
-    let mean = records.filter(|total| *total > 0).map(|total| total as f64 / partitions.len() as f64);
-    let skew = partitions.iter().filter_map(|it| it.records).max().zip(mean).map(|(max, mean)| max as f64 / mean);
+    let mean = offsets.filter(|total| *total > 0).map(|total| total as f64 / partitions.len() as f64);
+    let skew = partitions.iter().filter_map(|it| it.offsets).max().zip(mean).map(|(max, mean)| max as f64 / mean);
     let problems = partitions.iter().flat_map(|it| &it.problems).map(Problem::explain).collect();
     let partitions = partitions.into_iter().map(Partition::from).collect();
-    Ok(Topic { row: TopicRow { summary, size_bytes }, records, skew, partitions, problems, warnings })
+    Ok(Topic { row: TopicRow { summary, size_bytes }, offsets, skew, partitions, problems, warnings })
 }
 
 /// Returns the client for requests to the controller, unless they would be denied.
 fn forwarder(user: &User) -> Option<&Admin> {
-    user.may_on_cluster(Operation::Describe).then_some(&user.session.controller_admin)
+    user.may_on_cluster(Operation::Describe).then_some(user.forwarder())
 }
 
 pub(super) async fn find(user: &User, name: &str) -> Result<TopicDescription> {
@@ -116,7 +117,7 @@ pub(super) async fn find(user: &User, name: &str) -> Result<TopicDescription> {
     }
 }
 
-async fn find_external(user: &User, name: &str) -> Result<TopicDescription> {
+pub(super) async fn find_external(user: &User, name: &str) -> Result<TopicDescription> {
     Some(find(user, name).await?).filter(|topic| !topic.is_internal).ok_or_else(|| {
         ApiError::invalid(format!("topic \"{name}\" is internal: it holds the state of groups or transactions"))
     })
@@ -135,7 +136,7 @@ impl From<PartitionDetails> for Partition {
             log_start_offset: it.log_start_offset.map(Int64),
             last_stable_offset: it.last_stable_offset.map(Int64),
             high_watermark: it.high_watermark.map(Int64),
-            records: it.records,
+            offsets: it.offsets,
             size_bytes: it.size_bytes,
         }
     }
@@ -206,7 +207,8 @@ struct DeleteTopic {
 }
 
 impl Change for DeleteTopic {
-    type Output = ();
+    /// Null unless this is a dry run.
+    type Output = Option<Impact>;
 
     fn examples() -> Vec<Value> {
         vec![json!({ "name": "orders" }), json!({ "name": "-old" })]
@@ -224,12 +226,12 @@ impl Change for DeleteTopic {
         format!("DELETE on topic {}", self.name)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<()> {
+    async fn run(self, user: &User, mode: Mode) -> Result<Option<Impact>> {
         find_external(user, &self.name).await?;
-        if mode == Mode::Apply {
-            user.admin().delete_topic(&self.name).await?;
-        }
-        Ok(())
+        Ok(match mode {
+            Mode::DryRun => Some(Impact::of_deletion(user.admin(), &[&self.name]).await?),
+            Mode::Apply => user.admin().delete_topic(&self.name).await.map(|()| None)?,
+        })
     }
 }
 

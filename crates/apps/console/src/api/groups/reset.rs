@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::{Admin, Offset, TopicPartition};
+use ottla_operations::groups::require_empty;
 use ottla_operations::offsets::{Located, Position, locate_all};
 use ottla_operations::seek::{Seek, commit, default_partitions, format_offsets, plan_seek};
 use schemars::JsonSchema;
@@ -108,14 +109,15 @@ impl Change for ResetOffsets {
         let (admin, id) = (user.admin(), &self.group);
         let group = admin.describe_groups([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
         // A dry run works on an active group, so that users can preview the reset before they stop the consumers.
-        if mode == Mode::Apply && !group.members.is_empty() {
-            return Err(ApiError::new(Code::Conflict, format!("group {id} is active")).hint("stop its consumers first"));
+        if mode == Mode::Apply {
+            require_empty(id, &group)?;
         }
         let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
         let targets = Box::pin(self.targets(admin, &committed)).await?;
         let plan = plan_seek(&targets, &committed).map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
         if mode == Mode::Apply {
             let (results, undo) = commit(admin, id, &plan).await;
+            user.api.groups.invalidate(user).await;
             if let Some(error) = results.into_values().find_map(|it| it.err()).map(ApiError::from) {
                 let hint = format!("other partitions were reset; their previous offsets are {undo}");
                 return Err(if undo.is_empty() { error } else { error.hint(hint) });
