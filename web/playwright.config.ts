@@ -27,6 +27,7 @@ export default defineConfig({
     { name: "speed", testMatch: "*.speed.ts" },
     { name: "scale", testMatch: "*.scale.ts" },
     { name: "kafka", testMatch: "*.kafka.ts" },
+    { name: "screenshots", testMatch: "*.screenshots.ts" },
     { name: "site", testMatch: "*.site.ts" },
   ],
 });

@@ -39,6 +39,9 @@ Usage: cargo xtask COMMAND
   docs
       Regenerate docs/reference from the code.
 
+  screenshots
+      Take the screenshots in docs/ again. Needs Node.js and Chromium.
+
   web
       Build the web pages into web/dist. The next `cargo build` embeds them.
 
@@ -68,6 +71,7 @@ fn main() -> Result<()> {
         ["check", names @ ..] => suites::CHECK.run(&workspace, names),
         ["soak", names @ ..] => suites::SOAK.run(&workspace, names),
         ["docs"] => suites::update_reference(&workspace),
+        ["screenshots"] => web::take_screenshots(&workspace),
         ["web"] => web::build(&workspace),
         ["site"] => web::build_site(&workspace),
         ["site", "--check"] => web::check_site(&workspace),

@@ -60,6 +60,14 @@ pub(crate) fn test_at_scale(workspace: &Workspace) -> Result<()> {
     npm(workspace, &["run", "scale"]).env("OTTLA_BINARY", workspace.test_binary()?).run()
 }
 
+/// Rewrites the screenshots in `docs`.
+pub(crate) fn take_screenshots(workspace: &Workspace) -> Result<()> {
+    tools::require([CHROMIUM])?;
+    build(workspace)?;
+    let mut playwright = npm(workspace, &["exec", "--", "playwright", "test", "--project", "screenshots"]);
+    playwright.env("OTTLA_BINARY", workspace.test_binary()?).run()
+}
+
 /// Builds the static site into `site` in the target directory.
 pub(crate) fn build_site(workspace: &Workspace) -> Result<()> {
     install_packages(workspace)?;
