@@ -4,15 +4,22 @@ import { ErrorPage, ErrorBoundary } from "./shell/error-page";
 import { route, type PageProps } from "./shell/route";
 
 // Each page is a separate chunk. Navigation uses plain links, so leaving a page closes its simulations.
-const pages = import.meta.glob<ComponentType<PageProps>>("./pages/*/page.tsx", { import: "default" });
+const pages = import.meta.glob<ComponentType<PageProps>>(["./pages/*/page.tsx", "!./pages/live/*"], {
+  import: "default",
+});
+
+async function importPage(): Promise<ComponentType<PageProps> | undefined> {
+  // `MODE` is replaced at build time, which leaves the pages about a real cluster out of the static site.
+  if (import.meta.env.MODE !== "site") {
+    if (route.page === "console") return (await import("./console/app")).default;
+    if (route.page === "live") return (await import("./pages/live/page")).default;
+  }
+  return pages[`./pages/${route.page}/page.tsx`]?.();
+}
 
 /** Loads the page of the current route. */
 export async function loadPage() {
-  // `MODE` is replaced at build time, which leaves the console's code out of the static site.
-  const Page: ComponentType<PageProps> | undefined =
-    import.meta.env.MODE !== "site" && route.page === "console"
-      ? (await import("./console/app")).default
-      : await pages[`./pages/${route.page}/page.tsx`]?.();
+  const Page = await importPage();
   if (!Page)
     return <ErrorPage text={["There is no page at this address.", "Choose a page from the navigation bar."]} />;
   return (

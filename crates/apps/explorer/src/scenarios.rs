@@ -67,5 +67,6 @@ pub fn find(slug: &str) -> Option<Spec> {
 }
 
 fn parse(json: &str) -> Spec {
-    serde_json::from_str(json).expect("built-in scenarios are validated by the tests")
+    // Go through a `Value`, as requests do, so that the WebAssembly build has one deserializer fewer for each type.
+    serde_json::from_str(json).and_then(serde_json::from_value).expect("built-in scenarios are validated by the tests")
 }

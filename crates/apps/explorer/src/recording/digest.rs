@@ -1,6 +1,6 @@
 //! The digest of a run: FNV-1a over the JSON of its events. It detects diverging runs and is not cryptographic.
 
-use std::{fmt, io};
+use std::fmt;
 
 use crate::contract::Event;
 
@@ -8,26 +8,15 @@ use crate::contract::Event;
 pub(super) struct Digest(u64);
 
 impl Digest {
-    pub(super) fn after(mut self, event: &Event) -> Self {
-        serde_json::to_writer(&mut self, event).expect("events serialize to JSON and the digest writer never fails");
-        self
+    pub(super) fn after(self, event: &Event) -> Self {
+        let json = serde_json::to_vec(event).expect("events serialize to JSON");
+        Self(json.iter().fold(self.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3)))
     }
 }
 
 impl Default for Digest {
     fn default() -> Self {
         Self(0xcbf2_9ce4_8422_2325)
-    }
-}
-
-impl io::Write for Digest {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0 = bytes.iter().fold(self.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x100_0000_01b3));
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
     }
 }
 

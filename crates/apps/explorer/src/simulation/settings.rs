@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use ottla_client_core::{ConfigError, ConsumerConfig, ProducerConfig};
 use ottla_engine::config::{Properties, broker};
+use ottla_protocol::records::Compression;
 
 use crate::contract::{ClusterSpec, Code, CommitMode, Config, GroupSpec, ProducerSpec, RequestError};
 
@@ -80,6 +81,10 @@ impl ProducerSpec {
     pub(super) fn client_config(&self) -> Result<ProducerConfig, RequestError> {
         let mut config = ProducerConfig::default();
         configure(&[CLIENTS], &self.config, |key, value| config.set(key, value))?;
+        // The WebAssembly build has no codecs, and a run must work on every platform.
+        if config.compression != Compression::None {
+            return Err(Code::Limit.error("The explorer cannot compress batches. Remove compression.type."));
+        }
         config.client.client_id = self.id.to_string();
         config.validate().map_err(|error| invalid_config(&error))?;
         Ok(config)

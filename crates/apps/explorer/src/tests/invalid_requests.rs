@@ -36,6 +36,7 @@ fn invalid_spec_is_rejected_with_message() {
         ("/producers/0/topic", json!("billing"), "cannot send to consumers"),
         ("/producers/0/config", json!({ "acks": "1", "enable.idempotence": "true" }), "needs acks=all"),
         ("/producers/0/config", json!({ "bootstrap.servers": "example.org:9092" }), "itself"),
+        ("/producers/0/config", json!({ "compression.type": "lz4" }), "cannot compress"),
         ("/groups/0/members", json!(1000), "between 0 and 12"),
         ("/groups/0/process_us", json!(u64::MAX), "time per record"),
         ("/groups/0/schema", json!("base"), "needs Schema Registry"),

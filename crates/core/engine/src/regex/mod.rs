@@ -62,6 +62,10 @@ impl Regex {
 
 /// Compiles a pattern that must match whole names. Classes like `\w` are ASCII only.
 fn compile(pattern: &str) -> Result<DFA, String> {
+    // No client of the explorer sends a pattern, so its download need not include the compiler.
+    if cfg!(target_family = "wasm") {
+        return Err("is not supported in WebAssembly.".to_string());
+    }
     if pattern.len() > LENGTH_LIMIT_BYTES {
         return Err(format!("is longer than {LENGTH_LIMIT_BYTES} bytes."));
     }

@@ -216,7 +216,7 @@ impl Simulation {
         Self {
             machines: (0..plan.machines).map(|at| Machine::new(seed, &plan, at)).collect(),
             connections: Connections::default(),
-            clients: if plan.is_manual { Vec::new() } else { clients::build_clients(seed, &plan) },
+            clients: if plan.has_workload() { clients::build_clients(seed, &plan) } else { Vec::new() },
             plan,
             now: 0,
             epoch_ms: EPOCH_MS,
@@ -345,6 +345,8 @@ impl Simulation {
                     self.resume(machine);
                 }
             }
+            ScheduledEvent::Alarm { client } => self.observations.push(Observation::Alarm(client)),
+            _ if !self.plan.has_workload() => unreachable!("only a workload schedules the other events"),
             ScheduledEvent::SetUp => self.set_up(),
             ScheduledEvent::Connect { client } => self.connect(client),
             ScheduledEvent::Wake { client, set } => {
@@ -352,7 +354,6 @@ impl Simulation {
                     self.deliver(client, ClientEvent::Wake);
                 }
             }
-            ScheduledEvent::Alarm { client } => self.observations.push(Observation::Alarm(client)),
             ScheduledEvent::Fault => self.inject_fault(),
             ScheduledEvent::Damage => self.on_damage_timer(),
             ScheduledEvent::Probe => self.on_probe_timer(),
@@ -361,7 +362,7 @@ impl Simulation {
             ScheduledEvent::Drain => self.drain(),
         }
         // A manual simulation is not checked, because the code that drives it may break guarantees on purpose.
-        if !self.plan.is_manual {
+        if self.plan.has_workload() {
             // Track metadata first, because the responses checked below may depend on it.
             self.track_metadata();
             self.check_images();
@@ -369,7 +370,7 @@ impl Simulation {
         for machine in 0..self.machines.len() {
             self.process_output(machine);
         }
-        if self.history.is_cluster {
+        if self.plan.has_workload() && self.history.is_cluster {
             self.track_propagation();
             self.track_emptied_disks();
             self.track_missing_logs();
@@ -447,7 +448,7 @@ impl Simulation {
         self.note_missing_logs(machine);
         if !self.topics.is_empty() {
             self.connect_all();
-        } else if !self.plan.is_manual && self.machines.iter().all(Machine::is_serving) {
+        } else if self.plan.has_workload() && self.machines.iter().all(Machine::is_serving) {
             self.set_up();
         }
         self.process_backlog(machine);

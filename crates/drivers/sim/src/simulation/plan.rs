@@ -386,6 +386,12 @@ impl Plan {
         }
     }
 
+    /// Returns whether the simulation has its own clients, faults and checks, unlike a manual one. WebAssembly runs only
+    /// manual simulations, so the compiler leaves out whatever depends on this there.
+    pub(super) const fn has_workload(&self) -> bool {
+        !cfg!(target_family = "wasm") && !self.is_manual
+    }
+
     /// Returns whether the nodes need cluster configuration.
     pub(super) const fn is_cluster(&self) -> bool {
         self.machines > 1 || self.is_manual

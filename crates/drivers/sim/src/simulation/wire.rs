@@ -26,6 +26,9 @@ impl Simulation {
                 .insert(received.correlation_id, produced_topics(&self.machines[machine], body));
         }
         self.observe_request(machine, Host::Client(client), &received.request.body);
+        if !self.plan.has_workload() {
+            return self.machines[machine].on_request(self.now, self.epoch_ms, received);
+        }
         if self.maybe_delay(machine, &received.request) {
             return;
         }
@@ -49,7 +52,7 @@ impl Simulation {
     /// Checks and sends a response from the given incarnation of a node.
     pub(super) fn send_response(&mut self, incarnation: u32, response: OutgoingResponse) {
         let OutgoingResponse { connection: id, correlation_id, version, body } = response;
-        if self.on_probe_response(id, body.as_ref()) {
+        if self.plan.has_workload() && self.on_probe_response(id, body.as_ref()) {
             return;
         }
         let Some(mut body) = body else { return self.reset(id) };
@@ -57,8 +60,8 @@ impl Simulation {
         let (is_client, has_exited) =
             (!matches!(connection.caller, Caller::Node(_)), connection.incarnation != incarnation);
         let machine = connection.machine;
-        if is_client {
-            let acks_all = connection.acks_all_requests.remove(&correlation_id).unwrap_or_default();
+        let acks_all = connection.acks_all_requests.remove(&correlation_id).unwrap_or_default();
+        if is_client && self.plan.has_workload() {
             self.check_leader(machine, &body, &acks_all);
             self.plan.bug.tamper_with_response(&mut body, &mut self.faults);
         }

@@ -18,6 +18,8 @@
 //! - lz4: two blocks of at most 4 MiB
 //! - gzip: 32 KiB
 //! - snappy: the largest block, which is at most 32 times its compressed size. A raw block holds the whole output.
+//!
+//! The WebAssembly build has no codecs, to keep the explorer's download small. The explorer never compresses a batch.
 
 mod lz4;
 mod reader;

@@ -53,6 +53,7 @@ impl<'a> Decompressor<'a> {
         let malformed = |detail: String| DecompressError::Malformed { codec, detail };
         let inner = match codec {
             Compression::None => Inner::None(body),
+            _ if cfg!(target_family = "wasm") => return Err(malformed("WebAssembly has no codecs".to_owned())),
             Compression::Gzip => Inner::Gzip(Box::new(flate2::bufread::MultiGzDecoder::new(body))),
             Compression::Snappy => Inner::Snappy(snappy::Reader::new(body)),
             Compression::Lz4 => {
@@ -74,6 +75,7 @@ impl<'a> Decompressor<'a> {
     pub fn read(&mut self, out: &mut [u8]) -> Result<usize, DecompressError> {
         let read = match &mut self.inner {
             Inner::None(rest) => rest.read(out),
+            _ if cfg!(target_family = "wasm") => unreachable!("WebAssembly has no codecs"),
             Inner::Gzip(decoder) => decoder.read(out),
             Inner::Snappy(reader) => reader.read(out),
             Inner::Lz4(decoder) => decoder.read(out),

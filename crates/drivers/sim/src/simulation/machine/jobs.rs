@@ -33,7 +33,7 @@ impl Machine {
         }
         self.track_report(&requested, &report);
         self.transactional_batches.on_report(&report);
-        if self.plan.bug != InjectedBug::None {
+        if self.plan.has_workload() && self.plan.bug != InjectedBug::None {
             self.tamper_with_report(&requested, &mut report);
         }
         self.observe_job(requested, &report);
@@ -127,7 +127,7 @@ impl Machine {
     /// Runs a compaction round and checks its result (I36).
     fn clean(&mut self, clean: &LogClean, original: LogId) -> Option<DiskReport> {
         let process = self.process.as_ref()?;
-        let before = (!self.plan.is_manual).then(|| dump::load(&process.manager, clean.log));
+        let before = self.plan.has_workload().then(|| dump::load(&process.manager, clean.log));
         let is_partial = before.iter().filter(|_| self.log_history.damaged.contains_key(&original)).any(|before| {
             let ends = dump::headers(clean.log, before).0.into_iter().map(|header| header.next_offset());
             ends.chain([Default::default()]).any(|offset| self.read_error(clean.log, offset).is_some())
