@@ -43,7 +43,7 @@ Usage: cargo xtask COMMAND
       Build the web pages into web/dist. The next `cargo build` embeds them.
 
   site [--check]
-      Build the explorer as a static site in target/site, with the engine in WebAssembly. Needs Node.js and clang.
+      Build the explorer as a static site in target/site, with the engine in WebAssembly. Needs Node.js and xz.
       --check also tests the site in Chromium and compares 100 simulations with the native build.
 
   dist [--binary FILE]

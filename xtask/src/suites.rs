@@ -11,7 +11,7 @@ use anyhow::Result;
 use crate::process::Run as _;
 use crate::steps::{Step, Suite};
 use crate::tools::{
-    self, CC, CHROMIUM, CLANG, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, XZ,
+    self, CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, XZ,
 };
 use crate::workspace::Workspace;
 use crate::{codegen, imports, web};
@@ -88,7 +88,7 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
         Step::new("console", "the web console with 5,000 topics and 1,000 groups", web::test_at_scale)
             .needs(&[CC, CHROMIUM, NODE]),
-        Step::new("site", "the static site in Chromium", web::check_site).needs(&[CC, CHROMIUM, CLANG, NODE, XZ]),
+        Step::new("site", "the static site in Chromium", web::check_site).needs(&[CC, CHROMIUM, NODE, XZ]),
         Step::new("fuzz", "5 minutes of fuzzing per target", fuzz).needs(&[CXX]),
     ],
 };

@@ -24,7 +24,6 @@ pub(crate) struct Tool {
 
 pub(crate) const CC: Tool = Tool::new("a C compiler", ("cc", &["--version"]), "build-essential");
 pub(crate) const CXX: Tool = Tool::new("a C++ compiler", ("c++", &["--version"]), "build-essential");
-pub(crate) const CLANG: Tool = Tool::new("clang", ("clang", &["--version"]), "clang");
 pub(crate) const XZ: Tool = Tool::new("xz", ("xz", &["--version"]), "xz-utils");
 pub(crate) const NODE: Tool = Tool::new(
     "Node.js 20 or later, with npm (https://nodejs.org, if the Debian package is older)",

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 use anyhow::{Context, Result, ensure};
 
 use crate::process::{Run as _, output};
-use crate::tools::{self, CHROMIUM, CLANG, XZ};
+use crate::tools::{self, CHROMIUM, XZ};
 use crate::workspace::Workspace;
 
 const MIN_NODE_VERSION: u32 = 20;
@@ -63,8 +63,7 @@ pub(crate) fn test_at_scale(workspace: &Workspace) -> Result<()> {
 /// Builds the static site into `site` in the target directory.
 pub(crate) fn build_site(workspace: &Workspace) -> Result<()> {
     install_packages(workspace)?;
-    // clang compiles zstd and LZ4 to WebAssembly.
-    tools::require([CLANG, XZ])?;
+    tools::require([XZ])?;
     tools::require_rust_target(WASM_TARGET)?;
     workspace.cargo(&["build", "--package", "ottla-wasm", "--profile", "wasm", "--target", WASM_TARGET])?;
     npm(workspace, &["run", "--silent", "build", "--", "--mode", "site", "--logLevel", "warn"]).run()?;

@@ -203,5 +203,7 @@ fn is_pattern(text: &str) -> bool {
     let is_java_only = |message: &str| ["not supported", "Unicode"].iter().any(|word| message.contains(word));
     !text.is_empty()
         && !text.contains('=')
-        && syntax::parse(text).map_or_else(|error| is_java_only(&error.to_string()), |_| true)
+        // The explorer cannot set such a config, so its download need not include the parser.
+        && (cfg!(target_family = "wasm")
+            || syntax::parse(text).map_or_else(|error| is_java_only(&error.to_string()), |_| true))
 }

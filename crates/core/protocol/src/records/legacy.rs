@@ -17,8 +17,7 @@ pub fn legacy_message_bytes(bytes: &[u8]) -> Option<usize> {
 /// Returns whether `message` is exactly one intact v0 or v1 message, rather than a batch with a corrupt magic.
 #[must_use]
 pub fn is_legacy_message(message: &[u8]) -> bool {
-    let mut crc = flate2::Crc::new();
-    crc.update(message.get(MAGIC_AT..).unwrap_or_default());
+    let crc = crc32fast::hash(message.get(MAGIC_AT..).unwrap_or_default());
     legacy_message_bytes(message) == Some(message.len())
-        && message.get(LENGTH_PREFIX_BYTES..MAGIC_AT) == Some(&crc.sum().to_be_bytes())
+        && message.get(LENGTH_PREFIX_BYTES..MAGIC_AT) == Some(&crc.to_be_bytes())
 }

@@ -254,7 +254,8 @@ impl Simulation {
 
     fn notify_disconnected(&mut self, id: ConnectionId, caller: Caller, in_flight: VecDeque<InFlightCall>) {
         match caller {
-            Caller::Client(client) => self.on_client_disconnected(client, id),
+            Caller::Client(client) if self.plan.has_workload() => self.on_client_disconnected(client, id),
+            Caller::Client(_) => unreachable!("only a workload has built-in clients"),
             Caller::External(_) => self.observations.push(Observation::Closed(id)),
             Caller::Node(_) => self.fail_in_flight_calls(id, caller, in_flight),
         }

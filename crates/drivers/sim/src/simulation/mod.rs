@@ -394,11 +394,14 @@ impl Simulation {
         self.events.extend(machine.take_events());
         let truncations = machine.take_truncations();
         self.losses.extend(machine.take_losses().into_iter().map(|(log, from, end)| (log, from, end, self.now)));
-        for epoch in machine.take_elections() {
-            self.anomalies.extend(self.metadata.elected(epoch, at));
-        }
-        for (log, batch) in machine.take_committed_batches() {
-            self.anomalies.extend(self.ledger.add(log, &batch));
+        let (elections, batches) = (machine.take_elections(), machine.take_committed_batches());
+        if self.plan.has_workload() {
+            for epoch in elections {
+                self.anomalies.extend(self.metadata.elected(epoch, at));
+            }
+            for (log, batch) in batches {
+                self.anomalies.extend(self.ledger.add(log, &batch));
+            }
         }
         let incarnation = machine.incarnation();
         for (time, task) in machine.take_tasks() {

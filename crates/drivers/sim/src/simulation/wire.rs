@@ -84,7 +84,8 @@ impl Simulation {
     pub(super) fn on_response(&mut self, id: ConnectionId, api: ApiKey, version: i16, frame: Bytes) {
         let Some(connection) = self.connections.get_mut(id) else { return };
         let client = match connection.caller {
-            Caller::Client(client) => client,
+            Caller::Client(client) if self.plan.has_workload() => client,
+            Caller::Client(_) => unreachable!("only a workload has built-in clients"),
             Caller::External(_) => return self.observations.push(Observation::Frame(id, frame)),
             Caller::Node(_) => return self.on_node_response(id, api, version, frame),
         };

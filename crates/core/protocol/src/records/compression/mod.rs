@@ -18,17 +18,50 @@
 //! - lz4: two blocks of at most 4 MiB
 //! - gzip: 32 KiB
 //! - snappy: the largest block, which is at most 32 times its compressed size. A raw block holds the whole output.
-//!
-//! The WebAssembly build has no codecs, to keep the explorer's download small. The explorer never compresses a batch.
 
+mod error;
+#[cfg(not(target_family = "wasm"))]
 mod lz4;
+#[cfg(target_family = "wasm")]
+mod omitted;
+#[cfg(not(target_family = "wasm"))]
 mod reader;
+#[cfg(not(target_family = "wasm"))]
 mod snappy;
-mod writer;
-
-pub(super) use reader::CHUNK_BYTES;
-pub use reader::{DecompressError, Decompressor, decompress};
-pub use writer::{Compressor, compress};
-
 #[cfg(test)]
 mod tests;
+#[cfg(not(target_family = "wasm"))]
+mod writer;
+
+pub use self::error::DecompressError;
+#[cfg(target_family = "wasm")]
+pub use self::omitted::{Compressor, Decompressor};
+#[cfg(not(target_family = "wasm"))]
+pub use self::{reader::Decompressor, writer::Compressor};
+use crate::records::Compression;
+
+/// The number of bytes decompressed at a time.
+pub(super) const CHUNK_BYTES: usize = 16 * 1024;
+
+/// Decompresses a whole body. The output buffer grows incrementally, up to `max_bytes`.
+///
+/// # Errors
+/// [`DecompressError`].
+pub fn decompress(codec: Compression, body: &[u8], max_bytes: u64) -> Result<Vec<u8>, DecompressError> {
+    let mut decompressor = Decompressor::new(codec, body, max_bytes)?;
+    let mut out = Vec::new();
+    let mut chunk = [0; CHUNK_BYTES];
+    loop {
+        match decompressor.read(&mut chunk)? {
+            0 => return Ok(out),
+            count => out.extend_from_slice(chunk.get(..count).unwrap_or_default()),
+        }
+    }
+}
+
+/// Compresses `body` and appends it to `out`. `level` is clamped to the codec's range; `None` selects its default.
+pub fn compress(codec: Compression, level: Option<i32>, body: &[u8], out: &mut Vec<u8>) {
+    let mut compressor = Compressor::new(codec, level, std::mem::take(out));
+    compressor.write(body);
+    *out = compressor.finish();
+}

@@ -3,30 +3,9 @@
 use std::fmt;
 use std::io::{self, Read};
 
-use thiserror::Error;
-
+use super::error::DecompressError;
 use super::{lz4, snappy};
 use crate::records::Compression;
-
-/// An error decompressing a batch.
-#[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[non_exhaustive]
-pub enum DecompressError {
-    /// The data is not valid for the codec.
-    #[error("the {codec} data is malformed: {detail}")]
-    Malformed {
-        /// The codec.
-        codec: Compression,
-        /// A human-readable description of the problem.
-        detail: String,
-    },
-    /// The decompressed size exceeds the caller's limit.
-    #[error("the decompressed records exceed {max_bytes} bytes")]
-    TooLarge {
-        /// The limit.
-        max_bytes: u64,
-    },
-}
 
 /// A streaming decompressor.
 pub struct Decompressor<'a> {
@@ -53,7 +32,6 @@ impl<'a> Decompressor<'a> {
         let malformed = |detail: String| DecompressError::Malformed { codec, detail };
         let inner = match codec {
             Compression::None => Inner::None(body),
-            _ if cfg!(target_family = "wasm") => return Err(malformed("WebAssembly has no codecs".to_owned())),
             Compression::Gzip => Inner::Gzip(Box::new(flate2::bufread::MultiGzDecoder::new(body))),
             Compression::Snappy => Inner::Snappy(snappy::Reader::new(body)),
             Compression::Lz4 => {
@@ -75,7 +53,6 @@ impl<'a> Decompressor<'a> {
     pub fn read(&mut self, out: &mut [u8]) -> Result<usize, DecompressError> {
         let read = match &mut self.inner {
             Inner::None(rest) => rest.read(out),
-            _ if cfg!(target_family = "wasm") => unreachable!("WebAssembly has no codecs"),
             Inner::Gzip(decoder) => decoder.read(out),
             Inner::Snappy(reader) => reader.read(out),
             Inner::Lz4(decoder) => decoder.read(out),
@@ -98,24 +75,5 @@ impl<'a> Decompressor<'a> {
 impl fmt::Debug for Decompressor<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Decompressor({:?}, {} bytes left)", self.codec, self.left_bytes)
-    }
-}
-
-/// The number of bytes decompressed at a time.
-pub(in crate::records) const CHUNK_BYTES: usize = 16 * 1024;
-
-/// Decompresses a whole body. The output buffer grows incrementally, up to `max_bytes`.
-///
-/// # Errors
-/// [`DecompressError`].
-pub fn decompress(codec: Compression, body: &[u8], max_bytes: u64) -> Result<Vec<u8>, DecompressError> {
-    let mut decompressor = Decompressor::new(codec, body, max_bytes)?;
-    let mut out = Vec::new();
-    let mut chunk = [0; CHUNK_BYTES];
-    loop {
-        match decompressor.read(&mut chunk)? {
-            0 => return Ok(out),
-            count => out.extend_from_slice(chunk.get(..count).unwrap_or_default()),
-        }
     }
 }

@@ -5,7 +5,6 @@ use std::io::Write;
 use ::lz4::{BlockMode, EncoderBuilder};
 
 use super::*;
-use crate::records::Compression;
 
 const CODECS: [Compression; 5] =
     [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];

@@ -7,7 +7,6 @@ use super::{lz4, snappy};
 use crate::records::Compression;
 
 const IN_MEMORY: &str = "writing to a Vec cannot fail";
-const NO_CODECS: &str = "the explorer rejects compression, because WebAssembly has no codecs";
 
 /// A streaming compressor that appends to an existing buffer.
 pub struct Compressor(Inner);
@@ -26,7 +25,6 @@ impl Compressor {
     pub fn new(codec: Compression, level: Option<i32>, out: Vec<u8>) -> Self {
         Self(match codec {
             Compression::None => Inner::None(out),
-            _ if cfg!(target_family = "wasm") => unreachable!("{NO_CODECS}"),
             Compression::Gzip => Inner::Gzip(flate2::write::GzEncoder::new(out, gzip_level(level))),
             Compression::Snappy => Inner::Snappy(Box::new(snappy::Writer::new(out))),
             Compression::Lz4 => Inner::Lz4(lz4::Writer::new(level, out).expect(IN_MEMORY)),
@@ -41,7 +39,6 @@ impl Compressor {
     pub fn write(&mut self, chunk: &[u8]) {
         let result = match &mut self.0 {
             Inner::None(out) => out.write_all(chunk),
-            _ if cfg!(target_family = "wasm") => unreachable!("{NO_CODECS}"),
             Inner::Gzip(encoder) => encoder.write_all(chunk),
             Inner::Snappy(writer) => {
                 writer.write(chunk);
@@ -70,7 +67,6 @@ impl Compressor {
     pub fn finish(self) -> Vec<u8> {
         let result = match self.0 {
             Inner::None(out) => Ok(out),
-            _ if cfg!(target_family = "wasm") => unreachable!("{NO_CODECS}"),
             Inner::Gzip(encoder) => encoder.finish(),
             Inner::Snappy(writer) => Ok(writer.finish()),
             Inner::Lz4(writer) => writer.finish(),
@@ -84,13 +80,6 @@ impl fmt::Debug for Compressor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Compressor({} bytes)", self.size_bytes())
     }
-}
-
-/// Compresses `body` and appends it to `out`. `level` is clamped to the codec's range; `None` selects its default.
-pub fn compress(codec: Compression, level: Option<i32>, body: &[u8], out: &mut Vec<u8>) {
-    let mut compressor = Compressor::new(codec, level, std::mem::take(out));
-    compressor.write(body);
-    *out = compressor.finish();
 }
 
 fn gzip_level(level: Option<i32>) -> flate2::Compression {

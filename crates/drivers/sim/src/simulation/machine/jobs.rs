@@ -82,7 +82,9 @@ impl Machine {
                 // Opening a log that is already open only queries its end offset.
                 if let Entry::Vacant(entry) = process.opened.entry(*log) {
                     entry.insert(opened);
-                    self.check_recovery(*log, state);
+                    if self.plan.has_workload() {
+                        self.check_recovery(*log, state);
+                    }
                 }
             }
             (DiskJob::RebuildMetadataLog(rebuild), DiskReport::MetadataLogRebuilt(state)) => {
