@@ -74,3 +74,15 @@ test("a scenario without brokers in its drawing shows the broker that the user c
   await expect(narration(page)).toContainText("Broker 2 has crashed");
   await expect(entity(page, "Broker 2, crashed").locator(".now")).toHaveText("Broker 2");
 });
+
+test("the Transactions and Offsets drawings have switches, and messages that can be inspected", async ({ page }) => {
+  for (const scenario of ["eos", "retention"]) {
+    await open(page, `explore/run/${scenario}?t=0`);
+    const power = page.getByRole("switch", { name: "Power of C1" }).first();
+    await page.getByRole("button", { name: "Play" }).click();
+    await page.waitForFunction(() => document.querySelector(".flight")?.dispatchEvent(new PointerEvent("pointerdown")));
+    await expect(section(page, "Selection")).toContainText(/(request|response), version.*Decoded fields/s);
+    await power.click();
+    await expect(power).not.toBeChecked();
+  }
+});

@@ -1,6 +1,6 @@
 import { keyClass, keyLetter } from "../src/marks/key";
 import { expectCleanLayout } from "./harness/layout";
-import { open, section } from "./harness/scene";
+import { click, entity, open, section } from "./harness/scene";
 import { expect, test } from "./harness/test";
 
 test("a hundred consecutive keys all look different", () => {
@@ -18,6 +18,25 @@ test("compaction shows values, removed records, a tombstone and each group's tab
     /Key\s*bob\s*Value\s*null \(tombstone\)\s*Timestamp\s*\d{4}-.*Offset\s*7\s*Headers\s*rec.*0008/,
   );
   await expectCleanLayout(page);
+});
+
+test("a log scrolls back to its first record, by dragging and by keyboard", async ({ page }) => {
+  await open(page, "explore/sandbox?t=20");
+  const [log, selection] = [entity(page, /^P0 on Broker 2/).first(), section(page, "Selection")];
+  await log.locator(".cell").last().hover();
+  await page.mouse.down();
+  await page.mouse.move(5000, 300, { steps: 4 });
+  await page.mouse.up();
+  const scroller = page.getByRole("dialog", { name: "Whole log" });
+  await scroller.locator(".cell", { hasText: "Offset 0:" }).click();
+  await expect(selection).toContainText(/Partition\s*P0.*Offset\s*0\s*Headers/);
+  await page.keyboard.press("Escape");
+  await expect(scroller).toBeHidden();
+
+  await log.press("Enter");
+  await expect(selection.getByRole("button", { name: "Offset 0" })).toHaveCount(0);
+  while (await selection.getByRole("button", { name: "Earlier records" }).count()) await click(page, "Earlier records");
+  await expect(selection.getByRole("button", { name: "Offset 0" })).toBeVisible();
 });
 
 test("a total that includes aborted records is not called correct", async ({ page }) => {

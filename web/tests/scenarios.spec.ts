@@ -166,16 +166,38 @@ test("the step buttons go forward and back, and a comparison keeps the story and
 }) => {
   await open(page, "explore/run/broker-crash?t=0");
   const step = (number: number) => page.getByRole("button", { name: `Step ${number} of` });
-  await step(7).click();
+  await step(6).click();
   await expect(narration(page)).toContainText("has found the new leader");
   await expect(entity(page, /^P1 on Broker 2/)).toContainText("must truncate 3");
   await step(3).click();
   await expect(step(3)).toHaveAttribute("aria-current", "step");
   await press(page, "c");
   await expect(narration(page)).toContainText("Above: Broker 2 has crashed");
-  await step(6).click();
+  await step(5).click();
   await expect(narration(page)).toContainText("elected Broker 3");
   await expect(page.locator(".compared").getByLabel("P1 on Broker 3, leader")).toHaveCount(2);
+});
+
+test("the lower run of a comparison has its own records, and shares the upper run's commands", async ({ page }) => {
+  await open(page, "explore/run/broker-crash?t=4.25&vs=acks-1");
+  const [above, below, selection] = [section(page, "Above"), section(page, "Below"), section(page, "Selection")];
+  const lastCell = (run: typeof above) => run.getByLabel("P1 on Broker 2").locator(".cell").last();
+  await lastCell(below).click();
+  await expect(selection).toContainText(/Record \(acks=1\).*Journey.*ack for/);
+  await lastCell(above).click();
+  await expect(selection).toContainText(/^Record\s*Key.*appended/);
+  await expect(selection).not.toContainText("ack for");
+  await expect(below.locator(".is-selected")).toHaveCount(0);
+  await below.getByRole("switch", { name: "Power of Broker 3" }).click();
+  await expect(entity(page, "Broker 3, crashed")).toHaveCount(2);
+});
+
+test("a link to a step without text opens the next narrated step, and an unknown step is named", async ({ page }) => {
+  await open(page, "explore/run/kafka-101?act=send&t=0");
+  await expect(narration(page)).toContainText("The partitioner maps the key");
+  await expect(page.locator(".stage .drawing")).not.toContainText(/lag|acks|ISR/);
+  await open(page, "explore/run/kafka-101?act=sent");
+  await expect(page.getByRole("alert")).toContainText("“sent”, which this run does not have");
 });
 
 test("a record shows its content and journey, by mouse and by keyboard", async ({ page }) => {

@@ -16,7 +16,8 @@ import {
   useSubjects,
   type CloseUpProps,
 } from "./focus";
-import { holdersHeight, OffsetHolders } from "./offset-holders";
+import { ConsumerTraffic } from "./consumer-traffic";
+import { consumerPaths, holdersHeight, OffsetHolders } from "./offset-holders";
 import { OUTPUT_LOG_HEIGHT, outputLabel, OutputLog } from "./output-log";
 import { Progress, progressHeight, progressLabel } from "./progress";
 import { leaderOf } from "./replica-status";
@@ -132,6 +133,12 @@ function Picture(props: PictureProps) {
             showsLso={Boolean(group?.is_transactional) || output.partition.lso < output.partition.hw}
           />
         </LogRow>
+      )}
+      {props.passed && group && !isLogOnly && (
+        <ConsumerTraffic
+          {...{ group, offsets, input: part, passed: props.passed, output: output?.part }}
+          paths={consumerPaths(isWide, middleY, top + progressY + 69, outputY + titleHeight + 50)}
+        />
       )}
     </Drawing>
   );

@@ -77,7 +77,7 @@ export const generationName = ({ config }: Group) =>
   config["group.protocol"] === "consumer" ? "group epoch" : "generation";
 
 const PHASES: Record<string, string> = {
-  Empty: "the group has no members",
+  Empty: "no members",
   PreparingRebalance: "rebalancing: waiting for all members to join",
   CompletingRebalance: "rebalancing: waiting for the assignment",
   Reconciling: "rebalancing: moving partitions",

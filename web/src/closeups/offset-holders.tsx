@@ -1,7 +1,9 @@
 // Shows where each offset is stored: the position in the consumer, the committed offset in the group coordinator.
 
-import { consumerOf, timeLeft, TRANSACTION_STATES, transactionOf } from "../cluster/entities";
+import { LinkSwitch, PowerSwitch } from "../cluster/controls";
+import { consumerOf, memberId, timeLeft, TRANSACTION_STATES, transactionOf } from "../cluster/entities";
 import type { CommitMode, Group, GroupOffset, Member, Transaction } from "../contract";
+import { BUTTON_PITCH, Controls } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
 import { fit } from "../marks/measure";
 import { MachineBox, Ring } from "../marks/shapes";
@@ -27,6 +29,20 @@ const BOX = { width: 250, height: 58 };
 const COORDINATOR_X = 430;
 
 export const holdersHeight = (group: Group, isWide: boolean) => (isWide ? 92 : group.is_transactional ? 216 : 182);
+
+/** Returns the paths of the consumer's requests, for holders drawn at `y`. The logs are at `inputY` and `outputY`. */
+export function consumerPaths(isWide: boolean, y: number, inputY: number, outputY: number) {
+  const x = BOX.width - 60;
+  return {
+    toInput: `M${x} ${y}V${inputY}`,
+    fromInput: `M${x} ${inputY}V${y}`,
+    toOutput: `M${x} ${y + BOX.height}V${outputY}`,
+    toCoordinator: isWide ? `M${BOX.width} ${y + 40}H${COORDINATOR_X + TEXT_X}` : `M${RING_X} ${y + BOX.height}v54`,
+    toTransactionCoordinator: `M${RING_X} ${y + BOX.height / 2}V${y + transactionY(isWide)}`,
+  };
+}
+
+const transactionY = (isWide: boolean) => (isWide ? 78 : BOX.height + 142);
 
 /** The call or config that commits offsets in each mode, and the resulting delivery guarantee. */
 const COMMIT_LABELS: Record<CommitMode, [call: string, guarantee: string]> = {
@@ -70,7 +86,7 @@ export function OffsetHolders(props: OffsetHoldersProps) {
           words={transactionCaptions(transaction, props.t_us)}
           rings={[]}
           x={RING_X}
-          y={isWide ? 78 : y + 98}
+          y={transactionY(isWide)}
           width={isWide ? COORDINATOR_X + TEXT_X - 12 : width}
           isDown={transaction.coordinator === null}
           isHighlighted={transaction.state === "Ongoing" || highlight === `txn:${transaction.id}`}
@@ -113,6 +129,7 @@ function CommitArrow({ group: { commit, is_transactional }, isWide }: { group: G
 
 function Consumer({ group, offsets, member, t_us, width }: OffsetHoldersProps & { member: Member }) {
   const box = { x: 0, y: 0, width, height: BOX.height };
+  const subject = { target: memberId(group, member), faults: member.faults };
   const problem = memberProblem(member, t_us);
   const last = offsets.last_processed;
   const progress = last === null ? "no record processed" : `last processed offset ${number(last)}`;
@@ -121,15 +138,19 @@ function Consumer({ group, offsets, member, t_us, width }: OffsetHoldersProps & 
   return (
     <>
       <MachineBox kind="consumer" {...box} isDown={member.state === "dead"} />
-      <Selectable id={`cons:${group.id}/${member.id}`} label={`${names[1]}, ${words[0] ?? progress}`} box={box}>
+      <Selectable id={subject.target} label={`${names[1]}, ${words[0] ?? progress}`} box={box}>
         <Ring x={RING_X} y={BOX.height / 2} left={memberRing(group, member, t_us)} />
         <text class="name" x={TEXT_X} y={26}>
-          {fit(names, width - TEXT_X - 8, "name")}
+          {fit(names, width - TEXT_X - 30, "name")}
         </text>
         <text class={problem ? "bad" : undefined} x={TEXT_X} y={44}>
-          {fit(words, width - TEXT_X - 8)}
+          {fit(words, width - TEXT_X - 30)}
         </text>
       </Selectable>
+      <Controls>
+        <PowerSwitch {...subject} kind="consumerPower" x={width - 16} y={16} />
+        <LinkSwitch {...subject} fault="cut" x={width - 16} y={16 + BUTTON_PITCH} />
+      </Controls>
     </>
   );
 }

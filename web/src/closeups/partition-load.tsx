@@ -1,7 +1,9 @@
 // Shows how a producer's keys spread records over partitions, and the resulting load on consumers and brokers.
 
+import { MemberButtons, PowerSwitch, RateSlider } from "../cluster/controls";
 import { brokerProblem, ledBy, memberId, type TopicPartition } from "../cluster/entities";
 import type { Broker, Group, Member, Producer } from "../contract";
+import { BUTTON_PITCH, Controls, SLIDER_WIDTH } from "../marks/controls";
 import { Drawing, Selectable, Sized } from "../marks/drawing";
 import { clamp, type Box } from "../marks/geometry";
 import { fit, textWidth } from "../marks/measure";
@@ -65,6 +67,9 @@ function Picture({ width, height, ...props }: LoadProps & { width: number; heigh
         box={{ x: 0, y: 0, width: logsWidth, height: HEAD }}
         highlight={highlight}
       />
+      <Controls>
+        <RateSlider producer={producer} x={logsWidth - SLIDER_WIDTH} y={11} />
+      </Controls>
       <Heading
         id={`group:${group.id}`}
         name={`Consumer group ${group.id}`}
@@ -72,6 +77,9 @@ function Picture({ width, height, ...props }: LoadProps & { width: number; heigh
         box={{ x: isStacked ? 0 : consumerX, y: top - HEAD, width: consumerWidth, height: HEAD }}
         highlight={highlight}
       />
+      <Controls>
+        <MemberButtons group={group} x={width} y={top - HEAD + 12} />
+      </Controls>
       {logs.map((log, index) => (
         <>
           <Log {...layout} log={log} box={{ ...consumerBox(logY(index)), x: 0, width: logsWidth }} />
@@ -175,7 +183,7 @@ function Consumer({ group, member, log, box, pitch, t_us, highlight }: Layout & 
   const words = status.words.length > 0 ? status.words.map((word) => [...lagText, word].join(", ")) : lagText;
   const id = member ? memberId(group, member) : `group:${group.id}`;
   const [y, barX, isHighlighted] = [box.y + box.height / 2, box.x + 72, highlight === id || isAbout(highlight, log)];
-  const availableWidth = box.x + box.width - barX - 8;
+  const availableWidth = box.x + box.width - barX - BUTTON_PITCH - 4;
   const maxWidth = Math.max(0, availableWidth - textWidth(words.at(-1) ?? "", "label") - 6);
   const indent = lag ? Math.min(lag * pitch, maxWidth) + 6 : 0;
   return (
@@ -191,6 +199,11 @@ function Consumer({ group, member, log, box, pitch, t_us, highlight }: Layout & 
           {fit(words, availableWidth - indent, "label")}
         </text>
       </Selectable>
+      {member && box.height >= BUTTON_PITCH && (
+        <Controls>
+          <PowerSwitch kind="consumerPower" target={id} faults={member.faults} x={box.x + box.width - 16} y={y} />
+        </Controls>
+      )}
     </>
   );
 }

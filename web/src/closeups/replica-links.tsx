@@ -127,7 +127,7 @@ export function replicationFlight(layout: Layout, event: Event): Flight | null {
     hop && {
       path: `M${hop.x} ${hop.from}V${hop.to}`,
       appearance: hop.isTracked ? "highlight" : "record",
-      count: event.recs.length,
+      key: layout.tracked?.key,
     }
   );
 }

@@ -59,7 +59,7 @@ function leaderRemark(row: RowProps): Remark | null {
     return { words: ["appended twice", "twice"], isBad: true };
   const duplicate = lastOf(recentEvents(row), "log.deduplicated");
   if (duplicate)
-    return { words: [`duplicate of offset ${duplicate.d.base}`, "duplicate"], detail: "not appended again" };
+    return { words: [`duplicate of offset ${duplicate.d.base}`, "retry ignored"], detail: "not appended again" };
   const waiting = partition.leo - partition.hw;
   const pending = pendingReplicas(partition).map(({ id }) => id);
   if (waiting > 0 && (pending.length > 0 || partition.isr.length < topic.min_isr)) {

@@ -109,17 +109,21 @@ function HighWatermark(layout: Layout) {
   // Highlight this line when the narration is about the partition. Outages and losses have their own marks instead.
   const isHighlighted = highlight === `part:${layout.part}` && partition.leader !== null && partition.lost.length === 0;
   const half = textWidth(`High watermark ${number(partition.hw)}`, "strong") / 2;
+  const at = (x: number) => ({
+    class: passed && !passed.isJump && !isMotionReduced.value ? "glides" : undefined,
+    style: { transform: `translateX(${x}px)` },
+  });
   return (
-    <g
-      data-word="High watermark"
-      class={passed && !passed.isJump && !isMotionReduced.value ? "glides" : undefined}
-      style={{ transform: `translateX(${x}px)` }}
-    >
-      <path class={isHighlighted ? "highlight" : "mark"} d={`M0 ${top - 32}V${bottom + 12}`} />
-      <text class="mid" x={clamp(x, axis.x(0) + half - 12, width - half) - x} y={top - 40}>
-        <tspan class={`label strong${isHighlighted ? " now" : ""}`}>High watermark</tspan>{" "}
-        <tspan data-testid="hw">{number(partition.hw)}</tspan>
-      </text>
+    <g data-word="High watermark">
+      <g {...at(x)}>
+        <path class={isHighlighted ? "highlight" : "mark"} d={`M0 ${top - 32}V${bottom + 12}`} />
+      </g>
+      <g {...at(clamp(x, axis.x(0) + half - 12, width - half))}>
+        <text class="mid" y={top - 40}>
+          <tspan class={`label strong${isHighlighted ? " now" : ""}`}>High watermark</tspan>{" "}
+          <tspan data-testid="hw">{number(partition.hw)}</tspan>
+        </text>
+      </g>
     </g>
   );
 }

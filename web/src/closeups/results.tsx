@@ -9,13 +9,7 @@ import "./results.css";
 export function ConsumerResults({ state, highlight }: { state: State; highlight?: string | null }) {
   const results = state.groups.flatMap((group) =>
     group.result ? (
-      <Result
-        key={group.id}
-        group={group}
-        result={group.result}
-        hasAborted={hasReadAborted(group, state)}
-        isHighlighted={highlight === `group:${group.id}`}
-      />
+      <Result key={group.id} group={group} result={group.result} isHighlighted={highlight === `group:${group.id}`} />
     ) : (
       []
     ),
@@ -23,24 +17,14 @@ export function ConsumerResults({ state, highlight }: { state: State; highlight?
   return results.length > 0 ? <div class="consumer-results">{results}</div> : null;
 }
 
-/** The correct result counts a record that was aborted and written again once, so it cannot show this error. */
-const hasReadAborted = ({ config, topic, offsets }: Group, { topics }: State) =>
-  config["isolation.level"] !== "read_committed" &&
-  (topics.find(({ id }) => id === topic)?.partitions ?? []).some(({ id, replicas }) =>
-    replicas.some(({ tail }) =>
-      tail.some(({ txn, offset }) => txn === "aborted" && offset <= (offsets[id]?.last_processed ?? -1)),
-    ),
-  );
-
 interface ResultProps {
   group: Group;
   result: GroupResult;
-  hasAborted: boolean;
   isHighlighted: boolean;
 }
 
-function Result({ group, result, hasAborted, isHighlighted }: ResultProps) {
-  const { kind, rows } = result;
+function Result({ group, result, isHighlighted }: ResultProps) {
+  const { kind, rows, has_aborted_records: hasAborted } = result;
   const title = `${group.id}’s ${kind}`;
   // A group that has never run has no result to judge.
   const hasStarted = group.members.length > 0 || group.processed > 0;

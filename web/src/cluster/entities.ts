@@ -70,6 +70,15 @@ export function lookUp(state: State, id: Id) {
   };
 }
 
+export type ReplicaLog = NonNullable<ReturnType<typeof replicaLogOf>>;
+
+/** Resolves the id of a replica, or the id of a partition to its leader's replica. */
+export function replicaLogOf(state: State, id: Id) {
+  const { log, broker } = lookUp(state, id);
+  const replica = log?.partition.replicas.find((it) => it.id === (broker?.id ?? log.partition.leader));
+  return log && replica && { id: `rep:${log.part}@${replica.id}`, partition: log.partition, replica };
+}
+
 export function roleOf({ leader, isr }: Partition, { id }: Replica) {
   if (leader === null) return "offline";
   return leader === id ? "leader" : isr.includes(id) ? "follower" : "out of sync";
@@ -116,6 +125,9 @@ export const canReplicate = (a?: Broker, b?: Broker) =>
 
 /** Returns whether a consumer's message is for the group coordinator. */
 export const isGroupApi = ({ api }: Message) => /Group|Heartbeat|OffsetCommit|OffsetFetch/.test(api);
+
+/** Returns whether a transactional producer's message is for the transaction coordinator. */
+export const isTransactionApi = ({ api }: Message) => /InitProducerId|ToTxn|EndTxn/.test(api);
 
 export function lagCaption({ lag, commit, offsets }: Group): string {
   // In a real cluster (where `commit` is `null`), committed offsets are the only evidence of progress. If the group has

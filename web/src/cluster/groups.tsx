@@ -40,6 +40,8 @@ export function Groups(layer: Layer) {
 
 const groupLabel = (group: Group) =>
   `${group.role ? GROUP_ROLES[group.role] : "Group"} ${group.id}, ${lagCaption(group)}`;
+const lagCaptions = ({ layout }: Layer, group: Group) =>
+  layout.hide.includes("lag") ? "" : [lagCaption(group), number(group.lag)];
 const isBroken = ({ faults, state, error }: Member) => faults.length > 0 || state === "dead" || Boolean(error);
 
 function memberAppearance({ highlight, journey }: Layer, group: Group, member: Member): string {
@@ -105,7 +107,7 @@ function GroupBeside({ place: { group, members, x, y, width, height }, ...layer 
           {name}
         </text>
         <text class="end" x={x + width} y={y + 16}>
-          {fit([lagCaption(group), number(group.lag)], width - textWidth(name, "name") - (buttonsWidth || 10) - 2)}
+          {fit(lagCaptions(layer, group), width - textWidth(name, "name") - (buttonsWidth || 10) - 2)}
         </text>
         <Notes group={group} x={x + 2} y={y + 16 + LINE_HEIGHT} width={width} />
       </Selectable>
@@ -168,7 +170,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
           {fit(group.id, layout.headWidth - 8, "strong")}
         </text>
         <text x={0} y={y + 35}>
-          {fit([lagCaption(group), number(group.lag)], layout.headWidth - 8)}
+          {fit(lagCaptions(layer, group), layout.headWidth - 8)}
         </text>
       </Selectable>
       {buttonsWidth > 0 && (

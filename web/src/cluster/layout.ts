@@ -19,7 +19,7 @@ import {
 import { partitionsOf, roleNote, type TopicPartition } from "./entities";
 
 /** `controlRoles` are the controllers, the coordinators and the Schema Registry. */
-export type HiddenPart = "producers" | "groups" | "controlRoles" | Fact;
+export type HiddenPart = "producers" | "groups" | "controlRoles" | "acks" | "lag" | Fact;
 
 /** A line below the partition headings, with one value per partition. */
 export type Fact = "key" | "isr" | "hw" | "leo";

@@ -72,7 +72,7 @@ function ProducerLabel({ place, ...layer }: Layer & { place: ProducerLayout }) {
     ...(producer.source
       ? [{ alternatives: ["Kafka Connect source"] }, { alternatives: ["connector (stand-in)"] }]
       : []),
-    { alternatives: [caption, caption.split(",")[0] ?? ""] },
+    ...(layer.layout.hide.includes("acks") ? [] : [{ alternatives: [caption, caption.split(",")[0] ?? ""] }]),
   ];
   const lines = status ? [...notes.slice(0, place.lines - 1), status] : notes.slice(0, place.lines);
   const label = [

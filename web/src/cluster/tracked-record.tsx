@@ -3,6 +3,7 @@
 import type { Event, EventOf } from "../contract";
 import { FLIGHT_MS, type Flight } from "../marks/flights";
 import { line, type Point } from "../marks/geometry";
+import { keyClass } from "../marks/key";
 import { fit, textWidth } from "../marks/measure";
 import { cellPath, NUMBERS_HEIGHT } from "../marks/strip";
 import { outputPath, readPath, writePath } from "./connections";
@@ -42,7 +43,7 @@ export function TrackedRecordOverlay({ footer, ...layer }: Layer & { footer: Foo
       )}
       {arrival && (
         <g class={latestEvent?.kind === "producer.request" ? "after-flight" : ""}>
-          <Token x={arrival.box.x} y={arrival.y} />
+          <Token x={arrival.box.x} y={arrival.y} journey={journey} />
           {!layout.isStacked && (
             <Name layout={layout} x={arrival.box.x + 15} y={gapAt(layout, arrival)} name={journey.name} />
           )}
@@ -59,18 +60,23 @@ export function TrackedRecordOverlay({ footer, ...layer }: Layer & { footer: Foo
   );
 }
 
-const Token = ({ x, y }: Point) => <rect class="highlight-fill" x={x - 7} y={y - 7} width={14} height={14} rx={2.5} />;
+const Token = ({ x, y, journey }: Point & { journey: Journey }) => (
+  <g class="tracked">
+    <rect class={`token ${keyClass(journey.sent?.d.key)}`} x={x - 7} y={y - 7} width={14} height={14} rx={2.5} />
+  </g>
+);
 
 /** Returns the vertical center of the gap above or below a row. */
 function gapAt({ rows, rowGap }: ClusterLayout, row: Row, isAbove = rows.length > 1 && row === rows.at(-1)): number {
   return isAbove ? row.box.y - rowGap / 2 : row.box.y + row.box.height + rowGap / 2;
 }
 
-/** Draws the record's key in the gap between two rows. Prefers the left of `x`, which is free of lines. */
-function Name({ layout: { matrix, rowGap }, x, y, name }: Point & { layout: ClusterLayout; name: string }) {
+/** Draws the record's key between two rows, on the side of `x` that is free of lines: left, or right if stacked. */
+function Name({ layout: { matrix, rowGap, isStacked }, x, y, name }: Point & { layout: ClusterLayout; name: string }) {
   if (rowGap < NAMED_GAP || y > matrix.y + matrix.height) return null;
   const text = fit(name, 120, "strong");
-  const isLeft = x - 14 - textWidth(text, "strong") > matrix.x + 24;
+  const width = textWidth(text, "strong") + 14;
+  const isLeft = isStacked ? x + width > matrix.x + matrix.width : x - width > matrix.x + 24;
   return (
     <text class={`label strong now ${isLeft ? "end" : ""}`} x={x + (isLeft ? -14 : 14)} y={y + 4.5}>
       {text}
@@ -117,7 +123,7 @@ function ReplicaLinks({
         <path class="highlight-open" d={`${cellPath({ ...openCell, y: row.y - openCell.height / 2 }, true)}z`} />
       ))}
       <g key={pending.length} class={latestEvent?.kind === "log.copied" ? "after-flight" : ""}>
-        {next && !isInFlight && layout.rowGap >= NAMED_GAP && <Token x={x} y={y} />}
+        {next && !isInFlight && layout.rowGap >= NAMED_GAP && <Token x={x} y={y} journey={journey} />}
         <Name layout={layout} x={x} y={y} name={journey.name} />
       </g>
     </>
@@ -157,9 +163,10 @@ export function fetchOf(event: Event, layer: Layer): Flight | null {
 export function flightOf(event: Event, layer: Layer, footer: FooterLayout): Flight | null {
   const { layout, journey } = layer;
   const isTracked = journey !== null && event.recs.includes(journey.rec);
+  const key = journey?.sent?.d.key;
   const along = (path: string | undefined, appearance: Flight["appearance"], delay_ms = 0): Flight | null => {
     if (!path) return null;
-    return isTracked ? { path, appearance } : { path, count: event.recs.length, delay_ms };
+    return isTracked ? { path, appearance, key } : { path, delay_ms };
   };
   switch (event.kind) {
     case "producer.request":
@@ -180,7 +187,7 @@ export function flightOf(event: Event, layer: Layer, footer: FooterLayout): Flig
     }
     case "log.copied": {
       const hop = replicationPath(event, layer);
-      return hop && { path: line(hop.leader, hop.follower), appearance: "highlight" };
+      return hop && { path: line(hop.leader, hop.follower), appearance: "highlight", key };
     }
     default:
       return null;

@@ -2,6 +2,7 @@
 // difference is narrated and highlighted.
 
 import type { ComponentType } from "preact";
+import { useContext } from "preact/hooks";
 import { ConsumerResults } from "../closeups/results";
 import type { HiddenPart } from "../cluster/layout";
 import { ClusterStage } from "../cluster/stage";
@@ -12,12 +13,16 @@ import { Setting } from "../controls/setting";
 import { SelectionContext } from "../marks/drawing";
 import { HalfHeight } from "../marks/height";
 import { Section } from "../panel/facts";
+import { LogScroller } from "../panel/log-scroller";
+import { SelectionDetails } from "../panel/selection";
 import { isTextMode } from "../shell/preferences";
 import { duration, type NarrationText } from "../text/format";
 import type { Player } from "../simulation/player";
+import type { RunReader } from "../simulation/run-reader";
 import { comparisonVariantsOf } from "../simulation/variants";
 import type { Comparison, StageProps, View } from "../simulation/view";
 import { differences, type Difference } from "./differences";
+import type { OtherRun } from "./other-run";
 import "./compare.css";
 
 const LISTED = 5;
@@ -51,20 +56,22 @@ export async function toggleComparison(player: Player) {
 
 interface TwoStagesProps {
   player: Player;
+  otherRun: OtherRun;
   view: View;
   comparison: Comparison;
   /** Replaces the cluster drawing. It must fit in half of the drawing area, and receives no past events. */
   Stage?: ComponentType<StageProps>;
 }
 
-export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
+export function TwoStages({ player, otherRun, view, comparison, Stage }: TwoStagesProps) {
   const { otherVariant, own, other } = comparison;
+  const sendCommands = useContext(CommandContext);
   const [difference] = between(comparison);
   const step = view.state.narration?.text ? view.state.narration : null;
   const note = (claim?: string) => step && claim && <small>{claim.replace(/^the\b/, "The")}.</small>;
   const hide: HiddenPart[] = /^(ctrl|coordinator|txn|registry)/.test(step?.highlight ?? "") ? [] : ["controlRoles"];
   if (player.setup?.spec.stage === "groups") hide.push("producers");
-  const stage = (frame: Frame, events: Event[]) => {
+  const stage = (frame: Frame, events: Event[], run: RunReader) => {
     if (isTextMode.value) return <ClusterTables state={frame.state} />;
     const shown: View = { ...frame, events, pastEvents: [], rec: null, isJump: view.isJump, speed: view.speed };
     // Each run highlights the subject of its own step, which may be a different broker.
@@ -84,6 +91,7 @@ export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
             hide={hide}
           />
         )}
+        <LogScroller state={frame.state} inspect={() => run} />
       </HalfHeight>
     );
   };
@@ -100,7 +108,7 @@ export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
           </p>
           <ConsumerResults state={own.state} />
         </header>
-        {stage(own, view.events)}
+        {stage(own, view.events, player)}
       </section>
       <section class="compared" aria-label={`Below: ${otherVariant.name}`}>
         <header>
@@ -116,12 +124,32 @@ export function TwoStages({ player, view, comparison, Stage }: TwoStagesProps) {
           </p>
           <ConsumerResults state={other.state} />
         </header>
-        {/* The panel and the controls apply to the upper run only. */}
-        <SelectionContext.Provider value={null}>
-          <CommandContext.Provider value={null}>{stage(other, other.events)}</CommandContext.Provider>
+        <SelectionContext.Provider value={otherRun.selected}>
+          <CommandContext.Provider value={otherVariant.sharesCommands ? sendCommands : null}>
+            {stage(other, other.events, otherRun)}
+          </CommandContext.Provider>
         </SelectionContext.Provider>
       </section>
     </>
+  );
+}
+
+/** Describes what is selected in the lower run. */
+export function OtherSelection({
+  run,
+  comparison: { other, otherVariant },
+}: {
+  run: OtherRun;
+  comparison: Comparison;
+}) {
+  return (
+    <SelectionDetails
+      state={other.state}
+      t_us={other.t_us}
+      selected={run.selected}
+      run={run}
+      note={otherVariant.name}
+    />
   );
 }
 

@@ -17,6 +17,8 @@ interface LayoutProps {
   isBusy?: boolean;
   /** Whether the scenario has finished its last step. */
   hasEnded?: boolean;
+  /** Whether the run is playing, but its clock stands still. The highlight then pulses. */
+  isAtStandstill?: boolean;
   /** Page-specific controls in the navigation bar. */
   tools?: ComponentChildren;
   /** A `<p class="notice">` shown below the narration. */
@@ -49,7 +51,7 @@ export function Layout(props: LayoutProps) {
         <main class="scene" aria-busy={isBusy} data-ended={hasEnded ? "" : undefined}>
           <NarrationHeading text={text} />
           {notice}
-          <div class="stage" ref={stageRef} tabindex={-1}>
+          <div class={props.isAtStandstill ? "stage at-standstill" : "stage"} ref={stageRef} tabindex={-1}>
             <FillHeight footer={props.results}>{stage}</FillHeight>
           </div>
           {settings && <div class="rule">{settings}</div>}

@@ -2,7 +2,8 @@ import type { ComponentChildren, ComponentType } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { ConsumerResults } from "../closeups/results";
 import { ClusterTables } from "../cluster/tables";
-import { FurtherDifferences, narrateComparison, TwoStages } from "../compare/compared";
+import { FurtherDifferences, narrateComparison, OtherSelection, TwoStages } from "../compare/compared";
+import { useOtherRun, type OtherRun } from "../compare/other-run";
 import type { Action } from "../controls/action";
 import { CommandContext } from "../controls/commands";
 import { Menu } from "../controls/menu";
@@ -12,6 +13,7 @@ import { ColorKey } from "../panel/color-key";
 import { Glossary } from "../panel/glossary";
 import { EventLog } from "../panel/event-log";
 import { Ledger } from "../panel/ledger";
+import { LogScroller } from "../panel/log-scroller";
 import { MessageMenu } from "../panel/message";
 import { Metrics } from "../panel/metrics";
 import { SelectionDetails } from "../panel/selection";
@@ -68,12 +70,14 @@ export interface SceneProps {
 export function Scene(props: SceneProps) {
   const { player, title, narration, stage, settings } = props;
   const [view, failure] = [player.view.value, player.failure.value];
+  const preview = !failure && !isTextMode.value && player.preview.value;
   player.narration = narration;
   const opening = useLoadingNarration(failure !== null);
   const word = termOf(player.selected.value);
   const narrate = (view: View) => (view.comparison ? narrateComparison(view.comparison, view) : narration(view));
   const text = useSteadyAmounts(view ? narrate(view) : opening, Boolean(view?.speed) && view?.stopped !== "event");
   const sendCommands = useMemo(() => commandsFor(player), [player]);
+  const otherRun = useOtherRun(player);
   useSceneKeys(player);
   useEffect(prepareFonts, []);
   return (
@@ -83,22 +87,34 @@ export function Scene(props: SceneProps) {
         selected={player.selected}
         isBusy={(!view && !failure) || player.isBusy.value}
         hasEnded={Boolean(view?.state.ending)}
+        isAtStandstill={player.isAtStandstill.value && player.isPlaying.value}
         tools={view && <CopyLink player={player} />}
         text={word ? [`${word}.`, GLOSSARY[word].meaning] : text}
         notice={<Notice player={player} />}
         stage={
-          !view ? (
+          !view && preview ? (
+            stage(preview)
+          ) : !view ? (
             <div class="empty-plates">
               <div />
               <div />
               <div />
             </div>
           ) : view.comparison ? (
-            <TwoStages player={player} view={view} comparison={view.comparison} Stage={props.comparedStage} />
+            <TwoStages
+              player={player}
+              otherRun={otherRun}
+              view={view}
+              comparison={view.comparison}
+              Stage={props.comparedStage}
+            />
           ) : isTextMode.value ? (
             <ClusterTables state={view.state} />
           ) : (
-            stage(view)
+            <>
+              {stage(view)}
+              <LogScroller state={view.state} inspect={() => player} />
+            </>
           )
         }
         results={
@@ -106,7 +122,7 @@ export function Scene(props: SceneProps) {
         }
         settings={view && settings?.(view)}
         time={<Time {...props} />}
-        panel={view && <Panel {...props} view={view} />}
+        panel={view && <Panel {...props} view={view} otherRun={otherRun} />}
       />
     </CommandContext.Provider>
   );
@@ -170,13 +186,16 @@ function Time({ player, time, controls, faults }: SceneProps) {
   );
 }
 
-function Panel({ player, view, panel, extras, hasLedger = true, hasGlossary = true }: SceneProps & { view: View }) {
+function Panel(props: SceneProps & { view: View; otherRun: OtherRun }) {
+  const { player, view, otherRun, panel, extras, hasLedger = true, hasGlossary = true } = props;
   // When comparing runs, use the comparison's state (after the last event at this time), so that the panel matches the
   // drawing.
   const [{ state, t_us }, selected] = [view.comparison?.own ?? view, player.selected.value];
   return (
     <>
-      {selected === null || termOf(selected) ? (
+      {view.comparison && otherRun.selected.value ? (
+        <OtherSelection run={otherRun} comparison={view.comparison} />
+      ) : selected === null || termOf(selected) ? (
         hasGlossary && (
           <>
             <Glossary player={player} view={view} />

@@ -6,9 +6,11 @@ import { CommandContext, type ControlKind, ControlKindsContext } from "../contro
 import { useKeys } from "../controls/keys";
 import { Setting } from "../controls/setting";
 import { SelectionContext } from "../marks/drawing";
+import { LogScroller } from "../panel/log-scroller";
 import { SelectionDetails } from "../panel/selection";
 import { EmbedButton } from "../shell/embed";
 import { IS_EMBEDDED, pagePath } from "../shell/route";
+import type { Player } from "../simulation/player";
 import { SendButton, StateContext } from "./controls";
 import { useInView } from "./in-view";
 import { hovered, Playback } from "./playback";
@@ -25,7 +27,7 @@ export interface DrawingProps {
   highlight: string | null;
 }
 
-export type DetailsProps = Required<ComponentProps<typeof SelectionDetails>>;
+export type DetailsProps = ComponentProps<typeof SelectionDetails> & { player: Player };
 
 interface FigureProps {
   /** The accessible name. */
@@ -115,7 +117,10 @@ export function Figure(props: FigureProps) {
           <ControlKindsContext.Provider value={kinds}>
             <div class={last ? "picture" : "picture blank"}>
               <SelectionContext.Provider value={playback.selected}>
-                <div>{moment && draw(moment, hovered.value ?? shown?.highlight ?? null)}</div>
+                <div>
+                  {moment && draw(moment, hovered.value ?? shown?.highlight ?? null)}
+                  {moment && <LogScroller state={moment.state} inspect={() => playback.inspect()} />}
+                </div>
               </SelectionContext.Provider>
               {(playback.total > 1 || !moment) && (
                 <div class="spacer" inert>

@@ -165,6 +165,12 @@ export class Playback {
     return (this.isLive.value && this.player.value?.saved()) || recorded;
   }
 
+  /** Returns a player at the displayed moment. A recording pauses, so that the two stay at the same moment. */
+  inspect(): Player | null {
+    if (!this.isLive.peek()) this.isPlaying.value = false;
+    return this.acquire();
+  }
+
   private tick() {
     const [position, frames] = [this.position.value, this.frames.value];
     if (frames.length === 0) return;
@@ -172,12 +178,6 @@ export class Playback {
     const isAtEnd = next === this.total || this.total === 1;
     if (isAtEnd && this.recording.script.keepsRunning) this.goLive();
     else this.position.value = next % this.total;
-  }
-
-  private inspect() {
-    if (this.isLive.peek()) return;
-    this.isPlaying.value = false;
-    this.acquire();
   }
 
   private goLive(): Player | null {

@@ -9,7 +9,7 @@ export const SCENARIO_STEPS = {
   keyMoves: ["add-partitions", "grow"],
   twoHashes: ["mixed-partitioners", "ordered", "mixed"],
   hotKey: ["hot-partition", "skew", "hot"],
-  election: ["broker-crash", "missed", "acks-all"],
+  election: ["broker-crash", "elected", "acks-all"],
   lostWithAcks1: ["broker-crash", "alone", "acks-1"],
   offline: ["broker-crash", "offline", "all-down"],
   isrShrinks: ["min-insync", "cut"],

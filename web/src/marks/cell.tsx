@@ -67,6 +67,7 @@ export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey,
     event.stopPropagation();
     selected.value = id;
   };
+  const tooltip = `Offset ${cell?.offset}: ${key ?? "no key"}${is_tombstone ? ", tombstone" : ""}. Drag to scroll.`;
   const symbol = symbolOf(box, txn);
   return (
     <g
@@ -75,7 +76,7 @@ export function RecordCell({ box, cell, isPale, isHatched, isRemoved, spellsKey,
       data-txn={txn}
       onClick={select}
     >
-      {id && <title>{`Offset ${cell?.offset}: ${key ?? "no key"}${is_tombstone ? ", tombstone" : ""}`}</title>}
+      {id && <title>{tooltip}</title>}
       {is_tombstone ? <path class="face" d={headstone(frame)} /> : <rect class="face" {...frame} />}
       {isHatched && <rect fill="url(#hatch)" {...frame} />}
       {symbol && <path class="symbol" d={symbol} />}

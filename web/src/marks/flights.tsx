@@ -4,7 +4,7 @@ import { isMotionReduced } from "../shell/preferences";
 import { messageOfEvent } from "../simulation/message-id";
 import { isSlowMotion, type Passed } from "../simulation/view";
 import { SelectionContext } from "./drawing";
-import { range } from "./geometry";
+import { keyClass } from "./key";
 
 export interface Flight {
   /** An SVG path. */
@@ -14,8 +14,8 @@ export interface Flight {
    * (`highlight`), or the response to the tracked record (`response`). A response follows the path in reverse.
    */
   appearance?: "record" | "request" | "highlight" | "response";
-  /** The number of records in the batch. */
-  count?: number;
+  /** The key of the tracked record, which need not be among the first of its batch. */
+  key?: string | null;
   delay_ms?: number;
 }
 
@@ -27,7 +27,7 @@ const SLOWDOWN = 2.5;
 const MAX_UNTRACKED_FLIGHTS = 24;
 /** When playback advances by a long time at once, only events this close to the latest one are animated. */
 const RECENT_US = 400_000;
-const MAX_IN_BATCH = 4;
+const SIGNS = { request: "M-3 0a3 3 0 0 0 6 0 3 3 0 0 0-6 0", response: "m-5 0 3.5 3.5L5-4" };
 
 /**
  * Calls `route` for each new event, and animates the `Flight` that it returns, if any. Render this component last so
@@ -43,7 +43,7 @@ export function Flights({ view, route }: { view: Passed; route: (event: Event) =
     for (const event of view.events.filter(({ t_us }) => t_us >= since_us)) {
       const message = messageOfEvent(event);
       const flight = message && isSlowMotion(view) ? null : route(event);
-      const mark = flight && launch(layer, flight, (view.speed || 1) < 1 ? SLOWDOWN : 1);
+      const mark = flight && launch(layer, flight, keysOf(event, flight), (view.speed || 1) < 1 ? SLOWDOWN : 1);
       // A `request` flight anticipates a follower's next fetch, which may not have been sent yet.
       if (mark && message && selected && flight.appearance !== "request")
         makeClickable(mark, () => (selected.value = message));
@@ -52,27 +52,21 @@ export function Flights({ view, route }: { view: Passed; route: (event: Event) =
   return <g ref={ref} aria-hidden="true" />;
 }
 
-function launch(
-  layer: SVGGElement,
-  { path, appearance = "record", count = 1, delay_ms = 0 }: Flight,
-  slowdown: number,
-) {
-  if (appearance === "highlight" || appearance === "response")
-    layer.querySelector(".highlight-fill, .response")?.remove();
+/** Returns the key of each square that a flight draws. */
+const keysOf = ({ keys = [null] }: Event, { appearance, key = keys[0] ?? null }: Flight) =>
+  appearance === "highlight" ? [key] : keys;
+
+function launch(layer: SVGGElement, flight: Flight, keys: (string | null)[], slowdown: number) {
+  const { path, appearance = "record", delay_ms = 0 } = flight;
+  if (appearance === "highlight" || appearance === "response") layer.querySelector(".tracked, .response")?.remove();
   else if (layer.childElementCount >= MAX_UNTRACKED_FLIGHTS || isMotionReduced.value) return;
-  const shown = Math.min(count, MAX_IN_BATCH);
-  const batch = range(0, shown).map((index) => `M${(index - shown / 2) * 9} -4h8v8h-8z`);
-  const mark = append(layer, "g");
-  mark.setAttribute("class", `flight ${appearance === "highlight" ? "highlight-fill" : appearance}`);
-  append(mark, "path").setAttribute(
-    "d",
-    {
-      record: batch.join(""),
-      request: "M-3 0a3 3 0 0 0 6 0 3 3 0 0 0-6 0",
-      highlight: "M-7.5-7.5h15v15h-15z",
-      response: "m-5 0 3.5 3.5L5-4",
-    }[appearance],
-  );
+  const mark = append(layer, "g", { class: `flight ${appearance === "highlight" ? "tracked" : appearance}` });
+  if (appearance === "request" || appearance === "response") append(mark, "path", { d: SIGNS[appearance] });
+  else
+    keys.forEach((key, index) => {
+      const d = appearance === "record" ? `M${(index - keys.length / 2) * 11} -5h10v10h-10z` : "M-7.5-7.5h15v15h-15z";
+      append(mark, "path", { class: `token ${keyClass(key)}`, d });
+    });
   const [from, to] = appearance === "response" ? ["100%", "0%"] : ["0%", "100%"];
   Object.assign(mark.style, { offsetPath: `path("${path}")`, offsetDistance: to, opacity: 0 });
   const frames = isMotionReduced.value ? { opacity: [0, 1, 0] } : { opacity: [1, 1], offsetDistance: [from, to] };
@@ -87,9 +81,12 @@ function launch(
 }
 
 function makeClickable(mark: SVGElement, onPress: () => void) {
-  append(mark, "circle").setAttribute("r", "13");
+  append(mark, "circle", { r: "13" });
   mark.onpointerdown = onPress;
 }
 
-const append = (parent: SVGElement, tag: "g" | "circle" | "path") =>
-  parent.appendChild(document.createElementNS("http://www.w3.org/2000/svg", tag));
+function append(parent: SVGElement, tag: "g" | "circle" | "path", attributes: Record<string, string>) {
+  const element = parent.appendChild(document.createElementNS("http://www.w3.org/2000/svg", tag));
+  for (const [name, value] of Object.entries(attributes)) element.setAttribute(name, value);
+  return element;
+}

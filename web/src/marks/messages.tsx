@@ -4,6 +4,7 @@ import { messageId, messageName } from "../simulation/message-id";
 import { isSlowMotion, type Passed } from "../simulation/view";
 import { SECOND } from "../text/format";
 import { SelectionContext } from "./drawing";
+import { keyClass } from "./key";
 import { textWidth } from "./measure";
 
 /** More messages than this are drawn without their names. */
@@ -50,7 +51,7 @@ export function Messages({ view, rec, route }: { view: Passed; rec?: Rec | null;
             onPointerDown={() => selected && (selected.value = id)}
           >
             <circle r={13} />
-            <path d={ENVELOPE} />
+            <path class={new Set(message.keys).size === 1 ? keyClass(message.keys?.[0]) : undefined} d={ENVELOPE} />
             <Name text={messageName(message)} isAtEdge={parseFloat(path.slice(1)) < EDGE_WIDTH} />
           </g>
         );

@@ -5,6 +5,7 @@ import { useKeys } from "../controls/keys";
 import { lookUp } from "../cluster/entities";
 import { seconds } from "../text/format";
 import type { Player } from "../simulation/player";
+import { latestEvents } from "../simulation/run-reader";
 import type { View } from "../simulation/view";
 import { wrappable } from "./facts";
 
@@ -179,7 +180,7 @@ function useSearch(player: Player, text: string | null, seq: number): Event[] | 
   const [all, setAll] = useState<Event[]>([]);
   const isDue = text !== null && !player.isPlaying.value;
   useEffect(() => {
-    if (isDue) void player.events([{ level: "info" }], SEARCHED).then(setAll);
+    if (isDue) void latestEvents(player, [{ level: "info" }], SEARCHED).then(setAll);
   }, [isDue, seq]);
   return text ? all.filter((event) => event.text.toLowerCase().includes(text.toLowerCase())).reverse() : null;
 }

@@ -8,6 +8,7 @@ import { Menu } from "../controls/menu";
 import { firstError } from "../simulation/change";
 import { messageId, messageName, type MessageQuery } from "../simulation/message-id";
 import type { Player } from "../simulation/player";
+import type { RunReader } from "../simulation/run-reader";
 import { clock, count, duration } from "../text/format";
 import { nameOf } from "../text/names";
 import { Facts, Section } from "./facts";
@@ -15,19 +16,19 @@ import "./message.css";
 
 const LISTED = 12;
 
-const findMessages = (player: Player, query: MessageQuery, limit: number) =>
-  player.query((sendRequest) => sendRequest("messages", { ...query, limit }));
+const findMessages = (run: RunReader, query: MessageQuery, limit: number) =>
+  run.query((sendRequest) => sendRequest("messages", { ...query, limit }));
 
-/** Pauses the run, and shows the message that `query` finds. */
-export function MessageDetails({ query, player }: { query: MessageQuery; player: Player }) {
+/** Pauses the run, and shows the message that `query` finds. Only a player can drop it. */
+export function MessageDetails({ query, run, player }: { query: MessageQuery; run: RunReader; player?: Player }) {
   const [reply, setReply] = useState<Operations["messages"][1] | null | undefined>(undefined);
-  useEffect(() => player.pause(), []);
-  useEffect(() => void findMessages(player, query, 1).then(setReply), [player.setup]);
+  useEffect(() => run.pause(), []);
+  useEffect(() => void findMessages(run, query, 1).then(setReply), [run.setup]);
   const message = reply?.messages[0];
   if (!reply || !message)
     return <p>{reply === undefined ? "Decoding the message." : "This run has no such message."}</p>;
   const { from, to, api, version, is_response, size_bytes, sent_us, due_us, dropped_us } = message;
-  const drop = () =>
+  const drop = (player: Player) =>
     firstError(player.seek(sent_us), player.command({ type: "drop", message: { from, to, api, is_response } }));
   const disabled = dropped_us === null ? undefined : "This message is already dropped.";
   return (
@@ -46,13 +47,17 @@ export function MessageDetails({ query, player }: { query: MessageQuery; player:
             : { name: "Dropped at", value: clock(dropped_us), appearance: "bad" },
         ]}
       />
-      <div class="row">
-        <Buttons actions={[{ label: "Drop this message", disabled, run: drop }]} />
-      </div>
-      <p>
-        Kafka runs on TCP, which loses a message only with its connection. Dropping rewinds the run to when the message
-        was sent, and resets the connection.
-      </p>
+      {player && (
+        <>
+          <div class="row">
+            <Buttons actions={[{ label: "Drop this message", disabled, run: () => drop(player) }]} />
+          </div>
+          <p>
+            Kafka runs on TCP, which loses a message only with its connection. Dropping rewinds the run to when the
+            message was sent, and resets the connection.
+          </p>
+        </>
+      )}
       <h3>Decoded fields</h3>
       <pre class="fields">{reply.fields.map(lineOf).join("\n")}</pre>
       <p>A field that this version does not have shows its default value.</p>

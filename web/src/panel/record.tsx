@@ -2,20 +2,25 @@
 
 import type { Signal } from "@preact/signals";
 import { useEffect, useState } from "preact/hooks";
+import type { ReplicaLog } from "../cluster/entities";
 import { partTitle } from "../cluster/titles";
-import type { Cell, Event, Filter, Id, Rec, State } from "../contract";
+import type { Event, Filter, Id, Rec, State } from "../contract";
+import { Buttons } from "../controls/action";
+import type { Span } from "../marks/geometry";
 import { KeyName } from "../marks/key";
-import type { Player } from "../simulation/player";
-import { ofKind } from "../simulation/view";
+import { latestEvents, type RunReader } from "../simulation/run-reader";
+import { mergeEvents, ofKind } from "../simulation/view";
 import { list, number, SECOND, seconds } from "../text/format";
 import { Facts, wrappable } from "./facts";
+import { useLogCells } from "./log-cells";
 
-/** The number of a record's latest events that are listed. */
+/** The number of a record's latest events that are listed, and of the offsets on a page of earlier records. */
 const LISTED = 24;
 
 /** Shows a record's content and its journey so far. Clicking an event of the journey seeks to it. */
-export function RecordDetails({ rec, state, player }: { rec: Rec; state: State; player: Player }) {
-  const events = useEvents(player, rec);
+export function RecordDetails({ rec, state, run }: { rec: Rec; state: State; run: RunReader }) {
+  const events = useEvents(run, rec);
+  if (!events) return <p>Looking up the record.</p>;
   const [sent] = ofKind(events, "producer.send");
   if (!sent) return <p>This record has not been sent at this point in the run.</p>;
   const { key, value, headers, timestamp_ms, prod } = sent.d;
@@ -47,7 +52,7 @@ export function RecordDetails({ rec, state, player }: { rec: Rec; state: State; 
         {events.map(({ seq, t_us, text, level }) => (
           <li key={seq} class={level === "alarm" ? "bad" : ""}>
             <time>{seconds(t_us)}</time>
-            <button class="line" onClick={() => player.seek(t_us, seq)}>
+            <button class="line" onClick={() => run.seek(t_us, seq)}>
               {wrappable(`${text}.`)}
             </button>
           </li>
@@ -57,40 +62,64 @@ export function RecordDetails({ rec, state, player }: { rec: Rec; state: State; 
   );
 }
 
-/** Returns a record's send, appends and latest events. During playback they are fetched once per simulated second. */
-function useEvents(player: Player, rec: Rec): Event[] {
-  const [found, setFound] = useState<Event[]>([]);
-  const { t_us = 0, seq = 0 } = player.view.value ?? {};
+/**
+ * Returns a record's send, appends and latest events, or `null` until they have loaded. During playback they are
+ * fetched once per simulated second.
+ */
+function useEvents(run: RunReader, rec: Rec): Event[] | null {
+  const [found, setFound] = useState<{ rec: Rec; events: Event[] }>();
+  const { t_us = 0, seq = 0 } = run.view.value ?? {};
   useEffect(() => {
     const queries: [Filter, number][] = [
       [{ rec, kinds: ["producer.send", "log.appended"] }, LISTED],
       [{ rec, level: "info" }, LISTED],
     ];
-    void Promise.all(queries.map(([filter, limit]) => player.events([filter], limit))).then((lists) =>
-      setFound([...new Map(lists.flat().map((event) => [event.seq, event])).values()].sort((a, b) => a.seq - b.seq)),
+    void Promise.all(queries.map(([filter, limit]) => latestEvents(run, [filter], limit))).then((lists) =>
+      setFound({ rec, events: mergeEvents(lists) }),
     );
-  }, [rec, player.setup, player.isPlaying.value ? Math.floor(t_us / SECOND) : seq]);
-  return found.filter((event) => event.recs.includes(rec) && event.seq <= seq);
+  }, [rec, run.setup, run.isPlaying.value ? Math.floor(t_us / SECOND) : seq]);
+  return found?.rec === rec ? found.events.filter((event) => event.seq <= seq) : null;
 }
 
-/** Lists the latest records of a log, newest first. */
-export function LatestRecords({ cells, selected }: { cells: Cell[]; selected: Signal<Id | null> }) {
-  const records = cells.filter(({ rec }) => rec !== null).toReversed();
-  if (records.length === 0) return null;
-  const rows = records.map(({ offset, rec, key }) => ({
-    name: (
-      <button class="word" onClick={() => (selected.value = `rec:${rec}`)}>
-        Offset {number(offset)}
-      </button>
-    ),
-    value: <KeyName name={key} />,
-  }));
+interface LogRecordsProps {
+  log: ReplicaLog;
+  run: RunReader;
+  selected: Signal<Id | null>;
+}
+
+/** Lists a log's records, newest first. It starts with the latest ones, and pages back to the start of the log. */
+export function LogRecords({ log, run, selected }: LogRecordsProps) {
+  const { start, tail } = log.replica;
+  const [page, setPage] = useState<Span | null>(null);
+  const cells = useLogCells(run, log, page)?.cells ?? tail;
+  const oldest = page?.from ?? tail[0]?.offset ?? start;
+  const rows = cells
+    .filter(({ rec }) => rec !== null)
+    .toReversed()
+    .map(({ offset, rec, key }) => ({
+      name: (
+        <button class="word" onClick={() => (selected.value = `rec:${rec}`)}>
+          Offset {number(offset)}
+        </button>
+      ),
+      value: <KeyName name={key} />,
+    }));
+  const turn =
+    oldest > start
+      ? { label: "Earlier records", run: () => setPage({ from: Math.max(start, oldest - LISTED), to: oldest }) }
+      : page && { label: "Latest records", run: () => setPage(null) };
+  if (tail.length === 0) return null;
   return (
     <>
-      <h3>Latest records and their keys</h3>
+      <h3>{page ? "Earlier" : "Latest"} records and their keys</h3>
       <div class="latest-records">
         <Facts rows={rows} />
       </div>
+      {turn && (
+        <div class="row">
+          <Buttons actions={[turn]} />
+        </div>
+      )}
     </>
   );
 }

@@ -1,34 +1,35 @@
 import type { Signal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import { lookUp } from "../cluster/entities";
+import { replicaLogOf } from "../cluster/entities";
 import type { Id, State } from "../contract";
 import { Buttons } from "../controls/action";
 import { IconButton } from "../controls/icon";
 import { Menu } from "../controls/menu";
 import { clearSelection } from "../marks/drawing";
 import { queryOf } from "../simulation/message-id";
-import { nameOf } from "../text/names";
+import { nameOf, splitId } from "../text/names";
 import type { Player } from "../simulation/player";
+import type { RunReader } from "../simulation/run-reader";
 import { actionsFor, compatibilityMenu } from "./actions";
 import { describe } from "./describe";
 import { Facts } from "./facts";
 import { MessageDetails } from "./message";
-import { LatestRecords, RecordDetails } from "./record";
+import { LogRecords, RecordDetails } from "./record";
 
-/**
- * Shows the selected entity at the top of the panel. Without a player, as on the live page, it has no action buttons.
- */
-export function SelectionDetails({
-  state,
-  t_us,
-  selected,
-  player,
-}: {
+interface SelectionDetailsProps {
   state: State;
   t_us: number;
   selected: Signal<Id | null>;
+  /** Without a player, as on the live page, there are no action buttons. */
   player?: Player;
-}) {
+  /** The source of records and messages. Default: the player. */
+  run?: RunReader;
+  /** Says which run this is, if the page shows two. */
+  note?: string;
+}
+
+/** Shows the selected entity at the top of the panel. */
+export function SelectionDetails({ state, t_us, selected, player, run = player, note }: SelectionDetailsProps) {
   const id = selected.value;
   const header = useRef<HTMLElement>(null);
   // Scroll the details into view: the panel may be scrolled, or positioned below the stage.
@@ -37,29 +38,32 @@ export function SelectionDetails({
       header.current?.parentElement?.scrollIntoView({ block: "nearest" });
   }, [id]);
   if (id === null) return <p class="hint">Select any component.</p>;
-  const { kind, name, log, broker } = lookUp(state, id);
+  const [kind, name] = splitId(id);
   const heading = (title: string) => (
     <header ref={header}>
-      <h2>{title}</h2>
+      <h2>
+        {title}
+        {note && ` (${note})`}
+      </h2>
       <IconButton name="Close" onClick={() => clearSelection(selected)} />
     </header>
   );
-  if (kind === "rec" && player && /^\d{1,9}$/.test(name))
+  if (kind === "rec" && run && /^\d{1,9}$/.test(name))
     return (
       <section aria-label="Selection">
         {heading("Record")}
-        <RecordDetails rec={Number(name)} state={state} player={player} />
+        <RecordDetails rec={Number(name)} state={state} run={run} />
       </section>
     );
   const query = queryOf(id);
-  if (query && player)
+  if (query && run)
     return (
       <section aria-label="Selection">
         {heading("Message")}
-        <MessageDetails key={id} query={query} player={player} />
+        <MessageDetails key={id} query={query} run={run} player={player} />
       </section>
     );
-  const replica = log?.partition.replicas.find(({ id }) => id === (broker?.id ?? log.partition.leader));
+  const log = replicaLogOf(state, id);
   const description = describe(id, state, t_us);
   const actions = description && player ? actionsFor(id, state, player) : [];
   return (
@@ -89,7 +93,7 @@ export function SelectionDetails({
         </>
       )}
       {description?.more && <p>{description.more}</p>}
-      {replica && player && <LatestRecords cells={replica.tail} selected={selected} />}
+      {log && run && <LogRecords key={id} log={log} run={run} selected={selected} />}
     </section>
   );
 }

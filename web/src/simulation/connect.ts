@@ -1,6 +1,6 @@
-import type { Frame, Operations, Run } from "../contract";
+import type { Frame, Operations, Run, Step } from "../contract";
 import { IS_SITE } from "../shell/site";
-import { Connection, type SendRequest } from "./transport";
+import { Connection, RejectedError, type SendRequest } from "./transport";
 import { openSocket } from "./socket";
 import { openWorker } from "./worker";
 
@@ -15,6 +15,22 @@ export async function goTo(sendRequest: SendRequest, move: Move): Promise<Frame>
     const { frame } = await sendRequest("go", move);
     if (frame.stopped !== "busy") return frame;
   }
+}
+
+/**
+ * Moves to a scenario step that starts by `until_us`. A step without text leaves no event, so it stands for the next
+ * step that has one, or for the end.
+ */
+export async function goToStep(sendRequest: SendRequest, steps: Step[], id: string, until_us: number): Promise<Frame> {
+  const index = steps.findIndex((step) => step.id === id);
+  if (index < 0) throw new RejectedError(`The link names the step “${id}”, which this run does not have.`);
+  const narrated = steps.slice(index).find(({ text }) => text);
+  const stop = [narrated ? { kinds: ["scenario.step"], d: { id: narrated.id } } : { kinds: ["scenario.ended"] }];
+  const [past] = (await sendRequest("events", { list: stop, limit: 1 })).events;
+  if (past) return goTo(sendRequest, { t_us: past.t_us, seq: past.seq });
+  const frame = await goTo(sendRequest, { t_us: until_us, stop });
+  if (frame.stopped !== "event") throw new RejectedError("This run does not reach the linked step.");
+  return frame;
 }
 
 /**

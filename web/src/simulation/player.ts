@@ -1,12 +1,13 @@
 import { computed, signal } from "@preact/signals";
-import type { Command, Event, Filter, Frame, Id, Rec, Run, Spec } from "../contract";
+import type { Command, Filter, Frame, Id, Rec, Run, Spec } from "../contract";
 import { isGuided } from "../shell/preferences";
 import { clock, duration, messageOf, SECOND, withoutAmounts, type NarrationText } from "../text/format";
 import { RejectedError, type SendRequest } from "./transport";
-import { goTo, type Move } from "./connect";
+import { goTo, goToStep, type Move } from "./connect";
 import { comparisonVariantsOf, ComparisonRunner } from "./variants";
 import { isSlowMotion, type PlaybackConfig, type View } from "./view";
 import { advanceToStep, shouldCatchUp, skipFlash, SlowMotion, type Story } from "./slow-motion";
+import type { RunReader } from "./run-reader";
 import { Simulation, type Snapshot } from "./simulation";
 
 /** Simulated seconds per real second, or "narrated" to hold (go into slow motion) at each narration step. */
@@ -31,9 +32,11 @@ const STEP_US = 60 * SECOND;
  * Controls the playback of one simulation. Methods may be called at any time and never throw. Methods that send
  * requests to the simulation are queued and run in order.
  */
-export class Player {
+export class Player implements RunReader {
   /** `null` until the simulation has started. */
   readonly view = signal<View | null>(null);
+  /** The start of the run, to be drawn while the first `open` moves to a later position. */
+  readonly preview = signal<View | null>(null);
   readonly isPlaying = signal(false);
   readonly pace = signal<Pace>("narrated");
   readonly selected = signal<Id | null>(null);
@@ -42,6 +45,8 @@ export class Player {
   /** An informational message, cleared by the user's next action. */
   readonly notice = signal<string | null>(null);
   readonly isBusy = computed(() => this.pending.value > 0);
+  /** Whether a hold has no simulated time to play, because the next narration step is at the same instant. */
+  readonly isAtStandstill = signal(false);
   /** The position that a seek is moving to. */
   readonly seekTarget = signal<Move | null>(null);
   /** The length of the timeline. It grows in increments of 30 s. */
@@ -55,9 +60,12 @@ export class Player {
   /** The scene's narration. Narrated playback leaves it unchanged for as long as it holds. */
   narration?: (view: View) => NarrationText;
 
+  /** The simulation of the run that this one is compared with. */
+  readonly otherSim = new Simulation();
+
   private readonly sim: Simulation;
   private readonly slowMotion: SlowMotion;
-  private readonly comparisonRunner = new ComparisonRunner();
+  private readonly comparisonRunner = new ComparisonRunner(this.otherSim);
   private otherVariantId: string | null = null;
   private readonly pending = signal(0);
   private queue: Promise<unknown> = Promise.resolve();
@@ -86,14 +94,13 @@ export class Player {
   }
 
   /**
-   * Starts a run and moves to its saved position, or to the first event that matches `until`. Fails if the digest does
-   * not match.
+   * Starts a run and moves to its saved position, or to the scenario step `step`. Fails if the digest does not match.
    */
-  open({ t_us, seq, digest, engine, ...run }: Run, until?: Filter[]): ActionResult {
+  open({ t_us, seq, digest, engine, ...run }: Run, step?: string | null): ActionResult {
     return this.runAction(async () => {
       const before = this.saved();
       try {
-        const frame = await this.startAt(run, { t_us, seq, stop: until });
+        const frame = await this.startAt(run, { t_us, seq }, step);
         if (digest && digest !== frame.digest) {
           const cause =
             engine && engine !== this.setup?.engine
@@ -243,16 +250,10 @@ export class Player {
     return this.updateWatch({});
   }
 
-  /** Runs a query that does not move the clock. Returns `null` if it fails. */
-  async query<T>(query: (sendRequest: SendRequest) => Promise<T>): Promise<T | null> {
+  async query<T>(query: (sendRequest: SendRequest) => Promise<T>, sim = this.sim): Promise<T | null> {
     let result: T | null = null;
-    await this.enqueue(async () => void (result = await query(this.sim.sendRequest)));
+    await this.enqueue(async () => void (result = await query(sim.sendRequest)));
     return result;
-  }
-
-  /** Returns the latest matching events, oldest first. */
-  async events(list: Filter[], limit: number): Promise<Event[]> {
-    return (await this.query((sendRequest) => sendRequest("events", { list, limit })))?.events ?? [];
   }
 
   /** Pauses and releases the simulation. The view is kept, and the next action replays the run. */
@@ -269,19 +270,16 @@ export class Player {
 
   private disconnect() {
     this.sim.disconnect();
-    this.comparisonRunner.disconnect();
+    this.otherSim.disconnect();
   }
 
-  private async startAt(run: Run, { t_us, seq, stop }: Partial<Move>): Promise<Frame> {
+  private async startAt(run: Run, { t_us, seq }: Partial<Move>, step?: string | null): Promise<Frame> {
     const first = await this.sim.begin(run);
     const limit_us = this.setup?.limits.duration_us ?? 0;
     if (t_us && t_us > limit_us) throw new RejectedError(`A run lasts at most ${duration(limit_us)}.`);
-    if (!stop) return t_us === undefined ? first : goTo(this.sim.sendRequest, { t_us, seq });
-    const [past] = (await this.sim.sendRequest("events", { list: stop, limit: 1 })).events;
-    if (past) return goTo(this.sim.sendRequest, { t_us: past.t_us, seq: past.seq });
-    const frame = await goTo(this.sim.sendRequest, { t_us: this.length_us.value, stop });
-    if (frame.stopped !== "event") throw new RejectedError("This run does not reach the linked step.");
-    return frame;
+    if (t_us || step) this.preview.value ??= { ...first, pastEvents: [], rec: null, isJump: true };
+    if (step) return goToStep(this.sim.sendRequest, this.setup?.spec.steps ?? [], step, this.length_us.value);
+    return t_us === undefined ? first : goTo(this.sim.sendRequest, { t_us, seq });
   }
 
   private async stepTowards(from: View, t_us: number, requested?: Filter[]) {
@@ -317,6 +315,7 @@ export class Player {
     const elapsed_us = Math.max(elapsed_ms, 1) * 1000;
     if (pace === "narrated" && this.slowMotion.isHolding) {
       const next = await this.slowMotion.advance(from, elapsed_us);
+      this.isAtStandstill.value = !next;
       return next && this.publish(next, next.speed);
     }
     const speed = pace === "narrated" ? (this.playback.speed?.(from) ?? 1) : pace;
@@ -359,7 +358,7 @@ export class Player {
       this.notice.value = `The comparison has ended. ${messageOf(error)}`;
     }
     this.otherVariantId = null;
-    this.comparisonRunner.disconnect();
+    this.otherSim.disconnect();
     return undefined;
   }
 
@@ -367,6 +366,7 @@ export class Player {
     const comparison = await this.comparisonAt(view);
     this.view.value = { ...view, comparison, speed: this.isPlaying.value ? speed : 0 };
     this.failure.value = null;
+    this.isAtStandstill.value = false;
     this.stepOrigins = [];
     if (view.stopped === "limit") {
       this.isPlaying.value = false;

@@ -2,7 +2,7 @@ import { signal } from "@preact/signals";
 import type { Command, Event, Filter, Frame, Limits, Rec, Run, Spec } from "../contract";
 import { ConnectionClosedError, type SendRequest, type Connection } from "./transport";
 import { connect, goTo } from "./connect";
-import { isByKindOrLevel, mayMatch, type PlaybackConfig, type View } from "./view";
+import { isByKindOrLevel, mayMatch, mergeEvents, type PlaybackConfig, type View } from "./view";
 
 /** A run and the simulation's reply to its `init` request. `spec` has the variant's settings applied. */
 export interface Setup {
@@ -103,7 +103,7 @@ export class Simulation {
       );
     }
     this.pastEvents = { seq, lists };
-    return [...new Map(lists.flat().map((event) => [event.seq, event])).values()].sort((a, b) => a.seq - b.seq);
+    return mergeEvents(lists);
   }
 
   private async connected<T>(use: (sendRequest: SendRequest) => Promise<T>): Promise<T> {

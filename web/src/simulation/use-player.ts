@@ -46,9 +46,8 @@ export function useScenePlayer(
         return keepInAddress(player);
       }
       const link = await readLink(new URL(location.href));
-      const stopAt = link.step ? [{ kinds: ["scenario.step"], d: { id: link.step } }] : undefined;
       const position = playing_us === undefined ? {} : { t_us: playing_us, seq: undefined, digest: undefined };
-      if (await player.open({ ...run, ...link.run, ...position }, stopAt)) return;
+      if (await player.open({ ...run, ...link.run, ...position }, link.step)) return;
       player.selected.value = link.selected;
       if (link.otherVariant) await player.compare(link.otherVariant);
       if (pace) player.pace.value = pace;

@@ -4,7 +4,7 @@
 import type { Frame, Keys, Run } from "../contract";
 import { nameOf } from "../text/names";
 import { goTo } from "./connect";
-import { variantOf, Simulation, type Setup } from "./simulation";
+import { variantOf, type Simulation, type Setup } from "./simulation";
 import type { Comparison, ComparisonVariant } from "./view";
 
 const LOOKAHEAD_US = 50_000;
@@ -19,7 +19,13 @@ export function comparisonVariantsOf(setup: Setup | null): ComparisonVariant[] {
   const own = variants.find(({ id }) => id === variantOf(setup));
   const otherVariants = variants
     .filter((variant) => variant !== own)
-    .map(({ id, name }): ComparisonVariant => ({ id, name, ownName: own?.name ?? "", run: { ...run, variant: id } }));
+    .map(({ id, name }): ComparisonVariant => ({
+      id,
+      name,
+      ownName: own?.name ?? "",
+      sharesCommands: true,
+      run: { ...run, variant: id },
+    }));
   const without = (id: string, what: string, kept: Run["commands"]) =>
     otherVariants.push({ id, name: `without ${what}`, ownName: `with ${what}`, run: { ...run, commands: kept } });
   const index = commands.findLastIndex(({ cmd }) => cmd.type === "set");
@@ -38,7 +44,7 @@ export function comparisonVariantsOf(setup: Setup | null): ComparisonVariant[] {
 
 /** Runs the compared variant in a second simulation, whose clock is kept in sync with the user's run. */
 export class ComparisonRunner {
-  private readonly sim = new Simulation();
+  constructor(private readonly sim: Simulation) {}
 
   async compareAt(first: Simulation, now: Frame, otherVariant: ComparisonVariant): Promise<Comparison> {
     const { t_us } = now;
@@ -60,10 +66,6 @@ export class ComparisonRunner {
     const found = await goTo(this.sim.sendRequest, { t_us: step.t_us + SAME_STEP_US, stop });
     const aligned = await goTo(this.sim.sendRequest, { t_us: found.stopped === "event" ? found.t_us : other.t_us });
     return { ...aligned, events: other.events };
-  }
-
-  disconnect() {
-    this.sim.disconnect();
   }
 }
 

@@ -29,6 +29,8 @@ export interface ComparisonVariant {
   name: string;
   /** The label of the user's own run in this comparison. */
   ownName: string;
+  /** Whether a new command applies to this run too. */
+  sharesCommands?: boolean;
   run: Run;
 }
 
@@ -90,6 +92,10 @@ export function ofKind<K extends keyof Details>(events: readonly Event[], ...kin
 
 export const lastOf = <K extends keyof Details>(events: readonly Event[], ...kinds: K[]) =>
   ofKind(events, ...kinds).at(-1);
+
+/** Returns each event of several lists once, oldest first. */
+export const mergeEvents = (lists: Event[][]) =>
+  [...new Map(lists.flat().map((event) => [event.seq, event])).values()].sort((a, b) => a.seq - b.seq);
 
 const LEVELS: Level[] = ["trace", "info", "notice", "alarm"];
 

@@ -9,13 +9,13 @@
 use serde::Deserialize;
 
 use crate::contract::{
-    Code, Command, Ending, Event, EventView, Filter, Frame, LIMITS, Message, MessageField, MessageFilter, Rec,
-    RequestError, Run, Seq, Spec, State, StopReason, TimedCommand, VERSION, check_range,
+    Cell, Code, Command, Ending, Event, EventView, Filter, Frame, Id, LIMITS, Message, MessageField, MessageFilter,
+    Rec, RequestError, Run, Seq, Spec, State, StopReason, TimedCommand, VERSION, check_range,
 };
 use crate::recording::Recording;
 use crate::scenario_runner::refresh_narration;
 use crate::simulation::Simulation;
-use crate::{ENGINE, scenarios};
+use crate::{ENGINE, projection, scenarios};
 
 /// A move returns after this many simulation steps, to keep the UI responsive.
 const MAX_STEPS_PER_MOVE: u64 = 20_000;
@@ -201,6 +201,16 @@ impl Player {
         chain.take(MAX_EVENTS_PER_FRAME).map(|event| recording.view(event)).collect()
     }
 
+    /// Returns all cells of a replica's log at the current position, oldest first.
+    pub(crate) fn log(&self, replica: &Id) -> Result<Vec<Cell>, RequestError> {
+        if !matches!(replica, Id::Replica(..)) || !self.state.has(replica) {
+            return Err(Code::InvalidTarget.error(format!("{replica} is not a replica at this time.")));
+        }
+        let recording = self.recording();
+        let events = recording.between(0, self.seq).iter().filter(|event| event.subject() == *replica);
+        Ok(projection::whole_log(events, |rec| recording.cell_of(rec)))
+    }
+
     /// Returns the latest matching messages that were sent at or before `t_us`, newest first, and the fields of the
     /// newest one.
     pub(crate) fn messages(
@@ -214,7 +224,7 @@ impl Player {
         let log = rerun.as_ref().unwrap_or(&self.simulation).messages();
         let mut found = log.sent_by(t_us).filter(|it| it.matches(filter)).peekable();
         let fields = found.peek().map(|it| it.fields()).unwrap_or_default();
-        Ok((found.take(limit.min(MAX_MESSAGES_PER_FRAME)).map(|it| it.message()).collect(), fields))
+        Ok((found.take(limit.min(MAX_MESSAGES_PER_FRAME)).map(|it| it.message(self.recording())).collect(), fields))
     }
 
     /// Builds the frame for the current position. `before` is the UI's previous position, `list` filters the recent
@@ -244,7 +254,7 @@ impl Player {
             events: passed.iter().skip(passed.len().saturating_sub(MAX_EVENTS_PER_FRAME)).map(view).collect(),
             recent: self.events(list).rev().take(RECENT_EVENTS).collect(),
             tracked: tracked.take(MAX_EVENTS_PER_FRAME).map(view).collect(),
-            messages: in_flight.take(MAX_MESSAGES_PER_FRAME).map(|it| it.message()).collect(),
+            messages: in_flight.take(MAX_MESSAGES_PER_FRAME).map(|it| it.message(recording)).collect(),
             flags: &timeline.flags,
             fault_spans: &timeline.fault_spans,
             steps: &timeline.steps,

@@ -4,12 +4,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::contract::{
-    Code, Command, Filter, Frame, LIMITS, Level, MessageFilter, Rec, RequestError, Run, Seq, StopReason, present,
+    Code, Command, Filter, Frame, Id, LIMITS, Level, MessageFilter, Rec, RequestError, Run, Seq, StopReason, present,
 };
 use crate::{ENGINE, Move, Player, scenarios};
 
 const REQUEST_BYTES_MAX: usize = 1 << 20;
 const EVENTS_MAX: usize = 2_000;
+const CELLS_MAX: usize = 200;
 
 /// A request, without the `id` that its reply repeats as `re`.
 #[derive(Deserialize)]
@@ -43,6 +44,8 @@ pub(crate) enum Request {
     /// Returns the latest matching messages (at most 24) that were sent at or before `t_us`, newest first, and the
     /// decoded fields of the newest one.
     Messages { filter: MessageFilter, t_us: u64, limit: usize },
+    /// Returns the records and markers that a replica has at the current position, from offset `from` on (at most 200).
+    Records { replica: Id, from: i64, limit: usize },
 }
 
 #[derive(Serialize)]
@@ -134,6 +137,10 @@ impl Session {
             Request::Messages { filter, t_us, limit } => {
                 let (messages, fields) = player?.messages(&filter, t_us, limit)?;
                 (json!({ "messages": messages, "fields": fields }), None)
+            }
+            Request::Records { replica, from, limit } => {
+                let cells = player?.log(&replica)?.into_iter().skip_while(|cell| cell.offset < from);
+                (json!({ "cells": Vec::from_iter(cells.take(limit.min(CELLS_MAX))) }), None)
             }
         })
     }

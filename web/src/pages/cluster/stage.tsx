@@ -3,6 +3,12 @@ import { ClusterStage } from "../../cluster/stage";
 import { route } from "../../shell/route";
 import { ofKind, type StageProps, type View } from "../../simulation/view";
 
+/** The steps of Kafka 101 that explain parts of the drawing. */
+const INTRODUCTIONS: [step: string, parts: HiddenPart[]][] = [
+  ["visible", ["acks", "isr", "hw"]],
+  ["end", ["lag"]],
+];
+
 export default function Stage({ view, highlight }: StageProps) {
   const { state, t_us, tracked } = view;
   const hide = route.slug === "kafka-101" ? unexplained(view) : [];
@@ -15,6 +21,6 @@ export default function Stage({ view, highlight }: StageProps) {
  */
 function unexplained({ state, pastEvents }: View): HiddenPart[] {
   if (state.ending || ofKind(pastEvents, "fault.injected").length > 0) return [];
-  const hasWatermark = ofKind(pastEvents, "scenario.step").some(({ d }) => d.id === "visible");
-  return hasWatermark ? ["controlRoles", "leo"] : ["controlRoles", "leo", "isr", "hw"];
+  const reached = ofKind(pastEvents, "scenario.step").map(({ d }) => d.id);
+  return INTRODUCTIONS.flatMap(([step, parts]) => (reached.includes(step) ? [] : parts)).concat("controlRoles", "leo");
 }

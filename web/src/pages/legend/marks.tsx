@@ -1,6 +1,7 @@
 import type { ComponentChildren } from "preact";
 import type { Cell } from "../../contract";
 import { Crack, LostCell } from "../../marks/cell";
+import { keyClass } from "../../marks/key";
 import { ENVELOPE } from "../../marks/messages";
 import { DecisionArrow, Diamond, Chip, MachineBox, RegistryMark, Ring, ConnectionLine } from "../../marks/shapes";
 import { Strip, type StripProps } from "../../marks/strip";
@@ -141,7 +142,7 @@ export const MARKS: Record<string, Mark[]> = {
     },
     {
       name: "Offsets",
-      meaning: "The numbers above a log. Edges on its left stand for earlier records.",
+      meaning: "The numbers above a log. Edges on its left stand for earlier records. Drag the log to see them.",
       picture: <Leader x={8} y={38} first={3} end={10} isNumbered />,
     },
     {
@@ -268,12 +269,14 @@ export const MARKS: Record<string, Mark[]> = {
   Activity: [
     {
       name: "Record",
-      meaning: "A square while in flight. The tracked record is labeled with its key.",
+      meaning: "In flight, a square in its key’s color. The tracked record is outlined and labeled.",
       picture: (
         <>
           <ConnectionLine {...ACROSS} />
-          <path class="record" d="M30 28h8v8h-8z" />
-          <rect class="highlight-fill" x={92} y={24.5} width={15} height={15} rx={2.5} />
+          <path class={`token ${keyClass("order-1002")}`} d="M30 27h10v10h-10z" />
+          <g class="tracked">
+            <rect class={`token ${keyClass("order-1003")}`} x={92} y={24.5} width={15} height={15} rx={2.5} />
+          </g>
           <text class="label strong now" x={92} y={16}>
             order-1003
           </text>
@@ -286,7 +289,9 @@ export const MARKS: Record<string, Mark[]> = {
       picture: (
         <>
           <ConnectionLine {...ACROSS} />
-          <path class="record" d="M80 28h8v8h-8zM89 28h8v8h-8zM98 28h8v8h-8z" />
+          {["ann", "bob", "ann"].map((key, index) => (
+            <rect class={`token ${keyClass(key)}`} x={76 + index * 11} y={27} width={10} height={10} />
+          ))}
         </>
       ),
     },

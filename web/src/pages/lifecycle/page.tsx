@@ -8,6 +8,7 @@ import { Scene } from "../../frame/scene";
 import { HeightContext } from "../../marks/height";
 import { Section } from "../../panel/facts";
 import { duration, type NarrationText } from "../../text/format";
+import { firstError } from "../../simulation/change";
 import type { Player } from "../../simulation/player";
 import { useScenePlayer } from "../../simulation/use-player";
 import type { PlaybackConfig, StageProps, View } from "../../simulation/view";
@@ -31,10 +32,10 @@ const PLAYBACK: PlaybackConfig = {
 
 const language = signal<Language>("Java");
 
+const begin = (player: Player) => player.advance(SENT_US, [filterOf(STEPS[0])]);
+
 export default function Page() {
-  const player = useScenePlayer({ v: 1, spec: SPEC }, PLAYBACK, (player) =>
-    player.advance(SENT_US, [filterOf(STEPS[0])]),
-  );
+  const player = useScenePlayer({ v: 1, spec: SPEC }, PLAYBACK, begin);
   return (
     <Scene
       player={player}
@@ -162,7 +163,7 @@ function AboutStep({ view, player }: Props) {
         {demo && "cmd" in demo && <Buttons actions={[{ label: demo.label, run: () => player.command(demo.cmd) }]} />}
         {Boolean(player.setup?.run.commands?.length) && (
           <Buttons
-            actions={[{ label: "Start over", run: () => player.open({ v: 1, spec: SPEC }, [filterOf(STEPS[0])]) }]}
+            actions={[{ label: "Start over", run: () => firstError(player.open({ v: 1, spec: SPEC }), begin(player)) }]}
           />
         )}
       </div>

@@ -1,7 +1,10 @@
 // Draws the clients of a pipeline: producers, groups, and the external systems that groups write to.
 
+import { LinkSwitch, PowerSwitch, RateSlider } from "../../cluster/controls";
 import { consumerOf, memberId } from "../../cluster/entities";
 import type { Cell, Event, Group, Producer, State } from "../../contract";
+import { useCommands } from "../../controls/commands";
+import { BUTTON_PITCH, Controls, SLIDER_WIDTH } from "../../marks/controls";
 import { Selectable } from "../../marks/drawing";
 import { range, type Box } from "../../marks/geometry";
 import { keyClass, keyLetter } from "../../marks/key";
@@ -43,6 +46,10 @@ export function ProducerPlate({
   const problem = faultCaption(producer.faults, t_us) ?? producer.error;
   const captions = problem ? [problem] : producerCaptions(state, producer);
   const width = box.width - 2 * PADDING;
+  const hasSwitch = useCommands("links") !== null;
+  // A longer caption leaves no room for the slider.
+  const hasSlider = !problem && !producer.source && !producer.schema && !producer.note;
+  const right = box.x + box.width;
   return (
     <g data-word={producer.source ? "Source connector" : undefined}>
       <MachineBox kind="producer" {...box} isDown={producer.faults.some(({ fault }) => endsProcess(fault))} />
@@ -50,7 +57,7 @@ export function ProducerPlate({
         <Title
           x={PADDING}
           y={box.y + 18}
-          width={width}
+          width={width - (hasSwitch ? BUTTON_PITCH - PADDING / 2 : 0)}
           name={producer.id}
           kinds={producer.source ? standIn(kind) : [kind]}
           isHighlighted={highlight === id}
@@ -59,6 +66,10 @@ export function ProducerPlate({
           {fit(captions, width)}
         </text>
       </Selectable>
+      <Controls>
+        <LinkSwitch fault="cut" target={id} faults={producer.faults} x={right - 15} y={box.y + 13} />
+        {hasSlider && <RateSlider producer={producer} x={right - SLIDER_WIDTH - 4} y={box.y + 31} />}
+      </Controls>
     </g>
   );
 }
@@ -112,7 +123,7 @@ export function ReaderPlate(props: ReaderProps) {
         <Title
           x={PADDING}
           y={box.y + 18}
-          width={(layout.isStacked ? box.width : block.box.x + 4) - PADDING}
+          width={(layout.isStacked ? box.width - BUTTON_PITCH : block.box.x + 4) - PADDING}
           name={group.id}
           kinds={group.role ? standIn(kind) : [kind]}
           isHighlighted={isHighlighted}
@@ -137,6 +148,18 @@ export function ReaderPlate(props: ReaderProps) {
         >
           {caption}
         </Selectable>
+      )}
+      {member && (
+        <Controls>
+          <PowerSwitch
+            kind="consumerPower"
+            target={memberId(group, member)}
+            faults={member.faults}
+            name={`${member.id} of ${group.id}`}
+            x={layout.isStacked ? box.width - 15 : layout.nameWidth + 4}
+            y={box.y + (layout.isStacked ? 13 : 31)}
+          />
+        </Controls>
       )}
       {group.external && <ExternalSystem {...props} isHighlighted={isHighlighted} />}
     </g>

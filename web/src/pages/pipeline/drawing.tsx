@@ -1,10 +1,14 @@
 // A close-up of records passing through topics, for transactions and schemas. It shows each topic's first partition.
 
+import { cellMiddle } from "../../closeups/cells";
 import type { CloseUpProps } from "../../closeups/focus";
-import type { Event } from "../../contract";
+import { isTransactionApi, lookUp } from "../../cluster/entities";
+import type { Event, Id } from "../../contract";
 import { Drawing, Sized } from "../../marks/drawing";
-import { Flights } from "../../marks/flights";
+import { Flights, type Flight } from "../../marks/flights";
 import type { Box } from "../../marks/geometry";
+import { Messages, type MessageRoute } from "../../marks/messages";
+import { splitId } from "../../text/names";
 import { ProducerPlate, ReaderPlate } from "./clients";
 import { layoutPipeline, type Block, type Layout } from "./layout";
 import { Log } from "./log";
@@ -31,9 +35,23 @@ function SizedPipeline({ width, height, passed, ...props }: PipelineProps & { wi
   const sections = hasRoom ? detailed : serviceSections(state, t_us, width, highlight, false);
   const layout = layoutPipeline(state, width, height - heightOf(sections));
   const lines = writeLines(layout, width);
-  const route = ({ kind, d }: Event) => {
-    const line = kind === "producer.request" && lines.find(({ from, to }) => from === d.prod && to === d.part);
-    return line ? { path: line.path } : null;
+  const topOf = (index: number) => layout.bottom + heightOf(sections.slice(0, index));
+  const writerOf = (client: Id) => lookUp(state, client).group?.id ?? splitId(client)[1];
+  const route = ({ kind, d, node }: Event): Flight | null => {
+    const line = kind === "producer.request" && lines.find(({ from, to }) => from === writerOf(node) && to === d.part);
+    const path = kind === "consumer.polled" ? readLine(layout, d.group)?.toReader : line && line.path;
+    return path ? { path } : null;
+  };
+  const messageRoute: MessageRoute = (client, _, message) => {
+    const { api } = message;
+    const reader = readLine(layout, writerOf(client));
+    if (api === "Fetch") return client.startsWith("cons:") ? reader?.toLog : null;
+    // A message does not name its topic, so it is drawn only for a client that writes to one.
+    const own = lines.filter(({ from }) => from === writerOf(client));
+    if (api === "Produce") return own.length === 1 ? own[0]?.path : null;
+    // The transactions come first among the sections.
+    const index = state.transactions.findIndex(({ owner }) => owner === client);
+    return reader && index >= 0 && isTransactionApi(message) ? `M9 ${reader.y}V${topOf(index) + 11}` : null;
   };
   return (
     <Drawing width={width} height={layout.bottom + heightOf(sections)} label="Producers, topics and consumer groups">
@@ -51,10 +69,25 @@ function SizedPipeline({ width, height, passed, ...props }: PipelineProps & { wi
           ))}
         </g>
       ))}
-      {sections.map((section, index) => section.draw(layout.bottom + heightOf(sections.slice(0, index))))}
+      {sections.map((section, index) => section.draw(topOf(index)))}
       {passed && <Flights view={passed} route={route} />}
+      {passed && <Messages view={passed} route={messageRoute} />}
     </Drawing>
   );
+}
+
+/** Returns the paths between a group and the high watermark of the log that it reads. */
+function readLine({ blocks }: Layout, id: string) {
+  for (const { log, axis, cells, readers } of blocks) {
+    const reader = readers.find(({ group }) => group.id === id);
+    if (!reader) continue;
+    const [x, top, y] = [
+      cellMiddle(axis, Math.max(0, log.partition.hw - 1)),
+      cells.y + cells.height / 2,
+      reader.trackY + 12,
+    ];
+    return { y, toReader: `M${x} ${top}V${y}`, toLog: `M${x} ${y}V${top}` };
+  }
 }
 
 /** Returns an arrow from each producer and group to each log that it writes to. */

@@ -88,7 +88,7 @@ const messageRoute =
 function route(layout: Layout, event: Event): Flight | null {
   const isTracked = event.recs.includes(layout.progress.rec);
   const flight = (path: string | null, appearance: Flight["appearance"]) =>
-    path === null ? null : { path, appearance, count: event.recs.length || 1 };
+    path === null ? null : { path, appearance, key: layout.progress.sent?.d.key };
   switch (event.kind) {
     case "schema.requested":
       return flight(registryPath(layout), "request");

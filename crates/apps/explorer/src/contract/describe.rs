@@ -6,15 +6,15 @@ use serde_json::Value;
 use super::command::{Addition, Author, Command, Fault, Peers};
 use super::event::Detail::*;
 use super::event::{Event, EventView};
-use super::id::{Id, Target};
+use super::id::{Id, Name, Target};
 
 impl Event {
-    /// Returns the event as sent to the page. `key` is the key of the event's first record.
-    pub(crate) fn view(&self, key: Option<&str>) -> EventView<'_> {
+    /// Returns the event as sent to the page. `keys` are those of the event's first records.
+    pub(crate) fn view(&self, keys: Vec<Option<Name>>) -> EventView<'_> {
         let on = self.subject();
-        let records = match (&*self.recs, key) {
-            ([_], Some(key)) => key.to_owned(),
-            ([rec], None) => format!("record {rec}"),
+        let records = match (&*self.recs, &*keys) {
+            ([_], [Some(key)]) => key.to_string(),
+            ([rec], _) => format!("record {rec}"),
             (recs, _) => format!("{} records", recs.len()),
         };
         let node = match &self.node {
@@ -29,7 +29,7 @@ impl Event {
             .or_else(|| self.describe_schema_event(&node))
             .or_else(|| self.describe_cluster_event(&node, &subject))
             .unwrap_or_else(|| self.detail.kind().to_owned());
-        EventView { event: self, on, level: self.detail.level(), text }
+        EventView { event: self, on, level: self.detail.level(), text, keys }
     }
 
     fn describe_record_event(&self, node: &str, subject: &str, records: &str) -> Option<String> {

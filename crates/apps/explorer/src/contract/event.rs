@@ -38,6 +38,9 @@ pub struct EventView<'a> {
     pub level: Level,
     /// A short sentence without a final period. To use it after "because", lowercase a leading "The" or "You".
     pub text: String,
+    /// The keys of the first four `recs`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<Option<Name>>,
 }
 
 /// The severity of an event.
@@ -218,7 +221,12 @@ details! {
     "log.unrepairable" Alarm Unrepairable { part: Part, broker: i32, from: i64, to: i64 }
     "log.expired" Notice Expired { part: Part, broker: i32, new_start: i64, reason: &'static str }
     /// The log cleaner removed superseded records. The offsets below `to` now form one segment.
-    "log.compacted" Notice Compacted { part: Part, broker: i32, to: i64, tail: Vec<Cell> }
+    "log.compacted" Notice Compacted {
+        part: Part, broker: i32, to: i64, tail: Vec<Cell>,
+        /// The offsets of the removed records and markers, in ascending order.
+        #[serde(skip)]
+        offsets: Vec<i64>,
+    }
     "follower.caught_up" Trace CaughtUp { part: Part, broker: i32, at_us: u64 }
     /// `lso` is the last stable offset after the advance.
     "hw.advanced" Info HighWatermarkAdvanced { part: Part, from: i64, to: i64, lso: i64 }

@@ -25,6 +25,9 @@ pub struct Message {
     pub dropped_us: Option<u64>,
     /// The records that the message carries.
     pub recs: Vec<Rec>,
+    /// The keys of the first four `recs`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<Option<Name>>,
 }
 
 /// Selects the messages that match all of the given fields.

@@ -20,6 +20,12 @@ pub struct GroupResult {
     pub rows: Vec<ResultRow>,
     /// The number of rows in which `actual` differs from `expected`.
     pub wrong: usize,
+    /// Whether the group has processed a record of a transaction that has aborted. `expected` cannot show this error,
+    /// because it counts a record that was aborted and written again once.
+    pub has_aborted_records: bool,
+    /// The records that the group has processed.
+    #[serde(skip)]
+    pub processed: BTreeSet<Rec>,
     /// The original records that the correct result includes.
     #[serde(skip)]
     pub counted: BTreeSet<Rec>,

@@ -1,5 +1,6 @@
 //! The state of a simulated or live cluster at one point in time.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -148,6 +149,9 @@ pub struct Partition {
     /// The logs on brokers that are no longer replicas. Another reassignment can bring one back before it is deleted.
     #[serde(skip)]
     pub former_replicas: Vec<Replica>,
+    /// The records of aborted transactions.
+    #[serde(skip)]
+    pub aborted: BTreeSet<Rec>,
     /// The last 12 records that were acknowledged and then lost.
     pub lost: Vec<Cell>,
     /// Records per second. Set only for the live cluster.

@@ -10,7 +10,7 @@ use ottla_protocol::records::{ControlType, TransactionResult};
 
 use super::Observer;
 use super::batches::records_of;
-use crate::contract::{Cell, Detail, Fault, Id, Name, Part, Rec, TopKey, TransactionStatus};
+use crate::contract::{Cell, Detail, Fault, Id, Name, Part, Rec, TopKey};
 use crate::projection;
 use crate::recording::Recording;
 
@@ -142,9 +142,10 @@ impl Observer {
         recording: &mut Recording,
     ) {
         let cells = self.logs.of(&part, broker);
-        let recs: Vec<Rec> = cells.extract_if(.., |cell| is_removed(cell.offset)).filter_map(|cell| cell.rec).collect();
-        let tail = projection::tail(cells);
-        recording.record_about(Id::Broker(broker), &recs, Detail::Compacted { part, broker, to, tail });
+        let removed: Vec<Cell> = cells.extract_if(.., |cell| is_removed(cell.offset)).collect();
+        let recs: Vec<Rec> = removed.iter().filter_map(|cell| cell.rec).collect();
+        let (tail, offsets) = (projection::tail(cells), removed.iter().map(|cell| cell.offset).collect());
+        recording.record_about(Id::Broker(broker), &recs, Detail::Compacted { part, broker, to, tail, offsets });
     }
 
     /// Handles a log that was opened, truncated or reset and now spans `offsets`.
@@ -180,12 +181,7 @@ impl Observer {
         let Some(from) = end.filter(|end| *end > to) else { return };
         let recs = self.logs.recs(&part, broker, to..from);
         let cells = self.logs.of(&part, broker);
-        let removed = cells.split_off(cells.partition_point(|cell| cell.offset < to));
-        // A transaction whose marker is truncated is open again.
-        for marker in removed.iter().filter(|cell| cell.rec.is_none()) {
-            let own = cells.iter_mut().rev().filter(|cell| cell.txn_pid == marker.txn_pid);
-            own.take_while(|cell| cell.rec.is_some()).for_each(|cell| cell.txn = Some(TransactionStatus::Open));
-        }
+        projection::truncate(cells, to);
         let tail = projection::tail(cells);
         recording.record_about(Id::Broker(broker), &recs, Detail::Truncated { part, broker, from, to, tail, fault });
     }

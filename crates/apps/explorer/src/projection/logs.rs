@@ -97,20 +97,13 @@ fn apply_to_partition(partition: &mut Partition, event: &Event) {
 }
 
 fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) -> Cell) {
+    append(&mut replica.tail, event, cell_of);
     match &event.detail {
-        Appended { base, leo, epoch, txn_pid, .. } | Copied { base, leo, epoch, txn_pid, .. } => {
-            let cell = |(offset, rec): (i64, &Rec)| written_cell(cell_of(*rec), offset, *epoch, *txn_pid);
-            let is_gap =
-                |offset: &i64| matches!(&event.detail, Copied { gaps, .. } if gaps.binary_search(offset).is_ok());
-            replica.tail.extend((*base..).filter(|it| !is_gap(it)).zip(&event.recs).map(cell));
+        Appended { leo, .. } | Copied { leo, .. } => {
             replica.leo = Some(*leo);
             replica.records += event.recs.len();
         }
-        &Marked { offset, epoch, pid, is_commit, .. } => {
-            end_transaction(&mut replica.tail, pid, is_commit);
-            replica.tail.push(marker(offset, epoch, pid, is_commit));
-            replica.leo = Some(offset + 1);
-        }
+        Marked { offset, .. } => replica.leo = Some(offset + 1),
         Rolled { segment, .. } if !replica.segments.contains(segment) => {
             replica.segments.push(*segment);
             // The broker flushes the previous segment in the background.
@@ -156,6 +149,48 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
     }
     if replica.segments.first() != Some(&replica.start) {
         replica.segments.insert(0, replica.start);
+    }
+}
+
+/// Returns all cells of a log, of which the state has only the last. `events` are those whose subject is its replica.
+pub(crate) fn whole_log<'a>(events: impl Iterator<Item = &'a Event>, cell_of: impl Fn(Rec) -> Cell) -> Vec<Cell> {
+    let mut cells: Vec<Cell> = Vec::new();
+    for event in events {
+        match &event.detail {
+            Truncated { to, .. } => truncate(&mut cells, *to),
+            Expired { new_start, .. } => cells.retain(|cell| cell.offset >= *new_start),
+            Compacted { offsets, .. } => cells.retain(|cell| offsets.binary_search(&cell.offset).is_err()),
+            LogDeleted { .. } => cells.clear(),
+            _ => append(&mut cells, event, &cell_of),
+        }
+    }
+    cells
+}
+
+/// Adds the records or the marker that an event has written, if any.
+fn append(cells: &mut Vec<Cell>, event: &Event, cell_of: impl Fn(Rec) -> Cell) {
+    match &event.detail {
+        Appended { base, epoch, txn_pid, .. } | Copied { base, epoch, txn_pid, .. } => {
+            let cell = |(offset, rec): (i64, &Rec)| written_cell(cell_of(*rec), offset, *epoch, *txn_pid);
+            let is_gap =
+                |offset: &i64| matches!(&event.detail, Copied { gaps, .. } if gaps.binary_search(offset).is_ok());
+            cells.extend((*base..).filter(|it| !is_gap(it)).zip(&event.recs).map(cell));
+        }
+        &Marked { offset, epoch, pid, is_commit, .. } => {
+            end_transaction(cells, pid, is_commit);
+            cells.push(marker(offset, epoch, pid, is_commit));
+        }
+        _ => {}
+    }
+}
+
+/// Removes the cells at and above offset `to`.
+pub(crate) fn truncate(cells: &mut Vec<Cell>, to: i64) {
+    let removed = cells.split_off(cells.partition_point(|cell| cell.offset < to));
+    // A transaction whose marker is truncated is open again.
+    for marker in removed.iter().filter(|cell| cell.rec.is_none()) {
+        let own = cells.iter_mut().rev().filter(|cell| cell.txn_pid == marker.txn_pid);
+        own.take_while(|cell| cell.rec.is_some()).for_each(|cell| cell.txn = Some(TransactionStatus::Open));
     }
 }
 

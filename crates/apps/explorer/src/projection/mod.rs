@@ -11,7 +11,7 @@ mod registry;
 mod results;
 mod transactions;
 
-pub(crate) use self::logs::{end_transaction, marker, written_cell};
+pub(crate) use self::logs::{end_transaction, marker, truncate, whole_log, written_cell};
 use crate::contract::Detail::*;
 use crate::contract::{
     ActiveFault, Broker, Cell, Ending, Event, Fault, Id, MetadataRecord, Name, Narration, Rec, State, Voter,

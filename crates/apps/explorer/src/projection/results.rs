@@ -16,11 +16,21 @@ pub(super) fn apply<'a>(state: &mut State, event: &Event, content_of: impl Fn(Re
             let kind = spec.result?;
             state.group_mut(&spec.id)?.result.get_or_insert_with(|| empty(kind));
         }
-        Processed { group, is_again, .. } => {
+        Processed { group, part, is_again, .. } => {
+            let is_aborted =
+                state.partition(part).is_some_and(|it| event.recs.iter().any(|rec| it.aborted.contains(rec)));
             let group = state.group_mut(group)?;
             let outcome = if *is_again && group.is_idempotent { Outcome::NotApplied } else { Outcome::Applied };
             let result = group.result.as_mut()?;
             contents().for_each(|content| include(result, content, outcome));
+            result.processed.extend(&event.recs);
+            result.has_aborted_records |= is_aborted;
+        }
+        Marked { part, is_commit: false, is_leader: true, .. } => {
+            state.partition_mut(part)?.aborted.extend(&event.recs);
+            for result in state.groups.iter_mut().filter_map(|group| group.result.as_mut()) {
+                result.has_aborted_records |= event.recs.iter().any(|rec| result.processed.contains(rec));
+            }
         }
         ConsumerStopped { group, .. } | Poisoned { group, policy: ErrorPolicy::Skip, .. } => {
             let result = state.group_mut(group)?.result.as_mut()?;
@@ -46,7 +56,14 @@ enum Outcome {
 
 fn empty(kind: ResultKind) -> GroupResult {
     let rows = if kind == ResultKind::Total { vec![empty_row(kind, None)] } else { Vec::new() };
-    GroupResult { kind, rows, wrong: 0, counted: BTreeSet::new() }
+    GroupResult {
+        kind,
+        rows,
+        wrong: 0,
+        has_aborted_records: false,
+        processed: BTreeSet::new(),
+        counted: BTreeSet::new(),
+    }
 }
 
 fn empty_row(kind: ResultKind, key: Option<Name>) -> ResultRow {
@@ -56,7 +73,7 @@ fn empty_row(kind: ResultKind, key: Option<Name>) -> ResultRow {
 
 /// Adds a record to the correct result unless it is already there, and to the group's own result if it was applied.
 fn include(result: &mut GroupResult, content: &Content, outcome: Outcome) {
-    let GroupResult { kind, rows, wrong, counted } = result;
+    let GroupResult { kind, rows, wrong, counted, .. } = result;
     let key = content.key.clone().filter(|_| *kind != ResultKind::Total);
     let row = match rows.binary_search_by(|row| row.key.cmp(&key)) {
         Ok(at) => &mut rows[at],

@@ -120,7 +120,7 @@ impl Recording {
     }
 
     pub(crate) fn view<'a>(&self, event: &'a Event) -> EventView<'a> {
-        event.view(event.recs.first().and_then(|rec| self.key_of(*rec)).as_deref())
+        event.view(self.first_keys(&event.recs))
     }
 
     /// Returns the digest of all events up to and including `seq`.

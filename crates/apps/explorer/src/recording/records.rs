@@ -4,6 +4,8 @@ use super::{Recording, index};
 use crate::contract::{Cell, Detail, Name, Rec, Seq};
 use crate::projection::Content;
 
+const KEYS_MAX: usize = 4;
+
 #[derive(Debug)]
 pub(super) struct Record {
     /// The producer or group that wrote the record.
@@ -57,6 +59,11 @@ impl Recording {
 
     pub(crate) fn key_of(&self, rec: Rec) -> Option<Name> {
         self.records.get(index(rec))?.content.key.clone()
+    }
+
+    /// Returns the keys of as many records as the page draws of a batch in flight.
+    pub(crate) fn first_keys(&self, recs: &[Rec]) -> Vec<Option<Name>> {
+        recs.iter().take(KEYS_MAX).map(|rec| self.key_of(*rec)).collect()
     }
 
     /// Returns the fields of a record's cell that are the same in every log.

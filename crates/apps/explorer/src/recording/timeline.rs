@@ -24,7 +24,7 @@ impl Timeline {
             FaultCleared { .. } => (format!("{} recovers", label()), false),
             MessageDropped { api, .. } => (format!("{api} is dropped"), true),
             Removed { .. } => (format!("{} is removed", label()), false),
-            DaysSkipped { .. } => (event.view(None).text, false),
+            DaysSkipped { .. } => (event.view(Vec::new()).text, false),
             ControllerElected { .. } => ("New controller".to_owned(), false),
             LeaderElected { from, to, .. } if *from != Some(*to) => (format!("{} gets a new leader", label()), false),
             PartitionOffline { .. } => (format!("{} is offline", label()), true),

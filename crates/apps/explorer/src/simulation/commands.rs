@@ -15,6 +15,8 @@ use crate::contract::{
 
 const NEVER_REMOVED: &str = "Partitions can be added, never removed.";
 const CANNOT_WRITE: &str = "is shutting down, or is waiting for the transaction coordinator";
+const ELECTION_NOT_NEEDED: &str = "Kafka rejects an unclean election while the partition has a leader \
+    (ELECTION_NOT_NEEDED). A crashed broker stays the leader until its session times out.";
 /// Limit on machines per run, including those of removed brokers.
 const MACHINES_MAX: usize = 20;
 /// Limit on client processes. A client that was replaced by a restart still counts until it exits, which can take
@@ -82,6 +84,10 @@ impl Simulation {
             }
             Command::Elect { target, unclean } => match state.resolve(target)? {
                 id @ (Id::Cluster | Id::Topic(_) | Id::Partition(_)) => {
+                    let mut covered = state.partitions().filter(|(part, _)| id.contains(&Id::Partition(part.clone())));
+                    if *unclean && covered.all(|(_, partition)| partition.leader.is_some()) {
+                        return Err(Code::Rejected.error(ELECTION_NOT_NEEDED));
+                    }
                     Action::AdminRequest(admin::elect_leaders(&id, *unclean, state).into())
                 }
                 _ => return Err(Code::InvalidTarget.error("Only partitions have leaders.")),
@@ -328,5 +334,7 @@ impl Simulation {
 }
 
 fn parse<T: DeserializeOwned>(key: &str, json: &str) -> Result<T, RequestError> {
-    serde_json::from_str(json).map_err(|_| Code::Rejected.error(format!("{json} is not a valid value for {key}.")))
+    serde_json::from_str(json)
+        .and_then(serde_json::from_value)
+        .map_err(|_| Code::Rejected.error(format!("{json} is not a valid value for {key}.")))
 }

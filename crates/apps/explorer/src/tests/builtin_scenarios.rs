@@ -46,6 +46,8 @@ fn check(slug: &str, variant: Option<&str>, seed: Option<u64>) {
             assert!(text.iter().chain(highlight).all(|it| !it.contains('{')), "{name}: {event:?}");
         }
     }
+    let times = Vec::from_iter(player.events(&[Filter::of_kind("scenario.step")]).map(|it| it.event.t_us));
+    assert!(times.is_sorted_by(|a, b| a < b), "{name}: slow motion needs time between two steps: {times:?}");
 }
 
 fn check_all(seed: Option<u64>) {

@@ -85,6 +85,14 @@ fn rules_apply_until_the_verdict_and_a_rewind_returns_a_move() {
 }
 
 #[test]
+fn an_unclean_election_is_rejected_while_the_crashed_leader_has_a_session() {
+    let mut player = attempt("lose-an-ack", None, Vec::new());
+    player.execute(fault("crash", "broker:1"));
+    let elect = json!({ "type": "elect", "target": "part:orders/0", "unclean": true });
+    assert!(player.command(serde_json::from_value(elect).unwrap()).unwrap_err().msg.contains("until its session"));
+}
+
+#[test]
 fn a_link_cannot_smuggle_in_a_forbidden_command() {
     let cmd = serde_json::from_value(json!({ "type": "seek", "target": "group:billing", "to": "earliest" })).unwrap();
     let mut player = attempt("charge-twice", None, vec![TimedCommand { at_us: 5 * SECOND, cmd }]);

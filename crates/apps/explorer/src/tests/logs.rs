@@ -1,6 +1,7 @@
 //! The metadata log, the offsets log, compaction and retention.
 
 use super::*;
+use crate::contract::Id;
 
 #[test]
 fn pausing_at_an_election_shows_all_metadata_records_of_that_decision() {
@@ -75,4 +76,19 @@ fn high_watermark_survives_the_loss_of_the_leaders_disk() {
     player.execute_slowly([send(3), fault("wipe", "leader:orders/1")]);
     let partition = &player.state().topics[0].partitions[1];
     assert_eq!((partition.isr.len(), partition.hw, partition.lso), (2, 3, 3));
+}
+
+#[test]
+fn whole_log_reaches_back_beyond_the_tail_at_any_position() {
+    let mut player = player(spec_with("/topics/0/config", json!({ "cleanup.policy": "compact", "segment.ms": "500" })));
+    let offsets = |player: &Player| {
+        let log = player.log(&Id::parse("rep:orders/1@1").unwrap()).unwrap();
+        Vec::from_iter(log.iter().map(|cell| cell.offset))
+    };
+    player.execute_slowly([send(60), send(1)]);
+    player.run_for(3 * SECOND);
+    assert_eq!(offsets(&player), [59, 60]);
+    player.go_to(SECOND / 2, None);
+    assert_eq!(offsets(&player), Vec::from_iter(0..60));
+    assert!(player.log(&Id::Broker(1)).is_err());
 }

@@ -4,7 +4,7 @@
 use ottla_sim::random::Random;
 
 use super::*;
-use crate::contract::MemberState;
+use crate::contract::{Id, MemberState};
 
 /// Returns a random command. Disk wipes and unclean elections are excluded, because they may lose records.
 fn random_command(random: &mut Random) -> Value {
@@ -73,12 +73,15 @@ fn cluster_recovers_from_random_commands_and_replay_is_deterministic() {
             (ledger.sent, 0, 0),
             "{run}"
         );
-        for (_, partition) in state.partitions() {
+        for (part, partition) in state.partitions() {
             assert_eq!(Ok(partition.records), partition.leo.try_into(), "{run}");
             let longest = partition.replicas.iter().map(|it| &it.tail).max_by_key(|tail| tail.len()).unwrap();
             for replica in &partition.replicas {
                 assert!(replica.leo == Some(partition.hw) && longest.ends_with(&replica.tail), "{run}");
                 assert!(replica.tail.len() >= partition.records.min(12), "{run}");
+                let log = player.log(&Id::Replica(part.clone(), replica.id)).unwrap();
+                assert!(log.ends_with(&replica.tail), "{run}");
+                assert_eq!(log.iter().filter(|cell| cell.rec.is_some()).count(), partition.records, "{run}");
             }
         }
         assert!(group.members.iter().all(|it| matches!(it.state, MemberState::Active | MemberState::Idle)), "{run}");

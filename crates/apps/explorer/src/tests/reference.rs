@@ -8,7 +8,7 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Map, Value, json};
 
 use crate::Session;
-use crate::contract::{EventView, Frame, Limits, LiveState, Message, MessageField, RequestError, Run, Spec};
+use crate::contract::{Cell, EventView, Frame, Limits, LiveState, Message, MessageField, RequestError, Run, Spec};
 use crate::session::Request;
 
 #[test]
@@ -73,6 +73,7 @@ fn replies(generator: &mut SchemaGenerator) -> Value {
         json!({ "op": "why", "seq": 1 }),
         json!({ "op": "events", "list": [], "limit": 1 }),
         json!({ "op": "messages", "filter": {}, "t_us": 0, "limit": 1 }),
+        json!({ "op": "records", "replica": "rep:orders/0@1", "from": 0, "limit": 1 }),
     ];
     let mut session = Session::default();
     let replies = requests.iter().map(|request| {
@@ -88,6 +89,7 @@ fn replies(generator: &mut SchemaGenerator) -> Value {
 fn describe(generator: &mut SchemaGenerator, name: &str, value: &Value) -> Value {
     let schema = match (name, value) {
         ("chain" | "events", Value::Array(_)) => generator.subschema_for::<Vec<EventView<'_>>>(),
+        ("cells", _) => generator.subschema_for::<Vec<Cell>>(),
         ("frame", _) => generator.subschema_for::<Frame<'_>>(),
         ("limits", _) => generator.subschema_for::<Limits>(),
         ("messages", Value::Array(_)) => generator.subschema_for::<Vec<Message>>(),

@@ -48,6 +48,23 @@ fn lag_leaves_a_total_right_but_skipped_records_do_not() {
 }
 
 #[test]
+fn aborted_records_are_noticed_whether_they_are_read_before_or_after_the_abort() {
+    let mut spec = pipeline_spec();
+    [1, 2].into_iter().for_each(|at| spec["groups"][at]["result"] = json!("total"));
+    let late = json!({ "id": "late", "topic": "invoices", "members": 1, "result": "total" });
+    let mut player = player(spec);
+    let has_aborted = |player: &Player, id| player.group(id).result.as_ref().unwrap().has_aborted_records;
+    player.execute_slowly([send(2)]);
+    assert!(!has_aborted(&player, "audit"));
+    // Push the aborted records out of the tail before the last group starts.
+    player.execute_slowly([json!({ "type": "abort", "target": "txn:invoicer-C1" }), send(60)]);
+    player.run_for(8 * SECOND);
+    player.execute(json!({ "type": "add", "what": "group", "spec": late }));
+    player.run_for(5 * SECOND);
+    assert_eq!(["ledger", "audit", "late"].map(|id| has_aborted(&player, id)), [false, true, true]);
+}
+
+#[test]
 fn tombstone_deletes_a_key_from_the_table() {
     let mut player = player_with("table");
     player.execute_slowly([put("ann", "Oslo"), put("bob", "Rome"), put("ann", "Lima"), put("bob", Value::Null)]);

@@ -14,6 +14,7 @@ use ottla_sim::simulation::SentFrame;
 
 use super::Simulation;
 use crate::contract::{Author, Code, Detail, Message, MessageField, MessageFilter, Rec, RequestError, Seq, Target};
+use crate::recording::Recording;
 
 /// The oldest messages are forgotten beyond either limit. Tests reach the first one sooner.
 const MESSAGES_MAX: usize = if cfg!(test) { 300 } else { 10_000 };
@@ -34,7 +35,7 @@ pub(crate) struct MessageLog {
 /// A message and its frame, which is decoded only on demand.
 #[derive(Debug)]
 pub(crate) struct Entry {
-    /// Has no `recs`.
+    /// Has no `recs` or `keys`.
     summary: Message,
     api: ApiKey,
     frame: Bytes,
@@ -70,8 +71,9 @@ impl MessageLog {
 }
 
 impl Entry {
-    pub(crate) fn message(&self) -> Message {
-        Message { recs: self.recs(), ..self.summary.clone() }
+    pub(crate) fn message(&self, recording: &Recording) -> Message {
+        let recs = self.recs();
+        Message { keys: recording.first_keys(&recs), recs, ..self.summary.clone() }
     }
 
     pub(crate) fn fields(&self) -> Vec<MessageField> {
@@ -126,7 +128,7 @@ impl Simulation {
     /// Drops the newest matching message in flight. If there is none, drops the next one that is sent.
     pub(super) fn drop_message(&mut self, filter: MessageFilter, by: Author) {
         let found = self.messages.in_flight(self.now()).find(|it| it.matches(&filter));
-        match found.map(|it| (it.message(), it.connection)) {
+        match found.map(|it| (it.message(&self.recording), it.connection)) {
             Some((message, connection)) => self.break_connection(message, connection, by),
             None => self.messages.pending_drops.push((filter, by, self.recording.command)),
         }
@@ -138,7 +140,7 @@ impl Simulation {
             let Some(entry) = self.entry_of(frame) else { continue };
             let drops = &mut self.messages.pending_drops;
             let due = drops.iter().position(|(filter, ..)| entry.matches(filter)).map(|at| drops.remove(at));
-            let due = due.map(|(_, by, command)| (entry.message(), entry.connection, by, command));
+            let due = due.map(|(_, by, command)| (entry.message(&self.recording), entry.connection, by, command));
             self.messages.push(entry);
             if let Some((message, connection, by, command)) = due {
                 self.recording.command = command;
@@ -166,6 +168,7 @@ impl Simulation {
             is_blocked,
             dropped_us: None,
             recs: Vec::new(),
+            keys: Vec::new(),
         };
         Some(Entry { summary, api, frame: bytes, connection })
     }
