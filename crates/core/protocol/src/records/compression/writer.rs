@@ -82,13 +82,6 @@ impl fmt::Debug for Compressor {
     }
 }
 
-/// Compresses `body` and appends it to `out`. `level` is clamped to the codec's range; `None` selects its default.
-pub fn compress(codec: Compression, level: Option<i32>, body: &[u8], out: &mut Vec<u8>) {
-    let mut compressor = Compressor::new(codec, level, std::mem::take(out));
-    compressor.write(body);
-    *out = compressor.finish();
-}
-
 fn gzip_level(level: Option<i32>) -> flate2::Compression {
     match level.map(u32::try_from) {
         Some(Ok(level)) => flate2::Compression::new(level.clamp(1, 9)),
