@@ -121,6 +121,12 @@ impl Context {
         Ok(admin.avoiding(&responsive::probe(&admin).await))
     }
 
+    /// Like [`Self::responsive_admin`], for a command that may work without brokers. Shows neither progress nor errors.
+    pub(crate) async fn quiet_responsive_admin(&self) -> Option<Admin> {
+        let admin = Admin::builder("").set_all(self.properties(ClientKind::Admin).ok()?).build().ok()?;
+        Some(admin.avoiding(&responsive::probe(&admin).await))
+    }
+
     /// Like [`Self::responsive_admin`], and also returns the report's [`responsive::forwarder`].
     pub(crate) async fn responsive_admins(&self) -> Result<(Admin, Admin)> {
         let admin = self.admin().await?;

@@ -9,12 +9,13 @@ mod register;
 mod source;
 
 use clap::{Args, Subcommand};
+use ottla_operations::responsive::registry_outage;
 
 pub(crate) use self::file::read as read_file;
 pub(crate) use self::register::register_or_explain;
 pub(crate) use self::source::Source;
 use crate::context::Context;
-use crate::error::Result;
+use crate::error::{Error, Exit, Result};
 
 /// The first examples of a help page, which give the other examples a file and a subject to work with.
 pub(crate) const EXAMPLE_FILE: &str =
@@ -49,12 +50,22 @@ enum Command {
 pub(crate) async fn run(args: SchemaArgs, cx: &Context) -> Result<()> {
     let registry = &mut crate::registry::locate(cx.connection()?, cx.timeout())?;
     match args.command {
-        Command::List(args) => inspect::list(args, registry, cx).await,
-        Command::Get(args) => inspect::get(args, registry, cx).await,
+        Command::List(args) => promptly(inspect::list(args, registry, cx), cx).await,
+        Command::Get(args) => promptly(inspect::get(args, registry, cx), cx).await,
         Command::Register(args) => register::register(args, registry, cx).await,
         Command::Check(args) => register::check(args, registry, cx).await,
-        Command::Diff(args) => diff::run(args, registry, cx).await,
+        Command::Diff(args) => promptly(diff::run(args, registry, cx), cx).await,
         Command::Delete(args) => delete::run(args, registry, cx).await,
         Command::Config(args) => config::run(args, registry, cx).await,
+    }
+}
+
+/// Runs a report, but gives up soon if a broker is unresponsive. The registry may be usable without any broker.
+async fn promptly(report: impl Future<Output = Result<()>>, cx: &Context) -> Result<()> {
+    tokio::select! {
+        result = Box::pin(report) => result,
+        message = Box::pin(registry_outage(cx.quiet_responsive_admin())) => {
+            Err(Error::new(Exit::TimedOut, message).hint("`ottla cluster health`, or a longer --timeout"))
+        }
     }
 }

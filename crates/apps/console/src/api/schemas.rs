@@ -1,12 +1,11 @@
 //! The subjects of the schema registry.
 
-use std::future::pending;
 use std::time::Duration;
 
 use ottla_operations::registry::{
     Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, escape, if_found, pretty,
 };
-use ottla_operations::responsive::missing_brokers;
+use ottla_operations::responsive::registry_outage;
 use ottla_schema::Format;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,8 +15,6 @@ use super::{ApiError, Code, List, Named, NoQuery, Result, Routes, User};
 
 /// After this time, the diff algorithm falls back to a result that may not be minimal.
 const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
-/// How much longer a request waits for the registry once a broker has proved unresponsive.
-const OUTAGE_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.get("subjects", "Lists the subjects", |user, query| promptly(subjects, user, query));
@@ -93,17 +90,12 @@ pub(super) struct Candidate {
     pub(super) references: Vec<Reference>,
 }
 
-/// Runs a handler, but gives up soon if a broker is unresponsive. A registry responds only once it has read the end of
-/// its topic, for which it would otherwise wait until a failover.
+/// Runs a handler, but gives up soon if a broker is unresponsive.
 async fn promptly<Q, T, F: Future<Output = Result<T>>>(handler: fn(User, Q) -> F, user: User, query: Q) -> Result<T> {
-    let outage = async {
-        let Some(brokers) = missing_brokers(user.clone().probed().await.admin()) else { return pending().await };
-        tokio::time::sleep(OUTAGE_TIMEOUT).await;
-        ApiError::new(Code::Unavailable, format!("the schema registry cannot read its topic in time: {brokers}"))
-    };
+    let outage = registry_outage(async { Some(user.clone().probed().await.admin().clone()) });
     tokio::select! {
         result = Box::pin(handler(user.clone(), query)) => result,
-        error = Box::pin(outage) => Err(error),
+        message = Box::pin(outage) => Err(ApiError::new(Code::Unavailable, message)),
     }
 }
 

@@ -52,6 +52,7 @@ fn frozen_broker_is_named_and_does_not_hide_the_others() {
     let (second, console) = (join_as(&session, &first, &dir, "2"), Console(first.http));
     create_topic(&mut Client::connect(first.kafka), "shared", &[2, 1]);
     console.until("overview", |it| it["status"] == "ok" && it["brokers"][1]["state"] == "up" && it["topics"] == 1);
+    create_topic(&mut Client::connect(first.kafka), "_schemas", &[2]);
 
     second.signal(Signal::STOP);
     let bootstrap = first.kafka.to_string();
@@ -60,7 +61,9 @@ fn frozen_broker_is_named_and_does_not_hide_the_others() {
         for path in ["overview", "brokers", "topics", "topic?name=shared", "groups", "transactions", "denials"] {
             scope.spawn(move || is_named(console.get(path)["warnings"].to_string()));
         }
-        scope.spawn(|| is_named(console.send("configs?kind=broker&name=2", &[], None).1.to_string()));
+        for path in ["configs?kind=broker&name=2", "subjects"] {
+            scope.spawn(move || is_named(console.send(path, &[], None).1.to_string()));
+        }
         for line in ["topic list", "topic describe shared", "group list", "group lag", "txn list", "cluster info"] {
             let mut command = command(&Vec::from_iter(line.split(' ').chain(["-b", &bootstrap])));
             scope.spawn(move || {
