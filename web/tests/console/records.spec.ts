@@ -122,7 +122,7 @@ test.describe("in New York", () => {
     page,
     cluster,
   }) => {
-    const key = "customer-eu-west-6f1c2a9e-000123";
+    const key = "tenant-0b7e6c52-91d4-4f0a-8a3e-5c2d7f19e6b8/customer-eu-west-6f1c2a9e-000123";
     const headers = [{ key: "trace", value: "Error\n\tat Shop.pay" }];
     await fill(cluster, "shown", [
       // The clocks were turned back between these two.

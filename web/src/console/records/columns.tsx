@@ -7,8 +7,6 @@ import { timestampOf } from "./record";
 
 const CHARACTER_PX = 7.6;
 const PADDING_PX = 38;
-/** A longer key is cut off if the value needs the space too. */
-const MAX_KEY_PX = 470;
 const MAX_FIELD_PX = 320;
 const ZONE = / (UTC|[+-]\d\d:\d\d)$/;
 
@@ -16,8 +14,6 @@ const ZONE = / (UTC|[+-]\d\d:\d\d)$/;
 export function columnsOf(topic: string, fields: string[], records: RecordView[]): Column<RecordView>[] {
   const widthOf = (name: string, payload: (record: RecordView) => Payload | null | undefined) =>
     PADDING_PX + Math.ceil(CHARACTER_PX * Math.max(name.length, ...records.map((it) => inlineLength(payload(it)))));
-  const [key_px, value_px] = [widthOf("Key", (it) => it.key), widthOf("aborted Value", (it) => it.value)];
-  const isKeyFlexible = key_px > MAX_KEY_PX && value_px < MAX_FIELD_PX / 2 && !records.some((it) => it.transaction);
   return [
     timestampColumn(records),
     { name: "Partition", width: 72, isNumeric: true, cell: ({ partition }) => partition },
@@ -31,11 +27,7 @@ export function columnsOf(topic: string, fields: string[], records: RecordView[]
         </a>
       ),
     },
-    {
-      name: "Key",
-      width: isKeyFlexible ? undefined : Math.min(key_px, MAX_KEY_PX),
-      cell: ({ key }) => <InlinePayload payload={key} />,
-    },
+    { name: "Key", width: widthOf("Key", (it) => it.key), cell: ({ key }) => <InlinePayload payload={key} /> },
     ...fields.map((name, index) => ({
       name,
       width: Math.min(
@@ -46,7 +38,6 @@ export function columnsOf(topic: string, fields: string[], records: RecordView[]
     })),
     {
       name: "Value",
-      width: isKeyFlexible ? value_px : undefined,
       cell: ({ value, transaction }) => (
         <>
           {transaction && transaction !== "committed" && <span class="tag bad">{transaction}</span>}
