@@ -386,8 +386,8 @@ impl Plan {
         }
     }
 
-    /// Returns whether the simulation has its own clients, faults and checks, unlike a manual one. WebAssembly runs only
-    /// manual simulations, so the compiler leaves out whatever depends on this there.
+    /// Returns whether the simulation has its own clients, faults and checks, unlike a manual one. WebAssembly runs
+    /// only manual simulations, so there the compiler leaves out whatever depends on this.
     pub(super) const fn has_workload(&self) -> bool {
         !cfg!(target_family = "wasm") && !self.is_manual
     }
