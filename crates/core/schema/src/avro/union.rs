@@ -40,7 +40,8 @@ pub(super) fn unwrap_branch<'a>(union: &Union, value: &'a Json) -> Option<(usize
     union.positions.get(&Name::full(name)).map(|position| (*position, inner))
 }
 
-/// Returns the position of the first branch that accepts the outermost level of `value`.
+/// Returns the position of the first branch that accepts the outermost level of `value`. A `float` or `double` that
+/// would round an input is chosen only if no other branch accepts it.
 pub(super) fn plain_branch(
     tree: &Tree,
     union: &Union,
@@ -49,6 +50,7 @@ pub(super) fn plain_branch(
     budget: &mut Budget,
 ) -> Result<Option<usize>, TooComplex> {
     let text_bytes = value.as_str().or_else(|| float_literal(value)).map_or(0, str::len);
+    let mut rounding = None;
     for (position, branch) in union.branches.iter().enumerate() {
         budget.spend(1 + text_bytes / 64)?;
         let stored = match tree[*branch].logical.filter(|_| origin == Origin::Input).map(|it| it.encode(value)) {
@@ -72,11 +74,30 @@ pub(super) fn plain_branch(
             (Kind::Record(record), Json::Object(members)) => has_fields_of(record, members, budget)?,
             _ => false,
         };
-        if accepts {
+        if accepts && origin == Origin::Input && is_rounded(&tree[*branch].kind, value) {
+            let is_wider = matches!(tree[*branch].kind, Kind::Primitive(Primitive::Double));
+            rounding = rounding.filter(|_| !is_wider).or(Some(position));
+        } else if accepts {
             return Ok(Some(position));
         }
     }
-    Ok(None)
+    Ok(rounding)
+}
+
+/// Returns whether a number would be read back with other digits.
+fn is_rounded(kind: &Kind, value: &Json) -> bool {
+    let Json::Number(literal) = value else { return false };
+    let stored = if matches!(kind, Kind::Primitive(Primitive::Float)) {
+        literal.parse::<f32>().ok().map(|it| format!("{it:e}"))
+    } else {
+        let double = literal.parse::<f64>().ok().filter(|_| matches!(kind, Kind::Primitive(Primitive::Double)));
+        double.map(|it| format!("{it:e}"))
+    };
+    let digits = |text: &str| {
+        let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
+        mantissa.replace(['-', '.'], "").trim_matches('0').to_owned()
+    };
+    stored.is_some_and(|stored| digits(&stored) != digits(literal))
 }
 
 /// Returns the value of a `float`, unless it is a number that would overflow to infinity.

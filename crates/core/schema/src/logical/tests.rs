@@ -54,6 +54,8 @@ fn avro_cases() -> Vec<(String, &'static str, &'static [u8])> {
         (named("string", "date"), "'a'", b"\x02a"),
         (format!("['null',{DECIMAL}]"), "0.35", b"\x02\x02#"),
         (format!("['double',{DECIMAL}]"), "{'bytes':0.35}", b"\x02\x02#"),
+        (format!("['float',{DECIMAL},'long']"), "16777217", b"\x04\x82\x80\x80\x10"),
+        ("['float','double']".into(), "0.1234567890123", b"\x02\x84\xe9\x46\x37\xdd\x9a\xbf\x3f"),
         (format!("[{MILLIS},'string','null']"), "'soon'", b"\x02\x08soon"),
     ]
 }
@@ -181,4 +183,13 @@ proptest! {
             }
         });
     }
+}
+
+#[test]
+fn a_leap_second_or_a_large_integer_is_not_rounded() {
+    assert!(avro_field(MILLIS).encode(&[], &json("{'f':'2016-12-31T23:59:60Z'}")).is_err());
+    let schema = parse(Format::Protobuf, "syntax = 'proto3'; message M { int64 a = 1; map<string, uint64> b = 2; }");
+    let inputs =
+        ["{'a':9007199254740993}", "{'a':5.0}", "{'a':9007199254740993.0}", "{'b':{'k':1.234567890123456789e18}}"];
+    assert_eq!(inputs.map(|it| schema.encode(&[0], &json(it)).is_ok()), [true, true, false, false]);
 }

@@ -11,6 +11,8 @@ pub(super) const DATE_FIELDS: [&str; 3] = ["year", "month", "day"];
 pub(super) const TIME_FIELDS: [&str; 4] = ["hours", "minutes", "seconds", "nanos"];
 
 const EPOCH: DateTime = civil::datetime(1970, 1, 1, 0, 0, 0, 0);
+/// No stored time has a leap second, and `jiff` would turn it into the second before.
+const LEAP_SECOND: &str = ":60";
 const DAY_NANOS: i128 = 86_400_000_000_000;
 
 /// The unit of a stored time. The discriminant is its number of decimal places, all of which are always printed.
@@ -40,12 +42,12 @@ impl Unit {
     }
 
     pub(super) fn parse_local(self, text: &str) -> Option<i64> {
-        let pieces = Pieces::parse(text).ok().filter(|it| it.offset().is_none() && it.time_zone_annotation().is_none());
+        let pieces = pieces(text).filter(|it| it.offset().is_none() && it.time_zone_annotation().is_none());
         self.count(since_epoch(&pieces?)?)
     }
 
     pub(super) fn parse_timestamp(self, text: &str) -> Option<i64> {
-        let pieces = Pieces::parse(text).ok()?;
+        let pieces = pieces(text)?;
         let offset = SignedDuration::from_secs(pieces.to_numeric_offset()?.seconds().into());
         self.count(since_epoch(&pieces)? - offset)
     }
@@ -97,17 +99,21 @@ fn after_epoch(nanos: i128) -> Option<DateTime> {
     EPOCH.checked_add(seconds.checked_add(fraction)?).ok().filter(|it| it.year() >= 0)
 }
 
+fn pieces(text: &str) -> Option<Pieces<'_>> {
+    Pieces::parse(text).ok().filter(|_| !text.contains(LEAP_SECOND))
+}
+
 fn since_epoch(pieces: &Pieces<'_>) -> Option<SignedDuration> {
     Some(pieces.date().to_datetime(pieces.time()?).duration_since(EPOCH))
 }
 
 /// Unlike `Date::from_str`, rejects text with a time instead of dropping the time.
 fn date(text: &str) -> Option<Date> {
-    Pieces::parse(text).ok().filter(|it| it.time().is_none()).map(|it| it.date())
+    pieces(text).filter(|it| it.time().is_none()).map(|it| it.date())
 }
 
 /// Unlike `Time::from_str`, rejects text with a date or an offset instead of dropping them.
 fn time_of_day(text: &str) -> Option<Time> {
     let is_plain = text.contains(':') && text.bytes().all(|byte| byte.is_ascii_digit() || b":.".contains(&byte));
-    text.parse().ok().filter(|_| is_plain)
+    text.parse().ok().filter(|_| is_plain && !text.contains(LEAP_SECOND))
 }

@@ -57,12 +57,35 @@ fn convert_message(message: &MessageDescriptor, value: &mut Json, conversion: Co
     for (name, value) in members {
         let field = message.get_field_by_name(name).or_else(|| message.get_field_by_json_name(name));
         let kind = field.map(|it| it.kind()).or_else(|| Some(message.get_extension_by_json_name(name)?.kind()));
+        if conversion == Conversion::Encode && kind.as_ref().is_some_and(is_long) && may_be_rounded(value) {
+            return Err(PayloadError::new("write a large integer without a fraction or an exponent").in_field(name));
+        }
         if let Some(prost_reflect::Kind::Message(inner)) = kind.filter(|_| message.package_name() != "google.protobuf")
         {
             convert_field(&inner, value, conversion).map_err(|error| error.in_field(name))?;
         }
     }
     Ok(())
+}
+
+/// Returns whether a field holds 64-bit integers, directly or as a wrapper or a map.
+fn is_long(kind: &prost_reflect::Kind) -> bool {
+    use prost_reflect::Kind::{Fixed64, Int64, Message, Sfixed64, Sint64, Uint64};
+    let Message(message) = kind else { return matches!(kind, Int64 | Uint64 | Sint64 | Fixed64 | Sfixed64) };
+    matches!(message.full_name(), "google.protobuf.Int64Value" | "google.protobuf.UInt64Value")
+        || (message.is_map_entry() && is_long(&message.map_entry_value_field().kind()))
+}
+
+/// The encoder reads a number with a fraction or an exponent as a double, which has only 53 bits.
+fn may_be_rounded(value: &Json) -> bool {
+    match value {
+        Json::Number(text) => {
+            text.contains(['.', 'e', 'E']) && text.parse().is_ok_and(|it: f64| it.abs() >= 2_f64.powi(53))
+        }
+        Json::Array(items) => items.iter().any(may_be_rounded),
+        Json::Object(entries) => entries.iter().any(|(_, item)| may_be_rounded(item)),
+        Json::Null | Json::Bool(_) | Json::String(_) => false,
+    }
 }
 
 fn convert_field(message: &MessageDescriptor, value: &mut Json, conversion: Conversion) -> Result<(), PayloadError> {

@@ -108,8 +108,10 @@ impl ProtobufSchema {
 
     pub(crate) fn encode(&self, indexes: &[u32], json: &str) -> Result<Vec<u8>, PayloadError> {
         let message = self.descriptor(indexes)?;
-        let stored =
-            self.has_logical_types.then(|| logical::convert(&message, json, Conversion::Encode)).transpose()?;
+        // The encoder explains invalid JSON. It gets the original text if possible, so that its errors point there.
+        let is_json = Json::parse(json).is_ok();
+        let stored = is_json.then(|| logical::convert(&message, json, Conversion::Encode)).transpose()?;
+        let stored = stored.filter(|_| self.has_logical_types);
         let payload = convert::encode(message, stored.as_deref().unwrap_or(json))?;
         // Validate the result, because the encoder does not check required fields.
         self.validate(indexes, &payload, &mut Budget::for_payloads(payload.len()))?;
