@@ -68,6 +68,13 @@ impl Comparison {
         Self { number: number(word).map(|_| word.to_owned()), is_null, ..Self::text(operator, word, case) }
     }
 
+    /// Returns whether this orders by an operand that starts like a number or a time, but is neither, such as `-1h`.
+    pub(super) fn orders_by_malformed_quantity(&self) -> bool {
+        let is_quantity = self.text.needle().first().is_some_and(|it| it.is_ascii_digit() || b"+-.".contains(it));
+        let is_ordering = !matches!(self.operator, Operator::Equal | Operator::Contains);
+        is_ordering && is_quantity && self.number.is_none() && self.moment.is_none()
+    }
+
     /// Returns whether this is `= null`, which only null and absent data meets.
     pub(super) const fn is_null(&self) -> bool {
         self.is_null
@@ -87,6 +94,10 @@ impl Comparison {
     pub(super) fn test_json(&self, json: &str) -> Option<bool> {
         if json == "null" {
             return Some(self.is_null);
+        }
+        let is_boolean = |text: &[u8]| matches!(text, b"true" | b"false");
+        if is_boolean(json.as_bytes()) && self.operator == Operator::Equal && !self.is_null {
+            return is_boolean(self.text.needle()).then(|| json.as_bytes() == self.text.needle());
         }
         match (unquote(json), &self.number, self.operator) {
             (Some(text), _, Operator::Contains) => {
@@ -114,7 +125,9 @@ impl Comparison {
         };
         let order = match &self.number {
             Some(operand) => compare_numbers(str::from_utf8(data).ok()?, operand)?,
-            None => self.compare_moments(data).unwrap_or_else(|| (*fold(data, self.case)).cmp(self.text.needle())),
+            None if self.moment.is_some() => self.compare_moments(data)?,
+            None if str::from_utf8(data).ok().and_then(Moment::parse).is_some() => return None,
+            None => (*fold(data, self.case)).cmp(self.text.needle()),
         };
         Some(is_wanted(order))
     }
@@ -123,7 +136,10 @@ impl Comparison {
     /// records.
     pub(super) fn rules_out(&self, json: &[u8]) -> bool {
         let has_one_spelling = self.number.is_none() && self.moment.is_none() && self.fragment.is_none();
-        (self.operator == Operator::Equal && self.case == Case::Sensitive && has_one_spelling && !self.is_null)
+        // A misspelled boolean must raise a doubt.
+        let is_boolean = [&b"true"[..], b"false"].iter().any(|it| it.eq_ignore_ascii_case(self.text.needle()));
+        (self.operator == Operator::Equal && self.case == Case::Sensitive && has_one_spelling)
+            && !(self.is_null || is_boolean)
             && (json.starts_with(b"{") && self.text.find(json).is_none() && memchr::memchr(b'\\', json).is_none())
     }
 

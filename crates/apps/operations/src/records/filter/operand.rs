@@ -34,7 +34,7 @@ fn magnitude(text: &str) -> Option<(i64, String)> {
 /// A time in RFC 3339.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Moment {
-    /// The time since an arbitrary epoch. Text without an offset counts as UTC.
+    /// The time since an arbitrary epoch. Text without an offset counts as UTC, and a date as its midnight.
     Instant(SignedDuration),
     OfDay(Time),
 }
@@ -45,8 +45,9 @@ impl Moment {
             return text.parse().ok().map(Self::OfDay);
         }
         let pieces = Pieces::parse(text).ok()?;
+        let time = pieces.time().or_else(|| (text.as_bytes().get(4) == Some(&b'-')).then(Time::midnight))?;
         let offset = SignedDuration::from_secs(pieces.to_numeric_offset().map_or(0, |it| it.seconds().into()));
-        Some(Self::Instant(pieces.date().to_datetime(pieces.time()?).duration_since(DateTime::MIN) - offset))
+        Some(Self::Instant(pieces.date().to_datetime(time).duration_since(DateTime::MIN) - offset))
     }
 
     pub(super) fn compare(self, other: Self) -> Option<Ordering> {

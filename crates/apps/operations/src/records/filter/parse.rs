@@ -200,7 +200,11 @@ impl<'a> Parser<'a> {
             word if word.contains('*') => {
                 Err("there are no wildcards; use `~` for a substring, or double quotes for an asterisk".to_owned())
             }
-            word => Ok(Comparison::word(operator, word, self.case)),
+            word => Some(Comparison::word(operator, word, self.case))
+                .filter(|it| !it.orders_by_malformed_quantity())
+                .ok_or_else(|| {
+                    format!("`{word}` is not a number, nor a time such as 2026-03-01T12:00Z; to compare text, quote it")
+                }),
         }
     }
 

@@ -75,12 +75,16 @@ fn case_can_be_ignored_in_text_but_not_in_names() {
 #[test]
 fn a_filter_that_cannot_be_decided_or_names_an_absent_field_raises_doubts() {
     let (order, failed) = (ORDER.as_bytes(), Decoded { key: Ok(None), value: Err(unexpected_response()) });
-    let cases: [(_, &[u8], _, _, _, &[&str]); 9] = [
+    let cases: [(_, &[u8], _, _, _, &[&str]); 13] = [
         ("value.total > 1", order, &Decoded::default(), true, 0, &[]),
         ("key = a and value.totl > 1", order, &Decoded::default(), false, 0, &["value.totl"]),
         ("header.a.b != 1", order, &Decoded::default(), true, 0, &["header.a.b"]),
         ("value.at > 1700000000", order, &Decoded::default(), false, 1, &[]),
         ("value.total > 2026-01-01", order, &Decoded::default(), false, 1, &[]),
+        ("value.at < yesterday", order, &Decoded::default(), false, 1, &[]),
+        ("value.name > 2026-01-01", order, &Decoded::default(), false, 1, &[]),
+        ("value.\"a.b\" = True", order, &Decoded::default(), false, 1, &[]),
+        ("value.\"a.b\" = 1", order, &Decoded::default(), false, 1, &[]),
         ("value.id = a", b"\x08\x07", &Decoded::default(), false, 1, &["value.id"]),
         ("not value ~ tea", b"\0", &failed, false, 1, &[]),
         ("value ~ tea or key ~ 7", b"\0", &failed, true, 0, &[]),
@@ -140,6 +144,10 @@ fn a_malformed_condition_is_not_searched_for_as_text() {
         "key:a",
         "key = order-*",
         "key =~ a",
+        "value.at > -1h",
+        "value.id > 1,000",
+        "value.day > 2026-2-1",
+        "value.duration > 10s",
         "(key = a",
         "tea or coffee",
         "not found",
