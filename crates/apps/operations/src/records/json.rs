@@ -46,7 +46,13 @@ pub struct JsonRecord {
 
 /// Parses one line. Unknown fields are rejected, because a misspelled `value` would otherwise become a tombstone.
 pub fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
-    let Line::<String> { topic, partition, timestamp, key, value, headers, .. } = serde_json::from_slice(line)?;
+    let Line::<String> { topic, partition, timestamp, key, value, headers, decoded_key, decoded_value, .. } =
+        serde_json::from_slice(line)?;
+    if (key.is_none() && decoded_key.is_some()) || (value.is_none() && decoded_value.is_some()) {
+        return Err(de::Error::custom(
+            "decoded_key and decoded_value are not produced, so the line needs key and value",
+        ));
+    }
     let headers = headers.into_iter().map(|it| Header { key: it.key.0, value: it.value.map(|it| it.0) }).collect();
     Ok(JsonRecord { topic, partition, timestamp, key: key.map(|it| it.0), value: value.map(|it| it.0), headers })
 }
@@ -63,8 +69,8 @@ pub fn write(record: &ConsumerRecord, decoded: &Decoded, out: &mut Vec<u8>) {
         key: record.key.clone().map(Data),
         value: record.value.clone().map(Data),
         headers: record.headers.iter().map(header).collect(),
-        _decoded_key: de::IgnoredAny,
-        _decoded_value: de::IgnoredAny,
+        decoded_key: None,
+        decoded_value: None,
     };
     serde_json::to_writer(&mut *out, &line).expect("all keys are strings, and writing to memory cannot fail");
     // Reopen the object, and append the JSON as text. Parsing it would reorder its fields and round its numbers.
@@ -88,10 +94,10 @@ struct Line<Name> {
     value: Option<Data>,
     #[serde(default)]
     headers: Vec<LineHeader>,
-    #[serde(default, skip_serializing, rename = "decoded_key")]
-    _decoded_key: de::IgnoredAny,
-    #[serde(default, skip_serializing, rename = "decoded_value")]
-    _decoded_value: de::IgnoredAny,
+    #[serde(skip_serializing)]
+    decoded_key: Option<de::IgnoredAny>,
+    #[serde(skip_serializing)]
+    decoded_value: Option<de::IgnoredAny>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -191,6 +197,7 @@ mod tests {
             (r#"{"value":{"total":12}}"#, r#"expected a string or {"base64": "..."}"#),
             (r#"{"value":{"base64":"","more":1}}"#, r#"expected a string or {"base64": "..."}"#),
             (r#"{"value":{"base64":"!"}}"#, "invalid base64"),
+            (r#"{"key":"k","decoded_value":{"total":12}}"#, "needs key and value"),
             ("12", "expected an object"),
         ] {
             let error = parse(line.as_bytes()).unwrap_err().to_string();
