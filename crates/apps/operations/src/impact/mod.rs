@@ -5,7 +5,7 @@
 mod retention;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join;
 use ottla_client::admin::{ConfigResource, GroupDescription, Metadata};
@@ -13,7 +13,7 @@ use ottla_client::{Admin, Offset, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use self::retention::{Sizes, share};
+use self::retention::{Sizes, deleted_bytes};
 use crate::configs::ConfigChange;
 use crate::offsets::{Position, locate};
 use crate::seek::{Trim, plan_trim};
@@ -55,7 +55,8 @@ impl Impact {
         let topics = topics.iter().filter_map(|name| metadata.topic(name));
         let partitions = Vec::from_iter(topics.flat_map(|topic| topic.topic_partitions()));
         let plan = impact.plan(admin, &metadata, &partitions, Position::Latest).await;
-        impact.summary.push(impact.summarize("This deletes", &plan, &read_sizes(admin, &partitions).await));
+        let sizes = read_sizes(admin, &partitions).await;
+        impact.summarize("This deletes", &plan, plan.iter().map(|it| deleted_bytes(it, &sizes)));
         impact.add_groups(admin, &partitions, &plan).await;
         Ok(impact)
     }
@@ -64,7 +65,7 @@ impl Impact {
     pub async fn of_trim(admin: &Admin, plan: &[Trim]) -> Self {
         let (admin, mut impact) = (&admin.limited_to(DETAIL_TIMEOUT), Self::default());
         let sizes = read_sizes(admin, &Vec::from_iter(plan.iter().map(Trim::topic_partition))).await;
-        impact.summary.push(impact.summarize("This deletes", plan, &sizes));
+        impact.summarize("This deletes", plan, plan.iter().map(|it| deleted_bytes(it, &sizes)));
         impact.add_lagging_groups(admin, plan).await;
         impact
     }
@@ -86,16 +87,17 @@ impl Impact {
             (admin.metadata().await?, &admin.limited_to(DETAIL_TIMEOUT), Self::default());
         let policies = retention::changed_policies(admin, &metadata, resource, changes, &mut impact.warnings).await;
         let sizes = read_sizes(admin, &Vec::from_iter(policies.values().flatten().cloned())).await;
-        let (mut expired, mut compacted) = (Vec::new(), Vec::new());
+        let (mut expired, mut expired_bytes, mut compacted) = (Vec::new(), Vec::new(), Vec::new());
         for (policy, partitions) in &policies {
             let plan = impact.plan(admin, &metadata, partitions, policy.first_retained()).await;
             if policy.max_bytes.is_some() && partitions.iter().any(|it| !sizes.contains_key(it)) {
                 impact.warnings.push("retention.bytes is not counted where the size is unknown".to_owned());
             }
             compacted.extend(plan.iter().filter(|_| policy.starts_compacting).map(|it| it.kept_records));
+            expired_bytes.extend(plan.iter().map(|it| deleted_bytes(it, &sizes).max(policy.excess_bytes(it, &sizes))));
             expired.extend(plan.into_iter().map(|trim| policy.limit_size(trim, &sizes)));
         }
-        impact.summary.push(impact.summarize("Retention will now delete", &expired, &sizes));
+        impact.summarize("Retention will now delete", &expired, expired_bytes.into_iter());
         if !compacted.is_empty() {
             let records = plural(compacted.into_iter().fold(0, u64::saturating_add), "record");
             impact.summary.push(format!("Of up to {records}, compaction will keep only the last one of each key."));
@@ -124,17 +126,14 @@ impl Impact {
         plan_trim(&located).expect("the start, the end and a time are within the log")
     }
 
-    /// Assumes that the records of a partition have the same size.
-    fn summarize(&self, subject: &str, plan: &[Trim], sizes: &Sizes) -> String {
+    /// Adds the totals to the summary. `sizes` has the bytes that each trim deletes, if they are known.
+    fn summarize(&mut self, subject: &str, plan: &[Trim], sizes: impl Iterator<Item = Option<u64>>) {
         let total = |count: fn(&Trim) -> u64| plan.iter().map(count).fold(0, u64::saturating_add);
         let (deleted, kept) = (total(|it| it.deleted_records), total(|it| it.kept_records));
-        let size_bytes = crate::total(plan.iter().filter(|it| it.deleted_records > 0).map(|it| {
-            let offsets = it.deleted_records.saturating_add(it.kept_records);
-            Some(share(*sizes.get(&it.topic_partition())?, it.deleted_records, offsets))
-        }));
+        let size_bytes = crate::total(sizes);
         let size = size_bytes.map(|bytes| format!(" (about {})", format_bytes(bytes))).unwrap_or_default();
         let rest = if self.warnings.is_empty() { "" } else { ", not counting what could not be read" };
-        match (deleted, kept) {
+        self.summary.push(match (deleted, kept) {
             (0, _) => format!("{subject} no records{rest}."),
             (_, 0) => format!("{subject} all records: up to {}{size}{rest}.", format_count(deleted)),
             _ => format!(
@@ -142,7 +141,7 @@ impl Impact {
                 format_count(deleted),
                 plural(deleted.saturating_add(kept), "record")
             ),
-        }
+        });
     }
 
     async fn add_lagging_groups(&mut self, admin: &Admin, plan: &[Trim]) {
@@ -182,9 +181,11 @@ fn affected(
     committed: BTreeMap<TopicPartition, Offset>,
     trims: &BTreeMap<TopicPartition, Option<&Trim>>,
 ) -> Option<AffectedGroup> {
-    // Without a committed offset, a member may still be at the start of the log.
+    // The group may still be at the start of any partition of its topics for which it has no committed offset.
     let assigned = group.members.iter().flat_map(|member| member.assignment.iter().flatten());
-    let positions = BTreeMap::from_iter(assigned.map(|it| (it.clone(), Offset::ZERO)).chain(committed));
+    let topics = BTreeSet::from_iter(assigned.chain(committed.keys()).map(|it| it.topic.clone()));
+    let consumed = trims.keys().filter(|it| topics.contains(&it.topic));
+    let positions = BTreeMap::from_iter(consumed.map(|it| (it.clone(), Offset::ZERO)).chain(committed));
     let unread = positions.iter().filter_map(|(partition, position)| {
         let unread = |it: &Trim| Offset::new(it.new_log_start_offset).distance_from(*position).min(it.deleted_records);
         Some(trims.get(partition)?.map_or(0, unread))

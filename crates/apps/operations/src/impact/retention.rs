@@ -43,14 +43,19 @@ impl Policy {
         self.max_age_ms.map_or(Position::Earliest, |age| Position::Time(now_ms().saturating_sub_unsigned(age).max(0)))
     }
 
-    /// Extends a trim until the partition fits into `retention.bytes`, assuming that its records have the same size.
+    /// Returns by how many bytes a partition exceeds `retention.bytes`, if it does.
+    pub(super) fn excess_bytes(self, trim: &Trim, sizes: &Sizes) -> Option<u64> {
+        sizes.get(&trim.topic_partition())?.checked_sub(self.max_bytes?).filter(|excess| *excess > 0)
+    }
+
+    /// Extends a trim to the whole partition if that exceeds `retention.bytes`. The sizes of the records are unknown,
+    /// so the excess may hold nearly all of them.
     pub(super) fn limit_size(self, trim: Trim, sizes: &Sizes) -> Trim {
-        let Some((max_bytes, &size_bytes)) = self.max_bytes.zip(sizes.get(&trim.topic_partition())) else {
+        if self.excess_bytes(&trim, sizes).is_none() {
             return trim;
-        };
+        }
         let offsets = trim.deleted_records.saturating_add(trim.kept_records);
-        let deleted_records =
-            share(offsets, size_bytes.saturating_sub(max_bytes), size_bytes).max(trim.deleted_records);
+        let deleted_records = offsets.saturating_sub(u64::from(self.max_bytes > Some(0))).max(trim.deleted_records);
         let new_log_start_offset = trim.log_start_offset.saturating_add_unsigned(deleted_records);
         Trim { new_log_start_offset, deleted_records, kept_records: offsets - deleted_records, ..trim }
     }
@@ -103,10 +108,13 @@ pub(super) fn other_risk(change: &ConfigChange) -> Option<&'static str> {
     })
 }
 
-/// Returns `total * part / whole`, or 0 if `whole` is 0.
-pub(super) fn share(total: u64, part: u64, whole: u64) -> u64 {
-    let share = (u128::from(total) * u128::from(part)).checked_div(whole.into()).unwrap_or(0);
-    share.try_into().unwrap_or(u64::MAX)
+/// Estimates the bytes that a trim deletes, assuming that the partition's records have the same size.
+pub(super) fn deleted_bytes(trim: &Trim, sizes: &Sizes) -> Option<u64> {
+    if trim.deleted_records == 0 {
+        return Some(0);
+    }
+    let (deleted, size_bytes) = (u128::from(trim.deleted_records), u128::from(*sizes.get(&trim.topic_partition())?));
+    (size_bytes * deleted / (deleted + u128::from(trim.kept_records))).try_into().ok()
 }
 
 /// Returns the change that determines a topic's config, unless a more specific setting overrides it.
@@ -163,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn the_stricter_of_the_two_limits_applies() {
+    fn any_excess_over_the_size_limit_may_hold_nearly_all_records() {
         let (topic, log_start_offset, new_log_start_offset) = ("t".into(), 10, 30);
         let trim =
             Trim { topic, partition: 0, log_start_offset, new_log_start_offset, deleted_records: 20, kept_records: 80 };
@@ -171,6 +179,6 @@ mod tests {
             let policy = Policy { max_age_ms: None, max_bytes: Some(max_bytes), starts_compacting: false };
             policy.limit_size(trim.clone(), &[(trim.topic_partition(), 1000)].into()).new_log_start_offset
         };
-        assert_eq!([5000, 900, 250, 0].map(first_kept), [30, 30, 85, 110]);
+        assert_eq!([5000, 1000, 900, 0].map(first_kept), [30, 30, 109, 110]);
     }
 }
