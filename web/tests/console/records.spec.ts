@@ -131,7 +131,10 @@ test.describe("in New York", () => {
     ]);
     await page.goto("topics/shown/records?from=time&at=0&columns=value.to.name");
     await expect(rowOf(page, key)).toContainText(`2025-11-02 01:30:00.000 -04:0000 ${key} Ann`);
-    expect(await page.getByRole("cell", { name: key }).evaluate((it) => it.scrollWidth - it.clientWidth)).toBe(0);
+    const keyBox = page.getByRole("cell", { name: key }).locator("div");
+    expect(await keyBox.evaluate((it) => [it.scrollWidth - it.clientWidth, it.scrollHeight - it.clientHeight])).toEqual(
+      [0, 0],
+    );
     await page.getByLabel("Time", { exact: true }).fill("2025-11-02 01:30 -05:00");
     await button(page, "Search").click();
     await expect(page.getByRole("columnheader", { name: "Timestamp (UTC-05:00)" })).toBeVisible();

@@ -7,6 +7,8 @@ import { timestampOf } from "./record";
 
 const CHARACTER_PX = 7.6;
 const PADDING_PX = 38;
+/** Longer keys take two lines, to leave room for the values. */
+const MAX_KEY_LINE_PX = 320;
 const MAX_FIELD_PX = 320;
 const ZONE = / (UTC|[+-]\d\d:\d\d)$/;
 
@@ -14,6 +16,7 @@ const ZONE = / (UTC|[+-]\d\d:\d\d)$/;
 export function columnsOf(topic: string, fields: string[], records: RecordView[]): Column<RecordView>[] {
   const widthOf = (name: string, payload: (record: RecordView) => Payload | null | undefined) =>
     PADDING_PX + Math.ceil(CHARACTER_PX * Math.max(name.length, ...records.map((it) => inlineLength(payload(it)))));
+  const key_px = widthOf("Key", (it) => it.key);
   return [
     timestampColumn(records),
     { name: "Partition", width: 72, isNumeric: true, cell: ({ partition }) => partition },
@@ -27,7 +30,15 @@ export function columnsOf(topic: string, fields: string[], records: RecordView[]
         </a>
       ),
     },
-    { name: "Key", width: widthOf("Key", (it) => it.key), cell: ({ key }) => <InlinePayload payload={key} /> },
+    {
+      name: "Key",
+      width: key_px > MAX_KEY_LINE_PX ? Math.max(MAX_KEY_LINE_PX, Math.ceil(key_px / 2) + PADDING_PX) : key_px,
+      cell: ({ key }) => (
+        <div class="two-lines">
+          <InlinePayload payload={key} />
+        </div>
+      ),
+    },
     ...fields.map((name, index) => ({
       name,
       width: Math.min(
