@@ -13,7 +13,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 const PROBE_TIMEOUT: Duration = Duration::from_millis(750);
 /// The time for the probe and a request to the controller or the registry together.
 const DEADLINE: Duration = Duration::from_millis(1700);
-/// How long a registry may take before the brokers are probed. It usually responds sooner, and then no broker is needed.
+/// How long a registry may take before the brokers are probed. It usually responds sooner, and then no broker is
+/// needed.
 const REGISTRY_PATIENCE: Duration = Duration::from_millis(250);
 /// A client whose `default.api.timeout.ms` is longer than this waits longer in proportion.
 const USUAL_API_TIMEOUT: Duration = Duration::from_secs(30);

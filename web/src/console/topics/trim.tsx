@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import type { Body } from "../api/client";
-import type { Impact } from "../api/schema";
+import type { TrimPreview } from "../api/schema";
 import { ChangeDialog } from "../ui/change";
 import { SelectField, TextField } from "../ui/fields";
 import { ImpactPreview } from "./impact";
@@ -30,12 +30,13 @@ export function TrimTopic({ name }: { name: string }) {
   };
   const body: TrimRequest = { name, before: targets[kind], partition: partition ? Number(partition) : null };
   return (
-    <ChangeDialog<Impact | null>
+    <ChangeDialog<TrimPreview | null>
       title="Delete records"
       action="Delete records"
       path="topics/trim"
       body={kind === "all" || amount ? body : null}
       preview={(impact) => impact && <ImpactPreview impact={impact} />}
+      limits={(preview) => ({ at_most: preview?.offsets })}
       risk="Deleted records cannot be restored."
       done={() => `Trimmed the topic ${name}.`}
     >

@@ -31,6 +31,8 @@ interface ChangeDialogProps<Result> {
   body: object | null;
   /** Shows the result of the dry run. */
   preview?(result: Result): ComponentChildren;
+  /** Returns additional fields of the request, which keep the change within what the dry run has shown. */
+  limits?(preview: Result): object;
   /** Returns the sentence that confirms the applied change. */
   done(result: Result): string;
   onApplied?(result: Result): void;
@@ -59,7 +61,8 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
     if (!isReady) return;
     setApplying(true);
     try {
-      const { result } = await request<ChangeResponse<Result>>("POST", withQuery(path, { confirm }), body);
+      const limited = { ...body, ...(dryRun.response && props.limits?.(dryRun.response.result)) };
+      const { result } = await request<ChangeResponse<Result>>("POST", withQuery(path, { confirm }), limited);
       closeDialog();
       toast(props.done(result));
       props.onApplied?.(result);

@@ -1,10 +1,13 @@
 //! Deletes a topic's oldest records, as `ottla topic trim` does.
 
+use std::collections::BTreeMap;
+
+use ottla_client::Offset;
 use ottla_operations::impact::Impact;
 use ottla_operations::offsets::{Position, locate_all};
-use ottla_operations::seek::{plan_trim, trim};
+use ottla_operations::seek::{Trim, plan_trim, trim};
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::topics::find_external;
@@ -21,6 +24,23 @@ struct TrimTopic {
     before: FirstKept,
     /// The only partition to trim.
     partition: Option<i32>,
+    /// The `offsets` of a dry run. Records that it did not count are then kept.
+    at_most: Option<Vec<StartOffset>>,
+}
+
+/// A partition's new log start offset.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct StartOffset {
+    partition: i32,
+    offset: Int64,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TrimPreview {
+    #[serde(flatten)]
+    impact: Impact,
+    offsets: Vec<StartOffset>,
 }
 
 /// The first record to keep.
@@ -36,11 +56,11 @@ enum FirstKept {
 
 impl Change for TrimTopic {
     /// Null unless this is a dry run.
-    type Output = Option<Impact>;
+    type Output = Option<TrimPreview>;
 
     fn examples() -> Vec<Value> {
         vec![
-            json!({ "name": "orders", "before": "latest" }),
+            json!({ "name": "orders", "before": "latest", "at_most": [{ "partition": 0, "offset": "7" }] }),
             json!({ "name": "orders", "before": { "time_ms": 1_796_040_000_000_i64 } }),
             json!({ "name": "orders", "before": { "offset": "42" }, "partition": 0 }),
         ]
@@ -63,7 +83,7 @@ impl Change for TrimTopic {
         format!("DELETE on topic {}", self.name)
     }
 
-    async fn run(self, user: &User, mode: Mode) -> Result<Option<Impact>> {
+    async fn run(self, user: &User, mode: Mode) -> Result<Option<TrimPreview>> {
         let position = match self.before {
             FirstKept::TimeMs(..0) | FirstKept::Offset(Int64(..0)) => {
                 return Err(ApiError::invalid("the position must not be negative"));
@@ -78,10 +98,21 @@ impl Change for TrimTopic {
             return Err(ApiError::invalid(format!("topic \"{}\" has no such partition", self.name)));
         }
         let located = locate_all(user.admin(), &partitions, position).await;
-        let located = located.map_err(|(it, error)| ApiError::from(error).hint(format!("check partition {it}")))?;
+        let mut located = located.map_err(|(it, error)| ApiError::from(error).hint(format!("check partition {it}")))?;
+        if let Some(limits) = &self.at_most {
+            let limits = BTreeMap::from_iter(limits.iter().map(|it| (it.partition, Offset::new(it.offset.0.max(0)))));
+            for (partition, it) in &mut located {
+                let limit = limits.get(&partition.partition.get()).copied().unwrap_or(Offset::ZERO);
+                *it = it.at(it.offset(None).map_or(limit, |offset| offset.min(limit)));
+            }
+        }
         let plan = plan_trim(&located).map_err(|error| ApiError::invalid(error.to_string()))?;
         match mode {
-            Mode::DryRun => Ok(Some(Impact::of_trim(user.admin(), &plan).await)),
+            Mode::DryRun => {
+                let start = |it: &Trim| StartOffset { partition: it.partition, offset: Int64(it.new_log_start_offset) };
+                let offsets = plan.iter().map(start).collect();
+                Ok(Some(TrimPreview { impact: Impact::of_trim(user.admin(), &plan).await, offsets }))
+            }
             Mode::Apply => all_succeeded(trim(user.admin(), &plan).await).map(|()| None),
         }
     }

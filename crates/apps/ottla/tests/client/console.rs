@@ -36,10 +36,13 @@ fn topic_is_created_changed_and_deleted() {
     console.post(&format!("configs/alter?confirm={name}"), &retention(Value::Null));
     console.until(&configs, |it| item(&it["items"], "name", "retention.ms")["is_overridden"] == false);
 
-    let trim = json!({ "name": name, "before": "latest" });
-    assert!(console.post("topics/trim?dry_run=true", &trim)["result"]["summary"].to_string().contains("up to 1"));
+    let mut trim = json!({ "name": name, "before": "latest" });
+    let preview = console.post("topics/trim?dry_run=true", &trim)["result"].take();
+    assert!(preview["summary"].to_string().contains("up to 1"));
+    cluster.ottla(&["produce", &name, "after the preview", "--partition", "0"]).success();
+    trim["at_most"] = preview["offsets"].clone();
     console.post(&format!("topics/trim?confirm={name}"), &trim);
-    console.until(&path, |it| it["partitions"][0]["log_start_offset"] == "1");
+    console.until(&path, |it| it["partitions"][0]["log_start_offset"] == "1" && it["offsets"] == 1);
 
     console.post(&format!("topics/add-partitions?confirm={name}"), &json!({ "name": name, "total": 3 }));
     console.until(&path, |it| it["partition_count"] == 3);
