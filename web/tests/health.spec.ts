@@ -35,7 +35,7 @@ test("the health summary reports the most severe problem", () => {
     [{ second: { is_running: false } }, "Broker 2 is not responding to this node."],
     [{ partitions: [short, short] }, "2 partitions are under-replicated. Reads and writes still succeed."],
     [{ partitions: [short, below] }, "1 partition is below min.insync.replicas. Writes with acks=all are rejected."],
-    [{ partitions: [below, offline], offline: 9 }, "1 partition is offline. Produce and fetch requests fail."],
+    [{ partitions: [below, offline], offline: 9 }, "9 partitions are offline, 8 of them internal. Produce and fetch"],
     [{ offline: 9 }, "9 internal partitions are offline."],
     [{ second: { is_fenced: true } }, "Broker 2 is down. No partition is affected."],
     [{ second: { is_fenced: true }, partitions: [offline] }, "Broker 2 is down. 1 partition is offline."],

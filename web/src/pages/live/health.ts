@@ -82,7 +82,7 @@ function summarizePartitions(state: State, isWhole: boolean): NarrationText | nu
     const { word, metric, impact } = condition;
     const shown = partitions.filter((each) => each.condition === condition).length;
     // Use the metric, as the console's overview does. It also counts internal topics and topics omitted from the state.
-    const all = state.metrics.find(({ id }) => id === metric)?.value ?? 0;
+    const all = Math.max(shown, state.metrics.find(({ id }) => id === metric)?.value ?? 0);
     const kind = isWhole && shown === 0 ? "internal partition" : "partition";
     const internal = isWhole && shown > 0 && all > shown ? `, ${all - shown} of them internal` : "";
     if (all > 0) return [`${count(all, `${kind} is`, `${kind}s are`)} ${word}${internal}.`, impact];
