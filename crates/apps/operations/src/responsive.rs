@@ -15,7 +15,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(750);
 const DEADLINE: Duration = Duration::from_millis(1700);
 /// How long a registry may take before the brokers are probed. It usually responds sooner, and then no broker is
 /// needed.
-const REGISTRY_PATIENCE: Duration = Duration::from_millis(250);
+const REGISTRY_PROBE_DELAY: Duration = Duration::from_millis(250);
 /// A client whose `default.api.timeout.ms` is longer than this waits longer in proportion.
 const USUAL_API_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -58,7 +58,7 @@ pub fn missing_controller(forwarder: &Admin, error: &Error) -> Option<String> {
 /// `probed` returns a client that avoids the unresponsive brokers. It is polled only if the read is slow.
 pub async fn registry_outage(probed: impl Future<Output = Option<Admin>>) -> String {
     let started_at = Instant::now();
-    sleep(REGISTRY_PATIENCE).await;
+    sleep(REGISTRY_PROBE_DELAY).await;
     let Some(admin) = probed.await else { return pending().await };
     let Some(brokers) = missing_brokers(&admin) else { return pending().await };
     sleep_until(started_at + scaled(DEADLINE, &admin)).await;
