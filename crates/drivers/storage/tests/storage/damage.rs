@@ -257,6 +257,35 @@ fn a_crash_at_any_step_of_a_repair_loses_nothing_else() {
 }
 
 #[test]
+fn batches_that_an_interrupted_repair_has_restored_survive_a_power_loss() {
+    let source = Replica::new(Topic::Plain);
+    let file = &source.files(".log")[1];
+    let assert_durable = |replica: &Replica, context: &str| {
+        let after = replica.restart(CrashKind::Power { reorders_dir_entries: false });
+        assert!(after.content(file) == replica.content(file), "{context}");
+    };
+    for harm in [Harm::Zero(100), Harm::Truncate(100)] {
+        for steps in 1.. {
+            let mut replica = source.damaged(Moment::Stopped, |it| it.harm(file, harm));
+            replica.disk.set_faults(FaultPlan { stop_after: Some(steps), ..FaultPlan::default() });
+            let is_complete = replica.try_heal(&[&source]).is_ok();
+            assert_durable(&replica.restart(CrashKind::Process), &format!("{harm:?}, killed after {steps} steps"));
+            if is_complete {
+                break;
+            }
+        }
+    }
+    for free_bytes in (0..400).step_by(20) {
+        let mut replica = source.damaged(Moment::Stopped, |it| it.harm(file, Harm::Truncate(100)));
+        replica.heal(&[]);
+        let capacity_bytes = Some(used(&replica.disk) + free_bytes);
+        replica.disk.set_faults(FaultPlan { capacity_bytes, ..FaultPlan::default() });
+        replica.try_heal(&[&source]).ok();
+        assert_durable(&replica, &format!("{free_bytes} bytes free"));
+    }
+}
+
+#[test]
 fn damage_without_a_copy_is_remembered_and_the_rest_stays_readable() {
     let intact = Replica::new(Topic::Plain);
     let file = &intact.files(".log")[1];

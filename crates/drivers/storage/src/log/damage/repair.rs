@@ -225,8 +225,10 @@ impl Log {
         segment.detach_from_journal()?;
         let file = self.disk().open(path, FileMode::Write).context("open", path)?;
         let written = file.write_at(damage.bytes.start, &[IoSlice::new(&replacement.bytes)]);
-        written.and_then(|()| if is_last { file.set_len(written_end) } else { Ok(()) }).context("write to", path)?;
-        file.sync_data().map_err(into_fatal).context("flush", path)?;
+        let written = written.and_then(|()| if is_last { file.set_len(written_end) } else { Ok(()) });
+        // A write that fails halfway has restored some batches too, and the next scan counts on them.
+        let flushed = file.sync_data().map_err(into_fatal).context("flush", path);
+        flushed.and(written.context("write to", path))?;
         segment.extend_over_damage(moved(size_bytes), next_base);
         segment.update_health(|health| health.damage.clone_from(&remaining));
         self.publish_damage();

@@ -7,7 +7,9 @@ use ottla_protocol::log::{StorageError, StorageErrorKind};
 
 use super::indexes::IndexCheck;
 use super::{SaveCheckpoint, ignore_full_disk};
+use crate::FileMode;
 use crate::damage::{install_copy, write_copy};
+use crate::error::{IoResultExt, into_fatal};
 use crate::log::Log;
 use crate::log::read::aborted_in;
 use crate::log::transaction_check::TransactionCheck;
@@ -208,7 +210,12 @@ impl Log {
             scan.advance(self, &mut transactions, ABORT_CHECK_BYTES)?;
         }
         // Failed reads are damage only if the device still works.
-        segment.is_file_missing()?;
+        if !segment.is_file_missing()? && segment.health().is_marked {
+            // The process may have been killed before it flushed the batches that a repair had written.
+            let (disk, path) = (self.disk(), segment.path());
+            let file = disk.open(path, FileMode::Write).context("open", path)?;
+            file.sync_data().map_err(into_fatal).context("flush", path)?;
+        }
         segment.update_health(|health| health.damage.clone_from(&scan.damage));
         self.publish_damage();
         if !scan.damage.is_empty() {
