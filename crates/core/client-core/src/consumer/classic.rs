@@ -72,7 +72,9 @@ impl Consumer {
         }
         result?;
         self.member.id = response.member_id;
-        self.member.partition_counts.clear();
+        if self.member.generation != Some(response.generation_id) {
+            self.member.partition_counts.clear();
+        }
         self.enter_generation(response.generation_id);
         self.member.phase = if response.leader == self.member.id {
             let (member_ids, subscriptions) = self.read_members(response.members);
@@ -199,7 +201,10 @@ impl Consumer {
             Ok(SyncGroupRequestAssignment { member_id: member_id.clone(), assignment, ..Default::default() })
         });
         self.member.phase = Phase::Syncing(encoded.collect::<Result<_, ErrorCode>>()?);
-        self.member.partition_counts = counts;
+        // A leader whose SyncGroup got no response joins the same generation again, and cannot know which of its
+        // assignments the coordinator receives first.
+        let earlier = mem::replace(&mut self.member.partition_counts, counts);
+        self.member.needs_join |= !earlier.is_empty() && earlier != self.member.partition_counts;
         // The previous group leader may have had newer metadata with more partitions. Refresh the metadata, which
         // triggers another rebalance in that case.
         self.network.metadata.request_update();

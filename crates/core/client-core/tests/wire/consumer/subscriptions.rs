@@ -1,6 +1,9 @@
-//! Tests of the topics for which the consumer requests metadata.
+//! Tests of the topics for which the consumer requests metadata, and that it assigns.
 
 use ottla_client_core::TopicPartition;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::join_group_response::JoinGroupResponseMember;
+use ottla_protocol::messages::{ApiKey, JoinGroupResponse, SyncGroupResponse};
 
 use super::{assigned, consumer};
 
@@ -27,4 +30,28 @@ fn metadata_requests_omit_an_unsubscribed_topic_once_its_partitions_are_revoked(
     it.client.poll(it.now, 1);
     it.advance(5_000);
     assert_eq!(it.requested_topics, ["u"]);
+}
+
+#[test]
+fn leader_rebalances_if_it_has_sent_two_different_assignments_in_one_generation() {
+    for (first, rejoins) in [(ErrorCode::UnknownTopicOrPartition, true), (ErrorCode::None, false)] {
+        let mut it = consumer("group.id=g");
+        it.client.subscribe(it.now, ["t"]);
+        it.receive(1);
+        for (topic_error, has_response) in [(first, false), (ErrorCode::None, true)] {
+            it.topic_error = topic_error;
+            it.advance(2_000);
+            let join = it.take(ApiKey::JoinGroup).unwrap();
+            let (member_id, metadata) = (String::from("me"), b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff"[..].into());
+            let members =
+                vec![JoinGroupResponseMember { member_id: member_id.clone(), metadata, ..Default::default() }];
+            let leader = member_id.clone();
+            it.respond(&join, JoinGroupResponse { generation_id: 4, member_id, leader, members, ..Default::default() });
+            let sync = it.take(ApiKey::SyncGroup).unwrap();
+            if has_response { it.respond(&sync, SyncGroupResponse::default()) } else { it.disconnect(sync.0) }
+        }
+        it.receive(1);
+        it.advance(200);
+        assert_eq!(it.take(ApiKey::JoinGroup).is_some(), rejoins, "{first}");
+    }
 }
