@@ -3,11 +3,11 @@
 use std::path::Path;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::messages::{EndTxnRequest, ResponseBody};
 use rustix::process::Signal;
 
 use super::cluster::{create_topic, wait_for_isr};
-use crate::testkit::{Client, Node, TempDir, batch, fetch_request, retry, wait_until};
+use crate::testkit::{Client, Node, TempDir, batch, call, fetch_request, retry, wait_until};
 
 const RECORDS: usize = 100;
 
@@ -125,5 +125,21 @@ fn a_leader_without_a_controller_does_not_make_a_consumer_reset_its_position() {
     controller.signal(Signal::STOP);
     wait_until(|| fetches(2, ErrorCode::NotLeaderOrFollower));
     assert!(fetches(0, ErrorCode::None), "the leader still serves its records");
+    controller.signal(Signal::CONT);
+}
+
+/// Such a coordinator cannot know whether it has a successor, with which the producer has begun a transaction.
+#[test]
+fn a_coordinator_without_a_controller_does_not_fail_a_producer() {
+    let dir = TempDir::new("outage");
+    let controller = start_controller(&dir, 100);
+    let coordinator = start_broker(&controller, &dir, 2);
+    create_topic(&mut Client::connect(controller.kafka), "__transaction_state", &[2, 1]);
+    let mut client = Client::connect(coordinator.kafka);
+    let request = EndTxnRequest { transactional_id: "unknown".into(), committed: true, ..Default::default() };
+    let mut ends = |expected: ErrorCode| call!(client, EndTxn, 5, request.clone()).error_code == expected.code();
+    wait_until(|| ends(ErrorCode::InvalidProducerIdMapping));
+    controller.signal(Signal::STOP);
+    wait_until(|| ends(ErrorCode::NotCoordinator));
     controller.signal(Signal::CONT);
 }

@@ -41,7 +41,8 @@ pub(crate) struct Context<'a> {
     pub(crate) now: Now,
     pub(crate) config: &'a Arc<NodeConfig>,
     pub(crate) image: &'a Arc<Image>,
-    /// Whether the node has lost contact with the controller, which may have given its partitions to other brokers.
+    /// Whether the controller may have given the node's partitions to other brokers without the node knowing it yet,
+    /// because the node has lost contact with it or has asked it for a controlled shutdown.
     pub(crate) may_be_fenced: bool,
     pub(crate) effects: &'a mut Effects,
     pub(crate) events: Events<'a>,

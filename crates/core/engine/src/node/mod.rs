@@ -350,7 +350,7 @@ impl Node {
             now: io.now,
             config: &self.config,
             image: self.metadata.image(),
-            may_be_fenced: !is_in_contact,
+            may_be_fenced: !is_in_contact || self.broker.is_in_controlled_shutdown(),
             effects: io.effects,
             events: Events::new(io.now, &mut self.last_event, io.observer).for_step(self.config.node_id, io.cause),
             tickets: &mut self.tickets,

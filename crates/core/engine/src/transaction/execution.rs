@@ -7,7 +7,7 @@
 use alloc::boxed::Box;
 use alloc::sync::Arc;
 
-use ottla_protocol::ErrorCode;
+use ottla_protocol::ErrorCode::{self, InvalidProducerIdMapping, InvalidTxnState, ProducerFenced};
 
 use super::Transactions;
 use super::operation::{Completion, Operation};
@@ -47,8 +47,12 @@ impl Transactions<'_> {
                     entry.parked.push_front((deadline, operation));
                     return self.timers.set(Timer::Parked(id.clone()), deadline);
                 }
+                // These errors end the producer, but a successor of this coordinator may have a newer state.
+                (Err(InvalidTxnState | InvalidProducerIdMapping | ProducerFenced), _) if cx.may_be_fenced => {
+                    self.shared.respond(operation.reply, Err(ErrorCode::NotCoordinator), cx);
+                }
                 (Err(code), _) => {
-                    if code == ErrorCode::ProducerFenced {
+                    if code == ProducerFenced {
                         entry.report_rejected(id, &operation, cx);
                     }
                     self.shared.respond(operation.reply, Err(code), cx);

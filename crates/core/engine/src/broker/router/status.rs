@@ -9,6 +9,7 @@ use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::log::LogId;
 
 use super::Broker;
+use crate::broker::shared::BrokerState;
 use crate::config::NodeConfig;
 use crate::fetch::View;
 use crate::group::GroupReport;
@@ -30,6 +31,11 @@ impl Broker {
     /// Returns when the broker's session expires, unless the controller accepts another heartbeat.
     pub(crate) fn session_deadline(&self, config: &NodeConfig) -> Mono {
         self.heartbeats.last_contact().plus_ms(config.lifecycle.session_timeout_ms)
+    }
+
+    /// Returns whether the broker is asking the controller to move its leaderships.
+    pub(crate) fn is_in_controlled_shutdown(&self) -> bool {
+        self.shared.state == BrokerState::ControlledShutdown
     }
 
     /// Returns this broker's transaction metrics.
