@@ -47,6 +47,7 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     if args.secure.is_enabled {
         secure::properties::enable(&mut sources)?;
     }
+    check_zookeeper(&sources)?;
     let settings = match args.controller_port {
         Some(_) => resolve(&without_quorum(&sources))?,
         None => resolve(&sources)?,
@@ -58,6 +59,24 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     apply_listener_flags(args, settings.node, &mut sources);
     let settings = resolve(&sources)?;
     Ok((sources, settings))
+}
+
+/// Rejects a broker that expects to find its cluster through ZooKeeper, because each such broker would form a cluster
+/// of its own. Broker 1 may start, so that files with a single broker keep working: no cluster has that id twice.
+fn check_zookeeper(sources: &Sources) -> Result<(), Vec<String>> {
+    let value = |key| sources.get(key).map(|it| it.value.trim()).filter(|value| !value.is_empty());
+    let has_quorum =
+        value("controller.quorum.voters").or_else(|| value("controller.quorum.bootstrap.servers")).is_some();
+    let id = value("node.id").or_else(|| value("broker.id"));
+    match sources.get("zookeeper.connect").filter(|it| !it.value.is_empty() && !has_quorum && id != Some("1")) {
+        None => Ok(()),
+        Some(zookeeper) => Err(vec![format!(
+            "{}: Ottla does not use ZooKeeper, so this broker would form a cluster of its own. If it is the only \
+             broker, remove zookeeper.connect. Otherwise set controller.quorum.voters on every node \
+             (docs/migrating.md#replace-a-zookeeper-setup)",
+            zookeeper.origin
+        )]),
+    }
 }
 
 /// Adds the environment's settings, and logs only the names of the variables, because their values may be secrets.

@@ -77,3 +77,16 @@ fn kafka_image_env_vars_are_applied_and_logged_by_name() {
     assert!(node.lines.all().iter().all(|line| !line.to_string().contains("hunter2")));
     assert_eq!(node.stop().code(), Some(0));
 }
+
+#[test]
+fn only_broker_1_of_a_zookeeper_setup_starts() {
+    let start = |id| {
+        let mut command = node_command(&["--ephemeral"]);
+        command.env("KAFKA_ZOOKEEPER_CONNECT", "zookeeper:2181").env("KAFKA_BROKER_ID", id);
+        command
+    };
+    assert_eq!(Node::spawn(&mut start("1")).stop().code(), Some(0));
+    for id in ["0", "2", "-1"] {
+        Process::spawn(&mut start(id)).assert_fails(2, "would form a cluster of its own");
+    }
+}

@@ -258,9 +258,10 @@ fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
         Variable::Bitnami
     } else if broker::find(unprefixed(&key)).is_some()
         || key.starts_with("config.providers.")
+        || key == "zookeeper.connect"
         || (is_security_property(&key) && !broker::is_not_applicable(&key))
     {
-        // Keep unknown security properties, so that validation rejects them instead of silently ignoring them.
+        // Keep the unknown properties that are unsafe to ignore, so that validation can reject them.
         Variable::Property(key)
     } else if broker::is_not_applicable(&key) || key.starts_with("listener.name.") {
         Variable::Ignored
