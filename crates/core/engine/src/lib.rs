@@ -44,6 +44,6 @@ pub use effect::{Effect, Effects};
 pub use event::{Event, EventKind, Observer};
 pub use input::Input;
 pub use node::{Node, NodeSetup};
-pub use publisher::check_takeover;
+pub use publisher::{check_metadata_version, check_takeover};
 pub use snapshot_id::SnapshotId;
 pub use time::{Mono, Now};

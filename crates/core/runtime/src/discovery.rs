@@ -56,6 +56,9 @@ pub enum DiscoveryError {
          allow it DescribeConfigs on the cluster"
     )]
     DefaultsDenied,
+    /// The cluster's `metadata.version` is too old or too new. The text says what to do.
+    #[error("{0}")]
+    UnsupportedVersion(String),
     /// A response lacks what was requested.
     #[error("the response does not match the request")]
     Incomplete,
@@ -81,6 +84,8 @@ pub fn read_cluster(
     peer: &PeerVersions,
     responses: &[ResponseBody],
 ) -> Result<Cluster, DiscoveryError> {
+    let version = peer.metadata_version().map_or(Ok(()), ottla_engine::check_metadata_version);
+    version.map_err(DiscoveryError::UnsupportedVersion)?;
     let [ResponseBody::DescribeCluster(described), rest @ ..] = responses else {
         return Err(DiscoveryError::Incomplete);
     };

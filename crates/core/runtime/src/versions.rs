@@ -1,12 +1,11 @@
 //! Negotiates API versions with another node.
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::api_versions_response::ApiVersion;
-use ottla_protocol::messages::{ApiKey, ApiVersionsRequest, RequestBody};
+use ottla_protocol::messages::{ApiKey, ApiVersionsRequest, ApiVersionsResponse, RequestBody};
 
 /// The versions that another node lists in its ApiVersions response.
 #[derive(Debug, Default)]
-pub struct PeerVersions(pub Vec<ApiVersion>);
+pub struct PeerVersions(pub ApiVersionsResponse);
 
 impl PeerVersions {
     /// Returns the first request of a connection, and its version. That is the first version with the client software
@@ -27,7 +26,7 @@ impl PeerVersions {
     /// Returns the highest stable version up to `max_version` that both nodes support.
     #[must_use]
     pub fn at_most(&self, api: ApiKey, max_version: i16) -> Option<i16> {
-        let (ours, theirs) = (api.stable_versions(), self.0.iter().find(|it| it.api_key == api.code())?);
+        let (ours, theirs) = (api.stable_versions(), self.0.api_keys.iter().find(|it| it.api_key == api.code())?);
         let highest = max_version.min(*ours.end()).min(theirs.max_version);
         (highest >= theirs.min_version.max(*ours.start())).then_some(highest)
     }
@@ -36,7 +35,12 @@ impl PeerVersions {
         self.at_most(api, i16::MAX)
     }
 
+    /// Returns the cluster's `metadata.version` level, if the node knows it.
+    pub(crate) fn metadata_version(&self) -> Option<i16> {
+        Some(self.0.finalized_features.iter().find(|it| it.name == "metadata.version")?.max_version_level)
+    }
+
     pub(crate) fn lists(&self, api: ApiKey) -> bool {
-        self.0.iter().any(|it| it.api_key == api.code())
+        self.0.api_keys.iter().any(|it| it.api_key == api.code())
     }
 }

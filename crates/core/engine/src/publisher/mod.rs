@@ -18,6 +18,7 @@ use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset, PartitionId, Timestamp, T
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{BrokerRegistrationChangeRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord};
 
+pub use self::releases::check as check_metadata_version;
 use self::security_events::security_event;
 use self::snapshot_changes::changes_between;
 pub use self::takeover::check_takeover;

@@ -34,23 +34,24 @@ fn name(level: i16) -> String {
 /// # Errors
 ///
 /// Returns upgrade or downgrade instructions for the operator.
-pub(super) fn check(level: i16) -> Result<(), String> {
+pub fn check(level: i16) -> Result<(), String> {
     let (min, max) = (name(METADATA.min), name(METADATA.max));
-    let newest = FIRST_LEVELS[FIRST_LEVELS.len() - 1].0;
+    let (oldest, newest) = (&min[..3], &max[..3]);
     let step = if level < METADATA.min {
         format!(
-            "Start Apache Kafka {newest} on this directory, run kafka-features --bootstrap-server HOST:PORT upgrade"
+            "Upgrade the cluster to Apache Kafka {oldest} or later, run kafka-features --bootstrap-server HOST:PORT \
+             upgrade --release-version {oldest}, and start Ottla again. Or copy the data with MirrorMaker 2 \
+             (docs/migrating.md)"
         )
     } else if level > METADATA.max {
-        String::from("On the Kafka release that set it, run kafka-features --bootstrap-server HOST:PORT downgrade")
+        format!(
+            "On the Kafka release that set it, run kafka-features --bootstrap-server HOST:PORT downgrade \
+             --release-version {newest}, and start Ottla again"
+        )
     } else {
         return Ok(());
     };
-    Err(format!(
-        "the cluster's metadata.version is {}, but Ottla supports {min} to {max}. {step} --release-version {newest}, \
-         stop Kafka and restart Ottla.",
-        name(level)
-    ))
+    Err(format!("the cluster's metadata.version is {}, but Ottla supports {min} to {max}. {step}.", name(level)))
 }
 
 #[cfg(test)]
@@ -70,12 +71,11 @@ mod tests {
     #[test]
     fn unsupported_metadata_version_error_explains_migration() {
         assert_eq!((check(METADATA.min), check(METADATA.max)), (Ok(()), Ok(())));
-        assert_eq!(
-            check(21).unwrap_err(),
-            "the cluster's metadata.version is 3.9-IV0, but Ottla supports 4.0-IV3 to 4.4-IV2. Start Apache Kafka 4.4 \
-             on this directory, run kafka-features --bootstrap-server HOST:PORT upgrade --release-version 4.4, \
-             stop Kafka and restart Ottla."
+        let too_old = check(21).unwrap_err();
+        assert!(
+            too_old.starts_with("the cluster's metadata.version is 3.9-IV0, but Ottla supports 4.0-IV3 to 4.4-IV2")
         );
+        assert!(too_old.contains("upgrade --release-version 4.0,"), "{too_old}");
         assert!(check(34).unwrap_err().contains("downgrade --release-version 4.4"));
     }
 }

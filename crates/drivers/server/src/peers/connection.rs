@@ -168,7 +168,7 @@ impl Connection {
         let ResponseBody::ApiVersions(response) = self.decode(ApiKey::ApiVersions, version, response)? else {
             return Err(PeerError::UnexpectedResponse);
         };
-        Ok(PeerVersions(response.api_keys))
+        Ok(PeerVersions(response))
     }
 
     /// Sends a request, and reads the next frame.
