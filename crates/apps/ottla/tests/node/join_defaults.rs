@@ -4,6 +4,7 @@ use ottla_access::acl::Operation;
 use ottla_engine::config::STANDARD_AUTHORIZER;
 use ottla_protocol::messages::create_acls_request::AclCreation;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
+use ottla_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use ottla_protocol::messages::{CreateAclsRequest, DescribeConfigsRequest};
 
 use crate::testkit::{Client, Node, Process, TempDir, call, socket_address};
@@ -87,4 +88,14 @@ fn new_broker_is_rejected_if_it_may_not_read_the_defaults() {
     Client::connect(first.kafka).request(3, &CreateAclsRequest { creations, ..Default::default() }.into()).unwrap();
     Process::start(&["--data", &dir.join("2"), "--join", &first.kafka.to_string()])
         .assert_fails(1, "allow it DescribeConfigs");
+}
+
+#[test]
+fn auto_created_topic_gets_the_defaults_that_its_broker_sets() {
+    let dir = TempDir::new("auto-create-defaults");
+    let (first, _) = start_cluster(&dir, &[]);
+    let broker = Node::start_on(&dir.join("2"), &[&format!("--join={}", first.kafka), "--set=num.partitions=5"]);
+    let topics = Some(vec![MetadataRequestTopic { name: Some("new".into()), ..Default::default() }]);
+    let request = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() };
+    assert_eq!(call!(Client::connect(broker.kafka), Metadata, 12, request).topics[0].partitions.len(), 5);
 }

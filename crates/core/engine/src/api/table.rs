@@ -175,12 +175,12 @@ apis! {
         DescribeCluster(DescribeClusterRequest -> DescribeClusterResponse) on Broker, Controller;
         Metadata(MetadataRequest -> MetadataResponse) on Broker;
         DescribeTopicPartitions(DescribeTopicPartitionsRequest -> DescribeTopicPartitionsResponse) on Broker;
-        DescribeConfigs(DescribeConfigsRequest -> DescribeConfigsResponse) on Broker;
+        DescribeConfigs(DescribeConfigsRequest -> DescribeConfigsResponse) on Broker, Controller;
         ListConfigResources(ListConfigResourcesRequest -> ListConfigResourcesResponse) on Broker;
         FindCoordinator(FindCoordinatorRequest -> FindCoordinatorResponse) on Broker;
         DescribeAcls(DescribeAclsRequest -> DescribeAclsResponse) on Broker, Controller;
         DescribeUserScramCredentials(DescribeUserScramCredentialsRequest -> DescribeUserScramCredentialsResponse)
-            on Broker;
+            on Broker, Controller;
         DescribeClientQuotas(DescribeClientQuotasRequest -> DescribeClientQuotasResponse) on Broker;
     }
     /// Served by the group coordinator.

@@ -12,7 +12,7 @@ use super::channel::Purpose;
 use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
 use crate::context::{Context, Timer};
-use crate::metadata::MetadataCause;
+use crate::metadata::{METADATA, METADATA_WITH_CORDONED_LOG_DIRS, MetadataCause};
 use crate::time::Mono;
 
 /// The delay before the next heartbeat while the broker is not caught up, or waits for permission to shut down.
@@ -70,6 +70,7 @@ impl Heartbeats {
         {
             return;
         }
+        let has_cordoning = cx.image.feature_level(METADATA.name) >= METADATA_WITH_CORDONED_LOG_DIRS;
         let request = BrokerHeartbeatRequest {
             broker_id: node.get(),
             broker_epoch: registered.epoch.get(),
@@ -79,7 +80,7 @@ impl Heartbeats {
             offline_log_dirs,
             // Like Apache Kafka's brokers, send the list of cordoned directories once the logs are open. Ottla's list
             // is always empty.
-            cordoned_log_dirs: (!self.has_local_controller && is_ready).then(Vec::new),
+            cordoned_log_dirs: (has_cordoning && !self.has_local_controller && is_ready).then(Vec::new),
             ..Default::default()
         };
         self.quorum_epoch = cx.image.epoch;

@@ -22,6 +22,7 @@ use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogState, ReadSlice, Stora
 use ottla_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
+use ottla_protocol::messages::describe_producers_request::{DescribeProducersRequest, TopicRequest};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::fetch_response::{EpochEndOffset, FetchableTopicResponse, PartitionData};
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
@@ -349,6 +350,13 @@ fn follower_reports_a_deleted_offset_only_to_a_consumer_that_knows_the_leader() 
     f.report(DiskReport::LogStartAdvanced(f.log, Ok(Offset::new(5))));
     assert_eq!(consumer_fetch_error(&mut f.cluster, 0, 3), ErrorCode::OffsetOutOfRange.code());
     assert_eq!(consumer_fetch_error(&mut f.cluster, -1, 3), ErrorCode::NotLeaderOrFollower.code());
+}
+
+#[test]
+fn follower_describes_its_producers() {
+    let topic = TopicRequest { name: "orders".into(), partition_indexes: vec![0], ..Default::default() };
+    let request = DescribeProducersRequest { topics: vec![topic], ..Default::default() };
+    assert_eq!(Fixture::new(&[2, 1]).cluster.node.call(0, request).topics[0].partitions[0].error_code, 0);
 }
 
 #[test]

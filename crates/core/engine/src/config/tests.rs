@@ -117,11 +117,17 @@ fn max_compaction_lag_caps_segment_ms_of_compacted_topic() {
 #[test]
 fn invalid_value_errors_state_what_is_expected() {
     let error_for = |name: &str, value: &str| topic::check(name, value).unwrap_err();
-    assert_eq!(error_for("segment.bytes", "14"), "Invalid value '14' for segment.bytes: must be at least 1048576");
-    assert_eq!(error_for("retention.ms", "soon"), "Invalid value 'soon' for retention.ms: must be a 64-bit integer");
+    assert_eq!(
+        error_for("segment.bytes", "14"),
+        "Invalid value 14 for configuration segment.bytes: Value must be at least 1048576"
+    );
+    assert_eq!(
+        error_for("retention.ms", "soon"),
+        "Invalid value soon for configuration retention.ms: Value must be a 64-bit integer"
+    );
     assert_eq!(
         error_for("compression.gzip.level", "0"),
-        "Invalid value '0' for compression.gzip.level: must be from 1 to 9, or -1"
+        "Invalid value 0 for configuration compression.gzip.level: Value must be from 1 to 9, or -1"
     );
     assert_eq!(error_for("no.such.thing", "1"), "Unknown topic config name: no.such.thing");
     assert!(error_for("cleanup.policy", "delete,compacted").contains("a list of compact, delete"));

@@ -86,7 +86,10 @@ impl TopicReader<'_> {
             preallocate: self.boolean("preallocate"),
             retention_bytes: u64::try_from(self.integer("retention.bytes")).ok(),
             retention_ms: Some(self.integer("retention.ms")).filter(|ms| *ms >= 0),
-            segment_bytes: self.unsigned("segment.bytes"),
+            segment_bytes: match self.unsigned(topic::INTERNAL_SEGMENT_BYTES) {
+                0 => self.unsigned("segment.bytes"),
+                internal => internal,
+            },
             segment_index_bytes: self.unsigned("segment.index.bytes"),
             segment_jitter_ms: self.integer("segment.jitter.ms"),
             segment_ms: self.integer("segment.ms").min(segment_ms_max),

@@ -112,26 +112,25 @@ impl ConfigKey {
     /// Applies the validator. The error describes the valid values.
     fn check_range(&self, value: &ConfigValue) -> Result<(), String> {
         match (self.validator, value) {
-            (Validator::AtLeast(min), ConfigValue::Integer(n)) if *n < min => Err(format!("at least {min}")),
-            (Validator::AtLeast(min), ConfigValue::Double(n)) if *n < min as f64 => Err(format!("at least {min}")),
-            (Validator::Between(min, max), ConfigValue::Integer(n)) if !(min..=max).contains(n) => {
-                Err(format!("from {min} to {max}"))
+            (Validator::AtLeast(min) | Validator::Between(min, _), ConfigValue::Integer(n)) if *n < min => {
+                Err(format!("at least {min}"))
             }
+            (Validator::AtLeast(min), ConfigValue::Double(n)) if *n < min as f64 => Err(format!("at least {min}")),
+            (Validator::Between(_, max), ConfigValue::Integer(n)) if *n > max => Err(format!("no more than {max}")),
             (Validator::BetweenOr(min, max, other), ConfigValue::Integer(n))
                 if !(min..=max).contains(n) && *n != other =>
             {
                 Err(format!("from {min} to {max}, or {other}"))
             }
-            (Validator::Fraction(min, max), ConfigValue::Double(n)) if !(min..=max).contains(n) => {
-                Err(format!("from {min} to {max}"))
-            }
+            (Validator::Fraction(min, _), ConfigValue::Double(n)) if *n < min => Err(format!("at least {min}")),
+            (Validator::Fraction(_, max), ConfigValue::Double(n)) if *n > max => Err(format!("no more than {max}")),
             (Validator::OneOf(names), ConfigValue::Text(text)) if !names.contains(&text.as_str()) => {
-                Err(format!("one of {}", names.join(", ")))
+                Err(format!("one of: {}", names.join(", ")))
             }
             (Validator::OneOfIgnoringCase(names), ConfigValue::Text(text))
                 if !names.contains(&text.to_ascii_lowercase().as_str()) =>
             {
-                Err(format!("one of {}", names.join(", ")))
+                Err(format!("one of: {}", names.join(", ")))
             }
             (Validator::ListOf(names), ConfigValue::List(items)) => check_items(names, items),
             (Validator::NonEmpty, ConfigValue::Text(text)) if text.is_empty() => Err("non-empty".to_owned()),
@@ -141,11 +140,11 @@ impl ConfigKey {
         }
     }
 
+    /// Returns the message in Apache Kafka's form, which tools match.
     fn invalid(&self, text: &str, expected: &str) -> String {
-        if self.is_sensitive() {
-            return format!("Invalid value for {}: must be {expected}", self.name);
-        }
-        format!("Invalid value '{text}' for {}: must be {expected}", self.name)
+        let text = if self.is_sensitive() { "[hidden]" } else { text };
+        let subject = if self.kind == ConfigType::String { "String" } else { "Value" };
+        format!("Invalid value {text} for configuration {}: {subject} must be {expected}", self.name)
     }
 
     fn unsupported(&self, text: &str) -> String {

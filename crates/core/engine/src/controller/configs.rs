@@ -242,6 +242,9 @@ impl Controller {
             return reject(format!("Unexpected resource type {code}."));
         };
         match kind {
+            ResourceType::Topic | ResourceType::ClientMetrics | ResourceType::Group if name.is_empty() => {
+                return reject(format!("The name of a {} resource must not be empty.", kind.name()));
+            }
             ResourceType::Topic if self.image.topics.by_name(name).is_none() => {
                 names::check(name)?;
                 return Err(ApiError::new(
@@ -250,17 +253,14 @@ impl Controller {
                 ));
             }
             ResourceType::Broker if !name.is_empty() => {
-                let is_known = name.parse().is_ok_and(|id| self.image.brokers.contains_key(&NodeId::new(id)));
-                if !is_known {
-                    return reject(format!("No broker with the id '{name}' is registered."));
+                let is_known = |id| self.image.brokers.contains_key(&id) || self.image.controllers.contains_key(&id);
+                if !name.parse().map(NodeId::new).is_ok_and(is_known) {
+                    return reject(format!("No node with the id '{name}' is registered."));
                 }
             }
             ResourceType::BrokerLogger => {
                 let message = "Unknown logger: Ottla does not have Java class loggers.";
                 return Err(ApiError::new(ErrorCode::InvalidConfig, message));
-            }
-            ResourceType::ClientMetrics | ResourceType::Group if name.is_empty() => {
-                return reject(format!("The name of a {} resource must not be empty.", kind.name()));
             }
             ResourceType::Topic | ResourceType::Broker | ResourceType::ClientMetrics | ResourceType::Group => {}
         }
@@ -322,9 +322,8 @@ impl Editor<'_> {
     fn apply(&self, resource: &ConfigResource, update: ResourceUpdate<'_>) -> Result<ConfigMap, ApiError> {
         let changes = update.changes?;
         let mut seen = BTreeSet::new();
-        if let Some((name, _)) = changes.iter().find(|(name, _)| !seen.insert(name.as_str())) {
-            let message = format!("Error due to duplicate config keys: {name}");
-            return Err(ApiError::new(ErrorCode::InvalidRequest, message));
+        if !changes.iter().all(|(name, _)| seen.insert(name.as_str())) {
+            return Err(ApiError::new(ErrorCode::InvalidRequest, "Error due to duplicate config keys"));
         }
         let mut result = if update.replaces_all { ConfigMap::new() } else { self.image.configs.get(resource).clone() };
         for (name, change) in changes {
@@ -344,14 +343,14 @@ impl Editor<'_> {
                 return Ok(None);
             }
             Change::Set(value) => value,
-            Change::Append(value) => self.edit_list(resource, name, |items| {
+            Change::Append(value) => self.edit_list(resource, name, "APPEND", |items| {
                 for item in split(&value) {
                     if !items.contains(&item) {
                         items.push(item);
                     }
                 }
             })?,
-            Change::Subtract(value) => self.edit_list(resource, name, |items| {
+            Change::Subtract(value) => self.edit_list(resource, name, "SUBTRACT", |items| {
                 let removed = split(&value);
                 items.retain(|item| !removed.contains(item));
             })?,
@@ -368,10 +367,11 @@ impl Editor<'_> {
         &self,
         resource: &ConfigResource,
         name: &str,
+        operation: &str,
         edit: impl FnOnce(&mut Vec<String>),
     ) -> Result<String, ApiError> {
         let key = find(resource.kind, name).filter(|key| key.kind == ConfigType::List).ok_or_else(|| {
-            let message = format!("Can't append to or subtract from {name}: its type is not LIST.");
+            let message = format!("Can't {operation} to key {name} because its type is not LIST.");
             ApiError::new(ErrorCode::InvalidConfig, message)
         })?;
         let current = self.image.configs.get(resource).get(name);
@@ -391,17 +391,13 @@ impl Editor<'_> {
     /// Checks that a group override is within this node's configured minimum and maximum (KIP-848).
     fn check_group_bounds(&self, name: &str, value: &str) -> Outcome {
         let bounds = self.config.groups.bounds(name);
-        match bounds.zip(value.trim().parse::<i32>().ok()) {
-            Some((bounds, requested)) if !bounds.contains(&requested) => Err(ApiError::new(
-                ErrorCode::InvalidConfig,
-                format!(
-                    "{name} must be between {} and {}, the limits for group.{name} on this node.",
-                    bounds.start(),
-                    bounds.end()
-                ),
-            )),
-            Some(_) | None => Ok(()),
-        }
+        let (relation, limit) = match bounds.zip(value.trim().parse::<i32>().ok()) {
+            Some((bounds, requested)) if requested < *bounds.start() => ("greater", "min"),
+            Some((bounds, requested)) if requested > *bounds.end() => ("less", "max"),
+            Some(_) | None => return Ok(()),
+        };
+        let property = format!("group.{}", name.replacen('.', &format!(".{limit}."), 1));
+        Err(ApiError::new(ErrorCode::InvalidConfig, format!("{name} must be {relation} than or equal to {property}")))
     }
 }
 

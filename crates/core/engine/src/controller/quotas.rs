@@ -70,7 +70,8 @@ fn read_entity(entry: &EntryData) -> Result<QuotaEntity, ApiError> {
     if entry.entity.iter().any(|part| part.entity_name.as_deref() == Some("")) {
         return Err(invalid("An entity name must not be empty. The default entity has a null name.".into()));
     }
-    entity.ok_or_else(|| invalid("The entity must be a user, a client-id, a user and a client-id, or an ip.".into()))
+    let message = "Invalid quota entity combination: use a user, a client-id, a user and a client-id, or an ip.";
+    entity.ok_or_else(|| invalid(message.into()))
 }
 
 fn check_quota(entity: &QuotaEntity, op: &OpData) -> Result<f64, ApiError> {
@@ -103,7 +104,7 @@ fn check_address(entity: &QuotaEntity) -> Result<(), ApiError> {
     match name.parse::<IpAddr>() {
         Ok(address) if trial.for_ip(address).is_some() => Ok(()),
         Ok(address) => Err(invalid(format!("Write the address {name} as {}.", address.to_canonical()))),
-        Err(_) => Err(invalid(format!("{name} is not an IP address. Host names are not resolved."))),
+        Err(_) => Err(invalid(format!("{name} is not a valid IP address. Host names are not resolved."))),
     }
 }
 

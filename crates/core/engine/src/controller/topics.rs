@@ -185,8 +185,12 @@ impl Controller {
     pub(super) fn check_replicas(&self, replicas: &[NodeId], factor: Option<usize>) -> Result<(), ApiError> {
         let reject = |message: &str| Err(ApiError::new(ErrorCode::InvalidReplicaAssignment, message));
         self.check_replica_brokers(replicas)?;
-        if factor.is_some_and(|factor| factor != replicas.len()) {
-            return reject("The manual partition assignment includes partitions with different replication factors.");
+        if let Some(factor) = factor.filter(|factor| *factor != replicas.len()) {
+            return reject(&format!(
+                "The manual partition assignment includes a partition with {} replica(s), but this is not consistent \
+                 with previous partitions, which have {factor} replica(s).",
+                replicas.len()
+            ));
         }
         if !replicas.iter().any(|node| self.image.is_active(*node)) {
             return reject(

@@ -65,6 +65,7 @@ fn entries(
     let names: Option<BTreeSet<&str>> = keys.map(|keys| keys.iter().map(String::as_str).collect());
     let is_named = |name: &str| names.as_ref().is_none_or(|names| names.contains(name));
     let is_requested = |key: &ConfigKey| is_named(key.name);
+    let is_set = |name: &str| [below.broker, below.cluster, below.properties].iter().any(|it| it.contains_key(name));
     let own = |source| Some((overrides, source));
     let of = |keys: &'static [ConfigKey], source| -> Vec<_> {
         keys.iter().filter(|key| is_requested(key)).map(|key| (entry(key, &below, own(source)), false)).collect()
@@ -91,7 +92,7 @@ fn entries(
         }
         ResourceType::Broker => broker::keys()
             .filter(|key| is_requested(key))
-            .filter(|key| broker::is_always_described(key.name) || below.properties.contains_key(key.name))
+            .filter(|key| broker::is_always_described(key.name) || is_set(key.name))
             .map(|key| (entry(key, &below, None), key.update == UpdateMode::ReadOnly))
             .chain(listener_entries(&below, is_named))
             .collect(),

@@ -31,11 +31,14 @@ pub(super) fn describe(
     let results = users.into_iter().map(|user| {
         let result = DescribeUserScramCredentialsResult { user: user.into(), ..Default::default() };
         let error = if duplicates.contains(user) {
-            ApiError::new(ErrorCode::DuplicateResource, format!("The user {user} is listed more than once."))
+            let message =
+                format!("Cannot describe SCRAM credentials for the same user twice in a single request: {user}");
+            ApiError::new(ErrorCode::DuplicateResource, message)
         } else if security.has_user(user) {
             return DescribeUserScramCredentialsResult { credential_infos: credentials(security, user), ..result };
         } else {
-            ApiError::new(ErrorCode::ResourceNotFound, format!("The user {user} has no SCRAM credential."))
+            let message = format!("Attempt to describe a user credential that does not exist: {user}");
+            ApiError::new(ErrorCode::ResourceNotFound, message)
         };
         DescribeUserScramCredentialsResult {
             error_code: error.code.code(),

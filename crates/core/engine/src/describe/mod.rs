@@ -75,10 +75,10 @@ pub(crate) fn handle_controller_read_request(
         MetadataBody::ApiVersions(r) => Some(api_versions::handle_on_controller(view, r, features_offset).into()),
         MetadataBody::DescribeCluster(r) => Some(cluster::handle_on_controller(view, r, leader).into()),
         MetadataBody::DescribeAcls(r) => Some(acls::describe(view, r).into()),
+        MetadataBody::DescribeConfigs(r) => Some(configs::describe(view, r).into()),
+        MetadataBody::DescribeUserScramCredentials(r) => Some(credentials::describe(view, r).into()),
         MetadataBody::DescribeTopicPartitions(_)
-        | MetadataBody::DescribeUserScramCredentials(_)
         | MetadataBody::DescribeClientQuotas(_)
-        | MetadataBody::DescribeConfigs(_)
         | MetadataBody::Metadata(_)
         | MetadataBody::FindCoordinator(_)
         | MetadataBody::ListConfigResources(_) => None,

@@ -72,7 +72,7 @@ fn read_filter(request: &DescribeClientQuotasRequest) -> Result<Filter<'_>, ApiE
         }
     }
     if filter.contains_key(QuotaEntity::IP) && filter.len() > 1 {
-        return invalid("The entity type ip cannot be combined with user or client-id.");
+        return invalid("Invalid entity filter component combination: ip cannot be combined with user or client-id.");
     }
     Ok(filter)
 }

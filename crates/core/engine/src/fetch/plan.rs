@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind};
-use ottla_protocol::records::{Compression, TargetCompression};
 
 use super::followers::Follower;
 use super::partition::{PartitionLookup, Redirect};
@@ -19,8 +18,6 @@ use crate::metadata::{Image, locate};
 use crate::replica::{FollowerPosition, Replica, Replicas};
 use crate::time::Mono;
 
-/// The first version that supports zstd (KIP-110).
-const FIRST_VERSION_WITH_ZSTD: i16 = 10;
 /// The first version with `LastFetchedEpoch` and `DivergingEpoch` (KIP-595).
 const FIRST_VERSION_WITH_LAST_EPOCH: i16 = 12;
 /// The last version that does not support `KAFKA_STORAGE_ERROR`.
@@ -130,10 +127,6 @@ impl FetchRequester {
         let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&view.config.node_id));
         if !replica.is_leader() && !self.is_repair && (is_withdrawn() || (replica.was_withdrawn && is_out_of_sync())) {
             return Err(ErrorCode::NotLeaderOrFollower);
-        }
-        let zstd = matches!(replica.config.log.compression, TargetCompression::Codec { codec: Compression::Zstd, .. });
-        if zstd && self.version < FIRST_VERSION_WITH_ZSTD {
-            return Err(ErrorCode::UnsupportedCompressionType);
         }
         let from = Offset::from_wire(request.fetch_offset).ok_or(ErrorCode::OffsetOutOfRange)?;
         if self.is_repair && from >= replica.log_end_offset() {

@@ -14,6 +14,11 @@ pub(crate) struct Feature {
 pub(crate) const METADATA: Feature = feature(METADATA_VERSION, 25, 33);
 /// The `metadata.version` levels that change the metadata record format. A downgrade cannot cross them.
 pub(crate) const METADATA_FORMAT_CHANGES: [i16; 3] = [30, 32, 33];
+/// The first `metadata.version` level with cordoned log directories (KIP-1066). Older nodes can decode neither the
+/// heartbeats nor the records that list them.
+pub(crate) const METADATA_WITH_CORDONED_LOG_DIRS: i16 = 30;
+/// The feature that enables the consumer group protocol (KIP-848).
+pub(crate) const GROUP_VERSION: &str = "group.version";
 /// The KRaft protocol feature. Its level is stored in control records.
 pub(crate) const KRAFT_VERSION: &str = "kraft.version";
 /// The feature that enables eligible leader replicas (KIP-966).
@@ -23,16 +28,15 @@ pub(crate) const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// All features of Apache Kafka 4.4. A new cluster starts at the highest level of each, as with `kafka-storage format`.
 ///
-/// In Ottla, a level determines the data format, not which APIs a node serves. Apache Kafka, however, rejects the APIs
-/// of a feature at level 0, including the consumer group protocol. Ottla therefore finalizes all features, so that
-/// Kafka serves those APIs if it takes over the log directories.
+/// That includes the features whose APIs Ottla does not implement, so that Apache Kafka serves those APIs if it takes
+/// over the log directories.
 ///
 /// Clients discover supported APIs from the ApiVersions key list. The only feature level that clients read is
 /// `transaction.version`, which selects their transaction protocol.
 pub(crate) const FEATURES: [Feature; 7] = [
     METADATA,
     feature(ELR_VERSION, 0, 1),
-    feature("group.version", 0, 1),
+    feature(GROUP_VERSION, 0, 1),
     feature(KRAFT_VERSION, 0, 1),
     feature("share.version", 0, 2),
     feature("streams.version", 0, 1),

@@ -11,7 +11,7 @@ use ottla_protocol::messages::{DescribeProducersRequest, DescribeProducersRespon
 use crate::metadata::{Image, TopicRef, locate};
 use crate::replica::{Replica, Replicas};
 
-/// Serves the request from memory.
+/// Serves the request from memory. A follower responds too, so that an operator can compare the replicas.
 pub(crate) fn describe_producers(
     body: DescribeProducersRequest,
     replicas: &Replicas,
@@ -36,7 +36,7 @@ pub(crate) fn describe_producers(
 }
 
 fn find<'a>(topic: &str, partition: i32, replicas: &'a Replicas, image: &Image) -> Result<&'a Replica, ErrorCode> {
-    replicas.get_leader(locate(image, TopicRef::Name(topic), partition)?, None)
+    replicas.get_readable(locate(image, TopicRef::Name(topic), partition)?, None)
 }
 
 fn describe(id: ProducerId, state: &ProducerState) -> wire::ProducerState {

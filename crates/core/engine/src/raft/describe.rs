@@ -39,7 +39,6 @@ impl Raft {
         let is_shown = |seen_at: Mono| now.mono < seen_at.plus_ms(OBSERVER_SESSION_TIMEOUT_MS);
         let observers = leader.replicas.iter().filter(|(key, it)| !is_voter(key) && is_shown(it.last_contact));
         let partition = PartitionData {
-            error_message: None,
             leader_id: self.setup.node.get(),
             leader_epoch: self.leader_and_epoch.epoch,
             high_watermark: if self.has_committed_in_epoch() { self.high_watermark.get() } else { -1 },
@@ -48,7 +47,6 @@ impl Raft {
             ..Default::default()
         };
         DescribeQuorumResponse {
-            error_message: None,
             topics: vec![TopicData {
                 topic_name: METADATA_TOPIC.into(),
                 partitions: vec![partition],

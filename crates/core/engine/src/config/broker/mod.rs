@@ -115,7 +115,15 @@ pub fn is_not_applicable(name: &str) -> bool {
 }
 
 /// Returns whether DescribeConfigs lists this property even if it is not set. In Apache Kafka, the authorizer's
-/// properties belong to a plugin, so they are not listed by default.
+/// properties belong to a plugin, and the throttles exist only as dynamic configs. `kafka-reassign-partitions` and
+/// other tools take a listed throttle for one that is set.
 pub(crate) fn is_always_described(name: &str) -> bool {
-    !matches!(name, "super.users" | "allow.everyone.if.no.acl.found")
+    !matches!(
+        name,
+        "super.users"
+            | "allow.everyone.if.no.acl.found"
+            | "leader.replication.throttled.rate"
+            | "follower.replication.throttled.rate"
+            | "replica.alter.log.dirs.io.max.bytes.per.second"
+    )
 }

@@ -18,6 +18,9 @@ pub(super) const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "
 /// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
 pub const EXTENSIONS: &[ConfigKey] = schema_validation::KEYS;
 
+/// The only topic config that Apache Kafka does not document. It is listed only if it is set.
+pub(super) const INTERNAL_SEGMENT_BYTES: &str = "internal.segment.bytes";
+
 /// Apache Kafka's topic configs, sorted by name.
 pub const KEYS: &[ConfigKey] = &[
     key(
@@ -131,6 +134,15 @@ pub const KEYS: &[ConfigKey] = &[
         Supported,
         &[same("log.index.interval.bytes")],
         "Bytes of log data between two entries in the offset index.",
+    ),
+    key(
+        INTERNAL_SEGMENT_BYTES,
+        Int,
+        "0",
+        AtLeast(0),
+        Supported,
+        &[],
+        "For tests only: unless it is 0, overrides segment.bytes and allows sizes below its minimum.",
     ),
     key(
         "leader.replication.throttled.replicas",
@@ -373,7 +385,9 @@ pub fn find(name: &str) -> Option<&'static ConfigKey> {
 
 /// Returns the configs to list when describing a topic that has these overrides.
 pub(crate) fn described(overrides: &super::ConfigMap) -> impl Iterator<Item = &'static ConfigKey> {
-    KEYS.iter().chain(EXTENSIONS.iter().filter(|key| overrides.contains_key(key.name)))
+    let is_set = |key: &&ConfigKey| overrides.contains_key(key.name);
+    let standard = KEYS.iter().filter(move |key| key.name != INTERNAL_SEGMENT_BYTES || is_set(key));
+    standard.chain(EXTENSIONS.iter().filter(is_set))
 }
 
 /// Validates a single topic override.

@@ -8,6 +8,7 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::api::ApiKey;
 use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
 use ottla_protocol::ids::Uuid;
+use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
 use ottla_protocol::messages::describe_quorum_request::{self, DescribeQuorumRequest};
 use ottla_protocol::messages::{
     AddRaftVoterResponse, ApiVersionsRequest, BeginQuorumEpochRequest, DescribeAclsRequest, DescribeClusterRequest,
@@ -21,7 +22,7 @@ use crate::api::ListenerType;
 use crate::effect::Response;
 use crate::input::Input;
 use crate::metadata::tests::driver::{Disk, Node};
-use crate::metadata::{MetadataCause, MetadataEventKind};
+use crate::metadata::{MetadataCause, MetadataEventKind, ResourceType};
 
 fn api_versions() -> ApiVersionsRequest {
     let name = || "apache-kafka-java".into();
@@ -52,6 +53,21 @@ fn describe_cluster_lists_only_controllers() {
         panic!()
     };
     assert_eq!(response.error_code, ErrorCode::MismatchedEndpointType.code());
+}
+
+#[test]
+fn controller_describes_its_own_configs() {
+    let mut cluster = Cluster::with(&[2], &[("num.partitions", "7")]);
+    let resource = |name: &str| DescribeConfigsResource {
+        resource_type: ResourceType::Broker.code(),
+        resource_name: name.into(),
+        configuration_keys: Some(vec!["num.partitions".into()]),
+        ..Default::default()
+    };
+    let request = DescribeConfigsRequest { resources: vec![resource("1"), resource("2")], ..Default::default() };
+    let ResponseBody::DescribeConfigs(response) = cluster.request(request) else { panic!() };
+    assert_eq!(response.results[0].configs[0].value.as_deref(), Some("7"));
+    assert_eq!(response.results[1].error_code, ErrorCode::InvalidRequest.code());
 }
 
 #[test]

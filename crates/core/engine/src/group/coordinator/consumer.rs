@@ -26,10 +26,13 @@ use crate::event::{Cause, EventKind, GroupChange};
 use crate::group::classic::{ClassicGroup, Outcome as ClassicOutcome};
 use crate::group::consumer::{ConsumerGroup, Outcome, VisibleTopics};
 use crate::input::Request;
+use crate::metadata::GROUP_VERSION;
 
-fn protocol_disabled(request: &Request, body: &impl Api) -> ResponseBody {
-    let message = "group.coordinator.rebalance.protocols does not enable the consumer protocol.";
-    body.error_response(request.version, &ApiError::new(ErrorCode::UnsupportedVersion, message)).into()
+/// Returns the response to a request if a property or the feature level turns the consumer protocol off. Like Kafka's,
+/// it has no message: the Java client explains this error itself.
+fn if_disabled(request: &Request, body: &impl Api, cx: &Context<'_>) -> Option<ResponseBody> {
+    let is_enabled = cx.config.groups.is_consumer_protocol_enabled && cx.image.feature_level(GROUP_VERSION) > 0;
+    (!is_enabled).then(|| body.error_response(request.version, &ErrorCode::UnsupportedVersion.into()).into())
 }
 
 impl GroupCoordinator {
@@ -39,8 +42,8 @@ impl GroupCoordinator {
         body: &ConsumerGroupHeartbeatRequest,
         cx: &mut Context<'_>,
     ) {
-        if !cx.config.groups.is_consumer_protocol_enabled {
-            return cx.respond(request.id, protocol_disabled(request, body));
+        if let Some(response) = if_disabled(request, body, cx) {
+            return cx.respond(request.id, response);
         }
         if body.group_id.is_empty() {
             // An empty group id maps to no shard, so use a throwaway group to produce the validation error.
@@ -63,8 +66,8 @@ impl GroupCoordinator {
         body: &ConsumerGroupDescribeRequest,
         cx: &mut Context<'_>,
     ) {
-        if !cx.config.groups.is_consumer_protocol_enabled {
-            return cx.respond(request.id, protocol_disabled(request, body));
+        if let Some(response) = if_disabled(request, body, cx) {
+            return cx.respond(request.id, response);
         }
         let authorized_operations =
             if body.include_authorized_operations { ALL_OPERATIONS } else { AUTHORIZED_OPERATIONS_OMITTED };

@@ -99,6 +99,7 @@ fn incremental_alter_rejects_invalid_requests_like_kafka() {
     let rows: Vec<(i8, &str, Vec<Op<'_>>, i16)> = vec![
         (TOPIC, "none", vec![(SET, "retention.ms", Some("1"))], 3),
         (TOPIC, "b/d", vec![(SET, "retention.ms", Some("1"))], 17),
+        (TOPIC, "", vec![(SET, "retention.ms", Some("1"))], 42),
         (TOPIC, "t", vec![(SET, "no.such.key", Some("1"))], 40),
         (TOPIC, "t", vec![(SET, "retention.ms", Some("soon"))], 40),
         (TOPIC, "t", vec![(SET, "retention.ms", None)], 42),
@@ -189,7 +190,18 @@ fn replication_throttles_are_stored_and_described() {
     for (key, broker) in rates.into_iter().flat_map(|key| [(key, "1"), (key, "")]) {
         assert_eq!(alter(&mut node, BROKER, broker, &[(SET, key, Some("1000"))]), 0, "{key}");
         assert_eq!(describe_key(&mut node, BROKER, broker, key).value.as_deref(), Some("1000"));
+        assert_eq!(alter(&mut node, BROKER, broker, &[(DELETE, key, None)]), 0, "{key}");
+        assert_eq!(describe(&mut node, BROKER, broker, Some(&[key])).configs, [], "{key} is not set");
     }
+}
+
+#[test]
+fn internal_segment_bytes_overrides_segment_bytes() {
+    let mut node = Node::new();
+    node.request(7, create("t", 1));
+    assert_eq!(alter(&mut node, TOPIC, "t", &[(SET, "internal.segment.bytes", Some("200"))]), 0);
+    assert_eq!(node.topic_config(node.image().topics.by_name("t").unwrap().id).log.segment_bytes, 200);
+    assert!(describe(&mut node, TOPIC, "t", None).configs.iter().any(|it| it.name == "internal.segment.bytes"));
 }
 
 #[test]
@@ -349,7 +361,7 @@ fn describe_configs_returns_topic_broker_and_default_configs() {
     let mut node = Node::new();
     node.request(7, create("t", 1));
     let topic = describe(&mut node, TOPIC, "t", None);
-    assert_eq!(topic.configs.len(), crate::config::topic::KEYS.len());
+    assert_eq!(topic.configs.len(), crate::config::topic::KEYS.len() - 1, "all but internal.segment.bytes");
     let policy = describe_key(&mut node, TOPIC, "t", "cleanup.policy");
     let layers: Vec<_> =
         policy.synonyms.iter().map(|s| (s.name.as_str(), s.value.as_deref().unwrap(), s.source)).collect();

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
+use ottla_protocol::messages::update_features_request::{FeatureUpdateKey, UpdateFeaturesRequest};
 use ottla_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
     FindCoordinatorRequest, JoinGroupRequest, ListGroupsRequest, ResponseBody,
@@ -302,7 +303,13 @@ fn uncommitted_changes_are_not_visible() {
 
 #[test]
 fn consumer_protocol_can_be_disabled() {
-    let mut m = TestNode::with(&[("group.coordinator.rebalance.protocols", "classic")]);
-    let response = send_heartbeat(&mut m, join_heartbeat_request("a"));
-    assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
+    let by_property = TestNode::with(&[("group.coordinator.rebalance.protocols", "classic")]);
+    let mut by_feature = TestNode::new();
+    let disable = FeatureUpdateKey { feature: "group.version".into(), upgrade_type: 2, ..Default::default() };
+    let request = UpdateFeaturesRequest { feature_updates: vec![disable], ..Default::default() };
+    assert_eq!(by_feature.call(2, request).error_code, 0);
+    for mut m in [by_property, by_feature] {
+        let response = send_heartbeat(&mut m, join_heartbeat_request("a"));
+        assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
+    }
 }
