@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{ArgMatches, Args as _, FromArgMatches, Subcommand};
+use ottla_operations::migration::NodeSupport;
 
 use crate::context::{Context, GlobalArgs, OutputArgs};
 use crate::error::{Error, Exit, Result};
@@ -51,6 +52,8 @@ enum Kind {
     Partition(crate::partition::PartitionArgs),
     /// Check every step from the bootstrap address to each broker.
     Doctor(crate::doctor::DoctorArgs),
+    /// Plan a migration from Apache Kafka.
+    Migrate(crate::migrate::MigrateArgs),
     /// Verify, print and repair the files of a stopped node.
     Log(crate::log::LogArgs),
     /// Measure throughput and latency.
@@ -63,7 +66,7 @@ enum Kind {
 }
 
 impl Kind {
-    async fn run(self, cx: &Context, root: fn() -> clap::Command) -> Result<()> {
+    async fn run(self, cx: &Context, root: fn() -> clap::Command, support: &dyn NodeSupport) -> Result<()> {
         match self {
             Self::Topic(args) => Box::pin(crate::topic::run(args, cx)).await,
             Self::Consume(args) => Box::pin(crate::consume::run(args, cx)).await,
@@ -80,6 +83,7 @@ impl Kind {
             Self::Partition(args) => Box::pin(crate::partition::run(args, cx)).await,
             Self::Produce(args) => Box::pin(crate::produce::run(*args, cx)).await,
             Self::Doctor(_) => Box::pin(crate::doctor::run(cx)).await,
+            Self::Migrate(args) => Box::pin(crate::migrate::run(args, cx, support)).await,
             Self::Bench(args) => Box::pin(crate::bench::run(args, cx)).await,
             Self::Log(args) => crate::log::run(args, cx),
             Self::Profile(args) => crate::profile::run(args, cx),
@@ -103,9 +107,10 @@ impl Command {
     }
 
     /// Runs the command and reports its error, if any. `root` describes the whole program, for shell completion.
-    pub fn run(self, root: fn() -> clap::Command) -> ExitCode {
+    /// `support` describes the program's node, for `migrate`.
+    pub fn run(self, root: fn() -> clap::Command, support: &dyn NodeSupport) -> ExitCode {
         let cx = Context::new(self.globals);
-        match block_on(&cx, self.kind.run(&cx, root)) {
+        match block_on(&cx, self.kind.run(&cx, root, support)) {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {
                 error.report(cx.format());

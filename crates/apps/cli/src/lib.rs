@@ -40,6 +40,7 @@ mod demo;
 mod doctor;
 mod group;
 mod log;
+mod migrate;
 mod partition;
 mod produce;
 mod profile;

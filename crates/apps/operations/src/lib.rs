@@ -18,6 +18,7 @@ pub mod groups;
 pub mod health;
 pub mod impact;
 pub mod lag;
+pub mod migration;
 pub mod offsets;
 pub mod partitioning;
 pub mod problems;

@@ -16,6 +16,7 @@ mod sim;
 mod start;
 mod start_args;
 mod stdin;
+mod support;
 mod urls;
 
 use std::process::ExitCode;
@@ -67,7 +68,7 @@ fn main() -> ExitCode {
             if command.is_verbose() {
                 logging::init_for_client();
             }
-            command.run(Cli::command)
+            command.run(Cli::command, &support::OwnNode)
         }
         Command::Console(args) => console::run(args),
         Command::Sim(args) => sim::run(&args),

@@ -11,8 +11,10 @@ mod sources;
 
 pub use environment::EnvironmentReport;
 pub use listeners::{advertised, controller_listener};
+pub use ottla_engine::check_metadata_version;
 pub use ottla_engine::config::{
-    Listener, NodeConfig, Properties, STANDARD_AUTHORIZER, cluster_defaults, host_with_port,
+    Listener, NodeConfig, Properties, STANDARD_AUTHORIZER, Status, broker, check_properties, cluster_defaults,
+    host_with_port, topic, unprefixed,
 };
 pub use overrides::with_saved_overrides;
 pub use settings::{Settings, resolve};

@@ -1,0 +1,72 @@
+//! Tells `ottla migrate check` what a node supports.
+
+use std::path::Path;
+
+use anyhow::anyhow;
+use ottla_operations::migration::{NodeSupport, Objection, Severity};
+use ottla_server::config::{
+    Properties, Sources, Status, broker, check_metadata_version, check_properties, resolve, topic, unprefixed,
+};
+
+/// The node in this binary.
+pub(crate) struct OwnNode;
+
+impl NodeSupport for OwnNode {
+    fn metadata_version(&self, level: i16) -> Result<(), String> {
+        check_metadata_version(level)
+    }
+
+    fn broker_property(&self, name: &str, value: Option<&str>) -> Option<Objection> {
+        // Kafka also hides the values of the properties that only a plugin knows, and those cannot be checked.
+        let is_secret = broker::find(unprefixed(name)).is_none_or(|key| key.is_sensitive());
+        let value = value.or_else(|| is_secret.then_some("[hidden]"))?;
+        let report = check_properties(&Properties::from([(name.into(), value.into())]));
+        let errors = report.errors.into_iter().map(|it| (Severity::Blocker, it.message));
+        errors.chain(report.warnings.into_iter().map(|it| (Severity::Difference, it.message))).next()
+    }
+
+    fn other_default(&self, name: &str, default: &str) -> Option<&str> {
+        let key = broker::find(name).filter(|key| key.status == Status::Supported)?;
+        key.default.filter(|_| key.check(default).ok() != key.default_value())
+    }
+
+    fn topic_config(&self, name: &str, value: &str) -> Option<Objection> {
+        topic::check(name, value).err().map(|message| (Severity::Difference, format!("{message}; it has no effect")))
+    }
+
+    fn properties_file(&self, path: &Path) -> Vec<Objection> {
+        let mut sources = Sources::default();
+        let read = sources.file(path).map_err(|error| vec![format!("{:#}", anyhow!(error))]);
+        match read.and_then(|()| resolve(&sources)) {
+            Ok(settings) => settings.warnings.into_iter().map(|it| (Severity::Difference, it)).collect(),
+            Err(errors) => errors.into_iter().map(|it| (Severity::Blocker, it)).collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn properties_are_judged_as_at_startup_even_if_their_value_is_hidden() {
+        let cases = [
+            ("log.retention.hours", Some("24"), None),
+            ("principal.builder.class", Some("com.example.Builder"), Some(Severity::Blocker)),
+            ("metric.reporters", Some("com.example.Reporter"), Some(Severity::Difference)),
+            ("delegation.token.secret.key", None, Some(Severity::Blocker)),
+            ("ssl.keystore.password", None, None),
+            ("allow.everyone.if.no.acl.found", None, None),
+            ("some.plugin.setting", None, Some(Severity::Difference)),
+        ];
+        for (name, value, expected) in cases {
+            assert_eq!(OwnNode.broker_property(name, value).map(|(severity, _)| severity), expected, "{name}");
+        }
+    }
+
+    #[test]
+    fn defaults_are_compared_by_value() {
+        assert_eq!(OwnNode.other_default("log.cleaner.min.cleanable.ratio", "0.50"), None);
+        assert_eq!(OwnNode.other_default("num.partitions", "3"), Some("1"));
+    }
+}
