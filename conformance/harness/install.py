@@ -97,6 +97,13 @@ def kafka():
     )
 
 
+def kafka_release(version):
+    """Downloads the jars of another release of Apache Kafka, and returns their class path."""
+    pom, directory = CLIENTS / "java" / "pom.xml", WORK_DIR / "releases" / version
+    run_if_changed(f"apache-kafka-{version}", [pom], lambda: copy_jars(pom, directory, f"-Dkafka.version={version}"))
+    return f"{directory}/*"
+
+
 def java_clients():
     kafka()
     sources = list((CLIENTS / "java" / "src").rglob("*.java"))

@@ -70,6 +70,8 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
         Step::new("damage", "each kind of file of three nodes, damaged in each way", damage).needs(&[CC, PYTHON]),
         Step::new("upgrade", "a rolling upgrade and rollback under load", upgrade).needs(LOAD_TOOLS),
+        Step::new("migration", "the migration guide under load, from each Apache Kafka release", migration)
+            .needs(&[CC, JAVA, MAVEN, PYTHON]),
         Step::new("endurance", "an hour of mixed load with faults, checked for leaks", endurance).needs(LOAD_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
             .needs(&[CC, JAVA, MAVEN, PYTHON]),
@@ -203,6 +205,10 @@ fn damage(workspace: &Workspace) -> Result<()> {
 
 fn upgrade(workspace: &Workspace) -> Result<()> {
     run_conformance(workspace, &[("upgrade", &[])])
+}
+
+fn migration(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("migration", &[])])
 }
 
 fn endurance(workspace: &Workspace) -> Result<()> {

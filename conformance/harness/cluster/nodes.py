@@ -106,13 +106,14 @@ class Cluster:
     `overrides` holds properties that take precedence over all other settings on every node.
     """
 
+    node_class = Node
     tool_options = ()  # for Kafka's tools, in addition to the bootstrap address
 
     def __init__(self, directory, controllers, broker_kinds, network, overrides=()):
         self.overrides = dict(overrides)
-        self.brokers = [Node(directory, kind, i + 1, network) for i, kind in enumerate(broker_kinds)]
+        self.brokers = [self.node_class(directory, kind, i + 1, network) for i, kind in enumerate(broker_kinds)]
         self.controllers = [
-            Node(directory, kind, FIRST_CONTROLLER + i, network) for i, kind in enumerate(controllers)
+            self.node_class(directory, kind, FIRST_CONTROLLER + i, network) for i, kind in enumerate(controllers)
         ] or self.brokers
         self.nodes = self.brokers if self.controllers is self.brokers else [*self.controllers, *self.brokers]
         self.uses_short_timeouts = {node.kind for node in self.nodes} == {"ottla"}

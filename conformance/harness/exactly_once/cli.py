@@ -10,7 +10,7 @@ from ..paths import WORK_DIR, HarnessError
 from .connect import Connect
 from .copier import Copier
 from .processors import Flink, Streams
-from .runner import Runner
+from .runner import Runner, combined_nodes
 from .takeover import Takeover
 
 DESCRIPTION = """Kills brokers and a transactional application, and checks that each output is committed exactly once.
@@ -73,7 +73,7 @@ def run_test(name, options):
     directory = WORK_DIR / "run" / f"{os.getpid()}-{name}"
     if name == "takeover":
         return Takeover(options, directory).run(options.keep)
-    return Runner(options, directory, APPLICATIONS[name], options.nodes).run(options.keep)
+    return Runner(options, directory, APPLICATIONS[name], combined_nodes(directory, options.nodes)).run(options.keep)
 
 
 def entry():

@@ -15,11 +15,15 @@ Transaction = collections.namedtuple("Transaction", ["id", "coordinator", "produ
 SETTINGS = {"transaction.state.log.num.partitions": 3}
 
 
+def combined_nodes(directory, kinds, settings=SETTINGS):
+    return Cluster(directory, [], kinds, Network(), settings)
+
+
 class Runner(Driver):
     """`create_application(runner)` returns the application under test."""
 
-    def __init__(self, options, directory, create_application, kinds, settings=SETTINGS):
-        super().__init__(directory, Cluster(directory, [], kinds, Network(), settings))
+    def __init__(self, options, directory, create_application, cluster):
+        super().__init__(directory, cluster)
         self.options, self.create_application = options, create_application
         self.application = None
 

@@ -5,7 +5,7 @@ from ..cluster.nodes import ClusterFailure
 from ..paths import run
 from .copier import Copier
 from .output import STREAMS
-from .runner import SETTINGS, Runner
+from .runner import SETTINGS, Runner, combined_nodes
 
 CLEANUP_INTERVAL = "transaction.abort.timed.out.transaction.cleanup.interval.ms"
 SINGLE_NODE_SETTINGS = {
@@ -25,7 +25,7 @@ TIMEOUTS_MS = {TIMED_OUT: 5_000, FENCED: 900_000}
 
 class Takeover(Runner):
     def __init__(self, options, directory):
-        super().__init__(options, directory, Copier, ["kafka"], SINGLE_NODE_SETTINGS)
+        super().__init__(options, directory, Copier, combined_nodes(directory, ["kafka"], SINGLE_NODE_SETTINGS))
 
     def test(self):
         self.start_cluster()

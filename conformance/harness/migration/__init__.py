@@ -1,0 +1,1 @@
+"""Follows the migration guide with real Apache Kafka clusters."""
