@@ -5,6 +5,7 @@ const EXAMPLES = {
   "key = order-7": "The key is exactly this.",
   'value ~ "green tea"': "The value contains this text.",
   "value.items.0.price >= 10": "A field of a JSON, Avro or Protobuf value.",
+  'value."a.b" = 1': "Quote a field name that has a dot, a space or an operator.",
   "value.paid_at > 2026-03-01T12:00Z": "Numbers and times are compared by their values.",
   "key = 0x00ff": "The stored bytes, in hexadecimal.",
   "header.source != web": "No header named source has this value.",

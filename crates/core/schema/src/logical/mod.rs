@@ -48,6 +48,8 @@ pub(crate) enum Kind {
     Timestamp(Unit),
     /// The time since 1970-01-01T00:00 in an unknown time zone.
     LocalTimestamp(Unit),
+    /// An amount of time, which has the shape of a `google.protobuf.Duration`.
+    Elapsed(Unit),
     /// `google.type.Date`.
     DateFields,
     /// `google.type.TimeOfDay`.
@@ -89,6 +91,8 @@ impl Kind {
                 "time.Timestamp" => Self::LocalTimestamp(Unit::Millis),
                 "time.MicroTimestamp" => Self::LocalTimestamp(Unit::Micros),
                 "time.NanoTimestamp" => Self::LocalTimestamp(Unit::Nanos),
+                "time.MicroDuration" => Self::Elapsed(Unit::Micros),
+                "time.NanoDuration" => Self::Elapsed(Unit::Nanos),
                 _ => return None,
             },
         })
@@ -106,11 +110,14 @@ impl Kind {
                 (format!("a number with at most {scale} decimal places{digits}"), zero.unwrap_or(number(0)))
             }
             Self::BigDecimal | Self::ScaledDecimal { .. } | Self::DecimalString => ("a number".to_owned(), number(0)),
-            Self::Date | Self::DateFields => text("a date", time::format_date(0)),
-            Self::Time(unit) => text("a time of day", unit.format_time(0)),
+            Self::Date | Self::DateFields => text("a date up to the year 9999", time::format_date(0)),
+            Self::Time(unit) => text(&format!("a time of day {}", unit.precision()), unit.format_time(0)),
             Self::TimeFields => text("a time of day", Unit::Nanos.format_time(0)),
-            Self::Timestamp(unit) => text("a time with a UTC offset", unit.format_timestamp(0)),
-            Self::LocalTimestamp(unit) => text("a time without a UTC offset", unit.format_local(0)),
+            Self::Timestamp(unit) => text(&unit.describe("a time with a UTC offset"), unit.format_timestamp(0)),
+            Self::LocalTimestamp(unit) => text(&unit.describe("a time without a UTC offset"), unit.format_local(0)),
+            Self::Elapsed(unit) => {
+                text(&format!("a number of seconds {}", unit.precision()), Some(unit.format_elapsed(0)))
+            }
             Self::Uuid | Self::BinaryUuid => text("a UUID", Some(Guid([0; 16]).to_string())),
             Self::Duration => ("a duration".to_owned(), object(DURATION_FIELDS.map(|name| (name, number(0))))),
         }
@@ -194,6 +201,7 @@ impl Logical {
             Kind::Time(unit) => unit.format_time(integer(stored)?),
             Kind::Timestamp(unit) => unit.format_timestamp(integer(stored)?),
             Kind::LocalTimestamp(unit) => unit.format_local(integer(stored)?),
+            Kind::Elapsed(unit) => Some(unit.format_elapsed(integer(stored)?)),
             Kind::DateFields => time::join_date(time::DATE_FIELDS.map(field)),
             Kind::TimeFields => time::join_time(time::TIME_FIELDS.map(field)),
             Kind::Uuid => stored.as_str().filter(|it| Guid::parse(it).is_some()).map(str::to_owned),
@@ -220,6 +228,7 @@ impl Logical {
             Kind::Time(unit) => number(unit.parse_time(value.as_str()?)?),
             Kind::Timestamp(unit) => number(unit.parse_timestamp(value.as_str()?)?),
             Kind::LocalTimestamp(unit) => number(unit.parse_local(value.as_str()?)?),
+            Kind::Elapsed(unit) => number(unit.parse_elapsed(value.as_str()?)?),
             Kind::DateFields => fields(&time::DATE_FIELDS, &time::split_date(value.as_str()?)?),
             Kind::TimeFields => fields(&time::TIME_FIELDS, &time::split_time(value.as_str()?)?),
             Kind::Uuid => Guid::parse(value.as_str()?).map(|_| value.clone())?,

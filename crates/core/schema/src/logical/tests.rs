@@ -49,6 +49,7 @@ fn avro_cases() -> Vec<(String, &'static str, &'static [u8])> {
         (MILLIS.into(), "'1969-12-31T23:59:59.999Z'", b"\x01"),
         (MILLIS.into(), "'9999-12-31T23:59:59.999Z'", b"\xfe\xef\xfe\xa1\xfa\x9d\x73"),
         (named("long", "io.debezium.time.MicroTimestamp"), "'1970-01-01T00:00:00.000001'", b"\x02"),
+        (named("long", "io.debezium.time.MicroDuration"), "'-0.000001s'", b"\x01"),
         (fixed(16, "'uuid'"), "'30313233-3435-3637-3839-616263646566'", b"0123456789abcdef"),
         (fixed(12, "'duration'"), "{'months':1,'days':2,'milliseconds':256}", b"\x01\0\0\0\x02\0\0\0\0\x01\0\0"),
         (named("string", "date"), "'a'", b"\x02a"),
@@ -91,6 +92,8 @@ fn other_spellings_are_accepted_but_nothing_is_rounded_or_guessed() {
         (&named("int", "date"), "'2026-03-01T12:00'", None),
         (&named("int", "time-millis"), "'12:00+02:00'", None),
         (&named("string", "uuid"), "'abc'", None),
+        (&named("long", "io.debezium.time.MicroDuration"), "'1h 1.5s'", Some("'3601.500000s'")),
+        (&named("long", "io.debezium.time.MicroDuration"), "'0.0000001s'", None),
     ] {
         for schema in [avro_field(field), avro_field(&format!("['boolean',{field}]"))] {
             match schema.encode(&[], &json(&format!("{{'f':{value}}}"))).map(|it| schema.decode(&[], &it).unwrap()) {
@@ -154,6 +157,28 @@ fn json_of_connect_is_converted_with_either_kind_of_schema() {
     );
     let envelope = json(&format!("{{'schema':{{'type':'struct','fields':[{fields}]}},'payload':{stored}}}"));
     assert_eq!(connect::decode(&envelope).unwrap(), shown);
+}
+
+/// The fields are from a record of Debezium 3.4's PostgreSQL connector, as Kafka Connect's `JsonConverter` wrote it.
+#[test]
+fn columns_of_a_debezium_record_have_the_values_that_were_inserted() {
+    for (schema, stored, shown) in [
+        ("'type':'struct','name':'io.debezium.data.VariableScaleDecimal'", "{'scale':5,'value':'BMsv'}", "3.14159"),
+        ("'type':'int32','name':'io.debezium.time.Time'", "43391204", "'12:03:11.204'"),
+        ("'type':'int64','name':'io.debezium.time.MicroTime'", "86400000000", "{'raw':86400000000}"),
+        ("'type':'int64','name':'io.debezium.time.Timestamp'", "1772366591204", "'2026-03-01T12:03:11.204'"),
+        ("'type':'int64','name':'io.debezium.time.MicroDuration'", "93784000000", "'93784.000000s'"),
+        ("'type':'string','name':'io.debezium.time.ZonedTimestamp'", "'infinity'", "'infinity'"),
+    ] {
+        let envelope = json(&format!("{{'schema':{{{schema}}},'payload':{stored}}}"));
+        assert_eq!(connect::decode(&envelope).unwrap(), json(shown));
+    }
+}
+
+#[test]
+fn a_timestamp_that_is_out_of_range_is_rejected_with_the_range() {
+    let error = parse(Format::Avro, &named("long", "timestamp-nanos")).encode(&[], r#""2300-01-01T00:00Z""#);
+    assert!(error.unwrap_err().reason.contains("in the years 1678 to 2261"));
 }
 
 #[test]

@@ -37,6 +37,26 @@ impl Unit {
         Some(self.format_local(count)? + "Z")
     }
 
+    pub(super) fn format_elapsed(self, count: i64) -> String {
+        let (sign, per_second) = (if count < 0 { "-" } else { "" }, 10_u64.pow(self as u32));
+        let (seconds, fraction) = (count.unsigned_abs() / per_second, count.unsigned_abs() % per_second);
+        format!("{sign}{seconds}.{fraction:0width$}s", width = self as usize)
+    }
+
+    pub(super) fn parse_elapsed(self, text: &str) -> Option<i64> {
+        self.count(text.parse().ok()?)
+    }
+
+    /// Completes the description of a timestamp with the years that it can hold, and its precision.
+    pub(super) fn describe(self, timestamp: &str) -> String {
+        let years = if self == Self::Nanos { "1678 to 2261" } else { "0 to 9999" };
+        format!("{timestamp}, in the years {years} and {}", self.precision())
+    }
+
+    pub(super) fn precision(self) -> String {
+        format!("with at most {} decimal places", self as u32)
+    }
+
     pub(super) fn parse_time(self, text: &str) -> Option<i64> {
         self.count(EPOCH.date().to_datetime(time_of_day(text)?).duration_since(EPOCH))
     }

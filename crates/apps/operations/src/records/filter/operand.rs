@@ -31,18 +31,23 @@ fn magnitude(text: &str) -> Option<(i64, String)> {
     Some((point.checked_add(exponent.parse().ok()?)?, significant.trim_end_matches('0').to_owned()))
 }
 
-/// A time in RFC 3339.
+/// A time in RFC 3339, or an amount of time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Moment {
     /// The time since an arbitrary epoch. Text without an offset counts as UTC, and a date as its midnight.
     Instant(SignedDuration),
     OfDay(Time),
+    /// Seconds, as in `1.5s`.
+    Elapsed(SignedDuration),
 }
 
 impl Moment {
     pub(super) fn parse(text: &str) -> Option<Self> {
         if text.as_bytes().get(2) == Some(&b':') && text.bytes().all(|it| it.is_ascii_digit() || b":.".contains(&it)) {
             return text.parse().ok().map(Self::OfDay);
+        }
+        if text.strip_suffix('s').and_then(number).is_some() {
+            return text.parse().ok().map(Self::Elapsed);
         }
         let pieces = Pieces::parse(text).ok()?;
         let time = pieces.time().or_else(|| (text.as_bytes().get(4) == Some(&b'-')).then(Time::midnight))?;
@@ -52,7 +57,9 @@ impl Moment {
 
     pub(super) fn compare(self, other: Self) -> Option<Ordering> {
         match (self, other) {
-            (Self::Instant(left), Self::Instant(right)) => Some(left.cmp(&right)),
+            (Self::Instant(left), Self::Instant(right)) | (Self::Elapsed(left), Self::Elapsed(right)) => {
+                Some(left.cmp(&right))
+            }
             (Self::OfDay(left), Self::OfDay(right)) => Some(left.cmp(&right)),
             _ => None,
         }

@@ -63,6 +63,12 @@ fn each_condition_distinguishes_a_match_from_a_near_miss() {
 }
 
 #[test]
+fn seconds_are_compared_by_value() {
+    let matches = |filter| apply(filter, Some(r#"{"ttl":"9.500000s"}"#), None);
+    assert_eq!(["value.ttl < 10s", "value.ttl = 9.5s", "value.ttl < -1s"].map(matches), [true, true, false]);
+}
+
+#[test]
 fn case_can_be_ignored_in_text_but_not_in_names() {
     for (text, expected) in
         [("MÜLLER", true), ("value.name = müller", true), ("key = ORDER-7", true), ("value.ID > 0", false)]
@@ -147,7 +153,7 @@ fn a_malformed_condition_is_not_searched_for_as_text() {
         "value.at > -1h",
         "value.id > 1,000",
         "value.day > 2026-2-1",
-        "value.duration > 10s",
+        "value.duration > 10m",
         "(key = a",
         "tea or coffee",
         "not found",
