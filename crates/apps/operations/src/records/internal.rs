@@ -110,11 +110,13 @@ impl<T: ToJson> ToJson for Vec<T> {
     }
 }
 
-/// Lists the fields of each message. `field = function` computes a field's JSON from the whole message.
+/// Lists the fields of each message. `field = function` computes a field's JSON from the whole message. The pattern
+/// has no `..`, so a field that is missing from a list does not compile.
 macro_rules! objects {
     ($($message:ty { $($field:ident $(= $function:path)?),* })*) => {
         $(impl ToJson for $message {
             fn json(&self) -> Json {
+                let Self { $($field: _,)* unknown_tagged_fields: _ } = self;
                 object([$((stringify!($field), objects!(self, $field $(, $function)?))),*])
             }
         })*
@@ -130,6 +132,10 @@ objects! {
     m::OffsetCommitValue { offset, leader_epoch, metadata, commit_timestamp, expire_timestamp, topic_id }
     m::GroupMetadataKey { group }
     m::GroupMetadataValue { protocol_type, generation, protocol, leader, current_state_timestamp, members = members }
+    m::group_metadata_value::MemberMetadata {
+        member_id, group_instance_id, client_id, client_host, rebalance_timeout, session_timeout, subscription,
+        assignment
+    }
     ConsumerProtocolSubscription { topics, user_data, owned_partitions, generation_id, rack_id }
     m::consumer_protocol_subscription::TopicPartition { topic, partitions }
     ConsumerProtocolAssignment { assigned_partitions, user_data }
@@ -191,16 +197,15 @@ fn members(group: &m::GroupMetadataValue) -> Json {
         message.ok().filter(|_| group.protocol_type == "consumer").map_or_else(|| bytes.json(), |it| it.json())
     }
     let member = |it: &m::group_metadata_value::MemberMetadata| {
-        object([
-            ("member_id", it.member_id.json()),
-            ("group_instance_id", it.group_instance_id.json()),
-            ("client_id", it.client_id.json()),
-            ("client_host", it.client_host.json()),
-            ("rebalance_timeout", it.rebalance_timeout.json()),
-            ("session_timeout", it.session_timeout.json()),
-            ("subscription", embedded::<ConsumerProtocolSubscription>(group, &it.subscription)),
-            ("assignment", embedded::<ConsumerProtocolAssignment>(group, &it.assignment)),
-        ])
+        let Json::Object(mut fields) = it.json() else { return Json::Null };
+        for (name, value) in &mut fields {
+            match name.as_str() {
+                "subscription" => *value = embedded::<ConsumerProtocolSubscription>(group, &it.subscription),
+                "assignment" => *value = embedded::<ConsumerProtocolAssignment>(group, &it.assignment),
+                _ => {}
+            }
+        }
+        Json::Object(fields)
     };
     Json::Array(group.members.iter().map(member).collect())
 }
