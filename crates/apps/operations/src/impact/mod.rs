@@ -17,7 +17,7 @@ use self::retention::{Sizes, deleted_bytes};
 use crate::configs::ConfigChange;
 use crate::offsets::{Position, locate};
 use crate::seek::{Trim, plan_trim};
-use crate::text::{format_count, plural};
+use crate::text::{abbreviate, format_count, plural};
 use crate::topics::partition_sizes;
 use crate::units::format_bytes;
 use crate::{DETAIL_TIMEOUT, groups};
@@ -40,7 +40,7 @@ pub struct AffectedGroup {
     pub group: String,
     /// The number of its members.
     pub member_count: usize,
-    /// The number of offsets that are deleted before the group has consumed them.
+    /// The number of offsets that may be deleted before the group has consumed them.
     pub unread_records: u64,
 }
 
@@ -88,6 +88,7 @@ impl Impact {
         let policies = retention::changed_policies(admin, &metadata, resource, changes, &mut impact.warnings).await;
         let sizes = read_sizes(admin, &Vec::from_iter(policies.values().flatten().cloned())).await;
         let (mut expired, mut expired_bytes, mut compacted) = (Vec::new(), Vec::new(), Vec::new());
+        let mut at_risk = Vec::new();
         for (policy, partitions) in &policies {
             let plan = impact.plan(admin, &metadata, partitions, policy.first_retained()).await;
             if policy.max_bytes.is_some() && partitions.iter().any(|it| !sizes.contains_key(it)) {
@@ -95,7 +96,11 @@ impl Impact {
             }
             compacted.extend(plan.iter().filter(|_| policy.starts_compacting).map(|it| it.kept_records));
             expired_bytes.extend(plan.iter().map(|it| deleted_bytes(it, &sizes).max(policy.excess_bytes(it, &sizes))));
-            expired.extend(plan.into_iter().map(|trim| policy.limit_size(trim, &sizes)));
+            for trim in plan.into_iter().map(|trim| policy.limit_size(trim, &sizes)) {
+                // Compaction may remove any record that a group has not read yet.
+                at_risk.push(if policy.starts_compacting { whole_log(&trim) } else { trim.clone() });
+                expired.push(trim);
+            }
         }
         impact.summarize("Retention will now delete", &expired, expired_bytes.into_iter());
         if !compacted.is_empty() {
@@ -103,7 +108,7 @@ impl Impact {
             impact.summary.push(format!("Of up to {records}, compaction will keep only the last one of each key."));
         }
         impact.summary.extend(changes.iter().filter_map(retention::other_risk).map(str::to_owned));
-        impact.add_lagging_groups(admin, &expired).await;
+        impact.add_lagging_groups(admin, &at_risk).await;
         Ok(Some(impact))
     }
 
@@ -119,9 +124,10 @@ impl Impact {
         let located = locate(admin, &Vec::from_iter(partitions.iter().filter(is_online).cloned()), position).await;
         let why = located.values().find_map(|it| Some(it.as_ref().err()?.to_string()));
         let located = BTreeMap::from_iter(located.into_iter().filter_map(|(name, it)| Some((name, it.ok()?))));
-        if let missing @ 1.. = partitions.len() - located.len() {
+        let missing = Vec::from_iter(partitions.iter().filter(|it| !located.contains_key(it)));
+        if !missing.is_empty() {
             let why = why.unwrap_or_else(|| "no leader".to_owned());
-            self.warnings.push(format!("the counts omit {}: {why}", plural(missing, "partition")));
+            self.warnings.push(format!("the counts omit {}: {why}", abbreviate(&missing)));
         }
         plan_trim(&located).expect("the start, the end and a time are within the log")
     }
@@ -175,6 +181,16 @@ impl Impact {
     }
 }
 
+/// Extends a trim to the end of its log.
+fn whole_log(trim: &Trim) -> Trim {
+    Trim {
+        new_log_start_offset: trim.new_log_start_offset.saturating_add_unsigned(trim.kept_records),
+        deleted_records: trim.deleted_records.saturating_add(trim.kept_records),
+        kept_records: 0,
+        ..trim.clone()
+    }
+}
+
 fn affected(
     id: String,
     group: &GroupDescription,
@@ -197,4 +213,38 @@ fn affected(
 /// The sizes are optional, because reading them needs DESCRIBE on the cluster.
 async fn read_sizes(admin: &Admin, partitions: &[TopicPartition]) -> Sizes {
     partition_sizes(&admin.describe_log_dirs(Some(partitions)).await)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns what a group without members loses if both partitions of a topic are trimmed from offset 10 to 30.
+    fn unread_records(committed: (&str, i64), extend: fn(&Trim) -> Trim) -> Option<u64> {
+        let plan = [0, 1].map(|partition| {
+            let (topic, log_start_offset, new_log_start_offset) = ("t".into(), 10, 30);
+            extend(&Trim {
+                topic,
+                partition,
+                log_start_offset,
+                new_log_start_offset,
+                deleted_records: 20,
+                kept_records: 70,
+            })
+        });
+        let trims = plan.iter().map(|it| (it.topic_partition(), Some(it))).collect();
+        let committed = [(TopicPartition::new(committed.0, 0), Offset::new(committed.1))].into();
+        affected("g".into(), &GroupDescription::default(), committed, &trims).map(|it| it.unread_records)
+    }
+
+    #[test]
+    fn a_group_without_members_also_loses_the_partitions_for_which_it_has_no_offset() {
+        assert_eq!([0, 25, 99].map(|offset| unread_records(("t", offset), Trim::clone)), [40, 25, 20].map(Some));
+        assert_eq!(unread_records(("other", 0), Trim::clone), None);
+    }
+
+    #[test]
+    fn compaction_puts_every_unread_record_at_risk() {
+        assert_eq!(unread_records(("t", 99), whole_log), Some(1 + 90));
+    }
 }
