@@ -67,6 +67,7 @@ async fn info(cx: &Context) -> Result<Report> {
         Ok(quorum) => (Some(quorum.leader), None),
         // With ZooKeeper, the metadata names the real controller.
         Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => (metadata.controller, None),
+        Err(error) if error.is_retriable() => (None, Some("no active controller responds".to_owned())),
         Err(error) => (None, Some(format!("cannot determine the active controller: {error}"))),
     };
     let topics = metadata.topics.iter().filter(|topic| !topic.is_internal);

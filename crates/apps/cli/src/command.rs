@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use clap::{ArgMatches, Args as _, FromArgMatches, Subcommand};
 
+use crate::confirm::DryRun;
 use crate::context::{Context, GlobalArgs, OutputArgs};
 use crate::error::{Error, Exit, Result};
 
@@ -93,6 +94,7 @@ impl Kind {
 pub struct Command {
     kind: Kind,
     globals: GlobalArgs,
+    is_dry_run: bool,
 }
 
 impl Command {
@@ -104,7 +106,7 @@ impl Command {
 
     /// Runs the command and reports its error, if any. `root` describes the whole program, for shell completion.
     pub fn run(self, root: fn() -> clap::Command) -> ExitCode {
-        let cx = Context::new(self.globals);
+        let cx = Context::new(self.globals, self.is_dry_run);
         match block_on(&cx, self.kind.run(&cx, root)) {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {
@@ -121,7 +123,7 @@ fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<(
     let failed = |error: std::io::Error| Error::new(Exit::Failure, "cannot start the command").why(error);
     cx.listen_for_signals().map_err(failed)?;
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().map_err(failed)?;
-    let result = runtime.block_on(Box::pin(command));
+    let result = runtime.block_on(Box::pin(cx.supervise(command)));
     // Do not wait for background tasks, because a pending DNS lookup would delay the exit.
     runtime.shutdown_background();
     result
@@ -166,7 +168,7 @@ impl FromArgMatches for Command {
         }
         let read =
             if matches!(kind, Kind::Log(_)) { GlobalArgs::without_connection } else { GlobalArgs::from_arg_matches };
-        Ok(Self { kind, globals: read(command)? })
+        Ok(Self { kind, globals: read(command)?, is_dry_run: DryRun::is_in(command) })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {

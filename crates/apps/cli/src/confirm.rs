@@ -2,7 +2,7 @@
 
 use std::io::{IsTerminal as _, stderr, stdin};
 
-use clap::Args;
+use clap::{ArgMatches, Args};
 
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
@@ -16,6 +16,11 @@ pub(crate) struct DryRun {
 }
 
 impl DryRun {
+    /// Returns whether a command has this flag, and it is set.
+    pub(crate) fn is_in(command: &ArgMatches) -> bool {
+        matches!(command.try_get_one("dry_run"), Ok(Some(true)))
+    }
+
     pub(crate) fn is_set(self) -> bool {
         self.dry_run
     }
@@ -23,6 +28,7 @@ impl DryRun {
     /// Returns whether the command must stop because this is a dry run. If so, prints a note that nothing was changed.
     pub(crate) fn stops(self, cx: &Context) -> bool {
         if self.dry_run {
+            cx.missing_brokers().into_iter().for_each(|missing| cx.warn(missing));
             cx.note("Dry run: nothing was changed.");
         }
         self.dry_run
@@ -48,21 +54,27 @@ impl Confirm {
         if self.dry_run.stops(cx) {
             return Ok(false);
         }
-        if self.yes {
-            return Ok(true);
+        cx.end_wait();
+        if !self.yes {
+            prompt(question.as_ref())?;
         }
-        if !stdin().is_terminal() || !stderr().is_terminal() {
-            return Err(not_confirmed("this command needs confirmation; nothing was changed")
-                .why(format!("there is no terminal on which to ask \"{}\"", question.as_ref()))
-                .hint("add --yes to confirm, or --dry-run to see what would change"));
-        }
-        anstream::eprint!("{} [y/N] ", question.as_ref());
-        let mut reply = String::new();
-        stdin().read_line(&mut reply).map_err(|error| Error::new(Exit::Failure, "cannot read the reply").why(error))?;
-        match reply.trim().to_ascii_lowercase().as_str() {
-            "y" | "yes" => Ok(true),
-            _ => Err(not_confirmed("not confirmed; nothing was changed")),
-        }
+        cx.begin_wait();
+        Ok(true)
+    }
+}
+
+fn prompt(question: &str) -> Result<()> {
+    if !stdin().is_terminal() || !stderr().is_terminal() {
+        return Err(not_confirmed("this command needs confirmation; nothing was changed")
+            .why(format!("there is no terminal on which to ask \"{question}\""))
+            .hint("add --yes to confirm, or --dry-run to see what would change"));
+    }
+    anstream::eprint!("{question} [y/N] ");
+    let mut reply = String::new();
+    stdin().read_line(&mut reply).map_err(|error| Error::new(Exit::Failure, "cannot read the reply").why(error))?;
+    match reply.trim().to_ascii_lowercase().as_str() {
+        "y" | "yes" => Ok(()),
+        _ => Err(not_confirmed("not confirmed; nothing was changed")),
     }
 }
 

@@ -1,13 +1,16 @@
 //! The context that every command receives: the shared flags, the connection to the cluster, and terminal output.
 
 use std::cell::OnceCell;
+use std::future::pending;
 use std::io::{self, IsTerminal as _, stderr};
 use std::time::Duration;
 
 use clap::{ArgMatches, Args, ColorChoice, FromArgMatches as _};
 use indicatif::MultiProgress;
+use ottla_client::admin::Probe;
 use ottla_client::{Admin, ErrorCode};
 use ottla_operations::responsive;
+use tokio::sync::SetOnce;
 
 use crate::connection::{ClientKind, Connection, ConnectionArgs};
 use crate::error::{Error, Exit, Result, is_security_failure};
@@ -17,6 +20,7 @@ use crate::progress::{Progress, ProgressMode};
 use crate::properties::Properties;
 use crate::terminal::{Format, printable_lines, warning_line, write_diagnostic};
 use crate::units::format_duration;
+use crate::watchdog::Watchdog;
 
 // These structs have no doc comments, because clap would make them the description of every command.
 #[derive(Debug, Args)]
@@ -70,22 +74,62 @@ pub(crate) struct Context {
     args: GlobalArgs,
     /// Resolved on first use, so that a broken profile does not prevent the command that repairs it.
     connection: OnceCell<Result<Connection>>,
-    admin: OnceCell<Admin>,
+    is_dry_run: bool,
+    admin: SetOnce<Admin>,
     forwarder: OnceCell<Admin>,
+    /// The only probe of a dry run.
+    probe: OnceCell<Probe>,
+    watchdog: Watchdog,
     signals: Signals,
     progress: MultiProgress,
 }
 
 impl Context {
-    pub(crate) fn new(args: GlobalArgs) -> Self {
+    pub(crate) fn new(args: GlobalArgs, is_dry_run: bool) -> Self {
         match args.output.color {
             ColorChoice::Auto => {}
             ColorChoice::Always => anstream::ColorChoice::Always.write_global(),
             ColorChoice::Never => anstream::ColorChoice::Never.write_global(),
         }
         let progress = MultiProgress::new();
-        let (connection, admin, forwarder, signals) = Default::default();
-        Self { args, connection, admin, forwarder, signals, progress }
+        let (connection, admin, forwarder, probe, watchdog, signals) = Default::default();
+        Self { args, connection, is_dry_run, admin, forwarder, probe, watchdog, signals, progress }
+    }
+
+    /// Runs a command, and names the missing part of the cluster if the command is slow.
+    pub(crate) async fn supervise(&self, command: impl Future<Output = Result<()>>) -> Result<()> {
+        tokio::select! {
+            biased;
+            result = command => result.map_err(|error| self.watchdog.explain(error)),
+            never = self.watchdog.run(|warning| self.warn(warning)) => match never {},
+            error = self.watch_controller() => Err(error),
+        }
+    }
+
+    /// Ends a dry run that waits for the controller. A change keeps waiting, after a warning.
+    async fn watch_controller(&self) -> Error {
+        let outage = responsive::controller_outage(self.admin.wait().await).await;
+        if self.is_dry_run {
+            return Error::outage(outage);
+        }
+        self.warn(self.watchdog.record(outage));
+        pending().await
+    }
+
+    /// Announces that the command is about to wait for the cluster or its schema registry.
+    pub(crate) fn begin_wait(&self) {
+        if let Some(Ok(connection)) = self.connection.get() {
+            self.watchdog.start(connection, self.timeout());
+        }
+    }
+
+    /// Announces that the command now waits for the user, or for its next repetition.
+    pub(crate) fn end_wait(&self) {
+        self.watchdog.stop();
+    }
+
+    pub(crate) const fn is_dry_run(&self) -> bool {
+        self.is_dry_run
     }
 
     pub(crate) fn connection_args(&self) -> &ConnectionArgs {
@@ -105,26 +149,24 @@ impl Context {
         self.args.connection.timeout
     }
 
-    /// Returns an admin client that has reached the cluster.
+    /// Returns an admin client that has reached the cluster. Its calls wait for a failover, except in a dry run, which
+    /// gets a [`Self::responsive_admin`].
     pub(crate) async fn admin(&self) -> Result<Admin> {
-        if let Some(admin) = self.admin.get() {
-            return Ok(admin.clone());
-        }
-        let admin = self.connect(Admin::builder("").set_all(self.properties(ClientKind::Admin)?).connect()).await?;
-        Ok(self.admin.get_or_init(|| admin).clone())
+        let admin = match self.admin.get() {
+            Some(admin) => admin.clone(),
+            None => self.connect(Admin::builder("").set_all(self.properties(ClientKind::Admin)?).connect()).await?,
+        };
+        let admin = if self.is_dry_run { admin.avoiding(&self.probe(&admin).await) } else { admin };
+        // Only the first call sets it.
+        _ = self.admin.set(admin.clone());
+        Ok(admin)
     }
 
     /// Returns an admin client for a report, which leaves out the brokers that do not respond now. A change should use
-    /// [`Self::admin`], which waits for a failover.
+    /// [`Self::admin`].
     pub(crate) async fn responsive_admin(&self) -> Result<Admin> {
         let admin = self.admin().await?;
-        Ok(admin.avoiding(&responsive::probe(&admin).await))
-    }
-
-    /// Like [`Self::responsive_admin`], for a command that may work without brokers. Shows neither progress nor errors.
-    pub(crate) async fn quiet_responsive_admin(&self) -> Option<Admin> {
-        let admin = Admin::builder("").set_all(self.properties(ClientKind::Admin).ok()?).build().ok()?;
-        Some(admin.avoiding(&responsive::probe(&admin).await))
+        Ok(admin.avoiding(&self.probe(&admin).await))
     }
 
     /// Like [`Self::responsive_admin`], and also returns the report's [`responsive::forwarder`].
@@ -134,14 +176,29 @@ impl Context {
             Some(forwarder) => forwarder.clone(),
             None => Admin::builder("").set_all(self.properties(ClientKind::Admin)?).build()?,
         };
-        let probe = responsive::probe(&admin).await;
+        let probe = self.probe(&admin).await;
         Ok((admin.avoiding(&probe), responsive::forwarder(self.forwarder.get_or_init(|| forwarder), &probe)))
+    }
+
+    /// Names the brokers that a dry run has left out.
+    pub(crate) fn missing_brokers(&self) -> Option<String> {
+        responsive::missing_brokers(self.admin.get()?)
+    }
+
+    async fn probe(&self, admin: &Admin) -> Probe {
+        if let Some(probe) = self.probe.get() {
+            return probe.clone();
+        }
+        let probe = responsive::probe_for_report(admin).await;
+        self.watchdog.ignore_brokers();
+        if self.is_dry_run { self.probe.get_or_init(|| probe).clone() } else { probe }
     }
 
     /// Waits for a builder's `connect`, and explains a failure.
     pub(crate) async fn connect<T>(&self, connect: impl Future<Output = Result<T, ottla_client::Error>>) -> Result<T> {
         let connection = self.connection()?;
         let servers = connection.bootstrap();
+        self.begin_wait();
         let _progress = self.progress(format!("Connecting to {servers}"), None);
         tracing::debug!(%servers, "Connecting to the cluster");
         let (why, is_refused) = match tokio::time::timeout(self.timeout(), connect).await {

@@ -27,6 +27,7 @@ mod signal;
 mod terminal;
 mod units;
 mod watch;
+mod watchdog;
 
 mod acl;
 mod bench;

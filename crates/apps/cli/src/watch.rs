@@ -34,6 +34,7 @@ impl Watch {
     /// because users watch a cluster precisely when it is failing.
     pub(crate) async fn run(self, cx: &Context, mut query: impl AsyncFnMut() -> Result<Report>) -> Result<()> {
         let mut result: Result<Report> = Ok(query().await?);
+        cx.end_wait();
         let Some(interval) = self.watch else { return cx.print(&result?) };
         let is_table = cx.format() == Format::Table;
         let mut ticks = tokio::time::interval(interval);

@@ -5,6 +5,7 @@ use std::time::Duration;
 use ottla_client::{Admin, TopicPartition};
 
 use crate::failure::{Error, Failure, Rejection};
+use crate::responsive::unless_offline;
 use crate::shell::shell_word;
 use crate::transactions::{OpenTransaction, Transaction, TransactionStatus, find_open};
 
@@ -25,7 +26,7 @@ pub fn require_ongoing(Transaction { transactional_id: id, state, .. }: &Transac
 /// # Errors
 /// Fails if there is none, or if a coordinator may still end it.
 pub async fn find_hanging(admin: &Admin, partition: &TopicPartition, offset: i64) -> Result<OpenTransaction, Error> {
-    let open = find_open(admin, vec![partition.clone()]).await?;
+    let open = unless_offline(admin, |it| it == partition, find_open(admin, vec![partition.clone()])).await??;
     let found = open.items.iter().find(|it| it.first_offset == offset);
     let rejection = match found.map(|it| (it, &it.status)) {
         Some((transaction, TransactionStatus::Hanging)) => return Ok(transaction.clone()),

@@ -6,8 +6,11 @@ use ottla_client::{Admin, ErrorCode, Result};
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};
+use crate::responsive::unless_offline;
 use crate::text::{abbreviate, plural};
 use crate::{Listing, accepting};
+
+pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// A group, as its coordinator lists it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -39,7 +42,7 @@ impl GroupSummary {
 /// Fails if no broker lists its groups.
 pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
     let (lists, metadata) = try_join(admin.list_groups(), admin.metadata()).await?;
-    let Listing { items, warnings } = Listing::from_coordinators(lists, &metadata, "__consumer_offsets")?;
+    let Listing { items, warnings } = Listing::from_coordinators(lists, &metadata, OFFSETS_TOPIC)?;
     let items = items.into_iter().map(|(coordinator, it)| GroupSummary {
         group: it.id,
         group_type: it.group_type,
@@ -52,6 +55,15 @@ pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
     // Remove duplicates: a group's former coordinator may still list it.
     items.dedup_by(|a, b| a.group == b.group);
     Ok(Listing { items, warnings })
+}
+
+/// Describes a group.
+///
+/// # Errors
+/// Fails if the group is unknown, or if its coordinator does not respond or is [offline](unless_offline).
+pub async fn describe(admin: &Admin, id: &str) -> Result<GroupDescription, Error> {
+    let described = unless_offline(admin, |it| &*it.topic == OFFSETS_TOPIC, admin.describe_groups([id.to_owned()]));
+    Ok(described.await?.remove(id).transpose()?.unwrap_or_default())
 }
 
 /// Checks that a group can be deleted, or its offsets moved.

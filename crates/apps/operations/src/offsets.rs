@@ -1,11 +1,14 @@
 //! The bounds of partitions, and positions within them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join;
 use ottla_client::admin::{Metadata, OffsetSpec, Results};
-use ottla_client::{Admin, Error, ErrorCode, IsolationLevel, Offset, Result, Timestamp, TopicPartition};
+use ottla_client::{Admin, ErrorCode, IsolationLevel, Offset, Result, Timestamp, TopicPartition};
 pub use ottla_lag::LogBounds;
+
+use crate::failure;
+use crate::responsive::unless_offline;
 
 /// A position in a partition, as a user names it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,14 +70,16 @@ impl Located {
 /// Looks up a position in each partition, for a plan. A plan must not silently skip a partition.
 ///
 /// # Errors
-/// Returns the first partition whose lookup failed.
+/// Fails if any lookup fails, or if a partition is [offline](unless_offline).
 pub async fn locate_all(
     admin: &Admin,
     partitions: &[TopicPartition],
     position: Position,
-) -> Result<BTreeMap<TopicPartition, Located>, (TopicPartition, Error)> {
-    let located = locate(admin, partitions, position).await.into_iter();
-    located.map(|(partition, it)| Ok((partition.clone(), it.map_err(|error| (partition, error))?))).collect()
+) -> Result<BTreeMap<TopicPartition, Located>, failure::Error> {
+    let wanted = BTreeSet::from_iter(partitions);
+    let located =
+        unless_offline(admin, |it| wanted.contains(it), locate(admin, partitions, position)).await?.into_iter();
+    located.map(|(partition, it)| Ok((partition, it?))).collect()
 }
 
 /// Looks up a position in each partition.

@@ -5,6 +5,9 @@ use ottla_client::{Offset, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+/// The default of `controller.quorum.fetch.timeout.ms`. A running replica fetches more often.
+const FETCH_TIMEOUT_MS: i64 = 2_000;
+
 /// The metadata quorum, as its leader sees it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct QuorumStatus {
@@ -14,7 +17,7 @@ pub struct QuorumStatus {
     pub leader_epoch: i32,
     /// The end of the committed part of the metadata log; `None` just after an election.
     pub high_watermark: Option<i64>,
-    /// The voters, and then the observers.
+    /// The voters, and then the observers, apart from earlier incarnations of a node.
     pub replicas: Vec<ReplicaStatus>,
 }
 
@@ -68,13 +71,22 @@ impl From<&Quorum> for QuorumStatus {
         };
         let role = |it: &QuorumReplica| if it.id == quorum.leader { Role::Leader } else { Role::Follower };
         let voters = quorum.voters.iter().map(|it| status(it, role(it)));
+        let observers = quorum.observers.iter().filter(|it| !is_superseded(it, quorum));
         Self {
             leader: quorum.leader.get(),
             leader_epoch: quorum.leader_epoch.get(),
             high_watermark: quorum.high_watermark.map(Offset::get),
-            replicas: voters.chain(quorum.observers.iter().map(|it| status(it, Role::Observer))).collect(),
+            replicas: voters.chain(observers.map(|it| status(it, Role::Observer))).collect(),
         }
     }
+}
+
+/// Returns whether an observer has stopped, and its node id now fetches with another directory. The leader lists such an
+/// observer for five more minutes. It results from a replaced disk, or from two joining nodes that chose the same id.
+fn is_superseded(observer: &QuorumReplica, quorum: &Quorum) -> bool {
+    let Some(stopped_at) = observer.last_fetch else { return false };
+    let same_id = quorum.voters.iter().chain(&quorum.observers).filter(|it| it.id == observer.id);
+    same_id.filter_map(|it| it.last_fetch).any(|time| time.get().saturating_sub(stopped_at.get()) > FETCH_TIMEOUT_MS)
 }
 
 impl ReplicaStatus {
@@ -91,7 +103,30 @@ impl ReplicaStatus {
 
 #[cfg(test)]
 mod tests {
+    use ottla_client::NodeId;
+    use ottla_protocol::ids::LeaderEpoch;
+
     use super::*;
+
+    #[test]
+    fn observer_is_left_out_only_if_its_node_id_has_fetched_long_after_it() {
+        let replica = |(id, last_fetch_ms)| QuorumReplica {
+            id: NodeId::new(id),
+            directory_id: None,
+            log_end_offset: None,
+            last_fetch: Some(Timestamp::new(last_fetch_ms)),
+            last_caught_up: None,
+        };
+        let quorum = Quorum {
+            leader: NodeId::new(1),
+            leader_epoch: LeaderEpoch::new(1),
+            high_watermark: None,
+            voters: [(1, 9000), (2, 9000), (3, 0)].map(replica).into(),
+            observers: [(2, 0), (3, 9000), (4, 0), (4, 9000), (5, 8500), (5, 9000), (6, 0)].map(replica).into(),
+        };
+        let nodes = Vec::from_iter(QuorumStatus::from(&quorum).replicas.iter().map(|it| it.node));
+        assert_eq!(nodes, [1, 2, 3, 3, 4, 5, 5, 6]);
+    }
 
     #[test]
     fn replica_that_stopped_before_it_caught_up_is_behind() {

@@ -1,27 +1,41 @@
-//! Keeps a frozen broker, or a quorum without a leader, from delaying a report.
+//! Keeps a frozen broker, or a quorum without a leader, from delaying a report, and explains why a change is waiting.
 //!
-//! A report starts with a probe, and then leaves out the brokers that have not responded. The others keep their usual
-//! timeouts, so that a large cluster still gets a complete report.
+//! A report starts with a probe, and then leaves out the brokers that have not responded. It gives a slow broker a
+//! deadline. The others keep their usual timeouts, so that a large cluster still gets a complete report.
 
+use std::collections::BTreeSet;
 use std::future::pending;
 use std::time::Duration;
 
-use ottla_client::admin::Probe;
-use ottla_client::{Admin, Error};
-use tokio::time::{Instant, sleep, sleep_until};
+use ottla_client::admin::{Metadata, Probe};
+use ottla_client::{Admin, Error, ErrorCode, NodeId, TopicPartition};
+use tokio::time::{Instant, sleep};
+
+use crate::failure::{self, Failure, Rejection};
+use crate::text::abbreviate;
 
 const PROBE_TIMEOUT: Duration = Duration::from_millis(750);
-/// The time for the probe and a request to the controller or the registry together.
+/// The time for the probe and a request to the controller together.
 const DEADLINE: Duration = Duration::from_millis(1700);
+/// The time for the probe and all requests to a slow broker together.
+const SLOW_BROKER_DEADLINE: Duration = Duration::from_millis(1500);
 /// How long a registry may take before the brokers are probed. It usually responds sooner, and then no broker is
 /// needed.
 const REGISTRY_PROBE_DELAY: Duration = Duration::from_millis(250);
+/// The default of `kafkastore.topic`.
+const REGISTRY_TOPIC: &str = "_schemas";
 /// A client whose `default.api.timeout.ms` is longer than this waits longer in proportion.
 const USUAL_API_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Finds the brokers that do not respond promptly. Pass the result to [`Admin::avoiding`].
 pub async fn probe(admin: &Admin) -> Probe {
-    admin.probe(scaled(PROBE_TIMEOUT, admin)).await
+    admin.probe(scaled(PROBE_TIMEOUT, api_timeout(admin))).await
+}
+
+/// Like [`probe`], for a report that starts now. It also stops waiting for a slow broker in time.
+pub async fn probe_for_report(admin: &Admin) -> Probe {
+    let deadline = Instant::now() + scaled(SLOW_BROKER_DEADLINE, api_timeout(admin));
+    probe(admin).await.with_deadline(deadline)
 }
 
 /// Returns the client for a report's requests to the controller, which gives up soon.
@@ -31,41 +45,108 @@ pub async fn probe(admin: &Admin) -> Probe {
 #[must_use]
 pub fn forwarder(admin: &Admin, probe: &Probe) -> Admin {
     let admin = admin.avoiding(probe);
-    let spent = if admin.avoided_brokers().next().is_some() { PROBE_TIMEOUT } else { Duration::ZERO };
-    admin.limited_to(scaled(DEADLINE.saturating_sub(spent), &admin))
+    admin.limited_to(controller_timeout(&admin))
 }
 
 /// Names the brokers that `admin` avoids, as in "broker 2 is not responding". Returns `None` if there are none.
 #[must_use]
 pub fn missing_brokers(admin: &Admin) -> Option<String> {
-    match &Vec::from_iter(admin.avoided_brokers().map(|id| id.to_string()))[..] {
-        [] => None,
-        [id] => Some(format!("broker {id} is not responding")),
-        [others @ .., last] => Some(format!("brokers {} and {last} are not responding", others.join(", "))),
+    let ids = BTreeSet::from_iter(admin.avoided_brokers());
+    Some(format!("{} {} not responding", name_brokers(&ids)?, if ids.len() == 1 { "is" } else { "are" }))
+}
+
+/// Names the partitions that have no leader and satisfy `is_relevant`, and the brokers of their replicas. Returns
+/// `None` if there are none.
+pub fn missing_leaders(metadata: &Metadata, is_relevant: impl Fn(&TopicPartition) -> bool) -> Option<String> {
+    let mut offline =
+        Vec::from_iter(metadata.partitions().filter(|(name, it)| it.leader.is_none() && is_relevant(name)));
+    // The list is abbreviated, so the many partitions of internal topics come last.
+    offline.sort_by_key(|(name, _)| name.topic.starts_with('_'));
+    let brokers = name_brokers(&offline.iter().flat_map(|(_, it)| &it.replicas).copied().collect())?;
+    let names = abbreviate(&Vec::from_iter(offline.iter().map(|(name, _)| name)));
+    Some(format!("{names} on {brokers} {} no leader", if offline.len() == 1 { "has" } else { "have" }))
+}
+
+/// Awaits a call that needs the partitions that satisfy `is_needed`. If the call is slow and one of them has no leader,
+/// gives up instead of waiting for a broker to return.
+///
+/// # Errors
+/// Names the partitions that have no leader.
+pub async fn unless_offline<T>(
+    admin: &Admin,
+    is_needed: impl Fn(&TopicPartition) -> bool,
+    call: impl Future<Output = T>,
+) -> Result<T, failure::Error> {
+    let offline = async {
+        sleep(scaled(PROBE_TIMEOUT, api_timeout(admin))).await;
+        missing_leaders(&admin.metadata().await.ok()?, is_needed)
+    };
+    tokio::select! {
+        output = Box::pin(call) => Ok(output),
+        Some(offline) = Box::pin(offline) => {
+            let rejection = Rejection::new(Failure::TimedOut, offline).code(ErrorCode::LeaderNotAvailable);
+            Err(rejection.hint("start a broker that has a replica").into())
+        }
     }
 }
 
 /// Explains why a request of a [`forwarder`] has failed, if the reason is that no controller has responded.
 #[must_use]
 pub fn missing_controller(forwarder: &Admin, error: &Error) -> Option<String> {
-    let brokers = missing_brokers(forwarder).map(|brokers| format!(", and {brokers}")).unwrap_or_default();
-    error.is_retriable().then(|| format!("no active controller responds{brokers}"))
+    error.is_retriable().then(|| describe_missing_controller(forwarder))
+}
+
+/// Completes, with an explanation, once `admin` has waited for the controller for as long as a [`forwarder`] would.
+pub async fn controller_outage(admin: &Admin) -> String {
+    while let Some(left) = controller_timeout(admin).checked_sub(admin.controller_wait().unwrap_or_default()) {
+        sleep(left).await;
+    }
+    describe_missing_controller(admin)
 }
 
 /// Completes, with an explanation, once a read of the schema registry should be abandoned because a broker is
-/// unresponsive. The registry must first read the end of its topic, for which it would wait until a failover.
+/// unresponsive or the registry's topic is offline. The registry must first read the end of that topic, for which it
+/// would wait until a failover.
 ///
-/// `probed` returns a client that avoids the unresponsive brokers. It is polled only if the read is slow.
-pub async fn registry_outage(probed: impl Future<Output = Option<Admin>>) -> String {
-    let started_at = Instant::now();
+/// `admin` is polled only if the read is slow. The brokers are probed unless it already avoids some.
+pub async fn registry_outage(admin: impl Future<Output = Option<Admin>>) -> String {
     sleep(REGISTRY_PROBE_DELAY).await;
-    let Some(admin) = probed.await else { return pending().await };
-    let Some(brokers) = missing_brokers(&admin) else { return pending().await };
-    sleep_until(started_at + scaled(DEADLINE, &admin)).await;
-    format!("the schema registry cannot read its topic in time: {brokers}")
+    let Some(mut admin) = admin.await else { return pending().await };
+    if admin.avoided_brokers().next().is_none() {
+        // A dead broker fails the probe at once, but the registry may not need it.
+        let probe_ended = sleep(scaled(PROBE_TIMEOUT, api_timeout(&admin)));
+        admin = admin.avoiding(&probe(&admin).await);
+        probe_ended.await;
+    }
+    let offline = async { missing_leaders(&admin.metadata().await.ok()?, |it| &*it.topic == REGISTRY_TOPIC) };
+    let Some(cause) = offline.await.or_else(|| missing_brokers(&admin)) else { return pending().await };
+    format!("the schema registry cannot read its topic in time: {cause}")
 }
 
-fn scaled(limit: Duration, admin: &Admin) -> Duration {
-    let api_timeout = Duration::from_millis(admin.config().default_api_timeout_ms.into());
+/// Extends `limit` for a user who has chosen a long timeout, and so expects a slow network.
+#[must_use]
+pub fn scaled(limit: Duration, api_timeout: Duration) -> Duration {
     limit.mul_f64(api_timeout.div_duration_f64(USUAL_API_TIMEOUT).max(1.0))
+}
+
+fn api_timeout(admin: &Admin) -> Duration {
+    Duration::from_millis(admin.config().default_api_timeout_ms.into())
+}
+
+fn controller_timeout(admin: &Admin) -> Duration {
+    let spent = if admin.avoided_brokers().next().is_some() { PROBE_TIMEOUT } else { Duration::ZERO };
+    scaled(DEADLINE.saturating_sub(spent), api_timeout(admin))
+}
+
+fn describe_missing_controller(admin: &Admin) -> String {
+    let brokers = missing_brokers(admin).map(|brokers| format!(", and {brokers}")).unwrap_or_default();
+    format!("no active controller responds{brokers}")
+}
+
+fn name_brokers(ids: &BTreeSet<NodeId>) -> Option<String> {
+    match &Vec::from_iter(ids.iter().map(ToString::to_string))[..] {
+        [] => None,
+        [id] => Some(format!("broker {id}")),
+        [others @ .., last] => Some(format!("brokers {} and {last}", others.join(", "))),
+    }
 }

@@ -35,6 +35,8 @@ pub struct TopicSummary {
     pub under_replicated_partitions: usize,
     /// The number of partitions with a leader for which a broker reports a problem, such as damaged records.
     pub impaired_partitions: usize,
+    /// The number of other partitions with a leader whose ISR includes a broker that is not responding.
+    pub unresponsive_partitions: usize,
 }
 
 /// The worst condition of a partition.
@@ -45,6 +47,9 @@ pub enum PartitionState {
     Offline,
     /// A broker reports a problem with its replica.
     Impaired,
+    /// A broker in its ISR is not responding, and has not been fenced yet. Writes with `acks=all` wait. If that broker
+    /// is the leader, all requests wait.
+    Unresponsive,
     /// Its ISR is smaller than the replication factor.
     UnderReplicated,
     /// A reassignment is adding replicas.
@@ -58,6 +63,7 @@ pub enum PartitionState {
 pub struct Conditions {
     reassignments: BTreeMap<TopicPartition, Reassignment>,
     problems: BTreeMap<TopicPartition, Vec<Problem>>,
+    unresponsive_brokers: BTreeSet<NodeId>,
     /// Why the conditions may be incomplete.
     pub warnings: Vec<String>,
 }
@@ -139,7 +145,7 @@ impl Conditions {
         for (partition, problem) in reports.items.into_iter().filter_map(|it| Some((it.topic_partition()?, it))) {
             problems.entry(partition).or_default().push(problem);
         }
-        Self { reassignments, problems, warnings }
+        Self { reassignments, problems, unresponsive_brokers: admin.avoided_brokers().collect(), warnings }
     }
 
     /// Summarizes a topic.
@@ -157,6 +163,7 @@ impl Conditions {
             offline_partitions: count(PartitionState::Offline),
             under_replicated_partitions: counts.filter(|it| it.is_under_replicated()).count(),
             impaired_partitions: count(PartitionState::Impaired),
+            unresponsive_partitions: count(PartitionState::Unresponsive),
         }
     }
 
@@ -166,6 +173,8 @@ impl Conditions {
             PartitionState::Offline
         } else if self.problems.contains_key(name) {
             PartitionState::Impaired
+        } else if partition.isr.iter().any(|id| self.unresponsive_brokers.contains(id)) {
+            PartitionState::Unresponsive
         } else if counts.is_under_replicated() {
             PartitionState::UnderReplicated
         } else if counts.adding > 0 {

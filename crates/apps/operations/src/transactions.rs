@@ -10,7 +10,10 @@ use ottla_lag::OPEN_TRANSACTION_STATES;
 pub use ottla_lag::TransactionStatus;
 use serde::{Serialize, Serializer};
 
-use crate::{Listing, age_ms};
+use crate::responsive::unless_offline;
+use crate::{Listing, age_ms, failure};
+
+const STATE_TOPIC: &str = "__transaction_state";
 
 /// The current or last transaction of a transactional id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -67,6 +70,16 @@ impl Transaction {
             partitions: crate::by_topic(description.partitions),
         }
     }
+}
+
+/// Describes a transactional id.
+///
+/// # Errors
+/// Fails if the id is unknown, or if its coordinator does not respond or is [offline](unless_offline).
+pub async fn describe(admin: &Admin, id: String) -> Result<Transaction, failure::Error> {
+    let described = unless_offline(admin, |it| &*it.topic == STATE_TOPIC, admin.describe_transactions([id])).await?;
+    let (id, description) = described.into_iter().next().expect("every requested id has a result");
+    Ok(Transaction::new(id, description?))
 }
 
 /// Lists the transactional ids, sorted.
@@ -142,7 +155,7 @@ pub async fn find_open(admin: &Admin, partitions: Vec<TopicPartition>) -> Result
 
 async fn listings(admin: &Admin) -> Result<Listing<(NodeId, TransactionListing)>> {
     let (lists, metadata) = try_join(admin.list_transactions(), admin.metadata()).await?;
-    Listing::from_coordinators(lists, &metadata, "__transaction_state")
+    Listing::from_coordinators(lists, &metadata, STATE_TOPIC)
 }
 
 /// Returns the producers with an open transaction, sorted by partition and then by the transaction's first offset.

@@ -44,7 +44,8 @@ pub enum Error {
         /// The latest connection failure, which is the likely cause.
         connection: Option<ConnectionError>,
     },
-    /// The request was not sent, because the client [avoids](crate::Admin::avoiding) its broker.
+    /// The request was not sent, because the client [avoids](crate::Admin::avoiding) its broker. With a
+    /// [deadline](crate::admin::Probe::with_deadline), it may have been sent and then abandoned.
     #[error("broker {broker} is not responding{}", because(connection.as_ref()))]
     Unresponsive {
         /// The broker.

@@ -13,21 +13,30 @@ type Replication = Pick<Partition, "partition" | "state" | "leader" | "replicas"
 const STATES = {
   offline: ["Offline", "bad"],
   impaired: ["Impaired", "bad"],
+  unresponsive: ["Not responding", "bad"],
   under_replicated: ["Under-replicated", "bad"],
   reassigning: ["Reassigning", "busy"],
   in_sync: ["In sync", "ok"],
 } as const;
 
+/** The states that a topic counts, from the worst. */
+const FAULTS = ["offline", "impaired", "unresponsive", "under_replicated"] as const;
+type PartitionCounts = Pick<TopicRow, `${(typeof FAULTS)[number]}_partitions`>;
+
 /** The state of a topic's worst partitions. */
-export function TopicStatus(
-  topic: Pick<TopicRow, "offline_partitions" | "impaired_partitions" | "under_replicated_partitions">,
-) {
-  const { offline_partitions: offline, impaired_partitions: impaired, under_replicated_partitions: lagging } = topic;
-  if (offline > 0) return <Status tone="bad">{number(offline)} offline</Status>;
-  if (impaired > 0) return <Status tone="bad">{number(impaired)} impaired</Status>;
-  if (lagging > 0) return <Status tone="bad">{number(lagging)} under-replicated</Status>;
-  return <Status tone="ok">In sync</Status>;
+export function TopicStatus(topic: PartitionCounts) {
+  const worst = FAULTS.find((state) => topic[`${state}_partitions`] > 0);
+  if (!worst) return <Status tone="ok">In sync</Status>;
+  return (
+    <Status tone="bad">
+      {number(topic[`${worst}_partitions`])} {STATES[worst][0].toLowerCase()}
+    </Status>
+  );
 }
+
+/** Ranks a topic by its worst partitions. A healthy topic has 0. */
+export const severity = (topic: PartitionCounts) =>
+  FAULTS.toReversed().findLastIndex((state) => topic[`${state}_partitions`] > 0) + 1;
 
 /** The columns for a partition's index, state, leader, replicas and ISR. */
 export const REPLICATION_COLUMNS: Column<Replication>[] = [

@@ -12,7 +12,7 @@ import { Page } from "../ui/page";
 import { Table } from "../ui/table";
 import { CreateTopic } from "./dialogs";
 import { NoTopics } from "./no-topics";
-import { TopicStatus } from "./replication";
+import { TopicStatus, severity } from "./replication";
 
 const POLL_MS = 5000;
 
@@ -89,6 +89,3 @@ function useRates(): (topic: string) => number | null {
   const isComplete = data.warnings.length === 0 && data.samples.at(-1)?.records_per_second != null;
   return (topic) => rates.get(topic) ?? (isComplete ? 0 : null);
 }
-
-const severity = (topic: TopicRow) =>
-  topic.offline_partitions > 0 ? 3 : topic.impaired_partitions > 0 ? 2 : topic.under_replicated_partitions > 0 ? 1 : 0;

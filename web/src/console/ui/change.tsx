@@ -2,14 +2,14 @@
 
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { ApiError, request } from "../api/client";
+import { ApiError, request, sentence } from "../api/client";
 import { useSession } from "../api/session";
 import { refresh } from "../api/use-api";
 import { withQuery } from "../router";
 import { Command } from "../../controls/command";
 import { Dialog, closeDialog, openDialog } from "./dialog";
 import { TextField } from "./fields";
-import { ErrorMessage } from "./status";
+import { ErrorMessage, Problem } from "./status";
 import { toast } from "./toast";
 
 /** The pause in typing after which the dry run starts. */
@@ -19,6 +19,8 @@ interface ChangeResponse<Result> {
   command: string;
   /** The name that the user must type, if the change is destructive. */
   confirm: string | null;
+  /** The missing parts of the cluster. */
+  warnings: string[];
   result: Result;
 }
 
@@ -81,6 +83,9 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
         {dryRun.response && (
           <>
             {preview?.(dryRun.response.result)}
+            {dryRun.response.warnings.map((warning) => (
+              <Problem>{sentence(warning)} The change may have to wait, or time out.</Problem>
+            ))}
             <div class="labeled">
               <span>Equivalent command</span>
               <Command text={dryRun.response.command} />

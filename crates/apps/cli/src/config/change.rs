@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use futures_util::future::join;
 use ottla_client::admin::{ConfigEntry, ConfigResource};
 use ottla_operations::configs::ConfigChange;
 use ottla_operations::impact::Impact;
+use ottla_operations::responsive::missing_controller;
 use serde::Serialize;
 
 use super::{ResourceArgs, describe, find, parse_setting, readable};
@@ -96,9 +98,19 @@ async fn apply(
         Some(ConfigChange::new(resource, entries.iter().find(|it| it.name == *key)?, value.clone()))
     }));
     if options.confirm.dry_run.is_set() || effective.iter().any(ConfigChange::is_destructive) {
-        admin.validate_configs(resource, &values).await.map_err(explain)?;
-        let impact = Impact::of_configs(&cx.responsive_admin().await?, resource, &effective).await?;
-        cx.print(&impact.iter().fold(report, with_impact))?;
+        let (responsive, forwarder) = cx.responsive_admins().await?;
+        let (validation, impact) =
+            join(forwarder.validate_configs(resource, &values), Impact::of_configs(&responsive, resource, &effective))
+                .await;
+        // Without a controller the plan is still known. The change itself is validated when it is applied.
+        let unchecked = validation.err().map(|error| missing_controller(&forwarder, &error).ok_or(error));
+        let unchecked = unchecked.transpose().map_err(explain)?;
+        cx.print(&impact?.iter().fold(report, with_impact))?;
+        match unchecked.map(|cause| Error::outage(cause).context("cannot validate the change")) {
+            Some(error) if cx.is_dry_run() => return Err(error),
+            Some(error) => cx.warn(error.to_string()),
+            None => {}
+        }
         if !options.confirm.ask(cx, format!("Change the configs of {resource}? Deleted records cannot be restored."))? {
             return Ok(());
         }

@@ -5,6 +5,8 @@
 
 mod probe;
 
+use std::fmt::Display;
+
 use clap::Args;
 use futures_util::future::join_all;
 use ottla_client::{Address, AdminConfig};
@@ -17,7 +19,8 @@ use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
 use crate::output::{Cell, Report, Table};
-use crate::units::plural;
+use crate::units::{format_duration, plural};
+use crate::watchdog::SILENCE_MAX;
 
 #[derive(Debug, Args)]
 #[command(after_help = examples(&[
@@ -49,12 +52,12 @@ pub(crate) async fn run(cx: &Context) -> Result<()> {
     config.set(BOOTSTRAP_SERVERS, cx.connection()?.bootstrap()).map_err(ottla_client::Error::Config)?;
     let progress = cx.progress("Checking", None);
     progress.set_message("the bootstrap addresses");
-    let mut hops = check_bootstrap(&probe, &config.client.bootstrap_servers).await;
+    let mut hops = check_bootstrap(cx, &probe, &config.client.bootstrap_servers).await;
     if let Some(first) = hops.iter().find_map(|hop| hop.result.as_ref().ok()) {
         progress.set_message("the advertised addresses");
         let mut brokers: Vec<_> = first.metadata.brokers.iter().collect();
         brokers.sort_by_key(|broker| broker.node_id);
-        let checks = brokers.into_iter().map(|broker| check_broker(&probe, broker, first));
+        let checks = brokers.into_iter().map(|broker| check_broker(cx, &probe, broker, first));
         let advertised = join_all(checks).await;
         hops.extend(advertised);
     }
@@ -63,9 +66,12 @@ pub(crate) async fn run(cx: &Context) -> Result<()> {
     diagnose(&hops).map_or(printed, Err)
 }
 
-async fn check_bootstrap(probe: &Probe, addresses: &[Address]) -> Vec<Hop> {
-    let check =
-        async |address: &Address| Hop { broker_id: None, address: address.clone(), result: probe.reach(address).await };
+async fn check_bootstrap(cx: &Context, probe: &Probe, addresses: &[Address]) -> Vec<Hop> {
+    let check = async |address: &Address| Hop {
+        broker_id: None,
+        address: address.clone(),
+        result: explain_wait(cx, address, probe.reach(address)).await,
+    };
     let mut hops = join_all(addresses.iter().map(check)).await;
     let cluster_id = hops.iter().find_map(|hop| hop.result.as_ref().ok()).map(Reached::cluster_id);
     for hop in &mut hops {
@@ -78,7 +84,7 @@ async fn check_bootstrap(probe: &Probe, addresses: &[Address]) -> Vec<Hop> {
     hops
 }
 
-async fn check_broker(probe: &Probe, broker: &MetadataResponseBroker, first: &Reached) -> Hop {
+async fn check_broker(cx: &Context, probe: &Probe, broker: &MetadataResponseBroker, first: &Reached) -> Hop {
     // Replace an out-of-range port with 0. Connecting to port 0 always fails, so the TCP step reports the problem.
     let address = Address { host: broker.host.clone(), port: broker.port.try_into().unwrap_or(0) };
     let check = async {
@@ -87,8 +93,18 @@ async fn check_broker(probe: &Probe, broker: &MetadataResponseBroker, first: &Re
         reached.check_broker_id(broker.node_id).await?;
         Ok(reached)
     };
-    let result = check.await;
+    let result = explain_wait(cx, format!("broker {} at {address}", broker.node_id), check).await;
     Hop { broker_id: Some(broker.node_id), address, result }
+}
+
+/// Awaits the check of `server`, with a note if it is slow.
+async fn explain_wait<T>(cx: &Context, server: impl Display, check: impl Future<Output = T>) -> T {
+    let mut check = Box::pin(check);
+    if let Ok(result) = tokio::time::timeout(SILENCE_MAX, &mut check).await {
+        return result;
+    }
+    cx.note(format!("Waiting up to {} for {server}, which has not responded yet.", format_duration(cx.timeout())));
+    check.await
 }
 
 fn report(probe: &Probe, hops: &[Hop]) -> Report {

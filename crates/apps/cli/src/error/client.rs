@@ -37,10 +37,15 @@ impl From<ClientError> for Error {
 }
 
 impl Error {
+    /// Reports that a command has given up, because a part of the cluster is missing.
+    pub(crate) fn outage(message: String) -> Self {
+        Self::new(Exit::TimedOut, message).hint(TIMEOUT_HINT)
+    }
+
     /// Converts the error of a request to the controller, which `forwarder` has sent.
     pub(crate) fn of_controller(forwarder: &Admin, error: ClientError) -> Self {
         match missing_controller(forwarder, &error) {
-            Some(message) => Self::new(Exit::TimedOut, message).hint(TIMEOUT_HINT),
+            Some(message) => Self::outage(message),
             None => error.into(),
         }
     }

@@ -114,6 +114,14 @@ impl Error {
         self
     }
 
+    /// Appends to the cause, unless the error already says so.
+    pub(crate) fn also_because(mut self, why: String) -> Self {
+        if !self.to_string().contains(&why) {
+            self.0.why = Some(self.0.why.take().map_or_else(|| why.clone(), |first| format!("{first}; {why}")));
+        }
+        self
+    }
+
     /// Adds a hint that suggests what the user can try.
     pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
         self.0.hints.push(hint.into());

@@ -85,6 +85,7 @@ impl Encoder {
     /// `subject` is `TOPIC-key` or `TOPIC-value`. It is used if `source` is a file or `latest`.
     async fn load(source: &Source, message: Option<&str>, subject: String, cx: &Context) -> Result<Self> {
         let registry = &mut crate::registry::locate(cx.connection()?, cx.timeout())?;
+        cx.begin_wait();
         let entry = match source {
             Source::File(path) if path.as_os_str() == "-" => {
                 return Err(Error::usage("the schema cannot be read from standard input"));

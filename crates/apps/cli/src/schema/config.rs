@@ -37,6 +37,12 @@ pub(super) struct ConfigArgs {
     reset: bool,
 }
 
+impl ConfigArgs {
+    pub(super) const fn is_change(&self) -> bool {
+        self.compatibility.is_some() || self.mode.is_some() || self.reset
+    }
+}
+
 #[derive(Debug, Serialize)]
 struct Setting {
     subject: Option<String>,

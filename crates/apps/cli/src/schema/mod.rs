@@ -9,13 +9,15 @@ mod register;
 mod source;
 
 use clap::{Args, Subcommand};
+use ottla_operations::registry::Registry;
 use ottla_operations::responsive::registry_outage;
 
 pub(crate) use self::file::read as read_file;
 pub(crate) use self::register::register_or_explain;
 pub(crate) use self::source::Source;
 use crate::context::Context;
-use crate::error::{Error, Exit, Result};
+use crate::error::{Error, Result};
+use crate::watchdog;
 
 /// The first examples of a help page, which give the other examples a file and a subject to work with.
 pub(crate) const EXAMPLE_FILE: &str =
@@ -49,23 +51,34 @@ enum Command {
 
 pub(crate) async fn run(args: SchemaArgs, cx: &Context) -> Result<()> {
     let registry = &mut crate::registry::locate(cx.connection()?, cx.timeout())?;
-    match args.command {
-        Command::List(args) => promptly(inspect::list(args, registry, cx), cx).await,
-        Command::Get(args) => promptly(inspect::get(args, registry, cx), cx).await,
-        Command::Register(args) => register::register(args, registry, cx).await,
-        Command::Check(args) => register::check(args, registry, cx).await,
-        Command::Diff(args) => promptly(diff::run(args, registry, cx), cx).await,
-        Command::Delete(args) => delete::run(args, registry, cx).await,
-        Command::Config(args) => config::run(args, registry, cx).await,
+    cx.begin_wait();
+    let is_change = !cx.is_dry_run() && args.command.is_change();
+    // The brokers are contacted only if the registry is slow, because it may be usable without them.
+    let admin = async { watchdog::connect(cx.connection().ok()?, cx.timeout()).await };
+    tokio::select! {
+        result = Box::pin(args.command.run(registry, cx)) => result,
+        message = Box::pin(registry_outage(admin)), if !is_change => Err(Error::outage(message)),
     }
 }
 
-/// Runs a report, but gives up soon if a broker is unresponsive. The registry may be usable without any broker.
-async fn promptly(report: impl Future<Output = Result<()>>, cx: &Context) -> Result<()> {
-    tokio::select! {
-        result = Box::pin(report) => result,
-        message = Box::pin(registry_outage(cx.quiet_responsive_admin())) => {
-            Err(Error::new(Exit::TimedOut, message).hint("`ottla cluster health`, or a longer --timeout"))
+impl Command {
+    const fn is_change(&self) -> bool {
+        match self {
+            Self::List(_) | Self::Get(_) | Self::Check(_) | Self::Diff(_) => false,
+            Self::Register(_) | Self::Delete(_) => true,
+            Self::Config(args) => args.is_change(),
+        }
+    }
+
+    async fn run(self, registry: &mut Registry, cx: &Context) -> Result<()> {
+        match self {
+            Self::List(args) => inspect::list(args, registry, cx).await,
+            Self::Get(args) => inspect::get(args, registry, cx).await,
+            Self::Register(args) => register::register(args, registry, cx).await,
+            Self::Check(args) => register::check(args, registry, cx).await,
+            Self::Diff(args) => diff::run(args, registry, cx).await,
+            Self::Delete(args) => delete::run(args, registry, cx).await,
+            Self::Config(args) => config::run(args, registry, cx).await,
         }
     }
 }

@@ -91,10 +91,12 @@ pub(super) async fn which_partition(args: WhichPartitionArgs, cx: &Context) -> R
 }
 
 fn status(topic: &TopicSummary) -> Cell {
-    match (topic.offline_partitions, topic.impaired_partitions, topic.under_replicated_partitions) {
-        (0, 0, 0) => Cell::from("ok").good(),
-        (0, 0, count) => Cell::from(format!("{count} under-replicated")).warn(),
-        (0, count, _) => Cell::from(format!("{count} impaired")).bad(),
+    let TopicSummary { offline_partitions, impaired_partitions, unresponsive_partitions, .. } = *topic;
+    match (offline_partitions, impaired_partitions, unresponsive_partitions, topic.under_replicated_partitions) {
+        (0, 0, 0, 0) => Cell::from("ok").good(),
+        (0, 0, 0, count) => Cell::from(format!("{count} under-replicated")).warn(),
+        (0, 0, count, _) => Cell::from(format!("{count} not responding")).bad(),
+        (0, count, ..) => Cell::from(format!("{count} impaired")).bad(),
         (count, ..) => Cell::from(format!("{count} offline")).bad(),
     }
 }

@@ -92,5 +92,5 @@ pub(crate) async fn locate(
 ) -> Result<BTreeMap<TopicPartition, Located>> {
     let _progress = cx.progress("Reading offsets", None);
     let located = offsets::locate_all(&cx.admin().await?, partitions, position).await;
-    located.map_err(|(partition, error)| Error::from(error).context(format!("cannot read the offsets of {partition}")))
+    located.map_err(|error| Error::from(error).context("cannot read the offsets"))
 }

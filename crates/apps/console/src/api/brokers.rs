@@ -7,7 +7,7 @@ use ottla_operations::responsive::missing_controller;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::{ApiError, Code, List, NoQuery, Result, Routes, User};
+use super::{ApiError, List, NoQuery, Result, Routes, User};
 
 /// The reassignments that are in progress.
 #[derive(Serialize, JsonSchema)]
@@ -40,7 +40,7 @@ async fn reassignments(user: User, _: NoQuery) -> Result<Reassignments> {
 /// Converts the error of a request to the controller.
 fn explain(user: &User, error: ottla_client::Error) -> ApiError {
     match missing_controller(user.forwarder(), &error) {
-        Some(message) => ApiError::new(Code::Unavailable, message).hint("start a majority of the voters"),
+        Some(message) => ApiError::no_controller(message),
         None => ApiError::from(error).needs("DESCRIBE on the cluster"),
     }
 }

@@ -1,6 +1,9 @@
 //! What every change goes through: the access policy, the dry run, the confirmation and the audit log.
 
+use futures_util::future::join;
 use ottla_access::Principal;
+use ottla_access::acl::Operation;
+use ottla_operations::responsive::{controller_outage, missing_brokers, missing_controller};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -71,25 +74,45 @@ pub(super) struct Outcome<T> {
     confirm: Option<String>,
     /// False in a dry run.
     applied: bool,
+    /// In a dry run, the parts of the cluster that are missing, and that the change may have to wait for.
+    warnings: Vec<String>,
     result: T,
 }
 
 pub(super) async fn execute<C: Change>(user: User, options: Options, change: C) -> Result<Outcome<C::Output>> {
     user.require_changes()?;
-    let user = user.probed().await;
+    let user = user.with_own_connections().await?;
     let (command, permission) = (change.command_line(&user), change.permission());
     let confirm = change.confirmation().map(str::to_owned);
     if options.dry_run {
-        let result = Box::pin(change.run(&user, Mode::DryRun)).await.needs(&permission)?;
-        return Ok(Outcome { command, confirm, applied: false, result });
+        let (result, outage) = join(preview(&user, change), Box::pin(outage(&user))).await;
+        let (result, warnings) = (result.needs(&permission)?, Vec::from_iter(outage));
+        return Ok(Outcome { command, confirm, applied: false, warnings, result });
     }
     if let Some(name) = confirm.as_ref().filter(|_| confirm != options.confirm) {
         return Err(ApiError::new(Code::ConfirmationRequired, format!("confirm this change with the name \"{name}\"")));
     }
-    let audited = change.audited();
+    let (user, audited) = (user.applying(), change.audited());
     let result = Box::pin(change.run(&user, Mode::Apply)).await.needs(&permission);
     audit(&user, &audited, result.as_ref().err().map(|error| error.code));
-    Ok(Outcome { command, confirm, applied: true, result: result? })
+    Ok(Outcome { command, confirm, applied: true, warnings: Vec::new(), result: result? })
+}
+
+/// Runs a dry run, but gives up soon if it needs the controller and none responds.
+async fn preview<C: Change>(user: &User, change: C) -> Result<C::Output> {
+    tokio::select! {
+        result = Box::pin(change.run(user, Mode::DryRun)) => result,
+        message = controller_outage(user.admin()) => Err(ApiError::no_controller(message)),
+    }
+}
+
+/// Names the brokers and the controller that do not respond.
+async fn outage(user: &User) -> Option<String> {
+    let mut error = None;
+    if user.may_on_cluster(Operation::Describe) {
+        error = user.forwarder().describe_quorum().await.err();
+    }
+    error.and_then(|error| missing_controller(user.forwarder(), &error)).or_else(|| missing_brokers(user.admin()))
 }
 
 /// Writes a change to the audit log. For a failed change, logs only the error's class, because the error message may

@@ -50,16 +50,21 @@ struct Config {
 
 async fn list(user: User, resource: Resource) -> Result<List<Config>> {
     let (permission, resource) = (resource.permission("DESCRIBE_CONFIGS"), resource.parse()?);
-    // The client would wait for a broker that is not in the metadata, in case it is just starting.
+    require_running(&user, &resource).await?;
+    let entries = user.admin().describe_configs([resource.clone()]).await.remove(&resource);
+    let entries = entries.ok_or_else(|| ApiError::new(Code::Failed, format!("the response omits {resource}")))?;
+    Ok(entries.needs(&permission)?.into_iter().map(|entry| Config::new(entry, &resource)).collect())
+}
+
+/// Rejects a broker that is not in the metadata. The client would wait for it, in case it is just starting.
+async fn require_running(user: &User, resource: &ConfigResource) -> Result<()> {
     if let ConfigResource::Broker(id) = resource
-        && !user.admin().describe_cluster().await?.brokers.iter().any(|broker| broker.id == id)
+        && !user.admin().describe_cluster().await?.brokers.iter().any(|broker| broker.id == *id)
     {
         let message = format!("broker {id} is down or does not exist, and only a running broker reports its configs");
         return Err(ApiError::new(Code::Unavailable, message));
     }
-    let entries = user.admin().describe_configs([resource.clone()]).await.remove(&resource);
-    let entries = entries.ok_or_else(|| ApiError::new(Code::Failed, format!("the response omits {resource}")))?;
-    Ok(entries.needs(&permission)?.into_iter().map(|entry| Config::new(entry, &resource)).collect())
+    Ok(())
 }
 
 /// Converts a value with a unit, such as `7d`.
@@ -167,6 +172,7 @@ impl Change for AlterConfigs {
             return Err(ApiError::invalid("name at least one config"));
         }
         let (resource, names) = (self.resource.parse()?, Vec::from_iter(self.changes.keys().cloned()));
+        require_running(user, &resource).await?;
         let entries =
             user.admin().describe_named_configs([resource.clone()], &names).await.remove(&resource).transpose()?;
         let (mut values, mut changes) = (Vec::new(), Vec::new());

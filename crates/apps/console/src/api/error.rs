@@ -62,6 +62,10 @@ impl ApiError {
         Self::new(Code::Invalid, message)
     }
 
+    pub(super) fn no_controller(message: String) -> Self {
+        Self::new(Code::Unavailable, message).hint("start a majority of the voters")
+    }
+
     pub(super) fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hints.push(hint.into());
         self

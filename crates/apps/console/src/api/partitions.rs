@@ -78,7 +78,7 @@ impl Change for Balance {
     }
 
     async fn run(self, user: &User, mode: Mode) -> Result<BalancePlan> {
-        let layout = Layout::read(user.admin(), user.forwarder(), None).await?;
+        let layout = Layout::read(user.admin(), user.admin(), None).await?;
         // Planning takes long on a large cluster, and would delay the requests of all users.
         let plan = tokio::task::spawn_blocking(move || layout.plan_balance()).await;
         let plan = plan.map_err(|error| ApiError::new(Code::Unavailable, error.to_string()))?;

@@ -5,7 +5,6 @@ use std::time::Duration;
 use ottla_operations::registry::{
     Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, escape, if_found, pretty,
 };
-use ottla_operations::responsive::registry_outage;
 use ottla_schema::Format;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,10 +16,10 @@ use super::{ApiError, Code, List, Named, NoQuery, Result, Routes, User};
 const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("subjects", "Lists the subjects", |user, query| promptly(subjects, user, query));
-    routes.get("subject", "Lists the versions of a subject", |user, query| promptly(subject, user, query));
-    routes.get("schema", "Returns a version of a subject", |user, query| promptly(schema, user, query));
-    routes.get("schema/diff", "Compares two versions of a subject", |user, query| promptly(diff, user, query));
+    routes.get("subjects", "Lists the subjects", subjects);
+    routes.get("subject", "Lists the versions of a subject", subject);
+    routes.get("schema", "Returns a version of a subject", schema);
+    routes.get("schema/diff", "Compares two versions of a subject", diff);
     routes.post("schema/check", "Checks a schema against a subject's compatibility level", check);
 }
 
@@ -88,15 +87,6 @@ pub(super) struct Candidate {
     text: String,
     #[serde(default)]
     pub(super) references: Vec<Reference>,
-}
-
-/// Runs a handler, but gives up soon if a broker is unresponsive.
-async fn promptly<Q, T, F: Future<Output = Result<T>>>(handler: fn(User, Q) -> F, user: User, query: Q) -> Result<T> {
-    let outage = registry_outage(async { Some(user.clone().probed().await.admin().clone()) });
-    tokio::select! {
-        result = Box::pin(handler(user.clone(), query)) => result,
-        message = Box::pin(outage) => Err(ApiError::new(Code::Unavailable, message)),
-    }
 }
 
 async fn subjects(user: User, _: NoQuery) -> Result<List<String>> {

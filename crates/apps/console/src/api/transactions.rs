@@ -60,7 +60,9 @@ async fn list(user: User, _: NoQuery) -> Result<Transactions> {
     let online = Vec::from_iter(metadata.partitions().filter(|(_, it)| it.leader.is_some()).map(|(name, _)| name));
     let offline = metadata.partitions().count() - online.len();
     let (listed, open) = try_join(transactions::list(admin), transactions::find_open(admin, online)).await?;
-    let mut warnings = [listed.warnings, open.warnings].concat();
+    let mut warnings = listed.warnings;
+    // Both have listed the transactional ids, so both may name the same missing broker.
+    warnings.extend(Vec::from_iter(open.warnings.into_iter().filter(|it| !warnings.contains(it))));
     warnings.extend((offline > 0).then(|| format!("offline partitions that could not be checked: {offline}")));
     let items = listed.items.into_iter().map(|it| Transaction {
         transactional_id: it.transactional_id,
@@ -110,9 +112,7 @@ impl Change for Abort {
     }
 
     async fn run(self, user: &User, mode: Mode) -> Result<Self::Output> {
-        let described = user.admin().describe_transactions([self.transactional_id]).await;
-        let (id, description) = described.into_iter().next().expect("every requested id has a result");
-        let transaction = transactions::Transaction::new(id, description?);
+        let transaction = transactions::describe(user.admin(), self.transactional_id).await?;
         abort::require_ongoing(&transaction)?;
         if mode == Mode::Apply {
             user.admin().fence_producer(&transaction.transactional_id).await?;

@@ -97,8 +97,7 @@ impl Change for TrimTopic {
         if partitions.is_empty() {
             return Err(ApiError::invalid(format!("topic \"{}\" has no such partition", self.name)));
         }
-        let located = locate_all(user.admin(), &partitions, position).await;
-        let mut located = located.map_err(|(it, error)| ApiError::from(error).hint(format!("check partition {it}")))?;
+        let mut located = locate_all(user.admin(), &partitions, position).await?;
         if let Some(limits) = &self.at_most {
             let limits = BTreeMap::from_iter(limits.iter().map(|it| (it.partition, Offset::new(it.offset.0.max(0)))));
             for (partition, it) in &mut located {

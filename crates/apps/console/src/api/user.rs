@@ -10,7 +10,8 @@ use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use ottla_access::Principal;
 use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
-use ottla_client::{Admin, AdminBuilder, ProducerBuilder};
+use ottla_client::admin::Probe;
+use ottla_client::{Admin, ProducerBuilder};
 use ottla_operations::registry::{InProcess, Registry};
 use ottla_operations::responsive;
 use ottla_server::Owner;
@@ -31,6 +32,10 @@ pub(super) struct User {
     access: AnonymousAccess,
     admin: Admin,
     forwarder: Admin,
+    /// `None` until the request has probed the brokers.
+    probe: Option<Probe>,
+    /// Whether the request applies a change, which waits for the schema registry for as long as it takes.
+    is_applying: bool,
 }
 
 impl User {
@@ -55,14 +60,34 @@ impl User {
             AnonymousAccess::Write
         };
         let (admin, forwarder) = (session.admin.clone(), session.controller_admin.clone());
-        Ok(Self { api, session, address, sender, access, admin, forwarder })
+        Ok(Self { api, session, address, sender, access, admin, forwarder, probe: None, is_applying: false })
     }
 
-    /// Returns the user with clients that do not wait for the brokers that are unresponsive now.
+    /// Returns the user with clients that do not wait for the brokers that are unresponsive now, nor long for slow ones.
     pub(super) async fn probed(self) -> Self {
-        let probe = responsive::probe(&self.session.probe_admin).await;
+        let probe = responsive::probe_for_report(&self.session.probe_admin).await;
+        self.avoiding(probe)
+    }
+
+    /// Like [`Self::probed`], for a scan or a change, which waits for a slow broker. It gets its own connections, so
+    /// that the user's pages do not wait behind its fetches or its requests to the controller.
+    pub(super) async fn with_own_connections(mut self) -> Result<Self> {
+        self.admin = self.session.clients.admin.clone().build()?;
+        let probe = match self.probe.take() {
+            Some(probe) => probe,
+            None => responsive::probe(&self.session.probe_admin).await,
+        };
+        Ok(self.avoiding(probe))
+    }
+
+    fn avoiding(self, probe: Probe) -> Self {
         let forwarder = responsive::forwarder(&self.session.controller_admin, &probe);
-        Self { admin: self.admin.avoiding(&probe), forwarder, ..self }
+        Self { admin: self.admin.avoiding(&probe), forwarder, probe: Some(probe), ..self }
+    }
+
+    /// Marks the request as one that applies a change.
+    pub(super) fn applying(self) -> Self {
+        Self { is_applying: true, ..self }
     }
 
     /// Returns `None` unless the user has authenticated.
@@ -82,7 +107,8 @@ impl User {
         node_and_sender.map_or(Ok(()), |(node, sender)| delegation::check_host(node, &sender.with_current_acls()))
     }
 
-    /// Returns the session's admin client. A slow request delays the user's other requests to the same broker.
+    /// Returns the admin client. Unless it has [its own connections](Self::with_own_connections), a slow request delays
+    /// the user's other requests to the same broker.
     pub(super) fn admin(&self) -> &Admin {
         &self.admin
     }
@@ -92,16 +118,18 @@ impl User {
         &self.forwarder
     }
 
-    pub(super) fn new_admin(&self) -> AdminBuilder {
-        self.session.clients.admin.clone()
-    }
-
     pub(super) fn producer(&self) -> ProducerBuilder {
         self.session.clients.producer.clone()
     }
 
     /// Returns a client for the schema registry, without connecting to it.
     pub(super) fn registry(&self) -> Result<Registry> {
+        let registry = self.locate_registry()?;
+        let admin = self.session.probe_admin.avoiding(&self.probe.clone().unwrap_or_default());
+        Ok(if self.is_applying { registry } else { registry.abandoning_in_outage(admin) })
+    }
+
+    fn locate_registry(&self) -> Result<Registry> {
         match (&self.api.backend, self.sender.clone()) {
             (Backend::Remote(it), _) => {
                 Ok(Registry::locate(it.registry.as_deref(), &it.clients.bootstrap, &it.properties, CALL_TIMEOUT)?)

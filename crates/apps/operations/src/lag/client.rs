@@ -17,7 +17,6 @@ use tokio::time::{sleep, timeout};
 
 use crate::{DETAIL_TIMEOUT, Listing, groups, now_ms, responsive};
 
-const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// How long to look for a coordinator whose partition of `__consumer_offsets` may be offline.
 const OFFLINE_LOOKUP_TIMEOUT: Duration = Duration::from_millis(750);
 const FIRST_BACKOFF: Duration = Duration::from_millis(50);
@@ -84,7 +83,7 @@ impl LagClient {
     }
 
     async fn probe(&mut self) {
-        self.admin = self.admin.avoiding(&responsive::probe(&self.admin).await);
+        self.admin = self.admin.avoiding(&responsive::probe_for_report(&self.admin).await);
     }
 
     async fn measure_probed(&mut self, ids: &BTreeSet<String>) -> Result<Results<String, GroupLag>> {
@@ -96,7 +95,7 @@ impl LagClient {
                 Ok(metadata) => Snapshot { metadata, failures: BTreeMap::new(), bounds_requested_at },
                 Err(error) => return if results.is_empty() { Err(error) } else { Ok(results) },
             };
-            let offsets_topic = cluster.metadata.topic(OFFSETS_TOPIC);
+            let offsets_topic = cluster.metadata.topic(groups::OFFSETS_TOPIC);
             let is_offline = offsets_topic.is_some_and(|topic| topic.partitions.iter().any(|it| it.leader.is_none()));
             let admin = self.admin.limited_to(if is_offline { OFFLINE_LOOKUP_TIMEOUT } else { Duration::MAX });
             let coordinators = admin.find_group_coordinators(ids.clone()).await;

@@ -69,13 +69,16 @@ pub enum DataFormat {
 pub struct HeaderFormats(Vec<(String, DataFormat)>);
 
 /// The formats of a record's parts.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct Formats {
     /// The key's format.
+    #[serde(default, rename = "key_format")]
     pub key: DataFormat,
     /// The value's format.
+    #[serde(default, rename = "value_format")]
     pub value: DataFormat,
     /// The formats of the header values.
+    #[serde(default, rename = "header_formats")]
     pub headers: HeaderFormats,
 }
 

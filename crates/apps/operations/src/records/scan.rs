@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::ops::Range;
 use std::sync::Arc;
 
+use ottla_client::admin::Probe;
 use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, Offset, PartitionId, Result, TopicPartition};
 
 use super::cursor::Cursor;
@@ -74,7 +75,8 @@ pub struct Scan {
 }
 
 impl Scan {
-    /// Looks up the offsets to scan. A partition that is unavailable is reported in [`Self::coverage`].
+    /// Looks up the offsets to scan. A partition that is unavailable, or whose leader `admin`
+    /// [avoids](Admin::avoiding), is reported in [`Self::coverage`].
     ///
     /// # Errors
     /// Fails if the topic cannot be described, or lacks a requested partition.
@@ -96,6 +98,8 @@ impl Scan {
         }
         let matcher = Matcher::new(Arc::clone(&topic.name), filter, RecordDecoder::new(formats, decoder));
         let (queue, is_whole_topic) = (BinaryHeap::new(), matches!(origin, Origin::Position { partition: None, .. }));
+        // Only the first lookup avoids brokers, because they may recover while the scan runs.
+        let (probed, admin) = (&admin, admin.avoiding(&Probe::default()));
         let mut scan =
             Self { admin, topic: topic.name, matcher, cursors, queue, is_whole_topic, skipped_offsets: None };
         let wanted = |before: Coverage, located: Located| {
@@ -106,7 +110,7 @@ impl Scan {
                 (Origin::Position { .. }, Order::OldestFirst) => offset..i64::MAX,
             }
         };
-        scan.select(position, wanted).await;
+        scan.select(probed, position, wanted).await;
         Ok(scan)
     }
 
@@ -154,7 +158,8 @@ impl Scan {
             skipped += before.remaining.end.abs_diff(before.remaining.start);
             before.range.map_or(located.bounds.high_watermark.get(), |range| range.end)..i64::MAX
         };
-        self.select(Position::Latest, wanted).await;
+        let probed = self.admin.avoiding(&responsive::probe(&self.admin).await);
+        self.select(&probed, Position::Latest, wanted).await;
         // The first call skips only records that predate the scan, so do not report them as omissions.
         self.skipped_offsets = Some(self.skipped_offsets.map_or(0, |before| before + skipped));
         Ok(())
@@ -196,10 +201,14 @@ impl Scan {
     }
 
     /// Locates `position` in each partition that has a leader, and sets its cursor to the `wanted` offsets.
-    async fn select(&mut self, position: Position, mut wanted: impl FnMut(Coverage, Located) -> Range<i64>) {
+    async fn select(
+        &mut self,
+        admin: &Admin,
+        position: Position,
+        mut wanted: impl FnMut(Coverage, Located) -> Range<i64>,
+    ) {
         let online: Vec<_> =
             self.cursors.iter().filter_map(|it| it.reader.leader.map(|_| it.reader.partition.clone())).collect();
-        let admin = self.admin.avoiding(&responsive::probe(&self.admin).await);
         let mut located = Box::pin(locate(&admin.limited_to(DETAIL_TIMEOUT), &online, position)).await;
         self.queue.clear();
         for (index, cursor) in self.cursors.iter_mut().enumerate() {

@@ -16,6 +16,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
 use hyper::{Method, Request, StatusCode, header};
+use ottla_client::Admin;
 use ottla_client::transport::http::Response;
 use ottla_schema::limits::excerpt;
 use ottla_schema::wire::SchemaKey;
@@ -33,6 +34,7 @@ pub use self::model::{Definition, Entry, Incompatibility, Reference, SubjectVers
 pub use self::security::{CREDENTIALS_SOURCE, Location, PREFIX, SASL_INHERIT, USER_INFO};
 use self::security::{Security, connector};
 pub use self::url::Url;
+use crate::responsive::registry_outage;
 
 /// The compatibility levels.
 pub const LEVELS: [&str; 7] =
@@ -41,7 +43,11 @@ pub const LEVELS: [&str; 7] =
 /// A client that connects on its first request. A call fails if no server responds or the registry rejects it;
 /// [`ErrorKind`] lists the reasons.
 #[derive(Debug)]
-pub struct Registry(Transport);
+pub struct Registry {
+    transport: Transport,
+    /// See [`Self::abandoning_in_outage`].
+    admin: Option<Admin>,
+}
 
 #[derive(Debug)]
 enum Transport {
@@ -90,13 +96,20 @@ impl Registry {
         let urls = Url::parse_list(urls)
             .map_err(|why| Error::new(ErrorKind::Invalid, "invalid schema registry URL").why(why))?;
         let security = Security::new(&urls, location, properties)?;
-        Ok(Self(Transport::Http(HttpClient::new(urls, security, timeout))))
+        Ok(Self { transport: Transport::Http(HttpClient::new(urls, security, timeout)), admin: None })
     }
 
     /// Returns a client for a registry in this process. The registry applies its own timeout.
     #[must_use]
     pub const fn in_process(registry: Box<dyn InProcess>) -> Self {
-        Self(Transport::InProcess(registry))
+        Self { transport: Transport::InProcess(registry), admin: None }
+    }
+
+    /// Returns a client whose requests fail with [`ErrorKind::TimedOut`] as soon as `admin` finds a
+    /// [`registry_outage`]. Do not use it for changes, because an abandoned request may still take effect.
+    #[must_use]
+    pub fn abandoning_in_outage(self, admin: Admin) -> Self {
+        Self { admin: Some(admin), ..self }
     }
 
     /// Returns a live version, by default the latest.
@@ -189,19 +202,30 @@ impl Registry {
     }
 
     async fn call<T: DeserializeOwned>(&mut self, method: Method, path: &str, body: Bytes) -> Result<T> {
-        let response = match &mut self.0 {
-            Transport::Http(client) => Box::pin(client.send(&method, path, &body)).await?,
-            Transport::InProcess(registry) => {
-                let request =
-                    Request::builder().method(method).uri(path).header(header::CONTENT_TYPE, http::MEDIA_TYPE);
-                let (status, body) = registry.call(request.body(body).map_err(http::invalid_request)?).await;
-                Response { status, body }
+        let response = tokio::select! {
+            response = Box::pin(self.transport.send(method, path, body)) => response?,
+            message = Box::pin(registry_outage(async { self.admin.clone() })) => {
+                return Err(Error::new(ErrorKind::TimedOut, message));
             }
         };
         if !response.status.is_success() {
             return Err(rejection(&response));
         }
         serde_json::from_slice(&response.body).map_err(|error| unexpected_response().why(error))
+    }
+}
+
+impl Transport {
+    async fn send(&mut self, method: Method, path: &str, body: Bytes) -> Result<Response> {
+        match self {
+            Self::Http(client) => client.send(&method, path, &body).await,
+            Self::InProcess(registry) => {
+                let request =
+                    Request::builder().method(method).uri(path).header(header::CONTENT_TYPE, http::MEDIA_TYPE);
+                let (status, body) = registry.call(request.body(body).map_err(http::invalid_request)?).await;
+                Ok(Response { status, body })
+            }
+        }
     }
 }
 

@@ -4,15 +4,34 @@ use std::collections::BTreeMap;
 
 use ottla_client_core::{Admin, AdminEvent, Now, Target};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::messages::{ApiKey, ResponseBody};
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
 use crate::driver::{Machine, Status};
 use crate::error::{Error, Result};
 use crate::transport::ConnectionError;
 
+/// The requests of the typed calls that a broker forwards to the active controller (KIP-590).
+const FORWARDED: [ApiKey; 12] = [
+    ApiKey::CreateTopics,
+    ApiKey::DeleteTopics,
+    ApiKey::CreatePartitions,
+    ApiKey::IncrementalAlterConfigs,
+    ApiKey::ElectLeaders,
+    ApiKey::AlterPartitionReassignments,
+    ApiKey::ListPartitionReassignments,
+    ApiKey::DescribeQuorum,
+    ApiKey::CreateAcls,
+    ApiKey::DeleteAcls,
+    ApiKey::AlterUserScramCredentials,
+    ApiKey::AlterClientQuotas,
+];
+
 struct Call {
     target: Target,
+    api: ApiKey,
+    started_at: Instant,
     /// The number of connection failures before the call started.
     failures_before: u64,
     reply: oneshot::Sender<Result<ResponseBody>>,
@@ -34,13 +53,20 @@ impl Calls {
     pub(super) fn start(
         &mut self,
         target: Target,
+        api: ApiKey,
         send: impl FnOnce(&mut Admin, u64),
     ) -> oneshot::Receiver<Result<ResponseBody>> {
         let (reply, response) = oneshot::channel();
         self.call_count += 1;
-        self.calls.insert(self.call_count, Call { target, failures_before: self.failure_count, reply });
+        let call = Call { target, api, started_at: Instant::now(), failures_before: self.failure_count, reply };
+        self.calls.insert(self.call_count, call);
         send(&mut self.core, self.call_count);
         response
+    }
+
+    /// Returns the start of the oldest request for the controller whose caller is still waiting.
+    pub(super) fn oldest_forwarded(&self) -> Option<Instant> {
+        self.calls.values().find(|it| FORWARDED.contains(&it.api) && !it.reply.is_closed()).map(|it| it.started_at)
     }
 
     fn complete(&mut self, token: u64, result: Result<ResponseBody>) {

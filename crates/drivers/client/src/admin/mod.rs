@@ -42,11 +42,11 @@ mod users;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ottla_client_core::{self as client_core, AdminConfig, Broker, Target};
+use ottla_client_core::{self as client_core, AdminConfig, Broker, Now, Target};
 pub use ottla_client_core::{GroupDescription, GroupListing, MemberDescription, VersionedRequest};
 use ottla_protocol::ErrorCode;
 pub use ottla_protocol::fetch::OffsetSpec;
-use ottla_protocol::messages::{RequestBody, ResponseBody};
+use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 
 use self::calls::Calls;
 pub use self::cluster::{LogDir, Quorum, QuorumReplica};
@@ -146,7 +146,7 @@ impl Admin {
     /// |---|---|
     /// | [`Error::Connection`] | Not sent: an attempt to connect to the target failed. |
     /// | [`Error::TimedOut`] | Not sent: the target was still unknown or not ready after `request.timeout.ms`. |
-    /// | [`Error::Unresponsive`] | Not sent: this client [avoids](Self::avoiding) the target. |
+    /// | [`Error::Unresponsive`] | This client [avoids](Self::avoiding) the target. |
     /// | `UNSUPPORTED_VERSION` | Not sent: no common version, or the request cannot be encoded in the highest one. |
     /// | [`Error::NoResponse`] | Sent. The broker may have executed it. |
     pub async fn call<R: Request>(&self, target: Target, request: R) -> Result<R::Response> {
@@ -173,11 +173,8 @@ impl Admin {
     /// # Errors
     /// See [`Self::call`].
     pub async fn call_versioned(&self, target: Target, request: VersionedRequest) -> Result<ResponseBody> {
-        let target = self.probe.route(target)?;
-        let response = self
-            .driver
-            .with(|calls, now| calls.start(target, |core, token| core.send_versioned(now, token, target, request)));
-        response.await.unwrap_or(Err(Error::Closed))
+        self.send(target, request.api(), |core, now, token, target| core.send_versioned(now, token, target, request))
+            .await
     }
 
     /// Like [`Self::call`], for a request whose API is not known at compile time.
@@ -185,10 +182,30 @@ impl Admin {
     /// # Errors
     /// See [`Self::call`].
     pub async fn call_body(&self, target: Target, body: RequestBody) -> Result<ResponseBody> {
+        self.send(target, body.api_key(), |core, now, token, target| core.send(now, token, target, body)).await
+    }
+
+    async fn send(
+        &self,
+        target: Target,
+        api: ApiKey,
+        send: impl FnOnce(&mut client_core::Admin, Now, u64, Target),
+    ) -> Result<ResponseBody> {
         let target = self.probe.route(target)?;
-        let response =
-            self.driver.with(|calls, now| calls.start(target, |core, token| core.send(now, token, target, body)));
-        response.await.unwrap_or(Err(Error::Closed))
+        let call = async {
+            let response =
+                self.driver.with(|calls, now| calls.start(target, api, |core, token| send(core, now, token, target)));
+            response.await.unwrap_or(Err(Error::Closed))
+        };
+        // Boxed, because the future holds a request body.
+        self.probe.limit(target, Box::pin(call)).await
+    }
+
+    /// Returns how long this client or one of its clones has been waiting for the active controller, or `None` if it
+    /// is not waiting. Without an active controller, a broker holds such a request until it times out.
+    #[must_use]
+    pub fn controller_wait(&self) -> Option<Duration> {
+        self.driver.with(|calls, _| calls.oldest_forwarded()).map(|started_at| started_at.elapsed())
     }
 
     /// Returns the live brokers from the cached metadata, ordered by id. The first call waits for that metadata.

@@ -18,6 +18,9 @@ use crate::{Error, Result};
 /// alike, and must not make healthy brokers look unresponsive.
 const SLOWDOWN_MAX: u32 = 4;
 
+/// A broker is slow if it needs more than the probe's limit divided by this.
+const SLOW_DIVISOR: u32 = 3;
+
 /// The result of [`Admin::probe`].
 #[derive(Debug, Clone, Default)]
 pub struct Probe {
@@ -26,6 +29,10 @@ pub struct Probe {
     fastest: Option<NodeId>,
     /// Each with the failure of its connection, if it had one.
     unresponsive: BTreeMap<NodeId, Option<ConnectionError>>,
+    /// The brokers that responded in time, but much later than the fastest.
+    slow: BTreeSet<NodeId>,
+    /// When the slow brokers become unresponsive.
+    deadline: Option<Instant>,
 }
 
 impl Admin {
@@ -41,23 +48,28 @@ impl Admin {
         let mut responses = FuturesUnordered::from_iter(brokers.iter().map(|broker| send(broker.id)));
         let mut unresponsive = BTreeMap::from_iter(brokers.iter().map(|broker| (broker.id, None)));
         let (started_at, mut fastest, mut limit_now) = (Instant::now(), None, limit * SLOWDOWN_MAX);
+        let (mut slow, mut prompt) = (BTreeSet::new(), limit / SLOW_DIVISOR);
         while !unresponsive.is_empty()
             && let Ok(Some((id, response))) = timeout_at(started_at + limit_now, responses.next()).await
         {
             match response {
                 Ok(cluster) if fastest.is_none() => {
                     (fastest, limit_now) = (Some(id), limit_now.min(limit.max(started_at.elapsed() * SLOWDOWN_MAX)));
+                    prompt = prompt.max(started_at.elapsed() * SLOWDOWN_MAX);
                     // The cached list is out of date if a broker has joined or has been fenced.
                     let live = BTreeSet::from_iter(cluster.brokers.iter().map(|broker| broker.id));
                     responses.extend(live.iter().copied().filter(|it| !unresponsive.contains_key(it)).map(send));
                     let others = live.into_iter().filter(|it| *it != id);
                     unresponsive = others.map(|it| (it, unresponsive.remove(&it).flatten())).collect();
                 }
-                Ok(_) => _ = unresponsive.remove(&id),
+                Ok(_) => {
+                    unresponsive.remove(&id);
+                    slow.extend(Some(id).filter(|_| started_at.elapsed() > prompt));
+                }
                 Err(error) => _ = unresponsive.entry(id).and_modify(|it| *it = error.connection_error().cloned()),
             }
         }
-        if fastest.is_some() { Probe { fastest, unresponsive } } else { Probe::default() }
+        if fastest.is_some() { Probe { fastest, unresponsive, slow, deadline: None } } else { Probe::default() }
     }
 
     /// Returns a client with the same connections, which sends nothing to the unresponsive brokers of `probe`. A call
@@ -67,17 +79,62 @@ impl Admin {
         Self { probe: Arc::new(probe.clone()), ..self.clone() }
     }
 
-    /// Returns the brokers that this client [avoids](Self::avoiding), ordered by id.
+    /// Returns the brokers that this client [avoids](Self::avoiding), ordered by id. Once the
+    /// [deadline](Probe::with_deadline) has passed, they include the slow brokers.
     pub fn avoided_brokers(&self) -> impl Iterator<Item = NodeId> {
-        self.probe.unresponsive.keys().copied()
+        let Probe { unresponsive, slow, deadline, .. } = &*self.probe;
+        let abandoned = slow.iter().filter(|_| deadline.is_some_and(|it| it <= Instant::now()));
+        BTreeSet::from_iter(unresponsive.keys().chain(abandoned).copied()).into_iter()
     }
 }
 
 impl Probe {
+    /// Makes a client that [avoids](Admin::avoiding) this probe's brokers also give up on the slow ones at `deadline`.
+    /// A broker is slow if it needed over a third of the probe's limit, and over four times as long as the fastest.
+    /// Several requests to it would add up to a long wait.
+    ///
+    /// A request that is in flight at the deadline is abandoned, so do not use such a client for changes.
+    #[must_use]
+    pub fn with_deadline(self, deadline: Instant) -> Self {
+        Self { deadline: Some(deadline), ..self }
+    }
+
+    /// Awaits the response to a request for a routed `target`, but for a slow broker only until the deadline.
+    pub(super) async fn limit<T>(&self, target: Target, response: impl Future<Output = Result<T>>) -> Result<T> {
+        match (target, self.deadline) {
+            (Target::Broker(broker), Some(deadline)) if self.slow.contains(&broker) => {
+                let unresponsive = Err(Error::Unresponsive { broker, connection: None });
+                if Instant::now() < deadline {
+                    timeout_at(deadline, response).await.unwrap_or(unresponsive)
+                } else {
+                    unresponsive
+                }
+            }
+            _ => response.await,
+        }
+    }
+
     /// Returns where to send a request for `target`.
     pub(super) fn route(&self, target: Target) -> Result<Target> {
         let Target::Broker(broker) = target else { return Ok(self.fastest.map_or(target, Target::Broker)) };
         let failure = self.unresponsive.get(&broker);
         failure.map_or(Ok(target), |connection| Err(Error::Unresponsive { broker, connection: connection.clone() }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::future::{pending, ready};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn only_a_slow_broker_is_abandoned_and_only_at_a_deadline() {
+        let probe = Probe { slow: [NodeId::new(2)].into(), ..Probe::default() };
+        let [fast, slow] = [1, 2].map(|id| Target::Broker(NodeId::new(id)));
+        assert!(probe.limit(slow, ready(Ok(()))).await.is_ok());
+        let probe = probe.with_deadline(Instant::now() + Duration::from_millis(1));
+        assert!(matches!(probe.limit::<()>(slow, pending()).await, Err(Error::Unresponsive { .. })));
+        assert!(probe.limit(slow, ready(Ok(()))).await.is_err() && probe.limit(fast, ready(Ok(()))).await.is_ok());
     }
 }

@@ -38,7 +38,7 @@ impl Change for DeleteGroup {
 
     async fn run(self, user: &User, mode: Mode) -> Result<Self::Output> {
         let (admin, id) = (user.admin(), &self.group);
-        let group = admin.describe_groups([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
+        let group = groups::describe(admin, id).await?;
         groups::require_empty(id, &group)?;
         let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
         if mode == Mode::Apply {

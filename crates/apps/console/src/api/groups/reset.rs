@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_client::{Admin, Offset, TopicPartition};
-use ottla_operations::groups::require_empty;
+use ottla_client::{Offset, TopicPartition};
+use ottla_operations::groups::{describe, require_empty};
 use ottla_operations::offsets::{Located, Position, locate_all};
 use ottla_operations::seek::{Seek, commit, default_partitions, format_offsets, plan_seek};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::api::{ApiError, Change, Code, Command, Int64, Mode, Result, User};
+use crate::api::{ApiError, Change, Code, Command, Int64, Mode, Result, User, topics};
 
 /// A change of a group's committed offsets.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -107,13 +107,13 @@ impl Change for ResetOffsets {
 
     async fn run(self, user: &User, mode: Mode) -> Result<ResetPlan> {
         let (admin, id) = (user.admin(), &self.group);
-        let group = admin.describe_groups([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
+        let group = describe(admin, id).await?;
         // A dry run works on an active group, so that users can preview the reset before they stop the consumers.
         if mode == Mode::Apply {
             require_empty(id, &group)?;
         }
         let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
-        let targets = Box::pin(self.targets(admin, &committed)).await?;
+        let targets = Box::pin(self.targets(user, &committed)).await?;
         let plan = plan_seek(&targets, &committed).map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
         if mode == Mode::Apply {
             let (results, undo) = commit(admin, id, &plan).await;
@@ -139,24 +139,23 @@ impl Change for ResetOffsets {
 impl ResetOffsets {
     async fn targets(
         &self,
-        admin: &Admin,
+        user: &User,
         committed: &BTreeMap<TopicPartition, Offset>,
     ) -> Result<BTreeMap<TopicPartition, Located>> {
-        let position = self.to.position()?;
+        let (admin, position) = (user.admin(), self.to.position()?);
         let exact = if let ResetTarget::Offsets(offsets) = &self.to { Some(by_partition(offsets)) } else { None };
         let partitions: Vec<_> = match (&exact, &self.topic, self.partition) {
             (Some(exact), None, None) => exact.keys().cloned().collect(),
             (Some(_), ..) => return Err(ApiError::invalid("offsets cannot be combined with a topic or a partition")),
             (None, None, Some(_)) => return Err(ApiError::invalid("a partition needs a topic")),
             (None, Some(topic), Some(partition)) => vec![TopicPartition::new(topic.as_str(), partition)],
-            (None, Some(topic), None) => admin.describe_topic(topic).await?.topic_partitions().collect(),
+            (None, Some(topic), None) => topics::find(user, topic).await?.topic_partitions().collect(),
             (None, None, None) => default_partitions(admin, committed).await?,
         };
         if partitions.is_empty() {
             return Err(ApiError::invalid("there are no offsets to reset").hint("choose a topic"));
         }
-        let located = locate_all(admin, &partitions, position).await;
-        let mut targets = located.map_err(|(it, error)| ApiError::from(error).hint(format!("check partition {it}")))?;
+        let mut targets = locate_all(admin, &partitions, position).await?;
         for (partition, offset) in exact.into_iter().flatten() {
             targets.entry(partition).and_modify(|located| *located = located.at(offset));
         }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse as _, Response};
 use ottla_client::IsolationLevel;
-use ottla_operations::records::{DataFormat, Filter, Formats, HeaderFormats, Match, Order, Origin, Query, Scan, Step};
+use ottla_operations::records::{Filter, Formats, Match, Order, Origin, Query, Scan, Step};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::time::{Instant, timeout_at};
@@ -21,12 +21,8 @@ pub(super) struct RecordQuery {
     topic: String,
     partition: i32,
     offset: Int64,
-    #[serde(default)]
-    key_format: DataFormat,
-    #[serde(default)]
-    value_format: DataFormat,
-    #[serde(default)]
-    header_formats: HeaderFormats,
+    #[serde(flatten)]
+    formats: Formats,
 }
 
 /// Returns the first record at or after the offset, because a committed offset often points to a transaction marker or
@@ -52,7 +48,7 @@ impl RecordQuery {
             order: Order::OldestFirst,
             isolation: IsolationLevel::ReadUncommitted,
             filter: Filter::default(),
-            formats: Formats { key: self.key_format, value: self.value_format, headers: self.header_formats },
+            formats: self.formats,
         }
     }
 }

@@ -62,18 +62,20 @@ impl ScanPool {
             let message = format!("this server runs at most {SCANS_MAX} scans, and {SCANS_PER_USER_MAX} for one user");
             ApiError::new(Code::Busy, message).hint("stop a search or a live tail, and try again")
         })?;
-        let registry = user.registry().map_err(|error| registry::Error {
-            kind: ErrorKind::Other,
-            message: error.to_string(),
-            why: None,
-        });
-        // A scan has its own connections, so that the user's other requests do not wait behind its fetches.
-        let admin = user.new_admin();
-        let permission = format!("READ on topic {}", query.topic);
+        let (user, permission) = (user.clone(), format!("READ on topic {}", query.topic));
         let run = async move {
             let _permit = permit;
-            let scan = Scan::start(admin.build()?, Decoder::new(registry), query).await?;
-            work(scan).await
+            let user = user.with_own_connections().await?;
+            let registry = user.registry().map_err(|error| registry::Error {
+                kind: ErrorKind::Other,
+                message: error.to_string(),
+                why: None,
+            });
+            let missing = format!("topic \"{}\" does not exist, or has no such partition", query.topic);
+            match Scan::start(user.admin().clone(), Decoder::new(registry), query).await.map_err(ApiError::from) {
+                Err(error) if error.code == Code::NotFound => Err(ApiError::new(Code::NotFound, missing)),
+                scan => work(scan?).await,
+            }
         };
         let mut task = JoinSet::new();
         task.spawn_on(async move { Box::pin(run).await.map_err(|error| error.needs(&permission)) }, runtime.handle());

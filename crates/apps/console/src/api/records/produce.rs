@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::api::{ApiError, Change, Command, Int64, Mode, Result, User};
+use crate::api::{ApiError, Change, Command, Int64, Mode, Result, User, topics};
 
 /// A record to produce.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -103,8 +103,7 @@ impl Change for ProduceRecord {
         if self.key.is_none() && self.value.is_none() {
             return Err(ApiError::invalid("a tombstone needs a key"));
         }
-        let (topic, partition) =
-            (user.admin().describe_topic(&self.topic).await?, self.partition.map(PartitionId::new));
+        let (topic, partition) = (topics::find(user, &self.topic).await?, self.partition.map(PartitionId::new));
         if let Some(unknown) = partition.filter(|id| topic.partition(*id).is_none()) {
             return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.topic)));
         }

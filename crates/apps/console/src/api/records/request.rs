@@ -4,9 +4,7 @@ use std::ops::Range;
 
 use ottla_client::IsolationLevel;
 use ottla_operations::offsets::Position;
-use ottla_operations::records::{
-    Case, Column, Coverage, DataFormat, Filter, Formats, HeaderFormats, Order, Origin, Query,
-};
+use ottla_operations::records::{Case, Column, Coverage, Filter, Formats, Order, Origin, Query};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -32,28 +30,31 @@ pub(super) struct ScanRequest {
     time_ms: Option<i64>,
     /// Scans exactly these offsets. Pass the `remaining` ranges of an earlier scan to continue it.
     ranges: Option<Vec<OffsetRange>>,
-    /// Text to search for, or conditions such as `key = order-7 and value.total > 10`.
-    #[serde(default)]
-    filter: String,
-    /// Makes the filter ignore the case of text.
-    #[serde(default)]
-    ignore_case: bool,
-    #[serde(default)]
-    key_format: DataFormat,
-    #[serde(default)]
-    value_format: DataFormat,
-    #[serde(default)]
-    header_formats: HeaderFormats,
+    #[serde(flatten)]
+    selection: Selection,
+    #[serde(flatten)]
+    formats: Formats,
     /// Up to 16 parts of each record to return in `columns`, such as `value.total` or `header.source`.
     #[serde(default)]
     columns: Vec<String>,
-    /// Includes the records of aborted and open transactions.
-    #[serde(default)]
-    read_uncommitted: bool,
     /// The most records to return, or to return per round of a live tail: 1 to 100,000. The default is 100.
     limit: Option<u32>,
     #[serde(default)]
     pub(super) mode: ScanMode,
+}
+
+/// Which of the scanned records are matches.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub(super) struct Selection {
+    /// Text to search for, or conditions such as `key = order-7 and value.total > 10`.
+    #[serde(default)]
+    pub(super) filter: String,
+    /// Makes the filter ignore the case of text.
+    #[serde(default)]
+    pub(super) ignore_case: bool,
+    /// Includes the records of aborted and open transactions.
+    #[serde(default)]
+    pub(super) read_uncommitted: bool,
 }
 
 /// What a scan returns.
@@ -116,22 +117,17 @@ impl ScanRequest {
             }
             _ => return Err(ApiError::invalid("set at most one of offset, time_ms and ranges")),
         };
-        Ok(Query {
-            topic: self.topic,
-            origin,
-            order: self.order,
-            isolation: isolation(self.read_uncommitted),
-            filter: parse_filter(&self.filter, self.ignore_case)?,
-            formats: Formats { key: self.key_format, value: self.value_format, headers: self.header_formats },
-        })
+        self.selection.query(self.topic, origin, self.order, self.formats)
     }
 }
 
-pub(super) fn parse_filter(text: &str, ignore_case: bool) -> Result<Filter> {
-    let case = if ignore_case { Case::Insensitive } else { Case::Sensitive };
-    Filter::parse(text, case).map_err(|why| ApiError::invalid(format!("invalid filter: {why}")))
-}
-
-pub(super) const fn isolation(read_uncommitted: bool) -> IsolationLevel {
-    if read_uncommitted { IsolationLevel::ReadUncommitted } else { IsolationLevel::ReadCommitted }
+impl Selection {
+    pub(super) fn query(&self, topic: String, origin: Origin, order: Order, formats: Formats) -> Result<Query> {
+        let case = if self.ignore_case { Case::Insensitive } else { Case::Sensitive };
+        let filter =
+            Filter::parse(&self.filter, case).map_err(|why| ApiError::invalid(format!("invalid filter: {why}")))?;
+        let isolation =
+            if self.read_uncommitted { IsolationLevel::ReadUncommitted } else { IsolationLevel::ReadCommitted };
+        Ok(Query { topic, origin, order, isolation, filter, formats })
+    }
 }

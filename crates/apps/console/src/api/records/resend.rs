@@ -3,16 +3,14 @@
 use std::time::Duration;
 
 use ottla_client::{ConsumerRecord, Producer, Record};
-use ottla_operations::records::{
-    DataFormat, Doubts, Formats, HeaderFormats, Order, Origin, Parts as _, Query, Scan, Step,
-};
+use ottla_operations::records::{DataFormat, Doubts, Formats, Order, Origin, Parts as _, Query, Scan, Step};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use super::request::{LIMIT_MAX, OffsetRange, isolation, parse_filter};
-use crate::api::{ApiError, Change, Code, Command, Mode, Result, User};
+use super::request::{LIMIT_MAX, OffsetRange, Selection};
+use crate::api::{ApiError, Change, Code, Command, Mode, Result, User, topics};
 
 /// All matches are held in memory, so that nothing is sent unless the whole search succeeds.
 const MATCHES_BYTES_MAX: usize = 32 << 20;
@@ -27,18 +25,10 @@ pub(super) struct ResendRecords {
     topic: String,
     /// The offsets to search. Anything other than a single offset needs a confirmation.
     ranges: Vec<OffsetRange>,
-    #[serde(default)]
-    filter: String,
-    #[serde(default)]
-    ignore_case: bool,
-    #[serde(default)]
-    key_format: DataFormat,
-    #[serde(default)]
-    value_format: DataFormat,
-    #[serde(default)]
-    header_formats: HeaderFormats,
-    #[serde(default)]
-    read_uncommitted: bool,
+    #[serde(flatten)]
+    selection: Selection,
+    #[serde(flatten)]
+    formats: Formats,
     /// The topic to send them to, which may be the same.
     to: String,
     /// Sends each record to the partition with its original number, instead of the one that its key determines.
@@ -77,12 +67,12 @@ impl Change for ResendRecords {
     }
 
     fn command(&self) -> Command {
-        self.pipelines(&self.filter)
+        self.pipelines(&self.selection.filter)
     }
 
     fn audited(&self) -> Command {
         // A filter quotes the contents of records.
-        self.pipelines(if self.filter.is_empty() { "" } else { "..." })
+        self.pipelines(if self.selection.filter.is_empty() { "" } else { "..." })
     }
 
     fn confirmation(&self) -> Option<&str> {
@@ -95,7 +85,7 @@ impl Change for ResendRecords {
     }
 
     async fn run(self, user: &User, mode: Mode) -> Result<Resent> {
-        let target = user.admin().describe_topic(&self.to).await?;
+        let target = topics::find(user, &self.to).await?;
         let (records, doubts) = user.api.scans.spawn(user, self.query()?, collect).await?.join().await?;
         let mut kept = records.iter().map(|it| it.partition.partition).filter(|_| self.keep_partitions);
         if let Some(unknown) = kept.find(|id| target.partition(*id).is_none()) {
@@ -114,19 +104,12 @@ impl Change for ResendRecords {
 
 impl ResendRecords {
     fn query(&self) -> Result<Query> {
-        let (key, value, headers) = (self.key_format.clone(), self.value_format.clone(), self.header_formats.clone());
         if self.ranges.is_empty() {
             return Err(ApiError::invalid("there are no offsets to send"));
         }
-        Ok(Query {
-            topic: self.topic.clone(),
-            origin: Origin::Ranges(self.ranges.iter().map(|it| (it.partition, it.start.0..it.end.0)).collect()),
-            // This preserves the order of each key's records.
-            order: Order::OldestFirst,
-            isolation: isolation(self.read_uncommitted),
-            filter: parse_filter(&self.filter, self.ignore_case)?,
-            formats: Formats { key, value, headers },
-        })
+        let origin = Origin::Ranges(self.ranges.iter().map(|it| (it.partition, it.start.0..it.end.0)).collect());
+        // Sending the oldest first preserves the order of each key's records.
+        self.selection.query(self.topic.clone(), origin, Order::OldestFirst, self.formats.clone())
     }
 
     /// Waits for the outcome of every record that the producer has accepted, so that an error can count them.
@@ -173,12 +156,12 @@ impl ResendRecords {
                 .option("--from", range.start.0)
                 .option("--to", range.end.0)
                 .flag("--exit-at-end")
-                .options("--isolation", (!self.read_uncommitted).then_some("read-committed"))
+                .options("--isolation", (!self.selection.read_uncommitted).then_some("read-committed"))
                 .options("--filter", Some(filter).filter(|it| !it.is_empty()))
-                .options("--key-format", explicit(&self.key_format))
-                .options("--value-format", explicit(&self.value_format))
-                .options("--header-format", Some(self.header_formats.to_string()).filter(|it| !it.is_empty()));
-            let consume = flag_if(consume, self.ignore_case && !filter.is_empty(), "--ignore-case");
+                .options("--key-format", explicit(&self.formats.key))
+                .options("--value-format", explicit(&self.formats.value))
+                .options("--header-format", Some(self.formats.headers.to_string()).filter(|it| !it.is_empty()));
+            let consume = flag_if(consume, self.selection.ignore_case && !filter.is_empty(), "--ignore-case");
             consume.option("--output", "json").pipe(produce.clone())
         });
         pipelines.reduce(Command::then).unwrap_or(produce)

@@ -7,7 +7,24 @@ use serde_json::json;
 
 use crate::cluster::{create_topic, join, join_as, start_first_node};
 use crate::members::SoleMember;
-use crate::testkit::{Client, Console, Node, TempDir, batch, command, item, run_json};
+use crate::testkit::{CSRF, Client, Console, Node, Process, TempDir, batch, command, item, retry, run_json};
+
+/// Asserts that a command gives up with the exit code of a timeout, and names `cause`. Returns its output.
+fn assert_gives_up(node: &Node, line: &str, cause: &str) -> String {
+    let output = command(&Vec::from_iter(line.split(' '))).args(["-b", &node.kafka.to_string()]).output().unwrap();
+    let stderr = String::from_utf8(output.stderr).unwrap();
+    assert!(
+        output.status.code() == Some(4) && stderr.contains(cause) && !stderr.contains("timed out"),
+        "{line}: {stderr}"
+    );
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// Asserts that a command names `cause` while it is waiting.
+fn assert_waits(node: &Node, line: &str, cause: &str) {
+    let process = Process::spawn(command(&Vec::from_iter(line.split(' '))).args(["-b", &node.kafka.to_string()]));
+    process.lines.expect(&format!("{cause}; this command may have to wait"));
+}
 
 #[test]
 fn killed_broker_and_its_partitions_are_named() {
@@ -33,6 +50,8 @@ fn killed_broker_and_its_partitions_are_named() {
     );
     assert!(console.get("topic?name=single")["warnings"].to_string().contains("offline"));
     assert!(console.get("transactions")["warnings"].to_string().contains("offline"));
+    assert_gives_up(&first, "topic trim single --before @latest --dry-run", "single-0 on broker 2 has no leader");
+    assert_waits(&first, "consume single --exit-at-end", "single-0 on broker 2 has no leader");
     for check in overview["checks"].as_array().unwrap() {
         let file = format!(
             "{}/../explorer/scenarios/{}.json",
@@ -53,17 +72,34 @@ fn frozen_broker_is_named_and_does_not_hide_the_others() {
     create_topic(&mut Client::connect(first.kafka), "shared", &[2, 1]);
     console.until("overview", |it| it["status"] == "ok" && it["brokers"][1]["state"] == "up" && it["topics"] == 1);
     create_topic(&mut Client::connect(first.kafka), "_schemas", &[2]);
+    let mut client = Client::connect(first.kafka);
+    create_topic(&mut client, "encoded", &[1]);
+    retry(|| client.produce("encoded", batch(&["\0\0\0\0\x01a"])).unwrap());
 
     second.signal(Signal::STOP);
     let bootstrap = first.kafka.to_string();
     let is_named = |text: String| assert!(text.contains("broker 2 is not responding"), "{text}");
+    let record = "record?topic=encoded&partition=0&offset=0";
     std::thread::scope(|scope| {
         for path in ["overview", "brokers", "topics", "topic?name=shared", "groups", "transactions", "denials"] {
             scope.spawn(move || is_named(console.get(path)["warnings"].to_string()));
         }
-        for path in ["configs?kind=broker&name=2", "subjects"] {
+        for path in ["configs?kind=broker&name=2", "subjects", "records/template?schema=a", record] {
             scope.spawn(move || is_named(console.send(path, &[], None).1.to_string()));
         }
+        scope.spawn(|| {
+            let updates = console.post("records/scan", &json!({ "topic": "encoded", "filter": "value.a = 1" }));
+            assert!(updates.to_string().contains("inconclusive"), "{updates}");
+        });
+        scope.spawn(|| assert_gives_up(&first, "topic trim shared --before 0 --dry-run", "broker 2 is not responding"));
+        for line in ["consume shared --exit-at-end", "produce shared a"] {
+            scope.spawn(|| assert_waits(&first, line, "broker 2 is not responding"));
+        }
+        scope.spawn(|| {
+            let doctor = Process::spawn(&mut command(&["doctor", "-b", &bootstrap]));
+            doctor.lines.expect("Waiting up to 30s for broker 2");
+        });
+        scope.spawn(|| assert_eq!(console.get("topic?name=shared")["partitions"][0]["state"], "unresponsive"));
         for line in ["topic list", "topic describe shared", "group list", "group lag", "txn list", "cluster info"] {
             let mut command = command(&Vec::from_iter(line.split(' ').chain(["-b", &bootstrap])));
             scope.spawn(move || {
@@ -93,10 +129,25 @@ fn lost_controller_does_not_make_a_live_broker_look_unreachable() {
     let dir = TempDir::new("console");
     let first = start_first_node(&dir);
     let second = join(&first, &dir, "2");
+    create_topic(&mut Client::connect(first.kafka), "shared", &[2]);
+    let console = Console(second.http);
+    console.until("topic?name=shared", |it| it["offsets"] == 0);
     first.kill();
+    let (cause, retention) = ("no active controller responds", "config set --topic shared retention.ms=1 --dry-run");
+    std::thread::scope(|scope| {
+        scope.spawn(|| assert!(assert_gives_up(&second, retention, cause).contains("retention.ms")));
+        scope.spawn(|| assert_gives_up(&second, "topic create a --dry-run", cause));
+        scope.spawn(|| assert_waits(&second, "topic create a", cause));
+        for path in ["topics/create?dry_run=true", "topics/delete?dry_run=true"] {
+            scope.spawn(move || {
+                let (_, response) = console.send(path, &[CSRF], Some(&json!({ "name": "shared" })));
+                assert!(response.to_string().contains(cause), "{path}: {response}");
+            });
+        }
+    });
     // The first check leaves requests to the dead controller pending. They must not affect the second check.
     for _ in 0..2 {
-        let checks = &Console(second.http).get("overview")["checks"];
+        let checks = &console.get("overview")["checks"];
         assert_eq!(item(checks, "check", "quorum")["status"], "failing");
         assert_eq!(item(checks, "check", "connections")["subjects"], json!(["broker 1"]));
     }

@@ -32,6 +32,9 @@ fn scans_are_limited_and_end_when_their_client_disconnects() {
     let (_node, console) = start_with_record();
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "t", "limit": 100_001 })), "invalid");
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "absent" })), "not_found");
+    assert_eq!(console.rejection("records/scan", &json!({ "topic": "t", "filtre": "a" })), "invalid");
+    let (_, response) = console.send("records/produce", &[CSRF], Some(&json!({ "topic": "absent", "value": "a" })));
+    assert_eq!(response["error"]["message"], "topic \"absent\" does not exist");
     let mut tails = Vec::from_iter((0..4).map(|_| tail(console)));
     assert_eq!(console.rejection("records/scan", &json!({ "topic": "t" })), "busy");
     tails.pop();
