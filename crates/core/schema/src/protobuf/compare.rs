@@ -138,25 +138,26 @@ impl<'a> Comparer<'a> {
         Ok(())
     }
 
-    /// Reports each plain field of the writer that the reader has moved into a oneof, if the writer also has another
-    /// member of that oneof. The writer could then set both at once.
+    /// Reports each field that the reader has moved into a oneof, if the writer can set it along with another member of
+    /// that oneof. The reader would keep only one of the two.
     fn moves_into_oneofs(&mut self, messages: Pair<&'a Message>) {
-        let (mut moved, mut with_older_members) = (BTreeMap::<usize, Vec<u32>>::new(), BTreeSet::new());
+        let mut oneofs = BTreeMap::<usize, Vec<&Field>>::new();
         for field in &messages.reader.fields {
             let (Some(oneof), Some(written)) = (field.oneof, messages.writer.field(field.number)) else { continue };
-            if written.oneof.is_some() {
-                with_older_members.insert(oneof);
-            } else {
-                moved.entry(oneof).or_default().push(field.number);
-            }
+            oneofs.entry(oneof).or_default().push(written);
         }
-        for (oneof, numbers) in moved {
-            let rule = match numbers.len() {
-                1 if with_older_members.contains(&oneof) => Rule::FieldMovedToExistingOneof,
-                1 => continue,
-                _ => Rule::MultipleFieldsMovedToOneof,
+        for (oneof, mut moved) in oneofs {
+            // The members of one of the writer's oneofs count as not moved: that of the same name, or else the first.
+            let name = messages.reader.oneofs.get(oneof).map(String::as_str);
+            let members = moved.iter().filter(|field| field.oneof.is_some());
+            let kept = members.min_by_key(|field| messages.writer.oneof_of(field) != name).and_then(|it| it.oneof);
+            moved.retain(|field| kept.is_none() || field.oneof != kept);
+            let rule = match moved.iter().filter(|field| field.oneof.is_none()).count() {
+                2.. => Rule::MultipleFieldsMovedToOneof,
+                _ if kept.is_some() => Rule::FieldMovedToExistingOneof,
+                _ => continue,
             };
-            numbers.into_iter().for_each(|number| self.report_field(rule, Site::new(messages, number)));
+            moved.into_iter().for_each(|field| self.report_field(rule, Site::new(messages, field.number)));
         }
     }
 

@@ -155,6 +155,10 @@ fn each_rule_applies_in_its_direction() {
         (both, one, left, ""),
         ("optional bool a = 1; optional bool b = 2;", both, "MULTIPLE_FIELDS_MOVED_TO_ONEOF", ""),
         ("oneof o { bool a = 1; } optional bool b = 2;", both, "FIELD_MOVED_TO_EXISTING_ONEOF", left),
+        ("oneof o { bool a = 1; } oneof p { bool b = 2; }", both, "FIELD_MOVED_TO_EXISTING_ONEOF", left),
+        ("oneof p { bool a = 1; } oneof q { bool b = 2; }", both, "FIELD_MOVED_TO_EXISTING_ONEOF", ""),
+        (both, "oneof p { bool a = 1; } oneof q { bool b = 2; }", "", "FIELD_MOVED_TO_EXISTING_ONEOF"),
+        ("oneof p { bool a = 1; bool b = 2; }", both, "", ""),
     ];
     for (old, new, backward, forward) in cases {
         let [old_schema, new_schema] = [old, new].map(|body| parse(&format!("message A {{ {body} }}")));
