@@ -13,7 +13,7 @@ use crate::limits::descend;
 pub(super) enum Style {
     /// Keeps the order of attributes and aliases.
     Canonical,
-    /// Sorts attributes and aliases.
+    /// Sorts attributes, aliases, and the keys of objects in attributes and defaults.
     Normalized,
 }
 
@@ -82,7 +82,7 @@ impl Printer<'_> {
         let field_type = self.print_type(field.type_id, namespace, depth)?;
         let mut members = vec![member("name", string(&field.name)), member("type", field_type)];
         members.extend(optional("doc", field.doc.as_deref()));
-        members.extend(field.default.clone().map(|default| member("default", default)));
+        members.extend(field.default.as_ref().map(|default| member("default", self.value(default))));
         members.extend(optional("order", field.order));
         members.extend(self.aliases(field.aliases.clone()));
         members.extend(self.attributes(&field.attributes));
@@ -99,11 +99,15 @@ impl Printer<'_> {
     }
 
     fn attributes(&self, attributes: &Attributes) -> Members {
-        let mut members = attributes.clone();
+        let mut members: Members = attributes.iter().map(|(key, value)| member(key, self.value(value))).collect();
         if self.style == Style::Normalized {
             members.sort();
         }
         members
+    }
+
+    fn value(&self, value: &Json) -> Json {
+        if self.style == Style::Normalized { value.sorted() } else { value.clone() }
     }
 
     fn aliases(&self, mut aliases: Vec<String>) -> Option<(String, Json)> {

@@ -96,6 +96,13 @@ fn long_chains_of_forward_references_are_rejected() {
 fn normalizing_sorts_attributes_and_aliases() {
     let schema = parse("{'type':'fixed','name':'F','size':1,'b':1,'a':2,'aliases':['Z','Y']}");
     assert_eq!(schema.normalized(), json("{'type':'fixed','name':'F','size':1,'a':2,'b':1,'aliases':['Y','Z']}"));
+    let [unsorted, sorted] = ["{'b':1,'a':2}", "{'a':2,'b':1}"].map(|object| {
+        parse(&record(
+            "R",
+            &format!("{{'name':'f','type':{{'type':'map','values':'int'}},'default':{object},'x':[{object}]}}"),
+        ))
+    });
+    assert_eq!(unsorted.normalized(), sorted.canonical());
 }
 
 #[test]
