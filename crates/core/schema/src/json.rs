@@ -42,6 +42,12 @@ impl Json {
         self.as_object()?.iter().find(|(name, _)| name == key).map(|(_, value)| value)
     }
 
+    /// Like [`Self::get`], for changing the member.
+    pub(crate) fn get_mut(&mut self, key: &str) -> Option<&mut Self> {
+        let Self::Object(members) = self else { return None };
+        members.iter_mut().find(|(name, _)| name == key).map(|(_, value)| value)
+    }
+
     /// Returns the string, if this is one.
     #[must_use]
     pub fn as_str(&self) -> Option<&str> {

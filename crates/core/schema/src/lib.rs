@@ -27,6 +27,7 @@ mod parsing;
 #[cfg(not(target_family = "wasm"))]
 mod protobuf;
 mod schema;
+pub mod tags;
 pub mod wire;
 
 #[cfg(not(target_family = "wasm"))]

@@ -30,6 +30,8 @@ omitted_format!(ProtobufSchema {
     fn serialized() -> String;
     fn record_name(&[u32]) -> Option<String>;
     fn message_indexes(&str) -> Option<Vec<u32>>;
+    fn check_fields() -> Result<(), SchemaError>;
+    fn top_level_fields() -> Vec<&str>;
     fn compare(&Self, crate::Direction, &mut Budget) -> Result<Vec<Incompatibility>, TooComplex>;
     fn validate(&[u32], &[u8], &mut Budget) -> Result<(), PayloadError>;
     fn decode(&[u32], &[u8], &mut Budget) -> Result<String, PayloadError>;
@@ -40,6 +42,8 @@ omitted_format!(JsonSchema {
     fn canonical() -> String;
     fn normalized() -> String;
     fn record_name() -> Option<String>;
+    fn check_fields() -> Result<(), SchemaError>;
+    fn top_level_fields() -> Vec<&str>;
     fn compare(&Self, crate::Comparison, &mut Budget) -> Result<Vec<Incompatibility>, TooComplex>;
     fn validate(&[u8], &mut Budget) -> Result<(), PayloadError>;
     fn decode(&[u8], &mut Budget) -> Result<String, PayloadError>;

@@ -5,9 +5,10 @@ use crate::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES, MAX_SCHEMA_BYTES};
 #[cfg(target_family = "wasm")]
 use crate::omitted::{JsonSchema, ProtobufSchema};
 use crate::parsing::{Reference, Strictness};
+use crate::tags::EntityTags;
 use crate::{Budget, Comparison, Format, Incompatibility, PayloadError, SchemaError, TooComplex};
 #[cfg(not(target_family = "wasm"))]
-use crate::{json_schema::JsonSchema, limits::MAX_TEMPLATE_STEPS, protobuf::ProtobufSchema};
+use crate::{json_schema::JsonSchema, limits::MAX_TEMPLATE_STEPS, protobuf::ProtobufSchema, tags::Tagger};
 
 /// A parsed schema, together with everything that it references.
 ///
@@ -106,6 +107,28 @@ impl Schema {
         if let Parsed::Protobuf(schema) = &self.0 { schema.message_indexes(name) } else { None }
     }
 
+    /// Checks the rules that only the setting `validateFields` enforces.
+    ///
+    /// # Errors
+    /// A Protobuf field has a type that is not imported, or the name of a JSON Schema's property starts with `$$`.
+    pub fn check_fields(&self) -> Result<(), SchemaError> {
+        match &self.0 {
+            Parsed::Avro(_) => Ok(()),
+            Parsed::Protobuf(schema) => schema.check_fields(),
+            Parsed::Json(schema) => schema.check_fields(),
+        }
+    }
+
+    /// Returns the names of the fields of the outermost record or object, or of all top-level Protobuf messages.
+    #[must_use]
+    pub fn top_level_fields(&self) -> Vec<&str> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.top_level_fields(),
+            Parsed::Protobuf(schema) => schema.top_level_fields(),
+            Parsed::Json(schema) => schema.top_level_fields(),
+        }
+    }
+
     /// Compares this schema, the new one, with `old`. The schemas are compatible if the result is empty.
     ///
     /// # Errors
@@ -193,6 +216,50 @@ impl Schema {
             Parsed::Json(schema) => schema.template(budget),
         };
         Ok(template?.pretty())
+    }
+
+    /// Returns the records and fields that have tags. For Avro, this includes those of referenced types.
+    ///
+    /// # Errors
+    /// The schema is too complex.
+    pub fn tags(&self) -> Result<Vec<EntityTags>, SchemaError> {
+        let mut tagger = Tagger::new(&[], &[]);
+        if let Parsed::Avro(schema) = &self.0 {
+            schema.visit_tags(&schema.resolved()?, &mut tagger)?;
+        } else {
+            self.visit_tags(&mut tagger)?;
+        }
+        tagger.finish()
+    }
+
+    /// Returns the schema's text with some tags added, and then some removed.
+    ///
+    /// # Errors
+    /// The schema's own text does not define one of the entities, or the schema is too complex.
+    pub fn with_tags(&self, added: &[EntityTags], removed: &[EntityTags]) -> Result<String, SchemaError> {
+        let mut tagger = Tagger::new(added, removed);
+        let text = self.visit_tags(&mut tagger)?;
+        tagger.finish().map(|_| text)
+    }
+
+    fn visit_tags(&self, tagger: &mut Tagger<'_>) -> Result<String, SchemaError> {
+        match &self.0 {
+            Parsed::Avro(schema) => schema.visit_tags(&schema.canonical(), tagger),
+            Parsed::Protobuf(schema) => schema.visit_tags(tagger),
+            Parsed::Json(schema) => schema.visit_tags(tagger),
+        }
+    }
+}
+
+#[cfg(target_family = "wasm")]
+#[allow(missing_docs, reason = "these stand in for the methods above")]
+impl Schema {
+    pub fn tags(&self) -> Result<Vec<EntityTags>, SchemaError> {
+        Err(SchemaError::new("the WebAssembly build does not support tags"))
+    }
+
+    pub fn with_tags(&self, _: &[EntityTags], _: &[EntityTags]) -> Result<String, SchemaError> {
+        self.tags().map(|_| String::new())
     }
 }
 

@@ -18,6 +18,8 @@ mod print;
 mod read;
 mod resolution;
 #[cfg(not(target_family = "wasm"))]
+mod tags;
+#[cfg(not(target_family = "wasm"))]
 mod template;
 #[cfg(test)]
 mod tests;
@@ -25,7 +27,7 @@ mod tree;
 mod union;
 
 use self::print::Style;
-use self::tree::Tree;
+use self::tree::{Kind, Tree};
 use crate::json::Json;
 use crate::limits::MAX_SCHEMA_BYTES;
 use crate::{Budget, Direction, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
@@ -70,6 +72,19 @@ impl AvroSchema {
 
     pub(crate) fn record_name(&self) -> Option<String> {
         self.tree[self.tree.root].named.as_ref().map(|named| named.name.to_string())
+    }
+
+    pub(crate) fn top_level_fields(&self) -> Vec<&str> {
+        let Kind::Record(record) = &self.tree[self.tree.root].kind else { return Vec::new() };
+        record.fields.iter().map(|field| field.name.as_str()).collect()
+    }
+
+    /// Visits the entities in `text`, which is the result of [`Self::canonical`] or [`Self::resolved`].
+    #[cfg(not(target_family = "wasm"))]
+    pub(crate) fn visit_tags(&self, text: &str, tagger: &mut crate::tags::Tagger<'_>) -> Result<String, SchemaError> {
+        let mut json = Json::parse(text).map_err(|_| TooComplex)?;
+        tags::visit(&self.tree, &mut json, "", tagger)?;
+        Ok(json.to_string())
     }
 
     pub(crate) fn compare(

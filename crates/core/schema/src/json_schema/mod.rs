@@ -14,6 +14,7 @@ mod model;
 mod pattern;
 #[cfg(test)]
 mod pattern_tests;
+mod tags;
 mod template;
 #[cfg(test)]
 mod tests;
@@ -25,7 +26,9 @@ use std::sync::OnceLock;
 use self::model::{Model, ROOT};
 use self::validator::Validator;
 use crate::json::{self, Json};
+use crate::limits::excerpt;
 use crate::logical::Conversion;
+use crate::tags::Tagger;
 use crate::{Budget, Comparison, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
 
 /// A parsed JSON Schema. [`Schema`](crate::Schema) documents its methods.
@@ -57,6 +60,22 @@ impl JsonSchema {
 
     pub(crate) fn record_name(&self) -> Option<String> {
         self.title().map(str::to_owned)
+    }
+
+    pub(crate) fn check_fields(&self) -> Result<(), SchemaError> {
+        let Some(name) = self.top_level_fields().into_iter().find(|name| name.starts_with("$$")) else { return Ok(()) };
+        Err(SchemaError::new(format!("the property {} starts with $$, which is reserved", excerpt(name))))
+    }
+
+    pub(crate) fn top_level_fields(&self) -> Vec<&str> {
+        let properties = self.document.get("properties").and_then(Json::as_object).unwrap_or_default();
+        properties.iter().map(|(name, _)| name.as_str()).collect()
+    }
+
+    pub(crate) fn visit_tags(&self, tagger: &mut Tagger<'_>) -> Result<String, SchemaError> {
+        let mut document = self.document.clone();
+        tags::visit(&mut document, "", false, tagger)?;
+        Ok(document.to_string())
     }
 
     pub(crate) fn compare(

@@ -18,11 +18,13 @@ mod print;
 mod rule;
 mod source;
 mod syntax;
+mod tags;
 mod template;
 #[cfg(test)]
 mod tests;
 mod validate;
 
+use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use prost_reflect::{DescriptorPool, MessageDescriptor};
@@ -33,6 +35,7 @@ use self::options::Order;
 use crate::json::Json;
 use crate::limits::{MAX_SCHEMA_BYTES, excerpt};
 use crate::logical::Conversion;
+use crate::tags::Tagger;
 use crate::{Budget, Direction, Incompatibility, PayloadError, Reference, SchemaError, Strictness, TooComplex};
 
 /// A parsed `.proto` file and everything that it imports.
@@ -43,6 +46,8 @@ pub(crate) struct ProtobufSchema {
     /// The schema's own file and then its transitive imports, all with fully qualified type names.
     files: Vec<FileDescriptorProto>,
     model: Model,
+    /// Why the imports alone are not enough, if the schema uses a type of a reference that no file imports.
+    missing_import: Option<SchemaError>,
     /// Whether any message is a [`logical`] type. If none is, payloads skip that conversion.
     has_logical_types: bool,
     pool: OnceLock<Result<DescriptorPool, PayloadError>>,
@@ -58,11 +63,25 @@ impl ProtobufSchema {
         };
         let file = source::parse(text)?;
         let canonical = print::file(&file, Order::AsWritten, max_bytes)?;
-        let mut files = source::with_imports(file, references)?;
-        let model = link::link(&mut files)?;
+        let mut files = source::with_imports(file, references, &[])?;
+        let imported: BTreeSet<_> = files[1..].iter().map(FileDescriptorProto::name).collect();
+        let mut unimported: Vec<_> =
+            references.iter().filter(|it| !imported.contains(it.name)).map(|it| it.name.to_owned()).collect();
+        let (model, missing_import) = match link::link(&mut files) {
+            // Confluent's registry finds the types of a reference even if its name is not the path of an import.
+            Err(error) if !unimported.is_empty() => {
+                files = source::with_imports(source::parse(text)?, references, &unimported)?;
+                (link::link(&mut files)?, Some(error))
+            }
+            linked => (linked?, None),
+        };
         let normalized = print::file(&syntax::with_folded_maps(&files[0]), Order::Sorted, max_bytes)?;
+        if missing_import.is_some() {
+            // Clients can link the serialized descriptor only if it imports these files.
+            files[0].dependency.append(&mut unimported);
+        }
         let has_logical_types = model.messages.iter().any(|it| logical::by_name(&it.name).is_some());
-        Ok(Self { canonical, normalized, files, model, has_logical_types, pool: OnceLock::new() })
+        Ok(Self { canonical, normalized, files, model, missing_import, has_logical_types, pool: OnceLock::new() })
     }
 
     pub(crate) fn canonical(&self) -> String {
@@ -83,6 +102,21 @@ impl ProtobufSchema {
 
     pub(crate) fn message_indexes(&self, name: &str) -> Option<Vec<u32>> {
         self.model.indexes_of(name)
+    }
+
+    pub(crate) fn check_fields(&self) -> Result<(), SchemaError> {
+        self.missing_import.clone().map_or(Ok(()), Err)
+    }
+
+    pub(crate) fn top_level_fields(&self) -> Vec<&str> {
+        let messages = self.model.top_level.explicit.iter().map(|id| &self.model.messages[*id]);
+        messages.flat_map(|message| &message.fields).map(|field| field.name.as_str()).collect()
+    }
+
+    pub(crate) fn visit_tags(&self, tagger: &mut Tagger<'_>) -> Result<String, SchemaError> {
+        let mut file = source::parse(&self.canonical)?;
+        tags::visit(&mut file.message_type, "", tagger)?;
+        print::file(&file, Order::AsWritten, MAX_SCHEMA_BYTES)
     }
 
     pub(crate) fn compare(

@@ -18,6 +18,8 @@ pub(super) enum Order {
     Sorted,
 }
 
+type Members = Vec<(String, String)>;
+
 /// The maximum nesting of braces and brackets in an option's value.
 const MAX_AGGREGATE_DEPTH: usize = 16;
 
@@ -34,16 +36,23 @@ pub(super) fn name(option: &UninterpretedOption) -> String {
 /// The value is missing, malformed or nested too deeply.
 pub(super) fn value(option: &UninterpretedOption, order: Order) -> Result<String, SchemaError> {
     let text = match &option.aggregate_value {
-        Some(text) => {
-            let mut aggregate = Aggregate { tokens: lexer::tokens(text).chain(["}"]).peekable(), order };
-            aggregate.message("}", 1).filter(|_| aggregate.tokens.next().is_none())
-        }
+        Some(text) => parse_aggregate(text, order).map(braces),
         None => scalar(option),
     };
     text.ok_or_else(|| {
         let name = excerpt(&name(option));
         SchemaError::new(format!("the option {name} is malformed or has more than {MAX_AGGREGATE_DEPTH} levels"))
     })
+}
+
+/// Returns the keys and the printed values of an aggregate option. Any other option has none.
+pub(super) fn members(option: &UninterpretedOption) -> Members {
+    option.aggregate_value.as_deref().and_then(|text| parse_aggregate(text, Order::AsWritten)).unwrap_or_default()
+}
+
+/// Returns the strings in a printed value.
+pub(super) fn strings(value: &str) -> impl Iterator<Item = String> {
+    lexer::tokens(value).filter_map(unquote).map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Returns the value of a field's `default` option.
@@ -100,6 +109,16 @@ fn scalar(option: &UninterpretedOption) -> Option<String> {
         .or_else(|| option.string_value.as_deref().map(quote))
 }
 
+fn parse_aggregate(text: &str, order: Order) -> Option<Members> {
+    let mut aggregate = Aggregate { tokens: lexer::tokens(text).chain(["}"]).peekable(), order };
+    aggregate.message("}", 1).filter(|_| aggregate.tokens.next().is_none())
+}
+
+fn braces(members: Members) -> String {
+    let members: Vec<_> = members.into_iter().map(|(key, value)| format!("{key}: {value}")).collect();
+    list('{', &members, '}')
+}
+
 /// Reformats a value in Protobuf's text format. Each method returns `None` if the tokens are malformed.
 struct Aggregate<I: Iterator> {
     tokens: Peekable<I>,
@@ -107,7 +126,7 @@ struct Aggregate<I: Iterator> {
 }
 
 impl<'a, I: Iterator<Item = &'a str>> Aggregate<I> {
-    fn message(&mut self, close: &str, depth: usize) -> Option<String> {
+    fn message(&mut self, close: &str, depth: usize) -> Option<Members> {
         let mut members = Vec::new();
         while !self.skip(close) {
             let key = self.key()?;
@@ -118,8 +137,7 @@ impl<'a, I: Iterator<Item = &'a str>> Aggregate<I> {
         if self.order == Order::Sorted {
             members.sort_by(|a, b| a.0.cmp(&b.0));
         }
-        let members: Vec<_> = members.into_iter().map(|(key, value)| format!("{key}: {value}")).collect();
-        Some(list('{', &members, '}'))
+        Some(members)
     }
 
     fn key(&mut self) -> Option<String> {
@@ -135,8 +153,8 @@ impl<'a, I: Iterator<Item = &'a str>> Aggregate<I> {
     fn value(&mut self, depth: usize) -> Option<String> {
         let inner = (depth < MAX_AGGREGATE_DEPTH).then_some(depth + 1);
         match self.tokens.next()? {
-            "{" => self.message("}", inner?),
-            "<" => self.message(">", inner?),
+            "{" => self.message("}", inner?).map(braces),
+            "<" => self.message(">", inner?).map(braces),
             "[" => self.elements(inner?),
             "-" => self.word().map(|word| format!("-{word}")),
             token if lexer::is_string(token) => {

@@ -41,17 +41,18 @@ pub(super) fn parse(text: &str) -> Result<FileDescriptorProto, SchemaError> {
     }
 }
 
-/// Returns `root` followed by its transitive imports. An import that is neither referenced nor built in is skipped,
-/// because it is an error only if one of its types is used.
+/// Returns `root` followed by its transitive imports, and then by the references in `unimported`. An import that is
+/// neither referenced nor built in is skipped, because it is an error only if one of its types is used.
 ///
 /// # Errors
 /// An imported reference is malformed.
 pub(super) fn with_imports(
     root: FileDescriptorProto,
     references: &[Reference<'_>],
+    unimported: &[String],
 ) -> Result<Vec<FileDescriptorProto>, SchemaError> {
     let texts: BTreeMap<_, _> = references.iter().map(|reference| (reference.name, reference.text)).collect();
-    let mut pending = root.dependency.clone();
+    let mut pending = [unimported, &root.dependency].concat();
     let (mut files, mut seen) = (vec![root], BTreeSet::new());
     while let Some(name) = pending.pop() {
         if !seen.insert(name.clone()) {

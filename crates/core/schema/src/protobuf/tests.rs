@@ -109,6 +109,19 @@ fn reference_takes_precedence_over_a_built_in_file() {
 }
 
 #[test]
+fn reference_is_found_under_a_name_that_is_not_imported() {
+    let day = proto3("message Day { int32 n = 1; }");
+    let references = [Reference { name: "other.proto", text: &day }];
+    for (import, is_imported) in [("", false), ("import 'day.proto';", false), ("import 'other.proto';", true)] {
+        let text = proto3(&format!("{import} message A {{ Day d = 1; }}"));
+        let schema = ProtobufSchema::parse(&text, &references, Strictness::New).unwrap();
+        assert_eq!(schema.encode(&[0], r#"{"d":{"n":1}}"#), Ok(b"\x0a\x02\x08\x01".to_vec()));
+        assert_eq!(source::parse(&schema.serialized()).unwrap().dependency, ["other.proto"]);
+        assert_eq!((schema.check_fields().is_ok(), schema.normalized().contains("other")), (is_imported, is_imported));
+    }
+}
+
+#[test]
 fn invalid_and_hostile_schemas_are_rejected() {
     let cases = [
         ("edition = \"2023\";".to_owned(), "editions"),
