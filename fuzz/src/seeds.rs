@@ -138,6 +138,9 @@ pub fn registry() -> Vec<Vec<u8>> {
 POST /subjects/s/versions {"schema":"\"int\"","metadata":{"properties":{"k":"v"}}}
 POST /compatibility/subjects/s/versions/latest?explain=true {"schema":"\"long\""}
 GET /subjects/s/metadata?key=k&value=v
+POST /subjects/t/versions {"schemaType":"JSON","schema":"{\"type\":\"object\"}","propagateSchemaTags":true}
+POST /subjects/t/versions/1/tags {"tagsToAdd":[],"rulesToMerge":{"domainRules":[{"name":"r","type":"CEL"}]}}
+GET /subjects/t/versions/latest?findTags=*
 DELETE /subjects/s/versions/1
 GET /schemas?deleted=true&offset=0&limit=1
 DELETE /subjects/s?permanent=true"#;

@@ -47,7 +47,9 @@ impl Guard<'_> {
             Operation::ListSubjects | Operation::ListSchemas | Operation::ListContexts | Operation::Schema(..) => {
                 Ok(())
             }
-            Operation::Constant(_) | Operation::Subject(..) => Ok(()),
+            Operation::Constant(_) | Operation::GetClusterId | Operation::ListAssociations | Operation::Subject(..) => {
+                Ok(())
+            }
             // Any client may read a context's settings, because every subject inherits them.
             Operation::GetConfig(scope) | Operation::GetMode(scope) if scope.is_context() => Ok(()),
             Operation::GetConfig(scope) | Operation::GetMode(scope) => {
@@ -55,7 +57,9 @@ impl Guard<'_> {
             }
             // IMPORT mode needs `Administer`, because it lets the client choose ids, which all subjects of the context
             // share.
-            Operation::SetMode(_, Mode::Import) | Operation::DeleteContext(_) => self.require(Permission::Administer),
+            Operation::SetMode(_, Some(Mode::Import)) | Operation::DeleteContext(_) => {
+                self.require(Permission::Administer)
+            }
             Operation::UpdateConfig(scope, _)
             | Operation::DeleteConfig(scope)
             | Operation::SetMode(scope, _)
@@ -79,6 +83,7 @@ impl Guard<'_> {
             SubjectOperation::Register(submission) => {
                 ([on_named, on_target].map(Permission::Register), Some(submission))
             }
+            SubjectOperation::ChangeTags(..) => ([on_named, on_target].map(Permission::Register), None),
             SubjectOperation::LookUp(submission) | SubjectOperation::CheckCompatibility(_, submission) => {
                 ([on_named, on_target].map(Permission::Read), Some(submission))
             }
@@ -125,7 +130,7 @@ fn topic_of(subject: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Change, HttpRequest, Request, Response, State};
+    use crate::{Change, HttpRequest, NodeSettings, Request, Response, State};
 
     /// A client with all permissions on the topic `mine`, and no other permissions.
     struct Owner;
@@ -150,7 +155,7 @@ mod tests {
         if let Some(response) = request.respond_immediately_as(state, access) {
             return response;
         }
-        let decision = request.handle_as(state, access);
+        let decision = request.handle_as(state, &NodeSettings::default(), access);
         for record in &decision.records {
             state.apply(Change::decode(&record.key, record.value.as_deref(), 0).unwrap());
         }
@@ -168,8 +173,18 @@ mod tests {
     #[test]
     fn results_omit_unauthorized_subjects() {
         let mut state = state();
+        for (alias, target) in [("other", "mine-value"), ("mine", "other-key")] {
+            let body = format!(r#"{{"alias":"{target}"}}"#);
+            assert_eq!(send(&mut state, None, "PUT", &format!("/config/{alias}"), &body).status, 200);
+        }
         let mut get = |path: &str| send(&mut state, Some(&Owner), "GET", path, "");
-        for path in ["/subjects", "/schemas", "/schemas/ids/1", "/schemas/ids/1/subjects", "/schemas/ids/1/versions"] {
+        for path in [
+            "/subjects",
+            "/schemas?aliases=true",
+            "/schemas/ids/1",
+            "/schemas/ids/1/subjects",
+            "/schemas/ids/1/versions",
+        ] {
             let body = get(path).body;
             assert!(body.contains("mine-value") && !body.contains("other"), "{path}: {body}");
         }
@@ -188,6 +203,7 @@ mod tests {
             ("GET", "/subjects/mine-key/versions/1", ""),
             ("DELETE", "/subjects/mine-key", ""),
             ("POST", "/subjects/mine/versions", referrer),
+            ("POST", "/subjects/mine-key/versions/1/tags", "{}"),
             ("GET", "/subjects/missing/versions", ""),
             ("GET", "/config/other-key", ""),
             ("PUT", "/config", r#"{"compatibility":"NONE"}"#),
@@ -211,7 +227,9 @@ mod tests {
         let mut request = |method: &str, path: &str| send(&mut state, Some(&Owner), method, path, "");
         for path in ["/subjects/mine-value/versions/1", "/schemas/ids/3"] {
             assert_eq!(request("GET", path).status, 200);
-            assert_eq!(request("GET", &format!("{path}?format=resolved")).status, 403);
+            for query in ["format=resolved", "findTags=*"] {
+                assert_eq!(request("GET", &format!("{path}?{query}")).status, 403);
+            }
         }
         assert!(request("DELETE", "/subjects/mine-key").body.contains("mine-value"));
         let body = request("DELETE", "/subjects/mine-value").body;

@@ -7,6 +7,8 @@ mod deletion;
 mod entry;
 mod listings;
 mod registration;
+mod reserved;
+mod revision;
 mod schemas;
 mod settings;
 mod versions;
@@ -15,9 +17,10 @@ use crate::access::{Access, Guard};
 use crate::config::Mode;
 use crate::decision::Decision;
 use crate::error::{ApiError, ApiResult, Code};
+use crate::node::NodeSettings;
 use crate::request::{Operation, Query, Request, SubjectOperation};
-use crate::response::Response;
-use crate::state::{Allowance, State};
+use crate::response::{Response, to_json};
+use crate::state::{Allowance, State, Visibility};
 use crate::subject::SubjectName;
 
 /// The maximum size of a new subject's context and name together. The name is repeated in records and in listings.
@@ -35,43 +38,66 @@ pub(crate) fn respond_immediately(
     } else if let Operation::Constant(body) = operation {
         Some(Response::text((*body).to_owned()))
     } else {
-        None
+        matches!(operation, Operation::ListAssociations).then(no_associations)
     }
 }
 
-pub(crate) fn handle(state: &State, operation: &Operation, query: &Query, guard: Guard<'_>) -> ApiResult<Decision> {
+pub(crate) fn handle(
+    state: &State,
+    node: &NodeSettings,
+    operation: &Operation,
+    query: &Query,
+    guard: Guard<'_>,
+) -> ApiResult<Decision> {
     guard.check(operation)?;
     Ok(match operation {
         Operation::Constant(body) => Response::text((*body).to_owned()).into(),
+        Operation::GetClusterId => cluster_id(node).into(),
+        Operation::ListAssociations => no_associations().into(),
         Operation::ListSubjects => listings::subjects(state, query, guard).into(),
         Operation::ListSchemas => listings::schemas(state, query, guard)?.into(),
         Operation::Schema(key, view) => schemas::get(state, *key, *view, query, guard)?.into(),
         Operation::Subject(subject, operation) => {
             let call = Call::new(state, subject, query, guard);
             guard.check_subject(&SubjectName::parse(subject, query.context()), &call.subject, operation)?;
-            let result = handle_subject(&call, operation);
+            let result = handle_subject(&call, node, operation);
             // Discard the result if the handler exceeded the limit on parsed bytes. Every parse fails from that point
             // on, so the handler may have missed a version.
             call.allowance.check().map_err(ApiError::invalid_schema)?;
             result?
         }
-        Operation::GetConfig(scope) => settings::get_config(state, scope, query)?.into(),
+        Operation::GetConfig(scope) => settings::get_config(state, node, scope, query)?.into(),
         Operation::UpdateConfig(scope, update) => settings::update_config(state, scope, update)?,
-        Operation::DeleteConfig(scope) => settings::delete_config(state, scope)?,
+        Operation::DeleteConfig(scope) => settings::delete_config(state, node, scope)?,
         Operation::GetMode(scope) => settings::get_mode(state, scope, query)?.into(),
         Operation::SetMode(scope, mode) => settings::set_mode(state, scope, *mode, query)?,
-        Operation::DeleteMode(scope) => settings::delete_mode(state, scope)?,
+        Operation::DeleteMode(scope) => settings::delete_mode(state, scope, query)?,
         Operation::ListContexts => contexts::list(state, query, guard).into(),
         Operation::DeleteContext(name) => contexts::delete(state, name)?,
     })
 }
 
-fn handle_subject(call: &Call<'_>, operation: &SubjectOperation) -> ApiResult<Decision> {
+fn cluster_id(node: &NodeSettings) -> Response {
+    // The second id is the name of the group in which Confluent's registry elects its leader by default.
+    let clusters =
+        format!(r#""kafka-cluster":{},"schema-registry-cluster":"schema-registry""#, to_json(&node.cluster_id));
+    Response::text(format!(r#"{{"scope":{{"path":[],"clusters":{{{clusters}}}}},"id":""}}"#))
+}
+
+fn no_associations() -> Response {
+    Response::text("[]".to_owned())
+}
+
+fn handle_subject(call: &Call<'_>, node: &NodeSettings, operation: &SubjectOperation) -> ApiResult<Decision> {
     Ok(match operation {
-        SubjectOperation::Register(submission) => registration::register(call, submission)?,
+        SubjectOperation::Register(submission) => registration::register(call, node, submission)?,
+        SubjectOperation::ChangeTags(version, change) => {
+            let base = versions::select(call.state, &call.subject, *version, Visibility::Live)?;
+            registration::register(call, node, &revision::from_tag_change(call, base, change)?)?
+        }
         SubjectOperation::LookUp(submission) => versions::look_up(call, submission)?.into(),
         SubjectOperation::CheckCompatibility(version, submission) => {
-            compatibility::check(call, *version, submission)?.into()
+            compatibility::check(call, node, *version, submission)?.into()
         }
         SubjectOperation::ListVersions => listings::versions(call)?.into(),
         SubjectOperation::GetVersion(version) => versions::get(call, *version)?.into(),
@@ -176,13 +202,13 @@ impl Request {
     /// Handles the request. `state` must be caught up with the end of the log. May parse and compare schemas.
     #[must_use]
     pub fn handle(&self, state: &State) -> Decision {
-        self.handle_as(state, None)
+        self.handle_as(state, &NodeSettings::default(), None)
     }
 
-    /// Like [`Self::handle`], for a client that `access` restricts.
+    /// Like [`Self::handle`], on a node with these settings and for a client that `access` restricts.
     #[must_use]
-    pub fn handle_as(&self, state: &State, access: Option<&dyn Access>) -> Decision {
-        let result = handle(state, &self.operation, &self.query, Guard(access));
+    pub fn handle_as(&self, state: &State, node: &NodeSettings, access: Option<&dyn Access>) -> Decision {
+        let result = handle(state, node, &self.operation, &self.query, Guard(access));
         let mut decision = result.unwrap_or_else(|error| error.to_response().into());
         decision.response.content_type = self.content_type;
         decision

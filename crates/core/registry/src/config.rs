@@ -2,9 +2,12 @@
 
 use ottla_schema::{Direction, Policy};
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use crate::error::{ApiError, ApiResult, Code};
-use crate::metadata::{Metadata, RuleSet};
+use crate::metadata::Metadata;
+use crate::response::to_json;
+use crate::rules::RuleSet;
 
 /// A config, with the field names of `CONFIG` records and of `GET /config`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,12 +16,16 @@ pub(crate) struct Config {
     /// The subject to which requests for this subject are redirected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) alias: Option<String>,
+    /// Only kept for another registry that has set it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    alias_for_deks: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) normalize: Option<bool>,
-    /// Stored, but not enforced.
     #[serde(skip_serializing_if = "Option::is_none")]
     validate_fields: Option<bool>,
-    /// Stored, but not enforced.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    validate_new_schemas: Option<bool>,
+    /// Only kept for another registry that has set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     validate_rules: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -39,59 +46,66 @@ pub(crate) struct Config {
 }
 
 impl Config {
-    pub(crate) fn level(&self) -> Level {
-        self.compatibility_level.unwrap_or_default()
+    /// Returns whether reserved field names and [`Schema::check_fields`](ottla_schema::Schema::check_fields) apply.
+    pub(crate) fn validates_fields(&self) -> bool {
+        self.validate_fields == Some(true)
+    }
+
+    /// Returns whether the rules apply that only new schemas must follow, such as those for Avro's names and defaults.
+    pub(crate) fn validates_new_schemas(&self) -> bool {
+        self.validate_new_schemas != Some(false)
     }
 
     pub(crate) fn policy(&self) -> Policy {
         if self.compatibility_policy == Some(PolicyName::Lenient) { Policy::Lenient } else { Policy::Strict }
     }
-
-    /// Returns this config, with its absent fields taken from `old`.
-    pub(crate) fn or(self, old: Self) -> Self {
-        Self {
-            alias: self.alias.or(old.alias),
-            normalize: self.normalize.or(old.normalize),
-            validate_fields: self.validate_fields.or(old.validate_fields),
-            validate_rules: self.validate_rules.or(old.validate_rules),
-            compatibility_level: self.compatibility_level.or(old.compatibility_level),
-            compatibility_policy: self.compatibility_policy.or(old.compatibility_policy),
-            compatibility_group: self.compatibility_group.or(old.compatibility_group),
-            default_metadata: self.default_metadata.or(old.default_metadata),
-            override_metadata: self.override_metadata.or(old.override_metadata),
-            default_rule_set: self.default_rule_set.or(old.default_rule_set),
-            override_rule_set: self.override_rule_set.or(old.override_rule_set),
-        }
-    }
 }
 
-/// The body of `PUT /config` and of its response, in which the level is called `compatibility`.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct ConfigUpdate {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    compatibility: Option<String>,
-    /// Shadows `rest.compatibility_policy` with a plain string, so that an unknown policy name gets its own error code.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    compatibility_policy: Option<String>,
-    #[serde(flatten)]
-    rest: Config,
-}
+/// The fields of a [`Config`] to change. A null value removes its field.
+#[derive(Debug)]
+pub(crate) struct ConfigUpdate(Map<String, Value>);
 
 impl ConfigUpdate {
-    /// Returns the fields to set.
+    /// Decodes the body of `PUT /config`, in which the level is called `compatibility`.
     ///
     /// # Errors
-    /// The level or the policy is unknown, or a rule set is malformed.
-    pub(crate) fn to_config(&self) -> ApiResult<Config> {
-        self.rest.default_rule_set.iter().chain(&self.rest.override_rule_set).try_for_each(RuleSet::validate)?;
-        let level = self.compatibility.as_deref().map(Level::parse).transpose()?;
-        Ok(Config {
-            compatibility_level: level.or(self.rest.compatibility_level),
-            compatibility_policy: self.compatibility_policy.as_deref().map(PolicyName::parse).transpose()?,
-            ..self.rest.clone()
-        })
+    /// The level or the policy is unknown, a field has the wrong type, or a rule set is invalid.
+    pub(crate) fn new(mut fields: Map<String, Value>) -> ApiResult<Self> {
+        // Some clients send both names, of which one is null.
+        let other = fields.remove("compatibilityLevel").filter(|level| !level.is_null());
+        let level = match (fields.remove("compatibility"), other) {
+            (None | Some(Value::Null), Some(other)) => Some(other),
+            (level, _) => level,
+        };
+        // Parse the names first, because they have their own error code.
+        level.as_ref().and_then(Value::as_str).map(Level::parse).transpose()?;
+        fields.get("compatibilityPolicy").and_then(Value::as_str).map(PolicyName::parse).transpose()?;
+        fields.extend(level.map(|level| ("compatibilityLevel".to_owned(), level)));
+        let update = Self(fields);
+        let config = update.apply(&Config::default())?;
+        config.default_rule_set.iter().chain(&config.override_rule_set).try_for_each(RuleSet::validate)?;
+        Ok(update)
     }
+
+    /// Returns `old` with the changes.
+    pub(crate) fn apply(&self, old: &Config) -> ApiResult<Config> {
+        let mut fields = fields_of(old);
+        fields.extend(self.0.clone());
+        serde_json::from_slice(to_json(&fields).as_bytes()).map_err(|error| ApiError::malformed_body(&error))
+    }
+
+    /// Returns the update that sets all fields of `config`, in the form of the response to `PUT /config`.
+    pub(crate) fn body_of(config: &Config) -> Map<String, Value> {
+        let mut fields = fields_of(config);
+        let level = fields.remove("compatibilityLevel");
+        fields.extend(level.map(|level| ("compatibility".to_owned(), level)));
+        fields
+    }
+}
+
+fn fields_of(config: &Config) -> Map<String, Value> {
+    let fields = serde_json::from_slice(to_json(config).as_bytes());
+    fields.expect("a config is an object, and is not nested more deeply than the JSON that it was read from")
 }
 
 /// Defines an enum whose names are parsed without regard to case, and printed in upper case.
@@ -168,8 +182,17 @@ named_enum!(
         ReadOnlyOverride = "READONLY_OVERRIDE",
         /// Requests choose their ids and versions, and compatibility is not checked.
         Import = "IMPORT",
+        /// Like `Import`, for a registry to which another one forwards its schemas. Only the global context has it.
+        Forward = "FORWARD",
     }
 );
+
+impl Mode {
+    /// Returns whether new schemas come from another registry, and are stored as they are.
+    pub(crate) const fn is_import(self) -> bool {
+        matches!(self, Self::Import | Self::Forward)
+    }
+}
 
 impl Level {
     pub(crate) const fn directions(self) -> &'static [Direction] {

@@ -6,8 +6,9 @@ use ottla_schema::wire::Guid;
 use serde::ser::SerializeStruct as _;
 use serde::{Deserialize, Serialize, Serializer};
 
-use crate::metadata::{Metadata, RuleSet, null_as_default};
+use crate::metadata::{Metadata, null_as_default};
 use crate::response::to_json;
+use crate::rules::RuleSet;
 use crate::subject::SubjectName;
 
 /// A schema as the registry stores it. Within a context, equal contents share an id.
@@ -99,7 +100,7 @@ pub(crate) struct SchemaFields {
     references: Option<Vec<SchemaReference>>,
     metadata: Option<Metadata>,
     rule_set: Option<RuleSet>,
-    schema: Option<String>,
+    pub(crate) schema: Option<String>,
 }
 
 impl SchemaFields {

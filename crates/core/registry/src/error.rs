@@ -15,7 +15,7 @@ pub(crate) enum Code {
     MethodNotAllowed = 405,
     BodyTooLarge = 413,
     UnsupportedMediaType = 415,
-    MissingBody = 422,
+    InvalidBody = 422,
     Forbidden = 40301,
     SubjectNotFound = 40401,
     VersionNotFound = 40402,
@@ -71,6 +71,16 @@ impl ApiError {
     /// Returns an error about the untrusted `value` of a parameter or field.
     pub(crate) fn invalid_value(code: Code, name: &str, value: &str, expected: &str) -> Self {
         code.with(format!("Invalid {name} '{}'. Use {expected}.", excerpt(value)))
+    }
+
+    /// Returns an error about a parameter or field that is not among those `known` to the operation.
+    pub(crate) fn unsupported(code: Code, role: &str, name: &str, known: &[&str]) -> Self {
+        let known = if known.is_empty() { "none".to_owned() } else { known.join(", ") };
+        code.with(format!("The {role} '{}' is not supported here. Supported {role}s: {known}.", excerpt(name)))
+    }
+
+    pub(crate) fn malformed_body(error: &serde_json::Error) -> Self {
+        Code::BadRequest.with(format!("Malformed request body: {}", excerpt(&error.to_string())))
     }
 
     pub(crate) fn to_response(&self) -> Response {

@@ -1,10 +1,16 @@
 //! Turns an HTTP request into an operation of the REST API.
 
+mod body;
+mod operation;
+mod parameters;
 mod query;
 mod route;
 
+pub(crate) use self::operation::{
+    Operation, SchemaView, SubjectOperation, Submission, TagChange, TagEdits, VersionSelector,
+};
+pub(crate) use self::parameters::Parameter;
 pub(crate) use self::query::Query;
-pub(crate) use self::route::{Operation, SchemaView, SubjectOperation, Submission, VersionSelector};
 use crate::error::{ApiResult, Code};
 use crate::response::{REGISTRY_JSON, Response};
 

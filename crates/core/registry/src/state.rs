@@ -135,6 +135,11 @@ impl State {
         self.own_config(subject)?.alias.as_deref().filter(|alias| !alias.is_empty() && !subject.is_context())
     }
 
+    /// Returns each subject that is an alias, with the subject to which it is redirected.
+    pub(crate) fn aliases(&self) -> impl Iterator<Item = (&SubjectName, SubjectName)> {
+        self.configs.keys().filter_map(|name| Some((name, SubjectName::parse(self.alias(name)?, &name.context))))
+    }
+
     /// Returns the config that applies to a scope. The narrowest scope that has a config wins; configs are not merged.
     pub(crate) fn config(&self, scope: &SubjectName) -> &Config {
         static DEFAULT: LazyLock<Config> = LazyLock::new(Config::default);
@@ -143,6 +148,11 @@ impl State {
 
     pub(crate) fn own_mode(&self, scope: &SubjectName) -> Option<Mode> {
         self.modes.get(scope).copied()
+    }
+
+    /// Returns the scopes that have a mode of their own.
+    pub(crate) fn scopes_with_mode(&self) -> impl Iterator<Item = &SubjectName> {
+        self.modes.keys()
     }
 
     /// Returns the mode that applies to a scope.

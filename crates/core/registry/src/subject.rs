@@ -40,6 +40,11 @@ impl SubjectName {
         self.is_context() && self.context == DEFAULT_CONTEXT
     }
 
+    /// Returns whether this stands for the global context.
+    pub(crate) fn is_global(&self) -> bool {
+        self.is_context() && self.context == GLOBAL_CONTEXT
+    }
+
     /// Returns whether `self` is either `subject` itself or the context of `subject`.
     pub(crate) fn contains(&self, subject: &Self) -> bool {
         self.context == subject.context && (self.is_context() || self.name == subject.name)

@@ -4,13 +4,13 @@ use ottla_schema::limits::{MAX_REFERENCES, excerpt};
 use ottla_schema::wire::SchemaKey;
 use ottla_schema::{Format, Schema, Strictness};
 
-use super::Call;
-use crate::config::Mode;
+use super::{Call, revision};
 use crate::content::{Content, SchemaReference, fingerprint};
 use crate::error::{ApiError, ApiResult};
-use crate::metadata::{Metadata, RuleSet, VERSION_PROPERTY};
-use crate::request::Submission;
+use crate::metadata::{Metadata, VERSION_PROPERTY};
+use crate::request::{Parameter, Submission};
 use crate::response::to_json;
+use crate::rules::RuleSet;
 use crate::state::{Allowance, State, Version, Visibility};
 use crate::stored_schema::Fingerprints;
 use crate::subject::SubjectName;
@@ -39,20 +39,34 @@ impl<'a> Candidate<'a> {
     /// Parses and reformats a submitted schema.
     ///
     /// # Errors
-    /// The list of references is malformed, or the call's allowance is exhausted.
+    /// The list of references is malformed, the schema cannot be derived from the request, or the call's allowance is
+    /// exhausted.
     pub(super) fn new(call: &'a Call<'_>, subject: &SubjectName, submission: &Submission) -> ApiResult<Self> {
         let (state, query, allowance) = (call.state, call.query, &call.allowance);
         allowance.check().map_err(ApiError::invalid_schema)?;
         // Charge the copied fields to the allowance too, because a lookup builds one candidate per context.
         let Content { references, metadata, rule_set, .. } = &submission.content;
         allowance.spend(to_json(&(references, metadata, rule_set)).len()).map_err(ApiError::invalid_schema)?;
-        let is_normalized = query.flag("normalize") || state.config(subject).normalize == Some(true);
-        let is_import = state.mode(subject) == Mode::Import;
+        let config = state.config(subject);
+        let is_normalized = query.flag(Parameter::NORMALIZE) || config.normalize == Some(true);
+        let is_import = state.mode(subject).is_import();
         let mut submitted = submission.content.clone();
         pin_references(state, &subject.context, &mut submitted.references)?;
-        let (parsed, violation) = parse(call, &subject.context, &submitted);
+        if !submission.has_text() {
+            revision::inherit_schema(call, subject, &mut submitted)?;
+        }
+        revision::edit_tags(call, subject, &submission.tags, &mut submitted)?;
+        let (parsed, mut violation) = parse(call, &subject.context, &submitted);
         if let Ok(schema) = &parsed {
             submitted.text = if is_normalized { schema.normalized() } else { schema.canonical() };
+            // An import is exempt because the source registry may have had less strict rules. Even so, the text that
+            // is stored must be usable.
+            if violation.is_some() && (is_import || !config.validates_new_schemas()) {
+                violation = state.parse(&subject.context, &submitted, Strictness::Stored, allowance).err();
+            }
+            if !is_import && config.validates_fields() {
+                violation = violation.or_else(|| schema.check_fields().err().map(|error| error.to_string()));
+            }
         }
         if is_normalized {
             submitted.references = sorted(&submitted.references);
@@ -69,8 +83,7 @@ impl<'a> Candidate<'a> {
             inherits_version_property: false,
             is_normalized,
             parsed,
-            // Ignore violations during an import, because the source registry may have had less strict rules.
-            violation: violation.filter(|_| !is_import),
+            violation,
         };
         if !is_import {
             candidate.inherit(&submission.content);
@@ -105,7 +118,7 @@ impl<'a> Candidate<'a> {
     pub(super) fn is_same_as(&self, version: &Version) -> bool {
         let (wanted, stored) = (&self.submitted, &version.schema.content);
         if wanted.format != stored.format
-            || !(annotations_match(wanted, stored) || annotations_match(&self.content, stored))
+            || !(self.is_annotated_as(version) || annotations_match(&self.content, version))
         {
             return false;
         }
@@ -117,6 +130,11 @@ impl<'a> Candidate<'a> {
             let may_be_inlined = wanted.format == Format::Avro && wanted.references.is_empty();
             may_be_inlined && self.is_printed_as(version.inlined_fingerprints(self.state, self.allowance))
         }
+    }
+
+    /// Returns whether a version has exactly the request's own metadata and rules.
+    pub(super) fn is_annotated_as(&self, version: &Version) -> bool {
+        annotations_match(&self.submitted, version)
     }
 
     fn is_printed_as(&self, fingerprints: Option<Fingerprints>) -> bool {
@@ -175,9 +193,9 @@ fn parse(call: &Call<'_>, context: &str, content: &Content) -> (Result<Schema, S
     }
 }
 
-fn annotations_match(wanted: &Content, stored: &Content) -> bool {
-    let empty = Metadata::default();
-    wanted.metadata.as_ref().unwrap_or(&empty).finds(stored.metadata.as_ref().unwrap_or(&empty))
+fn annotations_match(wanted: &Content, version: &Version) -> bool {
+    let (stored, empty) = (&version.schema.content, Metadata::default());
+    wanted.metadata.as_ref().unwrap_or(&empty).finds(stored.metadata.as_ref().unwrap_or(&empty), version.number)
         // Normalize the stored rules with `merge`, which removes the empty lists and default values that another
         // registry may have stored.
         && wanted.rule_set == RuleSet::merge([stored.rule_set.as_ref()])

@@ -4,11 +4,12 @@ use ottla_schema::limits::MAX_INCOMPATIBILITIES;
 use ottla_schema::{Budget, Comparison, Direction, Incompatibility};
 use serde::Serialize;
 
-use super::Call;
 use super::candidate::Candidate;
+use super::{Call, reserved};
 use crate::config::Level;
 use crate::error::{ApiError, ApiResult, Code};
-use crate::request::{Submission, VersionSelector};
+use crate::node::NodeSettings;
+use crate::request::{Parameter, Submission, VersionSelector};
 use crate::response::Response;
 use crate::state::{Version, Visibility};
 
@@ -20,6 +21,7 @@ const MAX_PART_CHARS: usize = 1_000;
 /// `POST /compatibility/subjects/{subject}/versions[/{version}]`
 pub(super) fn check(
     call: &Call<'_>,
+    node: &NodeSettings,
     selector: Option<VersionSelector>,
     submission: &Submission,
 ) -> ApiResult<Response> {
@@ -31,17 +33,19 @@ pub(super) fn check(
         #[serde(skip_serializing_if = "Option::is_none")]
         incompatibilities: Option<Vec<Finding>>,
     }
-    let is_explained = call.query.flag("explain");
-    let is_verbose = is_explained || call.query.flag("verbose");
+    let is_explained = call.query.flag(Parameter::EXPLAIN);
+    let is_verbose = is_explained || call.query.flag(Parameter::VERBOSE);
     let chosen = selector.map(|selector| chosen_version(call, selector)).transpose()?;
     let candidate = Candidate::new(call, &call.subject, submission)
         .and_then(|candidate| candidate.valid_schema().map(drop).map(|()| candidate));
     let report = match candidate {
         Ok(candidate) => {
-            let versions = chosen.map_or_else(|| required_versions(call, &candidate), Vec::from_iter);
-            compare(call, &candidate, &versions)?
+            let versions = chosen.map_or_else(|| call.state.versions(&call.subject, Visibility::Live), Vec::from_iter);
+            compare(call, node, &candidate, &versions)?
         }
-        Err(error) if is_verbose => Report { messages: vec![error.message], ..Report::default() },
+        Err(error) if is_verbose && error.code == Code::InvalidSchema => {
+            Report { messages: vec![error.message], ..Report::default() }
+        }
         Err(error) => return Err(error),
     };
     Ok(Response::json(&Body {
@@ -52,8 +56,8 @@ pub(super) fn check(
 }
 
 /// Rejects a schema that does not meet the subject's compatibility level.
-pub(super) fn require_compatible(call: &Call<'_>, candidate: &Candidate<'_>) -> ApiResult<()> {
-    let report = compare(call, candidate, &required_versions(call, candidate))?;
+pub(super) fn require_compatible(call: &Call<'_>, node: &NodeSettings, candidate: &Candidate<'_>) -> ApiResult<()> {
+    let report = compare(call, node, candidate, &call.state.versions(&call.subject, Visibility::Live))?;
     if report.messages.is_empty() {
         return Ok(());
     }
@@ -74,28 +78,28 @@ fn chosen_version<'a>(call: &Call<'a>, selector: VersionSelector) -> ApiResult<O
     version.map(Some).ok_or_else(|| ApiError::version_not_found(number))
 }
 
-/// Returns the versions that the level and the compatibility group select, latest first.
-fn required_versions<'a>(call: &Call<'a>, candidate: &Candidate<'_>) -> Vec<&'a Version> {
-    let config = call.state.config(&call.subject);
-    let Some(subject) = call.state.subject(&call.subject) else { return Vec::new() };
-    // A schema without the group's property belongs to no group, and is compared with the versions of every group.
-    let group = config.compatibility_group.as_deref().and_then(|name| Some((name, candidate.content.property(name)?)));
-    subject
-        .versions(Visibility::Live)
-        .rev()
-        .filter(|version| group.is_none_or(|(name, value)| version.schema.content.property(name) == Some(value)))
-        .take(if config.level().is_transitive() { usize::MAX } else { 1 })
-        .collect()
-}
-
-fn compare(call: &Call<'_>, candidate: &Candidate<'_>, versions: &[&Version]) -> ApiResult<Report> {
+/// Compares a schema with those of `versions`, in ascending order, that the level and the compatibility group select.
+fn compare(
+    call: &Call<'_>,
+    node: &NodeSettings,
+    candidate: &Candidate<'_>,
+    versions: &[&Version],
+) -> ApiResult<Report> {
     let (config, new) = (call.state.config(&call.subject), candidate.schema()?);
     let (mut report, mut budget) = (Report::default(), Budget::for_comparisons());
-    let directions = config.level().directions();
-    if directions.is_empty() {
-        return Ok(report);
+    if config.validates_fields() {
+        let previous = versions.last().map(|version| &version.schema.content);
+        reserved::violations(new, &candidate.content, previous).for_each(|message| report.add_message(message));
     }
-    for version in versions {
+    let level = config.compatibility_level.unwrap_or(node.default_level);
+    let directions = level.directions();
+    // The schemas without the group's property form a group of their own.
+    let group = config.compatibility_group.as_deref();
+    let in_group = versions.iter().rev().filter(|version| {
+        !directions.is_empty()
+            && group.is_none_or(|name| version.schema.content.property(name) == candidate.content.property(name))
+    });
+    for version in in_group.take(if level.is_transitive() { usize::MAX } else { 1 }) {
         let failure = |reason: String| {
             ApiError::invalid_schema(format!(
                 "it cannot be compared with version {}: {reason}. Delete that version, or set the compatibility \
@@ -118,7 +122,7 @@ fn compare(call: &Call<'_>, candidate: &Candidate<'_>, versions: &[&Version]) ->
             break;
         }
     }
-    Ok(report.finish(config.level()))
+    Ok(report.finish(level))
 }
 
 /// The result of all comparisons. The schema is compatible if there are no messages.
@@ -133,10 +137,15 @@ struct Report {
 impl Report {
     fn add(&mut self, finding: Finding) {
         if !self.is_full() {
-            let message = finding.message();
+            self.add_message(finding.message());
+            self.findings.push(finding);
+        }
+    }
+
+    fn add_message(&mut self, message: String) {
+        if !self.is_full() {
             self.size_bytes += message.len();
             self.messages.push(message);
-            self.findings.push(finding);
         }
     }
 

@@ -8,7 +8,7 @@ use crate::batch::Batch;
 use crate::decision::Decision;
 use crate::error::{ApiResult, Code};
 use crate::record::Key;
-use crate::request::Query;
+use crate::request::{Parameter, Query};
 use crate::response::Response;
 use crate::state::State;
 use crate::subject::{DEFAULT_CONTEXT, SubjectName};
@@ -19,7 +19,8 @@ pub(super) fn list(state: &State, query: &Query, guard: Guard<'_>) -> Response {
     let visible =
         in_use.filter(|(_, context)| !guard.is_restricted() || context.subjects.keys().any(|it| guard.can_see(it)));
     let names: BTreeSet<&str> = visible.map(|(name, _)| name).chain([DEFAULT_CONTEXT]).collect();
-    Response::json(&query.page.of(names))
+    let prefix = query.get(Parameter::CONTEXT_PREFIX).unwrap_or_default();
+    Response::json(&query.page(names.into_iter().filter(|name| name.starts_with(prefix))))
 }
 
 /// `DELETE /contexts/{context}`. The context keeps its highest id, in case it is used again.

@@ -8,36 +8,32 @@ use super::candidate::Candidate;
 use super::entry::Entry;
 use super::{Call, compatibility, invalid_subject, require_valid_name, require_writable};
 use crate::batch::Batch;
-use crate::config::Mode;
 use crate::content::Content;
 use crate::decision::Decision;
 use crate::error::{ApiError, ApiResult, Code};
-use crate::metadata::{RuleSet, VERSION_PROPERTY};
+use crate::metadata::VERSION_PROPERTY;
+use crate::node::NodeSettings;
 use crate::record::SchemaValue;
 use crate::request::{Submission, VersionSelector};
 use crate::response::Response;
+use crate::rules::RuleSet;
 use crate::state::{Version, Visibility};
 use crate::subject::GLOBAL_CONTEXT;
 
 /// `POST /subjects/{subject}/versions`
-pub(super) fn register(call: &Call<'_>, submission: &Submission) -> ApiResult<Decision> {
+pub(super) fn register(call: &Call<'_>, node: &NodeSettings, submission: &Submission) -> ApiResult<Decision> {
     let Call { state, subject, .. } = call;
     require_valid_name(state, subject)?;
     if subject.is_context() || subject.context == GLOBAL_CONTEXT {
         return Err(invalid_subject(subject));
     }
     let candidate = Candidate::new(call, subject, submission)?;
-    let existing = candidate.find(|version| {
-        !version.is_deleted
-            && submission.id.is_none_or(|id| id == version.id)
-            && requested_number(submission).is_none_or(|number| number == version.number)
-    });
-    if let Some(version) = existing {
+    if let Some(version) = find_existing(call, &candidate, submission) {
         return Ok(respond(call, version.number, version.id, &version.schema.content)?.into());
     }
     require_writable(state, subject)?;
-    let new = match (state.mode(subject) == Mode::Import, submission.id) {
-        (false, None) => plan_registration(call, &candidate, submission)?,
+    let new = match (state.mode(subject).is_import(), submission.id) {
+        (false, None) => plan_registration(call, node, &candidate, submission)?,
         (true, Some(id)) => plan_import(call, &candidate, id, requested_number(submission))?,
         (false, Some(_)) => {
             let message = format!("Subject '{subject}' is not in import mode, so the request cannot choose an id.");
@@ -51,6 +47,23 @@ pub(super) fn register(call: &Call<'_>, submission: &Submission) -> ApiResult<De
     write(call, &new)
 }
 
+/// Returns the version that makes the registration unnecessary, if there is one.
+fn find_existing<'a>(call: &Call<'a>, candidate: &Candidate<'a>, submission: &Submission) -> Option<&'a Version> {
+    let is_eligible = |version: &Version| !version.is_deleted && submission.id.is_none_or(|id| id == version.id);
+    match (submission.version, submission.id) {
+        (None, _) => candidate.find(is_eligible),
+        // Only an import may be repeated. Otherwise the number is a precondition: it must be the next one.
+        (Some(VersionSelector::Number(_)), None) => None,
+        (Some(VersionSelector::Number(number)), Some(_)) => candidate.find(|it| is_eligible(it) && it.number == number),
+        // If the match relies on inherited metadata, the version must also have the property that a new one would get.
+        (Some(VersionSelector::Latest), _) => call.state.latest(&call.subject, Visibility::Live).filter(|latest| {
+            is_eligible(latest)
+                && candidate.is_same_as(latest)
+                && (candidate.is_annotated_as(latest) || latest.schema.content.property(VERSION_PROPERTY).is_some())
+        }),
+    }
+}
+
 /// A version that has passed all checks.
 struct NewVersion {
     number: i32,
@@ -58,15 +71,23 @@ struct NewVersion {
     content: Content,
 }
 
-fn plan_registration(call: &Call<'_>, candidate: &Candidate<'_>, submission: &Submission) -> ApiResult<NewVersion> {
+fn plan_registration(
+    call: &Call<'_>,
+    node: &NodeSettings,
+    candidate: &Candidate<'_>,
+    submission: &Submission,
+) -> ApiResult<NewVersion> {
     candidate.valid_schema()?;
     let number = next_number(call)?;
     if let Some(requested) = requested_number(submission).filter(|&requested| requested != number) {
         return Err(ApiError::invalid_schema(format!("the next version is {number}, not {requested}")));
     }
-    compatibility::require_compatible(call, candidate)?;
+    compatibility::require_compatible(call, node, candidate)?;
     let mut content = candidate.content.clone();
-    if submission.version.is_some() || candidate.inherits_version_property {
+    if submission.version.is_some()
+        || candidate.inherits_version_property
+        || content.property(VERSION_PROPERTY).is_some()
+    {
         content.metadata.get_or_insert_default().properties.insert(VERSION_PROPERTY.to_owned(), number.to_string());
     }
     let id = match find_identical(call, &content).or_else(|| find_deleted(candidate, &content)) {
@@ -142,6 +163,8 @@ fn respond(call: &Call<'_>, number: i32, id: i32, content: &Content) -> ApiResul
         id: Some(id),
         guid: content.guid().to_string(),
         content: Cow::Borrowed(content),
+        schema_tags: None,
+        aliases: None,
         max_id: None,
         ts: None,
         deleted: None,

@@ -9,7 +9,7 @@ use super::Call;
 use super::entry::{Entry, is_reformatted};
 use crate::access::Guard;
 use crate::error::{ApiResult, Code};
-use crate::request::{Query, SchemaView};
+use crate::request::{Parameter, Query, SchemaView};
 use crate::response::Response;
 use crate::state::{Context, State, Version};
 use crate::subject::SubjectName;
@@ -23,11 +23,17 @@ pub(super) fn get_immediately(
     query: &Query,
     guard: Guard<'_>,
 ) -> Option<Response> {
-    if !matches!(view, SchemaView::Entry | SchemaView::Text) || query.flag("fetchMaxId") {
+    if !matches!(view, SchemaView::Entry | SchemaView::Text)
+        || query.flag(Parameter::FETCH_MAX_ID)
+        || query.get(Parameter::FIND_TAGS).is_some()
+    {
         return None;
     }
-    let version = find_in_requested_context(state, key, query, guard)?;
-    if is_reformatted(&version.schema.content, query) {
+    let call = call_for_subject(state, query, guard);
+    let version = find_in_requested_context(&call, key, guard)?;
+    // The subject may have just been given this id in another context, where the id means a different schema.
+    let is_uncertain = searches_other_contexts(&call, key) && version.subject != call.subject;
+    if is_uncertain || is_reformatted(&version.schema.content, query) {
         return None;
     }
     respond(state, key, version, view, query, guard).ok()
@@ -41,10 +47,19 @@ pub(super) fn get(
     query: &Query,
     guard: Guard<'_>,
 ) -> ApiResult<Response> {
-    let found = find_in_requested_context(state, key, query, guard)
-        .or_else(|| find_in_other_contexts(state, key, query, guard));
+    let call = call_for_subject(state, query, guard);
+    let near = find_in_requested_context(&call, key, guard);
+    let found = match key {
+        // A GUID identifies the same schema in every context.
+        SchemaKey::Guid(_) => near.or_else(|| state.contexts().find_map(|(_, it)| find_in_context(it, key, guard))),
+        SchemaKey::Id(_) if searches_other_contexts(&call, key) => near
+            .filter(|version| version.subject == call.subject)
+            .or_else(|| state.contexts().find_map(|(_, it)| find_in_subject(it, &call.subject.name, key, guard)))
+            .or(near),
+        SchemaKey::Id(_) => near,
+    };
     let version = found.ok_or_else(|| {
-        if let Some(hidden) = find_in_requested_context(state, key, query, Guard(None)) {
+        if let Some(hidden) = find_in_requested_context(&call, key, Guard(None)) {
             // The schema exists, but the client may not see it. Run the permission check only to record the denial in
             // the audit log. The client still gets "not found".
             drop(guard.check_read(&hidden.subject));
@@ -59,37 +74,20 @@ pub(super) fn get(
 
 /// Finds a schema in the context that the `subject` parameter names. That parameter also selects which of the schema's
 /// versions is reported, but is not a filter.
-fn find_in_requested_context<'a>(
-    state: &'a State,
-    key: SchemaKey,
-    query: &Query,
-    guard: Guard<'_>,
-) -> Option<&'a Version> {
-    let subject = call_for_subject(state, query, guard).subject;
-    let context = state.context(&subject.context)?;
-    find_in_subject(context, &subject.name, key, guard).or_else(|| find_in_context(context, key, guard))
+fn find_in_requested_context<'a>(call: &Call<'a>, key: SchemaKey, guard: Guard<'_>) -> Option<&'a Version> {
+    let context = call.state.context(&call.subject.context)?;
+    find_in_subject(context, &call.subject.name, key, guard).or_else(|| find_in_context(context, key, guard))
 }
 
-/// Searches the other contexts for a schema. A GUID identifies the same schema in every context. Ids are per context,
-/// so an id matches only if the requested subject has a version with that id.
-fn find_in_other_contexts<'a>(
-    state: &'a State,
-    key: SchemaKey,
-    query: &Query,
-    guard: Guard<'_>,
-) -> Option<&'a Version> {
-    match key {
-        SchemaKey::Guid(_) => state.contexts().find_map(|(_, context)| find_in_context(context, key, guard)),
-        SchemaKey::Id(_) => {
-            let call = Some(call_for_subject(state, query, guard)).filter(|call| !call.is_qualified)?;
-            state.contexts().find_map(|(_, context)| find_in_subject(context, &call.subject.name, key, guard))
-        }
-    }
+/// Returns whether the request gives an id and a subject, but no context. Ids are per context, so the id then means
+/// the schema that a subject of that name has, in whichever context. Only if none has it do other subjects count.
+fn searches_other_contexts(call: &Call<'_>, key: SchemaKey) -> bool {
+    matches!(key, SchemaKey::Id(_)) && !call.is_qualified && !call.subject.is_context()
 }
 
 /// Resolves the `subject` parameter like a subject in the path.
 fn call_for_subject<'a>(state: &'a State, query: &'a Query, guard: Guard<'a>) -> Call<'a> {
-    Call::new(state, query.get("subject").unwrap_or(""), query, guard)
+    Call::new(state, query.get(Parameter::SUBJECT).unwrap_or(""), query, guard)
 }
 
 /// Like [`Context::find`], among the versions that the client can see.
@@ -115,7 +113,7 @@ fn respond(
     Ok(match view {
         SchemaView::Entry => {
             let entry = Entry { id: None, ..Entry::formatted(state, version, query, guard)? };
-            let max_id = query.flag("fetchMaxId").then(|| state.max_id(&version.subject.context));
+            let max_id = query.flag(Parameter::FETCH_MAX_ID).then(|| state.max_id(&version.subject.context));
             Response::json(&match key {
                 SchemaKey::Id(_) => Entry { max_id, ..entry },
                 SchemaKey::Guid(_) => Entry { subject: None, version: None, ..entry },
@@ -124,10 +122,10 @@ fn respond(
         SchemaView::Text => Response::text(Entry::formatted(state, version, query, guard)?.content.into_owned().text),
         SchemaView::Subjects => {
             let subjects: BTreeSet<_> = uses(state, version, query, guard).into_iter().map(|it| it.subject).collect();
-            Response::json(&query.page.of(subjects))
+            Response::json(&query.page(subjects))
         }
-        SchemaView::Versions => Response::json(&query.page.of(uses(state, version, query, guard))),
-        SchemaView::Ids => Response::json(&query.page.of(ids(state, version.schema.guid, guard))),
+        SchemaView::Versions => Response::json(&query.page(uses(state, version, query, guard))),
+        SchemaView::Ids => Response::json(&query.page(ids(state, version.schema.guid, guard))),
     })
 }
 

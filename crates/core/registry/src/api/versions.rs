@@ -6,7 +6,7 @@ use super::Call;
 use super::candidate::Candidate;
 use super::entry::Entry;
 use crate::error::{ApiError, ApiResult, Code};
-use crate::request::{Submission, VersionSelector};
+use crate::request::{Parameter, Submission, VersionSelector};
 use crate::response::Response;
 use crate::state::{State, Version, Visibility};
 use crate::subject::SubjectName;
@@ -28,7 +28,7 @@ pub(super) fn list_referrers(call: &Call<'_>, selector: VersionSelector) -> ApiR
     let visibility = call.query.visibility();
     let referrers = call.state.referrers(find(call, selector)?).filter(|it| call.guard.can_see(&it.subject.name));
     let ids: BTreeSet<i32> = referrers.filter(|it| it.is_visible(visibility)).map(|it| it.id).collect();
-    Ok(Response::json(&call.query.page.of(ids)))
+    Ok(Response::json(&call.query.page(ids)))
 }
 
 /// `POST /subjects/{subject}`
@@ -55,12 +55,15 @@ pub(super) fn look_up(call: &Call<'_>, submission: &Submission) -> ApiResult<Res
 /// `GET /subjects/{subject}/metadata`
 pub(super) fn find_by_metadata(call: &Call<'_>) -> ApiResult<Response> {
     let Call { state, query, subject, .. } = call;
-    if query.all("key").count() != query.all("value").count() {
+    if query.all(Parameter::KEY).count() != query.all(Parameter::VALUE).count() {
         return Err(Code::BadRequest.with("Each 'key' parameter needs one 'value' parameter."));
     }
     select(state, subject, VersionSelector::Latest, query.visibility())?;
     let found = state.versions(subject, query.visibility()).into_iter().rfind(|version| {
-        query.all("key").zip(query.all("value")).all(|(key, value)| version.schema.content.property(key) == Some(value))
+        query
+            .all(Parameter::KEY)
+            .zip(query.all(Parameter::VALUE))
+            .all(|(key, value)| version.schema.content.property(key) == Some(value))
     });
     Ok(Response::json(&Entry::formatted(state, found.ok_or_else(schema_not_found)?, query, call.guard)?))
 }

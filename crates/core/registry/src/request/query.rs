@@ -2,65 +2,98 @@
 
 use std::borrow::Cow;
 
+use ottla_schema::limits::excerpt;
 use percent_encoding::percent_decode_str;
 
+use super::parameters::{Kind, Parameter};
 use crate::error::{ApiError, ApiResult, Code};
 use crate::state::Visibility;
 use crate::subject::{DEFAULT_CONTEXT, split_context};
 
-/// The decoded parameters of a request. Handlers ignore those that they do not know.
+/// The decoded and validated parameters of a request.
 #[derive(Debug)]
 pub(crate) struct Query {
-    parameters: Vec<(String, String)>,
+    parameters: Vec<(Parameter, String)>,
     /// The context in the path prefix `/contexts/{context}`.
     pub(crate) path_context: Option<String>,
-    pub(crate) page: Page,
-}
-
-/// The part of a list that `offset` and `limit` select.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Page {
-    offset: usize,
-    limit: usize,
-}
-
-impl Page {
-    pub(crate) fn of<T>(self, items: impl IntoIterator<Item = T>) -> Vec<T> {
-        items.into_iter().skip(self.offset).take(self.limit).collect()
-    }
 }
 
 impl Query {
-    pub(super) fn parse(text: &str, path_context: Option<String>) -> ApiResult<Self> {
+    /// Parses the query string of an operation that has the parameters `known`.
+    ///
+    /// # Errors
+    /// A value is invalid, or another parameter asks for an effect.
+    pub(super) fn parse(text: &str, known: &[Parameter], path_context: Option<String>) -> ApiResult<Self> {
         let decode = |text: &str| percent_decode(&text.replace('+', " ")).map(Cow::into_owned);
-        let mut query = Self { parameters: Vec::new(), path_context, page: Page { offset: 0, limit: usize::MAX } };
+        let mut query = Self { parameters: Vec::new(), path_context };
         for pair in text.split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            query.parameters.push((decode(name)?, decode(value)?));
+            let (name, value) = (decode(name)?, decode(value)?);
+            if let Some(&parameter) = known.iter().find(|parameter| parameter.has_name(&name)) {
+                query.add(parameter, value)?;
+                continue;
+            }
+            let is_default = value.is_empty() || value.eq_ignore_ascii_case("false");
+            if !is_default && !Parameter::CARRIED_OVER.iter().any(|parameter| parameter.has_name(&name)) {
+                let names: Vec<_> = known.iter().map(|parameter| parameter.name).collect();
+                return Err(ApiError::unsupported(Code::BadRequest, "parameter", &name, &names));
+            }
         }
-        query.page.offset = query.count("offset")?.unwrap_or(0);
-        query.page.limit = query.count("limit")?.unwrap_or(usize::MAX);
         Ok(query)
     }
 
-    /// Returns all values of a repeated parameter.
-    pub(crate) fn all(&self, name: &'static str) -> impl Iterator<Item = &str> {
-        self.parameters.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
+    fn add(&mut self, parameter: Parameter, value: String) -> ApiResult<()> {
+        let unless_in =
+            |words: &[&str]| (!words.iter().any(|word| word.eq_ignore_ascii_case(&value))).then(|| words.join(" or "));
+        let expected = match parameter.kind {
+            Kind::Flag => unless_in(&["true", "false"]),
+            Kind::Choice(words) => unless_in(words),
+            Kind::Integer => value.parse::<i64>().is_err().then(|| "an integer".to_owned()),
+            Kind::Text | Kind::List => None,
+        };
+        if let Some(expected) = expected.filter(|_| !value.is_empty()) {
+            return Err(ApiError::invalid_value(Code::BadRequest, parameter.name, &value, &expected));
+        }
+        let earlier = if parameter.kind == Kind::List { None } else { self.all(parameter).next() };
+        match earlier {
+            None => self.parameters.push((parameter, value)),
+            Some(earlier) if earlier == value => {}
+            Some(earlier) => {
+                let expected = format!("only one value, but it is also '{}'", excerpt(earlier));
+                return Err(ApiError::invalid_value(Code::BadRequest, parameter.name, &value, &expected));
+            }
+        }
+        Ok(())
     }
 
-    /// Returns a parameter, unless it is absent or empty.
-    pub(crate) fn get(&self, name: &'static str) -> Option<&str> {
-        self.all(name).next().filter(|value| !value.is_empty())
+    /// Returns all values of a parameter, including empty ones.
+    pub(crate) fn all(&self, parameter: Parameter) -> impl Iterator<Item = &str> {
+        self.parameters.iter().filter(move |(key, _)| key.name == parameter.name).map(|(_, value)| value.as_str())
     }
 
-    /// Returns a boolean parameter. As in Confluent's registry, any value other than `true` (case-insensitive) is
-    /// false.
-    pub(crate) fn flag(&self, name: &'static str) -> bool {
-        self.get(name).is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    /// Returns the first value of a parameter that is not empty.
+    pub(crate) fn get(&self, parameter: Parameter) -> Option<&str> {
+        self.all(parameter).find(|value| !value.is_empty())
+    }
+
+    /// Returns whether a parameter has this value, in any case.
+    pub(crate) fn is(&self, parameter: Parameter, word: &str) -> bool {
+        self.get(parameter).is_some_and(|value| value.eq_ignore_ascii_case(word))
+    }
+
+    pub(crate) fn flag(&self, parameter: Parameter) -> bool {
+        self.is(parameter, "true")
     }
 
     pub(crate) fn visibility(&self) -> Visibility {
-        if self.flag("deleted") { Visibility::All } else { Visibility::Live }
+        if self.flag(Parameter::DELETED) { Visibility::All } else { Visibility::Live }
+    }
+
+    /// Returns the part of a list that `offset` and `limit` select. Clients send 0 or -1 for "no limit".
+    pub(crate) fn page<T>(&self, items: impl IntoIterator<Item = T>) -> Vec<T> {
+        let positive = |parameter| self.get(parameter)?.parse::<usize>().ok().filter(|&number| number > 0);
+        let (offset, limit) = (positive(Parameter::OFFSET), positive(Parameter::LIMIT));
+        items.into_iter().skip(offset.unwrap_or(0)).take(limit.unwrap_or(usize::MAX)).collect()
     }
 
     /// Returns the context of an unqualified subject.
@@ -71,14 +104,6 @@ impl Query {
     /// Returns whether `subject` or the path names a context. If not, reads fall back to other contexts.
     pub(crate) fn is_qualified(&self, subject: &str) -> bool {
         self.path_context.is_some() || split_context(subject).is_some()
-    }
-
-    /// Returns an integer parameter, unless it is absent or negative. Clients send -1 for "no limit".
-    fn count(&self, name: &'static str) -> ApiResult<Option<usize>> {
-        let Some(text) = self.get(name) else { return Ok(None) };
-        let number: i64 =
-            text.parse().map_err(|_| ApiError::invalid_value(Code::BadRequest, name, text, "an integer"))?;
-        Ok(usize::try_from(number).ok())
     }
 }
 

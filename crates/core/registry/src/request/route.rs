@@ -2,78 +2,15 @@
 
 use ottla_schema::limits::excerpt;
 use ottla_schema::wire::{Guid, SchemaKey};
-use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
-use super::HttpRequest;
+use super::operation::{Operation, SchemaView, SubjectOperation, VersionSelector};
+use super::parameters::Parameter;
 use super::query::{Query, percent_decode};
-use crate::config::{ConfigUpdate, Mode};
-use crate::content::{Content, SchemaFields};
+use super::{HttpRequest, body};
 use crate::error::{ApiError, ApiResult, Code};
-use crate::metadata::RuleSet;
-use crate::subject::{SubjectName, context_name};
+use crate::subject::{DEFAULT_CONTEXT, SubjectName, context_name};
 
-/// What a request asks for.
-#[derive(Debug)]
-pub(crate) enum Operation {
-    /// A route whose response is always this JSON.
-    Constant(&'static str),
-    ListSubjects,
-    ListSchemas,
-    Schema(SchemaKey, SchemaView),
-    /// An operation on a subject. The subject's context and alias are not yet resolved.
-    Subject(String, SubjectOperation),
-    GetConfig(SubjectName),
-    UpdateConfig(SubjectName, Box<ConfigUpdate>),
-    DeleteConfig(SubjectName),
-    GetMode(SubjectName),
-    SetMode(SubjectName, Mode),
-    DeleteMode(SubjectName),
-    ListContexts,
-    DeleteContext(String),
-}
-
-/// What to return about a schema that is given by id or GUID.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum SchemaView {
-    Entry,
-    Text,
-    Subjects,
-    Versions,
-    Ids,
-}
-
-/// An operation that follows the subject's alias.
-#[derive(Debug)]
-pub(crate) enum SubjectOperation {
-    Register(Box<Submission>),
-    LookUp(Box<Submission>),
-    CheckCompatibility(Option<VersionSelector>, Box<Submission>),
-    ListVersions,
-    GetVersion(VersionSelector),
-    GetText(VersionSelector),
-    ListReferrers(VersionSelector),
-    FindByMetadata,
-    Delete,
-    DeleteVersion(VersionSelector),
-}
-
-/// A version in a request's path or body.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum VersionSelector {
-    Latest,
-    Number(i32),
-}
-
-/// A schema in a request body.
-#[derive(Debug)]
-pub(crate) struct Submission {
-    pub(crate) content: Content,
-    /// Never negative.
-    pub(crate) id: Option<i32>,
-    /// `Latest` asks for the next version, whatever its number.
-    pub(crate) version: Option<VersionSelector>,
-}
+const VERSION: &str = concat!(r#"{"version":""#, env!("CARGO_PKG_VERSION"), r#"","commitId":"unknown"}"#);
 
 pub(super) fn parse(http: &HttpRequest<'_>) -> ApiResult<(Operation, Query)> {
     // Segments are decoded after splitting, because a subject may contain an encoded slash.
@@ -82,8 +19,9 @@ pub(super) fn parse(http: &HttpRequest<'_>) -> ApiResult<(Operation, Query)> {
         ["contexts", context, rest @ ..] if !rest.is_empty() => (Some(parse_context(context)?), rest),
         all => (None, all),
     };
-    let query = Query::parse(http.query, context)?;
-    Ok((route(http, segments, query.context())?, query))
+    let operation = route(http, segments, context.as_deref().unwrap_or(DEFAULT_CONTEXT))?;
+    let query = Query::parse(http.query, Parameter::of(&operation), context)?;
+    Ok((operation, query))
 }
 
 fn route(http: &HttpRequest<'_>, segments: &[&str], context: &str) -> ApiResult<Operation> {
@@ -113,9 +51,10 @@ fn route(http: &HttpRequest<'_>, segments: &[&str], context: &str) -> ApiResult<
         ["mode", scope] => route_mode(http, SubjectName::parse(&percent_decode(scope)?, context)),
         ["contexts"] => only("GET", Operation::ListContexts),
         ["contexts", name] => only("DELETE", Operation::DeleteContext(parse_context(name)?)),
-        // Report no associations. Confluent's serializers look up a topic's associated subject before they fall back to
-        // the topic name.
-        ["associations", "resources", _, _] => only("GET", Operation::Constant("[]")),
+        ["associations", "resources", _, _] => only("GET", Operation::ListAssociations),
+        ["v1", "metadata", "id"] => only("GET", Operation::GetClusterId),
+        ["v1", "metadata", "version"] => only("GET", Operation::Constant(VERSION)),
+        ["v1", "metadata", "deployment"] => only("GET", Operation::Constant(r#"{"attributes":[]}"#)),
         [] => only("GET", Operation::Constant("{}")),
         _ => Err(no_route()),
     }
@@ -127,16 +66,19 @@ fn on_subject(subject: &str, operation: SubjectOperation) -> ApiResult<Operation
 
 fn route_subject(http: &HttpRequest<'_>, segments: &[&str]) -> ApiResult<SubjectOperation> {
     Ok(match (http.method, segments) {
-        ("POST", []) => SubjectOperation::LookUp(parse_submission(http.body)?),
+        ("POST", []) => SubjectOperation::LookUp(body::submission(http.body)?),
         ("DELETE", []) => SubjectOperation::Delete,
         ("GET", ["metadata"]) => SubjectOperation::FindByMetadata,
         ("GET", ["versions"]) => SubjectOperation::ListVersions,
-        ("POST", ["versions"]) => SubjectOperation::Register(parse_submission(http.body)?),
+        ("POST", ["versions"]) => SubjectOperation::Register(body::submission(http.body)?),
         ("GET", ["versions", version]) => SubjectOperation::GetVersion(parse_version(version)?),
         ("DELETE", ["versions", version]) => SubjectOperation::DeleteVersion(parse_version(version)?),
         ("GET", ["versions", version, "schema"]) => SubjectOperation::GetText(parse_version(version)?),
         ("GET", ["versions", version, "referencedby"]) => SubjectOperation::ListReferrers(parse_version(version)?),
-        (_, [] | ["metadata" | "versions"] | ["versions", _] | ["versions", _, "schema" | "referencedby"]) => {
+        ("POST", ["versions", version, "tags"]) => {
+            SubjectOperation::ChangeTags(parse_version(version)?, body::tag_change(http.body)?)
+        }
+        (_, [] | ["metadata" | "versions"] | ["versions", _] | ["versions", _, "schema" | "referencedby" | "tags"]) => {
             return Err(method_not_allowed());
         }
         _ => return Err(no_route()),
@@ -147,26 +89,22 @@ fn route_compatibility(http: &HttpRequest<'_>, version: Option<&str>) -> ApiResu
     if http.method != "POST" {
         return Err(method_not_allowed());
     }
-    Ok(SubjectOperation::CheckCompatibility(version.map(parse_version).transpose()?, parse_submission(http.body)?))
+    Ok(SubjectOperation::CheckCompatibility(version.map(parse_version).transpose()?, body::submission(http.body)?))
 }
 
 fn route_config(http: &HttpRequest<'_>, scope: SubjectName) -> ApiResult<Operation> {
     match http.method {
         "GET" => Ok(Operation::GetConfig(scope)),
-        "PUT" => Ok(Operation::UpdateConfig(scope, parse_body(http.body)?)),
+        "PUT" => Ok(Operation::UpdateConfig(scope, body::config_update(http.body)?)),
         "DELETE" => Ok(Operation::DeleteConfig(scope)),
         _ => Err(method_not_allowed()),
     }
 }
 
 fn route_mode(http: &HttpRequest<'_>, scope: SubjectName) -> ApiResult<Operation> {
-    #[derive(Deserialize)]
-    struct Body {
-        mode: Option<String>,
-    }
     match http.method {
         "GET" => Ok(Operation::GetMode(scope)),
-        "PUT" => Ok(Operation::SetMode(scope, Mode::parse(&parse_body::<Body>(http.body)?.mode.unwrap_or_default())?)),
+        "PUT" => Ok(Operation::SetMode(scope, body::mode(http.body)?)),
         "DELETE" => Ok(Operation::DeleteMode(scope)),
         _ => Err(method_not_allowed()),
     }
@@ -194,28 +132,6 @@ fn parse_version(text: &str) -> ApiResult<VersionSelector> {
             Err(ApiError::invalid_value(Code::InvalidVersion, "version", text, "1 to 2147483647, or 'latest'"))
         }
     }
-}
-
-fn parse_submission(body: &[u8]) -> ApiResult<Box<Submission>> {
-    let fields: SchemaFields = parse_body(body)?;
-    let id = fields.id.filter(|&id| id >= 0);
-    let version = match fields.version {
-        None | Some(0) => None,
-        Some(-1) => Some(VersionSelector::Latest),
-        Some(number @ 1..) => Some(VersionSelector::Number(number)),
-        Some(number) => return Err(ApiError::invalid_schema(format!("{number} is not a version number"))),
-    };
-    let content = fields.into_content().map_err(ApiError::invalid_schema)?;
-    content.rule_set.iter().try_for_each(RuleSet::validate)?;
-    Ok(Box::new(Submission { content, id, version }))
-}
-
-fn parse_body<T: DeserializeOwned>(body: &[u8]) -> ApiResult<T> {
-    if matches!(body.trim_ascii(), b"" | b"null") {
-        return Err(Code::MissingBody.with("The request needs a JSON body."));
-    }
-    serde_json::from_slice(body)
-        .map_err(|error| Code::BadRequest.with(format!("Malformed request body: {}", excerpt(&error.to_string()))))
 }
 
 fn no_route() -> ApiError {

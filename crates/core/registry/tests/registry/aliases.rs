@@ -32,3 +32,19 @@ fn validation_follows_an_alias_only_within_the_default_context() {
     assert!(!state.is_registered(SchemaKey::Id(2), "near"));
     assert!(!state.is_registered(SchemaKey::Id(1), "far"));
 }
+
+#[test]
+fn listing_includes_the_targets_of_selected_aliases() {
+    let mut registry = aliased();
+    registry.put("/config/same", &json!({"alias": "s"})).unwrap();
+    for (query, expected) in [
+        ("subjectPrefix=near", json!([])),
+        ("subjectPrefix=far&aliases=true", json!([[":.c:s", ["far"]]])),
+        ("subjectPrefix=s&aliases=true", json!([["s", ["same"]]])),
+        ("subjectPrefix=:*:&aliases=true", json!([["s", ["near", "same"]], [":.c:s", ["far"]]])),
+    ] {
+        let entries = registry.get(&format!("/schemas?{query}")).unwrap();
+        let found: Vec<_> = entries.as_array().unwrap().iter().map(|it| [&it["subject"], &it["aliases"]]).collect();
+        assert_eq!(json!(found), expected, "{query}");
+    }
+}

@@ -1,8 +1,9 @@
 //! Compatibility levels, and the configs that select them.
 
+use ottla_registry::NodeSettings;
 use serde_json::{Value, json};
 
-use crate::harness::{Registry, avro, primitive, record, schema};
+use crate::harness::{Registry, avro, primitive, record, schema, with};
 
 const CHECK: &str = "/compatibility/subjects/s/versions";
 
@@ -112,4 +113,75 @@ fn lenient_policy_allows_a_new_property_in_an_open_object() {
     assert_eq!(registry.register("s", &new), Err(40901));
     registry.put("/config/s", &json!({"compatibilityPolicy": "LENIENT"})).unwrap();
     assert_eq!(registry.register("s", &new), Ok(2));
+}
+
+#[test]
+fn null_removes_a_field_of_a_config() {
+    let mut registry = Registry::default();
+    registry.put("/config/s", &json!({"compatibility": "FULL", "compatibilityGroup": "g", "normalize": true})).unwrap();
+    let remaining = registry.put("/config/s", &json!({"compatibilityGroup": null, "compatibilityLevel": null}));
+    assert_eq!(remaining, Ok(json!({"compatibility": "FULL", "normalize": true})));
+    registry.put("/config/s", &json!({"compatibility": null})).unwrap();
+    assert_eq!(registry.get("/config/s"), Ok(json!({"compatibilityLevel": "BACKWARD", "normalize": true})));
+}
+
+#[test]
+fn node_supplies_the_default_level_and_the_cluster_id() {
+    let mut registry = Registry { node: NodeSettings::new("c1".to_owned(), "forward").unwrap(), ..Registry::default() };
+    assert_eq!(registry.get("/config"), Ok(json!({"compatibilityLevel": "FORWARD"})));
+    registry.register("s", &enumeration("AB")).unwrap();
+    assert_eq!(registry.register("s", &enumeration("ABC")), Err(40901));
+    registry.set_level("/config", "BACKWARD");
+    assert_eq!(registry.register("s", &enumeration("ABC")), Ok(2));
+    assert_eq!(registry.get("/v1/metadata/id").unwrap()["scope"]["clusters"]["kafka-cluster"], "c1");
+}
+
+#[test]
+fn schema_is_compared_only_within_its_group() {
+    let major =
+        |name: &str, major: Option<&str>| with(primitive(name), "metadata", json!({"properties": {"major": major}}));
+    let mut registry = Registry::default();
+    registry.put("/config", &json!({"compatibilityGroup": "major"})).unwrap();
+    for (body, expected) in [
+        (major("string", Some("1")), Ok(1)),
+        (major("int", None), Ok(2)),
+        (major("boolean", Some("2")), Ok(3)),
+        (major("boolean", None), Err(40901)),
+        (major("boolean", Some("1")), Err(40901)),
+        (major("long", None), Ok(4)),
+    ] {
+        assert_eq!(registry.register("s", &body), expected, "{body}");
+    }
+    assert_eq!(registry.post(&format!("{CHECK}/1"), &major("null", Some("3"))).unwrap()["is_compatible"], true);
+}
+
+#[test]
+fn validation_of_new_schemas_can_be_disabled() {
+    let mut registry = Registry::default();
+    let bad_default = record("a-b.R", r#"{"name":"f","type":"string","default":null}"#);
+    assert_eq!(registry.register("s", &bad_default), Err(42201));
+    registry.put("/config", &json!({"validateNewSchemas": false})).unwrap();
+    assert_eq!(registry.post(CHECK, &bad_default), Ok(json!({"is_compatible": true})));
+    assert_eq!(registry.register("s", &bad_default), Ok(1));
+    assert_eq!(registry.register("t", &primitive("integer")), Err(42201));
+}
+
+#[test]
+fn field_validation_enforces_reserved_names() {
+    let reserving = |body: &Value, names: &str| {
+        with(body.clone(), "metadata", json!({"properties": {"confluent:reserved": names}}))
+    };
+    for body in [
+        record("R", r#"{"name":"f","type":"int"}"#),
+        schema("PROTOBUF", "message M { optional int32 f = 1; }"),
+        schema("JSON", r#"{"properties":{"f":{}}}"#),
+    ] {
+        let mut registry = Registry::unchecked();
+        assert_eq!(registry.register("t", &reserving(&body, "f")), Ok(1));
+        registry.put("/config", &json!({"validateFields": true})).unwrap();
+        for (names, expected) in [("a, f", Err(40901)), ("a", Ok(2)), ("b", Err(40901)), ("b,a", Ok(3))] {
+            assert_eq!(registry.register("s", &reserving(&body, names)), expected, "{body} {names}");
+        }
+        assert_eq!(registry.register("u", &schema("JSON", r#"{"properties":{"$$f":{}}}"#)), Err(42201));
+    }
 }

@@ -51,6 +51,8 @@ fn reads_return_what_was_registered() {
         ("/schemas/ids/2/versions", json!([{"subject": "s", "version": 2}])),
         ("/schemas/types", json!(["JSON", "PROTOBUF", "AVRO"])),
         (guid_ids.as_str(), json!([{"context": ".", "id": 1}])),
+        ("/v1/metadata/version", json!({"version": env!("CARGO_PKG_VERSION"), "commitId": "unknown"})),
+        ("/v1/metadata/deployment", json!({"attributes": []})),
         ("/associations/resources/-/orders", json!([])),
     ] {
         assert_eq!(registry.get(path), Ok(expected), "{path}");

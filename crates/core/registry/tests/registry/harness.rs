@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_registry::{Change, HttpRequest, Request, Response, State};
+use ottla_registry::{Change, HttpRequest, NodeSettings, Request, Response, State};
 use serde_json::{Value, json};
 
 pub(crate) const MEDIA_TYPE: &str = "application/vnd.schemaregistry.v1+json";
@@ -16,6 +16,7 @@ pub(crate) type Record = (String, Option<String>);
 pub(crate) struct Registry {
     pub(crate) log: Vec<Record>,
     pub(crate) state: State,
+    pub(crate) node: NodeSettings,
 }
 
 impl Registry {
@@ -32,7 +33,7 @@ impl Registry {
             Ok(request) => request,
             Err(response) => return response,
         };
-        let decision = request.handle(&self.state);
+        let decision = request.handle_as(&self.state, &self.node, None);
         if let Some(immediate) = request.respond_immediately(&self.state) {
             assert_eq!((immediate.status, &immediate.body), (decision.response.status, &decision.response.body));
             assert_eq!(immediate.content_type, decision.response.content_type);

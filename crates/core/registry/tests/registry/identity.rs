@@ -74,6 +74,35 @@ fn explicit_version_must_be_the_next_one() {
     assert_eq!(registry.get("/schemas/ids/1").unwrap()["metadata"]["properties"]["confluent:version"], "1");
 }
 
+#[test]
+fn version_property_selects_a_version_or_gets_the_next_number() {
+    let version = |number: i32| with(primitive("int"), "version", json!(number));
+    let property = |name: &str, value: &str| with(primitive("int"), "metadata", json!({"properties": {name: value}}));
+    let numbered = |number: &str| property("confluent:version", number);
+    let mut registry = Registry::default();
+    for (body, expected) in [
+        (primitive("int"), Ok((1, None))),
+        (version(-1), Ok((1, None))),
+        (version(2), Ok((2, Some("2")))),
+        (version(2), Err(42201)),
+        (version(-1), Ok((2, Some("2")))),
+        (primitive("int"), Ok((1, None))),
+        (numbered("1"), Ok((1, None))),
+        (numbered("2"), Ok((2, Some("2")))),
+        (numbered("-1"), Ok((3, Some("3")))),
+        (numbered("9"), Ok((4, Some("4")))),
+        (property("owner", "sales"), Ok((5, None))),
+        (version(-1), Ok((6, Some("6")))),
+        (property("owner", "sales"), Ok((5, None))),
+    ] {
+        let entry = registry.post("/subjects/s/versions", &body);
+        let found = entry.as_ref().map_err(|code| *code).map(|entry| {
+            (entry["version"].as_i64().unwrap(), entry["metadata"]["properties"]["confluent:version"].as_str())
+        });
+        assert_eq!(found, expected, "{body}");
+    }
+}
+
 /// Rules must be either stored or rejected, because a rule can require encryption. Confluent's community edition drops
 /// them.
 #[test]
@@ -90,9 +119,9 @@ fn rules_are_never_dropped_silently() {
 fn default_values_in_rules_are_not_part_of_the_identity() {
     let mut registry = Registry::default();
     for (rule, id) in [
-        (json!({"name": "r", "doc": null, "disabled": false}), 1),
-        (json!({"name": "r"}), 1),
-        (json!({"name": "r", "disabled": true}), 2),
+        (json!({"name": "r", "type": "CEL", "doc": null, "disabled": false}), 1),
+        (json!({"name": "r", "type": "CEL"}), 1),
+        (json!({"name": "r", "type": "CEL", "disabled": true}), 2),
     ] {
         let body = with(primitive("int"), "ruleSet", json!({"domainRules": [rule], "migrationRules": null}));
         assert_eq!(registry.register("s", &body), Ok(id), "{body}");
@@ -100,9 +129,12 @@ fn default_values_in_rules_are_not_part_of_the_identity() {
 }
 
 #[test]
-fn rule_lists_must_be_arrays_of_objects() {
+fn invalid_rules_are_rejected() {
     let mut registry = Registry::default();
-    for list in [json!("r"), json!({"name": "r"}), json!([1]), json!([null])] {
+    let rule = json!({"name": "r", "type": "CEL"});
+    let changed = [("name", json!("")), ("type", json!(null)), ("kind", json!("CHECK")), ("mode", json!("UPGRADE"))];
+    let changed = changed.map(|(field, value)| json!([with(rule.clone(), field, value)]));
+    for list in [json!("r"), json!([1]), json!([null]), json!([rule, rule]), rule].into_iter().chain(changed) {
         let rules = json!({"domainRules": list});
         for field in ["defaultRuleSet", "overrideRuleSet"] {
             assert_eq!(registry.put("/config", &json!({field: rules})), Err(42210), "{field} {rules}");

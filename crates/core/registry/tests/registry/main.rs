@@ -13,6 +13,8 @@ mod identity;
 mod limits;
 mod log;
 mod modes;
+mod parameters;
 mod pitfalls;
+mod tags;
 mod unreadable;
 mod verdicts;

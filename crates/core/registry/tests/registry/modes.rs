@@ -1,8 +1,9 @@
 //! Modes and contexts.
 
+use ottla_registry::Request;
 use serde_json::{Value, json};
 
-use crate::harness::{Registry, primitive, with};
+use crate::harness::{Registry, http, primitive, with};
 
 pub(crate) fn import(name: &str, id: i64, version: i64) -> Value {
     with(with(primitive(name), "id", json!(id)), "version", json!(version))
@@ -53,6 +54,53 @@ fn import_needs_an_empty_scope_and_purges_it_unless_forced() {
     registry.set_mode("/mode/s", "IMPORT").unwrap();
     registry.set_mode("/mode/t?force=true", "IMPORT").unwrap();
     assert_eq!(registry.get("/subjects?deleted=true"), Ok(json!(["t"])));
+}
+
+#[test]
+fn forward_mode_imports_into_every_context() {
+    let mut registry = Registry::default();
+    registry.register("s", &primitive("int")).unwrap();
+    for scope in ["", "/s", "/:.c:", "/:.__GLOBAL:s"] {
+        assert_eq!(registry.set_mode(&format!("/mode{scope}"), "FORWARD"), Err(42204), "{scope}");
+    }
+    assert_eq!(registry.get("/mode/:.__GLOBAL:"), Ok(json!({"mode": "READWRITE"})));
+    assert_eq!(registry.set_mode("/mode/:.__GLOBAL", "FORWARD"), Ok(json!({"mode": "FORWARD"})));
+    assert_eq!(registry.register("s", &primitive("long")), Err(42205));
+    for subject in ["s", ":.c:s"] {
+        assert_eq!(registry.register(subject, &import("string", 9, 5)), Ok(9));
+    }
+}
+
+#[test]
+fn modes_are_cleared_singly_or_recursively() {
+    let mut registry = Registry::default();
+    let scopes = ["s", ":.c:", ":.c:s", ":.c:t", ":.d:s"];
+    for scope in scopes {
+        registry.set_mode(&format!("/mode/{scope}"), "READONLY").unwrap();
+    }
+    for (line, body, response, remaining) in [
+        ("PUT /mode/:.c:t", json!({"mode": null}), json!({}), &["s", ":.c:", ":.c:s", ":.d:s"][..]),
+        ("DELETE /mode/:.c:?recursive=true", Value::Null, json!({"mode": "READONLY"}), &["s", ":.d:s"]),
+        ("DELETE /mode?recursive=true", Value::Null, json!({"mode": "READWRITE"}), &[":.d:s"]),
+        ("DELETE /mode/:.d:?recursive=true", Value::Null, json!({}), &[]),
+    ] {
+        assert_eq!(registry.call(line, &body), Ok(response), "{line}");
+        let found: Vec<_> =
+            scopes.into_iter().filter(|scope| registry.get(&format!("/mode/{scope}")).is_ok()).collect();
+        assert_eq!(found, remaining, "{line}");
+    }
+}
+
+#[test]
+fn id_means_the_schema_of_the_given_subject_in_any_context() {
+    let mut registry = Registry::default();
+    registry.register("s", &primitive("int")).unwrap();
+    let path = "/schemas/ids/1/schema?subject=t";
+    assert_eq!(registry.get(path), Ok(json!("int")));
+    let request = Request::parse(&http(&format!("GET {path}"), "")).unwrap();
+    assert!(request.respond_immediately(&registry.state).is_none(), "the state may lack the next registration");
+    registry.register(":.c:t", &primitive("string")).unwrap();
+    assert_eq!(registry.get(path), Ok(json!("string")));
 }
 
 #[test]

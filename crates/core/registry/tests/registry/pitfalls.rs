@@ -7,10 +7,10 @@ use crate::log::SCHEMA_KEY;
 
 /// redpanda-data/redpanda#23038, Aiven-Open/karapace#916
 #[test]
-fn null_and_unknown_request_fields_are_ignored() {
+fn null_request_fields_are_ignored() {
     let body = json!({
         "schema": "\"int\"", "schemaType": null, "references": null, "metadata": null, "ruleSet": null, "id": null,
-        "version": null, "future": 1,
+        "version": null, "future": null,
     });
     let mut registry = Registry::default();
     assert_eq!(registry.register("s", &body), Ok(1));

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use ottla_engine::config::NodeConfig;
-use ottla_registry::{Access, Counts, Request, Response, State};
+use ottla_registry::{Access, Counts, NodeSettings, Request, Response, State};
 use ottla_runtime::registry::{Replica, RequestId, overloaded};
 use ottla_runtime::validation::CATCH_UP_TIMEOUT_MS;
 use tokio::sync::{mpsc, oneshot};
@@ -33,6 +33,7 @@ const STORE_ERROR: u32 = 50001;
 #[derive(Debug)]
 pub struct Registry {
     replica: Replica,
+    settings: Arc<NodeSettings>,
     /// The connection limits bound the length of this queue.
     messages: mpsc::UnboundedSender<Message>,
     next_id: AtomicU64,
@@ -71,7 +72,9 @@ impl Registry {
         let ((messages, received), (replica, next_id, counters)) = (mpsc::unbounded_channel(), Default::default());
         let threads = (cores / 2).max(2);
         let threads = FairSemaphore::new(threads, threads / 2);
-        let registry = Arc::new(Self { replica, messages, next_id, clock, threads, counters });
+        let settings = NodeSettings::new(config.cluster_id.clone(), "BACKWARD");
+        let settings = Arc::new(settings.expect("the property accepts only the names of levels"));
+        let registry = Arc::new(Self { replica, settings, messages, next_id, clock, threads, counters });
         driver.set_schema_validator(Arc::<Self>::downgrade(&registry));
         let task = Task::new(Arc::clone(&registry), Arc::clone(driver), config.clone(), endpoints);
         tokio::spawn(Box::new(task).run(received, clock).in_current_span());
@@ -93,7 +96,8 @@ impl Registry {
     async fn handle(&self, request: Request, client: Client, deadline: Instant) -> Response {
         let remaining_ms = deadline.saturating_duration_since(Instant::now()).as_millis();
         let deadline = self.clock.mono().plus_ms(remaining_ms.try_into().unwrap_or(i64::MAX));
-        let handler = Arc::new(move |state: &State| request.handle_as(state, access(&client)));
+        let settings = Arc::clone(&self.settings);
+        let handler = Arc::new(move |state: &State| request.handle_as(state, &settings, access(&client)));
         let (id, (responder, response)) = (self.next_id.fetch_add(1, Ordering::Relaxed), oneshot::channel());
         self.send(Message::Handle(id, handler, deadline, responder));
         let mut pending = CancelOnDrop(Some((self, id)));
