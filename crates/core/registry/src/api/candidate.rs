@@ -8,7 +8,7 @@ use super::{Call, revision};
 use crate::content::{Content, SchemaReference, fingerprint};
 use crate::error::{ApiError, ApiResult};
 use crate::metadata::{Metadata, VERSION_PROPERTY};
-use crate::request::{Parameter, Submission};
+use crate::request::{Parameter, Submission, TagEdits};
 use crate::response::to_json;
 use crate::rules::RuleSet;
 use crate::state::{Allowance, State, Version, Visibility};
@@ -46,7 +46,10 @@ impl<'a> Candidate<'a> {
         allowance.check().map_err(ApiError::invalid_schema)?;
         // Charge the copied fields to the allowance too, because a lookup builds one candidate per context.
         let Content { references, metadata, rule_set, .. } = &submission.content;
-        allowance.spend(to_json(&(references, metadata, rule_set)).len()).map_err(ApiError::invalid_schema)?;
+        let TagEdits { added, removed, .. } = &submission.tags;
+        allowance
+            .spend(to_json(&(references, metadata, rule_set, added, removed)).len())
+            .map_err(ApiError::invalid_schema)?;
         let config = state.config(subject);
         let is_normalized = query.flag(Parameter::NORMALIZE) || config.normalize == Some(true);
         let is_import = state.mode(subject).is_import();

@@ -15,8 +15,8 @@ pub(crate) enum Operation {
     /// A route whose response is always this JSON.
     Constant(&'static str),
     GetClusterId,
-    /// Confluent's serializers look up a topic's associated subject before they fall back to the topic name. Ottla has no
-    /// associations.
+    /// Confluent's serializers look up a topic's associated subject before they fall back to the topic name.
+    /// Ottla has no associations.
     ListAssociations,
     ListSubjects,
     ListSchemas,

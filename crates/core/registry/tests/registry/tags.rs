@@ -123,7 +123,8 @@ fn paths_that_are_quadratic_in_size_are_rejected() {
 
 #[test]
 fn tags_endpoint_edits_the_rules_of_the_latest_version() {
-    let rules = |names: &[&str]| json!({"domainRules": names.iter().map(|name| json!({"name": name, "type": "CEL"})).collect::<Vec<_>>()});
+    let rule = |name: &&str| json!({"name": name, "type": "CEL"});
+    let rules = |names: &[&str]| json!({"domainRules": names.iter().map(rule).collect::<Vec<_>>()});
     let mut registry = Registry::default();
     let path = "/subjects/s/versions/1/tags";
     assert_eq!(registry.post(path, &json!({})), Err(40401));
