@@ -21,6 +21,8 @@ use super::{Client, ClientEvent, ClientIo, Topic};
 use crate::history::{OpKind, Outcome, TopicIncarnation};
 use crate::planned_topic::PlannedTopic;
 
+/// The first CreateTopics version whose response has the topic id.
+const FIRST_CREATE_VERSION_WITH_ID: i16 = 7;
 /// The first DeleteTopics version that can identify topics by id.
 const FIRST_DELETE_VERSION_WITH_ID: i16 = 6;
 /// The first Metadata version whose response has topic ids.
@@ -149,7 +151,11 @@ impl Recreator {
                 self.create_requested_at.get_or_insert(io.now);
                 let topics = self.planned.get(self.at).map(PlannedTopic::to_wire).into_iter().collect();
                 let body = CreateTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
-                (io.version(ApiKey::CreateTopics, 2), RequestBody::CreateTopics(body))
+                // A delayed deletion can remove the topic before Metadata has told this client its id. The history
+                // would then lack a topic that other clients have written to.
+                let may_be_deleted = self.delayed_deletions.get(&self.at).is_some_and(|until| io.now < *until);
+                let oldest = if may_be_deleted { FIRST_CREATE_VERSION_WITH_ID } else { 2 };
+                (io.version(ApiKey::CreateTopics, oldest), RequestBody::CreateTopics(body))
             }
             Request::Describe => {
                 let topic = MetadataRequestTopic { name: Some(name), ..Default::default() };
