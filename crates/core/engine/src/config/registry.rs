@@ -16,6 +16,8 @@ pub struct RegistryConfig {
     pub is_enabled: bool,
     /// `ottla.registry.topic`.
     pub topic: String,
+    /// `ottla.registry.compatibility.level`.
+    pub compatibility_level: String,
     /// The host and port of the REST API, or `None` if this node does not serve it.
     pub listener: Option<(String, u16)>,
     /// Whether `ottla.registry.listener` is set. If not, a failure to bind the port does not prevent startup.
@@ -47,6 +49,7 @@ impl Reader<'_> {
             key: "ottla.registry.topic".to_owned(),
             message: "must not be empty; to disable the registry, set ottla.registry.enable=false".to_owned(),
         })?;
-        Ok(RegistryConfig { is_enabled, topic, listener, is_listener_explicit })
+        let compatibility_level = self.text("ottla.registry.compatibility.level").expect("the property has a default");
+        Ok(RegistryConfig { is_enabled, topic, compatibility_level, listener, is_listener_explicit })
     }
 }

@@ -72,7 +72,7 @@ impl Registry {
         let ((messages, received), (replica, next_id, counters)) = (mpsc::unbounded_channel(), Default::default());
         let threads = (cores / 2).max(2);
         let threads = FairSemaphore::new(threads, threads / 2);
-        let settings = NodeSettings::new(config.cluster_id.clone(), "BACKWARD");
+        let settings = NodeSettings::new(config.cluster_id.clone(), &config.registry.compatibility_level);
         let settings = Arc::new(settings.expect("the property accepts only the names of levels"));
         let registry = Arc::new(Self { replica, settings, messages, next_id, clock, threads, counters });
         driver.set_schema_validator(Arc::<Self>::downgrade(&registry));

@@ -25,6 +25,16 @@ fn disabled_registry_has_no_port() {
 }
 
 #[test]
+fn default_level_is_a_property_of_the_node() {
+    let dir = TempDir::new("default-level");
+    let (_node, registry) =
+        start_process(&dir, &["--registry-port", "0", "--set", "ottla.registry.compatibility.level=Full"]);
+    let registry = registry.unwrap();
+    assert_eq!(registry.get("/config"), json!({"compatibilityLevel": "FULL"}));
+    assert_eq!(registry.get("/v1/metadata/id")["scope"]["clusters"]["kafka-cluster"].as_str().map(str::len), Some(22));
+}
+
+#[test]
 fn taken_default_port_is_only_a_warning() {
     let dir = TempDir::new("default-port");
     let held = TcpListener::bind("127.0.0.1:8081");

@@ -4,7 +4,7 @@ use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Int, List, Long, Password, String};
 use crate::config::Status::Supported;
 use crate::config::UpdateMode::{ClusterWide, ReadOnly};
-use crate::config::Validator::{Any, AtLeast, ListOf, OneOf};
+use crate::config::Validator::{Any, AtLeast, ListOf, OneOf, OneOfIgnoringCase};
 
 const PROTOCOLS: &[&str] = &["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
@@ -150,6 +150,24 @@ pub(super) const KEYS: &[Row] = &[
         "Whether the controller adds replicas to __transaction_state as brokers join, up to \
          transaction.state.log.replication.factor. The controller sets this to false when an operator assigns that \
          topic's replicas.",
+    ),
+    key(
+        "ottla.registry.compatibility.level",
+        String,
+        Some("backward"),
+        OneOfIgnoringCase(&[
+            "none",
+            "backward",
+            "backward_transitive",
+            "forward",
+            "forward_transitive",
+            "full",
+            "full_transitive",
+        ]),
+        ReadOnly,
+        Supported,
+        "Compatibility level of the schema registry's subjects whose config sets none, like schema.compatibility.level \
+         in Confluent's registry. It should be the same on all brokers.",
     ),
     key(
         "ottla.registry.enable",
