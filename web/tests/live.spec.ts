@@ -10,6 +10,7 @@ import { expect, test } from "./harness/test";
 test("a new node shows the landing page, which opens the configured sandbox", async ({ page }) => {
   await open(page, "topology");
   await expect(page.getByText("Your cluster is running. It has 1 broker and no topics yet.")).toBeVisible();
+  await expect(page.getByRole("link", { name: "Topology" })).toHaveAttribute("aria-current", "page");
   for (const name of ["Metrics", "Health", "Readiness"]) {
     await expect(await page.request.get((await page.getByRole("link", { name }).getAttribute("href")) ?? "")).toBeOK();
   }

@@ -21,6 +21,8 @@ interface LayoutProps {
   isAtStandstill?: boolean;
   /** Page-specific controls in the navigation bar. */
   tools?: ComponentChildren;
+  /** The console's navigation, on the live page. */
+  sidebar?: ComponentChildren;
   /** A `<p class="notice">` shown below the narration. */
   notice?: ComponentChildren;
   stage: ComponentChildren;
@@ -48,6 +50,7 @@ export function Layout(props: LayoutProps) {
           Skip to the drawing
         </button>
         <Bar>{tools}</Bar>
+        {props.sidebar}
         <main class="scene" aria-busy={isBusy} data-ended={hasEnded ? "" : undefined}>
           <NarrationHeading text={text} />
           {notice}

@@ -35,7 +35,7 @@ test("the pages show what a killed broker affects and what is unknown, until it 
 
   cluster.writeLine("kill 2");
   const problems = page.getByRole("region", { name: "Problems" });
-  await expect(problems).toContainText("Broker 2 is down.");
+  await expect(problems).toHaveText(/^Broker 2 is down\..*1 partition has no leader/);
   await expect(problems.locator('a[href="explore/run/broker-crash"]').first()).toBeVisible();
   await expect(rowOf(page, "fragile", "Affected partitions")).toContainText("Offline");
   await expect(rowOf(page, /orders.*Under-replicated/, "Affected partitions")).toHaveCount(3);

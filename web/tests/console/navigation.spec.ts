@@ -20,7 +20,7 @@ test("the overview shows health, throughput, lag and brokers", async ({ page }) 
   await expect(rowOf(page, /Up.*free/, "Brokers")).toHaveCount(3);
   await expect(rowOf(page, "billing")).toBeVisible();
   const chart = page.getByRole("figure", { name: "Records per second" });
-  await expect(chart).toContainText(/Produced [1-9]/);
+  await expect(chart).toContainText(/Produced, incl. internal [1-9]/);
   await expect(chart.locator("canvas")).toBeVisible();
   await expect(page.getByRole("figure", { name: "Bytes per second" })).toContainText(/Fetched [1-9]/);
   await expectAccessibleInBothThemes(page);

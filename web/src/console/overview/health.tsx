@@ -19,6 +19,9 @@ const CONSEQUENCES: Record<string, string> = {
   replication: "Another failure could interrupt clients.",
 };
 
+/** These checks come first, because the other failures usually follow from them. */
+const CAUSES = ["brokers", "connections", "quorum"];
+
 /** The overall result. The cluster is shown as healthy only if every check was able to run. */
 export function HealthStatus({ overview: { status, warnings }, groups }: { overview: Overview; groups: GroupRow[] }) {
   const troubled = groups.filter(({ problem }) => problem).length;
@@ -27,14 +30,16 @@ export function HealthStatus({ overview: { status, warnings }, groups }: { overv
   return warnings.length > 0 ? <Status tone="idle">Partly checked</Status> : <Status tone="ok">Healthy</Status>;
 }
 
-/** What needs action, worst first: failed checks, groups that do not keep up, and then notices. */
+/** What needs action: missing nodes, the other failed checks from the worst, groups that do not keep up, and then notices. */
 export function Findings({ checks, groups }: { checks: HealthCheck[]; groups: GroupRow[] }) {
   const withStatus = (status: HealthCheck["status"]) => checks.filter((check) => check.status === status);
+  const isCause = ({ check }: HealthCheck) => Number(CAUSES.includes(check));
+  const failed = [...withStatus("failing"), ...withStatus("degraded")].sort((a, b) => isCause(b) - isCause(a));
   const troubled = byUrgency(groups.filter(({ problem }) => problem));
   if (troubled.length === 0 && checks.every(({ status }) => status === "ok")) return null;
   return (
     <section class="stack" aria-label="Problems">
-      {[...withStatus("failing"), ...withStatus("degraded")].map((check) => (
+      {failed.map((check) => (
         <Problem>
           <b>{describe(check)}</b> {CONSEQUENCES[check.check]} <WithCommands text={check.next_step} />{" "}
           <CauseLink {...check} /> · <ScenarioLink scenario={check.scenario}>Learn more</ScenarioLink>

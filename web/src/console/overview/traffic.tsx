@@ -23,7 +23,11 @@ function Charts({ is_reported, omissions, ...traffic }: Traffic) {
   return (
     <>
       <div class="columns">
-        <Chart title="Records per second" times_ms={times_ms} series={[line("Produced", "records_per_second")]} />
+        <Chart
+          title="Records per second"
+          times_ms={times_ms}
+          series={[line(is_reported ? "Produced, incl. internal" : "Produced", "records_per_second")]}
+        />
         <Chart title="Bytes per second" times_ms={times_ms} series={byteRates} format={bytes} isBinary />
       </div>
       {omissions.length > 0 && <p class="muted">{omissions.map(sentence).join(" ")}</p>}

@@ -48,8 +48,8 @@ export function JsonTree({ json }: { json: string }) {
 
 function coloured(token: string, afterKey = "") {
   if (/^[{}[\],]/.test(token)) return token;
-  if (token.endsWith('":') && token.length > 2) return <span class="json-key">{token + afterKey}</span>;
-  return <span class={token.startsWith('"') ? "json-string" : "json-literal"}>{token}</span>;
+  if (token.endsWith('":') && token.length > 2) return <span class="code-key">{token + afterKey}</span>;
+  return <span class={token.startsWith('"') ? "code-string" : "code-literal"}>{token}</span>;
 }
 
 function linesOf(json: string): Line[] {

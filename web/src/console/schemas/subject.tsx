@@ -9,6 +9,7 @@ import { Loaded } from "../ui/loaded";
 import { Empty, NotFound, Page, Tabs } from "../ui/page";
 import { CompatibilityCheck } from "./compatibility";
 import { DeleteSchemas, SetCompatibility } from "./dialogs";
+import { SchemaText } from "./schema-text";
 
 const POLL_MS = 5000;
 const TABS = { "": "Schema", diff: "Compare versions", check: "Check compatibility" };
@@ -70,7 +71,9 @@ function Version({ name, versions }: Subject) {
                 </a>
               </p>
             ))}
-            <pre class="code-block">{text}</pre>
+            <pre class="code-block">
+              <SchemaText text={text} />
+            </pre>
           </>
         )}
       </Loaded>

@@ -38,6 +38,7 @@ export function Chart(props: ChartProps) {
         })}
       </figcaption>
       <div ref={box} aria-hidden="true" />
+      {hasLine && <small title="Time zone">{timeOfDay(times_ms.at(-1)).split(" ")[1]}</small>}
       {!hasLine && <p>Collecting measurements…</p>}
       {hasFailed && <p>The chart did not load. Reload the page.</p>}
     </figure>

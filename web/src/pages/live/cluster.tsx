@@ -3,6 +3,7 @@ import { useState } from "preact/hooks";
 import { ClusterStage } from "../../cluster/stage";
 import { ClusterTables } from "../../cluster/tables";
 import { lagCaption, partitionsOf } from "../../cluster/entities";
+import { Sidebar } from "../../console/sidebar";
 import type { Id, Live, State } from "../../contract";
 import { Setting } from "../../controls/setting";
 import { Layout } from "../../frame/layout";
@@ -37,6 +38,7 @@ export function LiveCluster({ live, health, loss }: { live: Live; health: Health
         title="Topology"
         text={loss ? ["Your cluster is unreachable.", "This is its last known state."] : health.text}
         selected={selected}
+        sidebar={<Sidebar current="topology" hasTopology />}
         notice={loss && <FeedLost loss={loss} />}
         stage={
           isTextMode.value ? (

@@ -1,3 +1,4 @@
+import { Sidebar } from "../../console/sidebar";
 import { Bar } from "../../shell/bar";
 import { useTitle } from "../../shell/route";
 import { IS_SITE } from "../../shell/site";
@@ -29,8 +30,9 @@ export default function Page() {
   }
   const isLoading = !live && !loss;
   return (
-    <>
+    <div class="console">
       <Bar />
+      <Sidebar current="topology" hasTopology />
       <main aria-busy={isLoading}>
         {!isLoading && (
           <Landing heading="h1">
@@ -38,6 +40,6 @@ export default function Page() {
           </Landing>
         )}
       </main>
-    </>
+    </div>
   );
 }
