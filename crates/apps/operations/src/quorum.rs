@@ -81,8 +81,8 @@ impl From<&Quorum> for QuorumStatus {
     }
 }
 
-/// Returns whether an observer has stopped, and its node id now fetches with another directory. The leader lists such an
-/// observer for five more minutes. It results from a replaced disk, or from two joining nodes that chose the same id.
+/// Returns whether an observer has stopped, and its node id now fetches with another directory. The leader lists it for
+/// five more minutes. It results from a replaced disk, or from two joining nodes that chose the same id.
 fn is_superseded(observer: &QuorumReplica, quorum: &Quorum) -> bool {
     let Some(stopped_at) = observer.last_fetch else { return false };
     let same_id = quorum.voters.iter().chain(&quorum.observers).filter(|it| it.id == observer.id);

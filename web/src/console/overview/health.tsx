@@ -30,7 +30,7 @@ export function HealthStatus({ overview: { status, warnings }, groups }: { overv
   return warnings.length > 0 ? <Status tone="idle">Partly checked</Status> : <Status tone="ok">Healthy</Status>;
 }
 
-/** What needs action: missing nodes, the other failed checks from the worst, groups that do not keep up, and then notices. */
+/** What needs action: missing nodes, other failed checks, groups that do not keep up, and then notices. */
 export function Findings({ checks, groups }: { checks: HealthCheck[]; groups: GroupRow[] }) {
   const withStatus = (status: HealthCheck["status"]) => checks.filter((check) => check.status === status);
   const isCause = ({ check }: HealthCheck) => Number(CAUSES.includes(check));

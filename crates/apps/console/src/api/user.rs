@@ -63,7 +63,7 @@ impl User {
         Ok(Self { api, session, address, sender, access, admin, forwarder, probe: None, is_applying: false })
     }
 
-    /// Returns the user with clients that do not wait for the brokers that are unresponsive now, nor long for slow ones.
+    /// Returns the user with clients that do not wait for unresponsive brokers, nor long for slow ones.
     pub(super) async fn probed(self) -> Self {
         let probe = responsive::probe_for_report(&self.session.probe_admin).await;
         self.avoiding(probe)
