@@ -7,7 +7,7 @@ use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use ottla_protocol::messages::{CreateAclsRequest, DescribeConfigsRequest};
 
-use crate::testkit::{Client, Node, Process, TempDir, call, socket_address};
+use crate::testkit::{Client, Node, Process, TempDir, call, socket_address, wait_until};
 
 const FOREVER: &str = "--set=log.retention.hours=-1";
 
@@ -97,5 +97,8 @@ fn auto_created_topic_gets_the_defaults_that_its_broker_sets() {
     let broker = Node::start_on(&dir.join("2"), &[&format!("--join={}", first.kafka), "--set=num.partitions=5"]);
     let topics = Some(vec![MetadataRequestTopic { name: Some("new".into()), ..Default::default() }]);
     let request = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() };
-    assert_eq!(call!(Client::connect(broker.kafka), Metadata, 12, request).topics[0].partitions.len(), 5);
+    let mut client = Client::connect(broker.kafka);
+    let mut partitions = || call!(client, Metadata, 12, request.clone()).topics[0].partitions.len();
+    wait_until(|| partitions() > 0);
+    assert_eq!(partitions(), 5);
 }

@@ -36,6 +36,7 @@ fn metadata_requests_omit_an_unsubscribed_topic_once_its_partitions_are_revoked(
 fn leader_rebalances_if_it_has_sent_two_different_assignments_in_one_generation() {
     for (first, rejoins) in [(ErrorCode::UnknownTopicOrPartition, true), (ErrorCode::None, false)] {
         let mut it = consumer("group.id=g");
+        it.topic_error = first;
         it.client.subscribe(it.now, ["t"]);
         it.receive(1);
         for (topic_error, has_response) in [(first, false), (ErrorCode::None, true)] {

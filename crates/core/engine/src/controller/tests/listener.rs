@@ -12,9 +12,9 @@ use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest,
 use ottla_protocol::messages::describe_quorum_request::{self, DescribeQuorumRequest};
 use ottla_protocol::messages::{
     AddRaftVoterResponse, ApiVersionsRequest, BeginQuorumEpochRequest, DescribeAclsRequest, DescribeClusterRequest,
-    EndQuorumEpochRequest, EnvelopeRequest, EnvelopeResponse, FetchRequest, FetchSnapshotRequest, MetadataRequest,
-    RemoveRaftVoterResponse, RequestBody, ResponseBody, SaslAuthenticateRequest, SaslHandshakeRequest,
-    UpdateRaftVoterResponse, VoteRequest, fetch_request,
+    DescribeUserScramCredentialsRequest, EndQuorumEpochRequest, EnvelopeRequest, EnvelopeResponse, FetchRequest,
+    FetchSnapshotRequest, MetadataRequest, RemoveRaftVoterResponse, RequestBody, ResponseBody, SaslAuthenticateRequest,
+    SaslHandshakeRequest, UpdateRaftVoterResponse, VoteRequest, fetch_request,
 };
 
 use super::cluster::{CONTROLLER, Cluster, log_dir};
@@ -273,6 +273,8 @@ fn inactive_controller_responds_to_every_api() {
         describe_quorum("__cluster_metadata").into(),
         FetchRequest::default().into(),
         DescribeAclsRequest::default().into(),
+        DescribeConfigsRequest::default().into(),
+        DescribeUserScramCredentialsRequest::default().into(),
         SaslHandshakeRequest::default().into(),
         SaslAuthenticateRequest::default().into(),
     ];
@@ -300,6 +302,7 @@ fn inactive_controller_responds_to_every_api() {
             }
             ResponseBody::ApiVersions(_) | ResponseBody::DescribeCluster(_) | ResponseBody::Fetch(_) => {}
             ResponseBody::DescribeAcls(_) | ResponseBody::SaslHandshake(_) | ResponseBody::SaslAuthenticate(_) => {}
+            ResponseBody::DescribeConfigs(_) | ResponseBody::DescribeUserScramCredentials(_) => {}
             response => assert_eq!(error_code_of(&response), ErrorCode::NotController.code(), "{api:?}"),
         }
         cluster.request(body);
