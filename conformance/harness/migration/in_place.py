@@ -1,6 +1,5 @@
 """Takes over a cluster under transactional load, returns it to Apache Kafka, and then replaces a broker."""
 
-import collections
 import json
 
 from ..cluster.nodes import ClusterFailure
@@ -11,21 +10,25 @@ from .nodes import START_KAFKA
 
 
 class RestartingCopier(Copier):
-    """Restarts a copier whose valid commit Apache Kafka has rejected.
+    """Restarts a copier that one of Apache Kafka's coordinators has failed.
 
-    During its controlled shutdown, Kafka's coordinator can answer from a state that its successor has already changed.
+    A coordinator that has just been replaced can answer from its old state, with INVALID_TXN_STATE or PRODUCER_FENCED.
+    Only Kafka's own log lines since the last step of the migration count as evidence.
     """
 
     def __init__(self, runner):
         super().__init__(runner)
-        self.restarts = collections.Counter()
+        self.log_lengths = {}
+
+    def forget_logs(self):
+        self.log_lengths = {node: len(node.log()) for node in self.runner.cluster.nodes}
 
     def handle_exit(self, name, status):
-        rejection = f"TransactionalId: {name}'s state is Complete"
-        if not status or sum(node.log().count(rejection) for node in self.runner.cluster.nodes) <= self.restarts[name]:
+        logs = "".join(node.log()[self.log_lengths.get(node, 0) :] for node in self.runner.cluster.nodes)
+        evidence = [f"TransactionalId: {name}'s state is", f"No longer the coordinator for transactionalId: {name} "]
+        if not status or not any(line in logs for line in evidence):
             return super().handle_exit(name, status)
-        self.runner.log(f"Apache Kafka has rejected a commit of {name}")
-        self.restarts[name] += 1
+        self.runner.log(f"a replaced coordinator of Apache Kafka has failed {name}")
         del self.processes[name]
         return self.start()
 
@@ -46,6 +49,10 @@ class Migration(Runner):
         self.application.start()
         self.wait_for_records("before the migration")
         self.wait(self.cluster.check_balanced, "before the migration")
+
+    def recover(self, fault):
+        super().recover(fault)
+        self.application.forget_logs()
 
     def sh(self, script, directory=None, status=0):
         return self.cluster.shell.run(self, script, directory or self.dir, status)[0]
