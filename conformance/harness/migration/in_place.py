@@ -12,7 +12,7 @@ from .nodes import START_KAFKA
 class RestartingCopier(Copier):
     """Restarts a copier that one of Apache Kafka's coordinators has failed.
 
-    A coordinator that has just been replaced can answer from its old state, with INVALID_TXN_STATE or PRODUCER_FENCED.
+    A coordinator that has just been replaced can respond from its old state, with INVALID_TXN_STATE or PRODUCER_FENCED.
     Only Kafka's own log lines since the last step of the migration count as evidence.
     """
 

@@ -30,7 +30,7 @@ class Mirror(Migration):
         self.start_copiers()
         if self.check(status=10)["method"] != "mirror":
             raise ClusterFailure("ottla migrate check does not propose MirrorMaker 2")
-        self.require_refusal(guide.blocks("Move to new machines")[0], self.cluster.add_broker(self.dir))
+        self.require_rejection(guide.blocks("Move to new machines")[0], self.cluster.add_broker(self.dir))
         self.register_schema()
         self.start_mirror(*guide.blocks("Copy the data with MirrorMaker 2"))
         self.wait_for_records("while MirrorMaker 2 runs")
@@ -38,10 +38,10 @@ class Mirror(Migration):
         self.load = None
         self.cut_over()
         self.cluster.nodes[0].stop()
-        self.require_refusal(guide.blocks("Take over the nodes")[0], self.cluster.nodes[0])
+        self.require_rejection(guide.blocks("Take over the nodes")[0], self.cluster.nodes[0])
         return violations
 
-    def require_refusal(self, start, node):
+    def require_rejection(self, start, node):
         _, log = self.cluster.shell.run(self, start, node.dir, status=1)
         if "upgrade --release-version" not in log or "MirrorMaker 2" not in log:
             raise ClusterFailure(f"`{start}` does not say what to do:\n{log[-2000:]}")
