@@ -261,8 +261,9 @@ fn batches_that_an_interrupted_repair_has_restored_survive_a_power_loss() {
     let source = Replica::new(Topic::Plain);
     let file = &source.files(".log")[1];
     let assert_durable = |replica: &Replica, context: &str| {
+        let before = replica.content(file);
         let after = replica.restart(CrashKind::Power { reorders_dir_entries: false });
-        assert!(after.content(file) == replica.content(file), "{context}");
+        assert!(after.content(file) == before, "{context}");
     };
     for harm in [Harm::Zero(100), Harm::Truncate(100)] {
         for steps in 1.. {
