@@ -94,7 +94,9 @@ class Commands:
 
     def spawn(self, name, *arguments, **streams):
         with open(self.log, "ab") as log:
-            command = [brokers.ottla_binary(), name, *arguments]
+            # A command that keeps running checks the cluster once, over connections that it then closes. The long
+            # timeout postpones that check, so that a closed connection always means a failed re-authentication.
+            command = [brokers.ottla_binary(), name, *arguments, "--timeout", "1h"]
             self.processes[name] = subprocess.Popen(command, stderr=log, env=ENVIRONMENT, **streams)
 
     def check_running(self):
