@@ -24,7 +24,7 @@ pub(crate) use descriptors::{
     FIRST_BATCHED_ADD_PARTITIONS, MAX_DESCRIBED_CONFIGS, MAX_OFFSET_FETCH_BYTES, MAX_PARTITIONS_PER_FETCH,
     MAX_PROTOCOLS, MAX_RECORDS_PER_OPERATION, add_partitions_results, has_invalid_cursor, init_producer_id_response,
     is_invalid_metadata_request, join_error_response, map_replica_moves, offset_entry_bytes, single_group_offsets,
-    sync_error_response, to_batched_group, too_many_configs, txn_offset_commit_error,
+    sync_error_response, to_batched_group, too_many_configs, too_many_partitions, txn_offset_commit_error,
 };
 pub use inter_node::{is_inter_broker_request, is_inter_node_denial, is_node_request};
 pub(crate) use lists::push_unique;

@@ -171,7 +171,7 @@ pub struct NodeConfig {
     pub max_request_partition_size_limit: u32,
     /// `producer.id.expiration.ms`.
     pub producer_id_expiration_ms: i64,
-    /// `log.retention.check.interval.ms`.
+    /// `log.retention.check.interval.ms`, or `producer.id.expiration.check.interval.ms` if that is set and shorter.
     pub log_retention_check_interval_ms: i64,
     /// `ottla.log.scrub.bytes.per.second`; 0 disables the background pass.
     pub log_scrub_bytes_per_second: u64,
@@ -288,7 +288,7 @@ impl NodeConfig {
             max_incremental_fetch_session_cache_slots: reader.unsigned("max.incremental.fetch.session.cache.slots"),
             max_request_partition_size_limit: reader.unsigned("max.request.partition.size.limit"),
             producer_id_expiration_ms: reader.integer("producer.id.expiration.ms"),
-            log_retention_check_interval_ms: reader.integer("log.retention.check.interval.ms"),
+            log_retention_check_interval_ms: reader.retention_check_interval_ms(),
             log_cleaner_enable: reader.boolean("log.cleaner.enable"),
             log_cleaner_threads: reader.unsigned("log.cleaner.threads"),
             log_cleaner_io_max_bytes_per_second: reader.double("log.cleaner.io.max.bytes.per.second"),
@@ -348,6 +348,12 @@ impl Reader<'_> {
         }
         let id = if has_node_id || legacy < 0 { node } else { legacy };
         Ok(NodeId::new(i32::try_from(id).unwrap_or_default()))
+    }
+
+    /// One round of checks applies retention and expires producers, so the shorter interval counts.
+    fn retention_check_interval_ms(&self) -> i64 {
+        let for_producers = Some("producer.id.expiration.check.interval.ms").filter(|name| self.is_set(name));
+        self.integer("log.retention.check.interval.ms").min(for_producers.map_or(i64::MAX, |name| self.integer(name)))
     }
 
     fn log_dirs(&self) -> Vec<String> {

@@ -37,6 +37,17 @@ fn broker_property_names_are_unique_and_topic_configs_are_sorted_by_name() {
 }
 
 #[test]
+fn an_explicit_check_interval_for_producer_ids_shortens_the_retention_interval() {
+    let interval_ms = |for_producers: &[(&str, &str)]| {
+        let pairs = [&[("log.retention.check.interval.ms", "3600000")], for_producers].concat();
+        NodeConfig::from_properties(properties(&pairs)).unwrap().log_retention_check_interval_ms
+    };
+    assert_eq!(interval_ms(&[]), 3_600_000);
+    assert_eq!(interval_ms(&[("producer.id.expiration.check.interval.ms", "500")]), 500);
+    assert_eq!(interval_ms(&[("producer.id.expiration.check.interval.ms", "7200000")]), 3_600_000);
+}
+
+#[test]
 fn every_synonym_is_a_broker_property() {
     for key in topic::KEYS.iter().chain(GROUP) {
         for synonym in key.synonyms {

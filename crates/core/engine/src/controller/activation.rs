@@ -19,7 +19,7 @@ impl Controller {
     ///
     /// # Errors
     ///
-    /// Returns the reason if the records cannot be appended.
+    /// Returns the reason if the records cannot be appended, or if a new cluster's bootstrap file cannot be used.
     pub(crate) fn activate(
         &mut self,
         incarnation_id: Uuid,
@@ -40,7 +40,7 @@ impl Controller {
             append(self, raft)?;
         }
         if metadata.is_new_cluster() {
-            self.bootstrap();
+            self.bootstrap(metadata.bootstrap_records()?);
         } else {
             self.finalize_unknown_features();
         }

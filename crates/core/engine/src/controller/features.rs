@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use ottla_protocol::messages::{ConfigRecord, FeatureLevelRecord};
+use ottla_protocol::messages::{ConfigRecord, FeatureLevelRecord, MetadataRecord};
 
 use super::Controller;
 use crate::config::{ConfigMap, Layers, broker, format_value};
@@ -14,9 +14,11 @@ pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 impl Controller {
     /// Writes a new cluster's first records: the bootstrap metadata from formatting if present, otherwise the latest
-    /// level of every feature.
-    pub(crate) fn bootstrap(&mut self) {
-        if self.image.features.is_empty() {
+    /// level of every feature. The bootstrap metadata is either in `from_file`, or already in the image.
+    pub(crate) fn bootstrap(&mut self, from_file: Vec<MetadataRecord>) {
+        if !from_file.is_empty() {
+            from_file.into_iter().for_each(|record| self.emit(record));
+        } else if self.image.features.is_empty() {
             self.finalize(FEATURES.iter());
         } else {
             for record in self.image.to_records() {

@@ -74,7 +74,9 @@ pub(super) fn change(before: &Partition, mut next: Partition, rules: &Rules<'_>)
         next.eligible_leader_replicas.clear();
         next.last_known_elr.clear();
     }
-    next.last_known_elr.retain(|node| !next.isr.contains(node));
+    // A former leader in the ELR is listed twice only while there is no leader, as in Apache Kafka.
+    let is_eligible = |node: &NodeId| next.leader.is_some() && next.eligible_leader_replicas.contains(node);
+    next.last_known_elr.retain(|node| !next.isr.contains(node) && !is_eligible(node));
     let last_leader = before.leader.or_else(|| rules.leaving.filter(|node| before.isr == [*node]));
     if let Some(last) = last_leader.filter(|last| next.isr.is_empty() && next.replicas.contains(last)) {
         // Put the last leader at the front of the last known ELR, even if that replica is still in the ELR. Apache

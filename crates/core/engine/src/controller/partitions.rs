@@ -13,7 +13,7 @@ use ottla_protocol::messages::create_partitions_response::{CreatePartitionsRespo
 use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
-use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
+use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
 use crate::metadata::{CoordinatorTopic, names};
 
 impl Controller {
@@ -77,11 +77,7 @@ impl Controller {
         }
         self.protect_registry_topic(&requested.name, "add partitions", ErrorCode::InvalidPartitions)?;
         let added = count - current;
-        let Some(remaining) = budget.checked_sub(added) else {
-            let message =
-                format!("Excessively large number of partitions per request: at most {MAX_RECORDS_PER_OPERATION}");
-            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
-        };
+        let remaining = budget.checked_sub(added).ok_or_else(too_many_partitions)?;
         let assignment = match &requested.assignments {
             Some(named) => {
                 let named: Vec<Vec<NodeId>> =

@@ -7,6 +7,7 @@
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use ottla_protocol::ids::NodeId;
 
@@ -94,8 +95,9 @@ impl Racks {
     }
 
     fn take_leader(&mut self, rack: usize) -> Option<NodeId> {
+        let has_racks = self.racks.len() > 1;
         let unfenced = self.racks[rack].iter_mut().filter(|member| !member.is_fenced);
-        let leader = unfenced.min_by_key(|member| member.leads)?;
+        let leader = unfenced.min_by_key(|member| (member.leads, has_racks.then_some(member.replicas)))?;
         leader.leads += 1;
         leader.replicas += 1;
         Some(leader.node)
@@ -104,13 +106,19 @@ impl Racks {
     /// Picks the rack's least loaded broker. The tie-break order rotates with each partition, and by one extra position
     /// after each pass over the brokers. This gives the partitions of one leader different followers. If that leader
     /// fails, its leaderships then move to several brokers.
+    ///
+    /// With several racks, a tie first goes to a broker that has had its turn as leader. Otherwise the next leader
+    /// could get two replicas more than its neighbour.
     fn take_follower(&mut self, rack: usize, placed: &[NodeId]) -> Option<NodeId> {
         let shift = self.rotation + 1 + self.rotation / self.len();
+        let has_racks = self.racks.len() > 1;
         let members = &mut self.racks[rack];
         let count = members.len();
         let free = members.iter_mut().enumerate().filter(|(_, member)| !placed.contains(&member.node));
         let order = |index: usize| (index + count - shift % count) % count;
-        let (_, follower) = free.min_by_key(|(index, member)| (member.is_fenced, member.replicas, order(*index)))?;
+        let (_, follower) = free.min_by_key(|(index, member)| {
+            (member.is_fenced, member.replicas, has_racks.then_some(Reverse(member.leads)), order(*index))
+        })?;
         follower.replicas += 1;
         Some(follower.node)
     }
@@ -163,6 +171,17 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn brokers_in_equal_racks_get_equal_numbers_of_replicas(
+            (rack_count, size, replicas) in (2..5usize, 2..5usize, 1..4usize),
+            (rounds, seed) in (1..7usize, any::<usize>()),
+        ) {
+            let mut racks = Racks::new(candidates(&[(size, 0)].repeat(rack_count)), |bound| seed % bound);
+            let placed: Vec<_> = (0..rounds * racks.len()).flat_map(|_| racks.place(replicas)).collect();
+            let counts = counts(placed.iter());
+            prop_assert!(counts.values().all(|count| *count == rounds * replicas), "{counts:?}");
+        }
+
         #[test]
         fn replicas_are_spread_over_racks_and_leaders_over_brokers(
             shape in proptest::collection::vec((0..4usize, 0..3usize), 1..5),

@@ -20,7 +20,7 @@ use ottla_protocol::messages::{ConfigRecord, RemoveTopicRecord, TopicRecord};
 use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
-use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
+use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
 use crate::config::{ConfigMap, check_consistency, topic as topic_keys};
 use crate::describe::topic_entries;
 use crate::metadata::{ResourceType, names};
@@ -88,11 +88,7 @@ impl Controller {
         let overrides = self.check_overrides(topic, checked)?;
         let assignment = if topic.assignments.is_empty() { self.assign(topic)? } else { self.check_assignment(topic)? };
         let needed = 1 + assignment.len() + overrides.len();
-        let Some(remaining) = budget.checked_sub(needed) else {
-            let message =
-                format!("Excessively large number of partitions per request: at most {MAX_RECORDS_PER_OPERATION}");
-            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
-        };
+        let remaining = budget.checked_sub(needed).ok_or_else(too_many_partitions)?;
         self.charge(quota, &topic.name, assignment.len())?;
         *budget = remaining;
         let id = self.ids.next(|id| self.image.topics.by_id(id).is_some());
@@ -147,9 +143,7 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::InvalidPartitions, message));
         };
         if count > MAX_RECORDS_PER_OPERATION {
-            let message =
-                format!("Excessively large number of partitions per request: at most {MAX_RECORDS_PER_OPERATION}");
-            return Err(ApiError::new(ErrorCode::PolicyViolation, message));
+            return Err(too_many_partitions());
         }
         self.place(count, factor)
     }

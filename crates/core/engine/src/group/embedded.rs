@@ -22,17 +22,25 @@ pub(super) fn subscription(metadata: &Bytes) -> Option<(i16, ConsumerProtocolSub
     decode(metadata)
 }
 
-/// Decodes the partitions of an assignment. Returns `None` if the assignment is malformed, or contains user data from a
-/// client-side assignor.
-pub(super) fn assignment(bytes: &Bytes, topics: &Topics) -> Option<Partitions> {
+/// Why a classic member cannot be converted, in Kafka's words.
+pub(super) const MALFORMED: &str = "the embedded consumer protocol is malformed";
+const CUSTOM_ASSIGNOR: &str = "an unsupported custom assignor is in use. Please refer to the documentation or switch \
+                               to a default assignor before re-attempting the upgrade";
+
+/// Decodes the partitions of an assignment.
+///
+/// # Errors
+///
+/// Returns the reason if the assignment is malformed, or contains user data from a client-side assignor.
+pub(super) fn assignment(bytes: &Bytes, topics: &Topics) -> Result<Partitions, &'static str> {
     if bytes.is_empty() {
-        return Some(Partitions::new());
+        return Ok(Partitions::new());
     }
-    let (_, assignment) = decode::<ConsumerProtocolAssignment>(bytes)?;
+    let (_, assignment) = decode::<ConsumerProtocolAssignment>(bytes).ok_or(MALFORMED)?;
     if assignment.user_data.is_some_and(|data| !data.is_empty()) {
-        return None;
+        return Err(CUSTOM_ASSIGNOR);
     }
-    Some(partitions(assignment.assigned_partitions.iter().map(|t| (t.topic.as_str(), &t.partitions[..])), topics))
+    Ok(partitions(assignment.assigned_partitions.iter().map(|t| (t.topic.as_str(), &t.partitions[..])), topics))
 }
 
 /// Returns the owned partitions listed in a subscription.

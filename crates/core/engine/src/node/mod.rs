@@ -220,6 +220,7 @@ impl Node {
         match input {
             Input::Start(found) => {
                 self.raft.start(io.now, &found, io.effects)?;
+                self.metadata.bootstrap_file.clone_from(&found.bootstrap);
                 self.broker.start(found);
             }
             Input::Request(request) => self.handle_request(request, io)?,

@@ -295,11 +295,9 @@ impl Node {
         self.report_with(cause, MetadataEventKind::ControllerElected { node: self.config.node_id, epoch }, io);
         let image = Image::clone(self.metadata.image());
         let mut controller = Controller::new(image, self.static_config.clone(), self.seed, epoch);
-        controller.activate(self.incarnation_id, &self.metadata, io.now, &mut self.raft, io.effects).map_err(
-            |error| {
-                Fatal(alloc::format!("cannot append the controller's activation records to the metadata log: {error}"))
-            },
-        )?;
+        controller
+            .activate(self.incarnation_id, &self.metadata, io.now, &mut self.raft, io.effects)
+            .map_err(|error| Fatal(alloc::format!("cannot activate the controller: {error}")))?;
         if let Some((configured, effective)) = controller.overridden_min_insync_replicas() {
             let (configured, effective) = (configured.into(), effective.into());
             self.report(MetadataEventKind::MinInsyncReplicasOverridden { configured, effective }, io);

@@ -3,6 +3,7 @@
 //! Until the node has caught up, batches only update the image. After that, each batch also emits [`Change`]s and
 //! [`MetadataEvent`]s.
 
+mod bootstrap;
 mod releases;
 mod security_events;
 pub(crate) mod snapshot_changes;
@@ -14,6 +15,7 @@ use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset, PartitionId, Timestamp, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{BrokerRegistrationChangeRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord};
@@ -68,6 +70,8 @@ pub(crate) struct Publisher {
     features_offset: Offset,
     has_caught_up: bool,
     is_new_cluster: bool,
+    /// The contents of `bootstrap.checkpoint`. Only a new cluster decodes them, so damage cannot stop any other.
+    pub(crate) bootstrap_file: Option<Bytes>,
     /// Whether this node has no authorizer and has not yet warned that it ignores ACLs.
     must_warn_of_acls: bool,
     changes: Vec<Change>,
@@ -85,6 +89,7 @@ impl Publisher {
             features_offset: Offset::new(-1),
             has_caught_up: false,
             is_new_cluster: true,
+            bootstrap_file: None,
             must_warn_of_acls: false,
             changes: Vec::new(),
             events: Vec::new(),
@@ -174,6 +179,16 @@ impl Publisher {
     /// Returns whether the cluster's bootstrap records have yet to be written to the log.
     pub(crate) const fn is_new_cluster(&self) -> bool {
         self.is_new_cluster
+    }
+
+    /// Returns the records of `bootstrap.checkpoint`, unless a snapshot has already supplied the bootstrap records.
+    ///
+    /// # Errors
+    ///
+    /// Returns the reason if the file cannot be used.
+    pub(crate) fn bootstrap_records(&self) -> Result<Vec<MetadataRecord>, String> {
+        let file = self.bootstrap_file.as_deref().filter(|_| self.image.features.is_empty());
+        file.map_or(Ok(Vec::new()), bootstrap::read)
     }
 
     /// Returns whether the batches applied so far end inside a metadata transaction (KIP-868).

@@ -22,7 +22,7 @@ const FIRST_LEVELS: [(&str, i16); 12] = [
 ];
 
 /// Returns the name that Kafka's tools use for a level, such as `3.9-IV0`.
-fn name(level: i16) -> String {
+pub(super) fn name(level: i16) -> String {
     match FIRST_LEVELS.iter().rfind(|(_, first)| *first <= level) {
         Some((release, first)) if level <= METADATA.max => format!("{release}-IV{}", level - first),
         Some(_) | None => format!("level {level}"),

@@ -16,6 +16,9 @@ pub struct StartupScan {
     pub quorum_state: Option<Bytes>,
     /// The latest intact metadata snapshot: its end offset (exclusive), epoch and batches.
     pub snapshot: Option<(Offset, i32, Bytes)>,
+    /// The contents of `bootstrap.checkpoint`, if the file exists. Empty if it is unreadable. Up to Apache Kafka 4.3,
+    /// `kafka-storage format` writes a new cluster's feature levels and SCRAM users there.
+    pub bootstrap: Option<Bytes>,
     /// Whether a checkpoint file shows that the metadata log once held records, even if the log no longer exists.
     pub has_metadata_checkpoint: bool,
     /// Whether the metadata log or its snapshot holds an intact record.

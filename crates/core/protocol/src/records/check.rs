@@ -220,9 +220,12 @@ impl RecordErrors {
         if self.count == 0 {
             return Ok(());
         }
-        let code = if self.has_timestamp_error { ErrorCode::InvalidTimestamp } else { ErrorCode::InvalidRecord };
-        let message = Some(format!("{} of the batch's {record_count} records are invalid", self.count));
-        Err(ValidationError { code, message, record_errors: self.listed })
+        let (code, message) = if self.has_timestamp_error {
+            (ErrorCode::InvalidTimestamp, "One or more records have been rejected due to invalid timestamp".into())
+        } else {
+            (ErrorCode::InvalidRecord, format!("{} of the batch's {record_count} records are invalid", self.count))
+        };
+        Err(ValidationError { code, message: Some(message), record_errors: self.listed })
     }
 }
 

@@ -36,10 +36,13 @@ impl LogManager {
     pub(super) fn scan_metadata(&self, found: &mut StartupScan) -> Result<(), StorageError> {
         self.finish_rebuild()?;
         let dir = self.metadata_path();
-        found.quorum_state = match self.read_in_metadata(QUORUM_STATE)? {
+        let if_present = |content: std::io::Result<Bytes>| match content {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             content => Some(content.unwrap_or_default()),
         };
+        found.quorum_state = if_present(self.read_in_metadata(QUORUM_STATE)?);
+        let bootstrap = self.metadata_log_dir().path.join("bootstrap.checkpoint");
+        found.bootstrap = if_present(read_from(self.disk.as_ref(), &bootstrap, 0)?);
         let (mut details, mut lost_end) = (Vec::new(), (0, Offset::ZERO));
         for (end_offset, epoch) in self.snapshots()?.into_iter().rev() {
             match self.read_checked_snapshot(end_offset, epoch)? {

@@ -46,8 +46,12 @@ pub(crate) use transactions::{
 /// atomic request.
 pub(crate) const MAX_RECORDS_PER_OPERATION: usize = 10_000;
 
-/// Returns the error for an atomic request that exceeds its step limit, or a CreateTopics request that exceeds
-/// [`MAX_RECORDS_PER_OPERATION`].
+/// Returns Kafka's error for a request whose new partitions exceed [`MAX_RECORDS_PER_OPERATION`].
+pub(crate) fn too_many_partitions() -> ApiError {
+    ApiError::new(ErrorCode::PolicyViolation, "Excessively large number of partitions per request.")
+}
+
+/// Returns the error for an atomic request that exceeds its step limit.
 pub(super) fn too_many_changes() -> ApiError {
     let message = format!("Too many changes in one request: at most {MAX_RECORDS_PER_OPERATION}.");
     ApiError::new(ErrorCode::PolicyViolation, message)

@@ -17,7 +17,7 @@ use ottla_protocol::messages::{
     DeleteTopicsRequest, ElectLeadersRequest, ListPartitionReassignmentsRequest,
 };
 
-use super::{MAX_RECORDS_PER_OPERATION, too_many_changes};
+use super::{MAX_RECORDS_PER_OPERATION, too_many_partitions};
 use crate::api::lists::{by_item, nested};
 use crate::api::parts::{Budget, Plan, SplitOptions};
 use crate::api::{Api, ApiError, ENTRIES_PER_STEP, Size};
@@ -55,7 +55,7 @@ fn listed_changes(topic: &CreatableTopic) -> usize {
 /// and the other parts omit the name.
 fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Plan {
     if nested(request.topics.iter().map(listed_changes)) > MAX_RECORDS_PER_OPERATION {
-        return Plan::reject(&request, options, &too_many_changes());
+        return Plan::reject(&request, options, &too_many_partitions());
     }
     let mut times = BTreeMap::<&str, u32>::new();
     for topic in &request.topics {
@@ -108,7 +108,7 @@ impl Budget<CreateTopicsRequest> for RemainingRecords {
     }
 
     fn exhausted(&self) -> Option<ApiError> {
-        (self.count == 0).then(too_many_changes)
+        (self.count == 0).then(too_many_partitions)
     }
 }
 

@@ -140,9 +140,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("600000"),
         AtLeast(1),
         ReadOnly,
-        NoEffect,
-        "Interval at which Kafka removes expired producer ids. Ottla removes them every \
-         log.retention.check.interval.ms.",
+        Supported,
+        "Maximum interval between checks for expired producer ids. They are part of the retention check, so a value \
+         below log.retention.check.interval.ms also makes that check more frequent.",
     ),
     key(
         "controlled.shutdown.enable",

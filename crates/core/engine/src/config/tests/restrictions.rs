@@ -51,7 +51,6 @@ const HARMLESS: [(&str, &[&str]); 4] = [
             "num.network.threads",
             "num.recovery.threads.per.data.dir",
             "offsets.load.buffer.size",
-            "producer.id.expiration.check.interval.ms",
             "producer.purgatory.",
             "queued.max.requests",
             "replica.high.watermark.checkpoint.interval.ms",

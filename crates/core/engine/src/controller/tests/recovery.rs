@@ -371,6 +371,16 @@ fn diverged_logs_wait_for_an_operator_who_may_first_stop_a_restored_broker() {
 }
 
 #[test]
+fn a_last_leader_in_the_elr_leaves_the_last_known_elr_once_there_is_a_new_leader() {
+    let mut outage = Outage::before_crash("2", true);
+    outage.shut_down();
+    assert_eq!(outage.cluster.partition("orders", 0).last_known_elr, [NodeId::new(2)]);
+    outage.restart_cleanly(3, false, Ok(100));
+    assert_eq!(outage.cluster.state("orders", 0), (Some(3), vec![3], vec![2]));
+    assert_eq!(outage.cluster.partition("orders", 0).last_known_elr, []);
+}
+
+#[test]
 fn without_elr_a_last_leader_that_shut_down_cleanly_is_elected_alone() {
     let mut outage = Outage::before_crash("2", false);
     outage.shut_down();

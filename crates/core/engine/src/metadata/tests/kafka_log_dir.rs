@@ -17,6 +17,8 @@ use crate::raft::batches::{Content, VersionedRecord, decode, encode_records};
 
 const LOG: &[u8] = include_bytes!("../../../testdata/cluster_metadata/00000000000000000000.log");
 const FORMAT: &[u8] = include_bytes!("../../../testdata/cluster_metadata/00000000000000000000-0000000000.checkpoint");
+/// Written by Kafka 4.3's `kafka-storage format --release-version 4.1 --feature group.version=0 --add-scram ...`.
+const BOOTSTRAP: &[u8] = include_bytes!("../../../testdata/cluster_metadata/bootstrap.checkpoint");
 /// The log of an Apache Kafka node that shut down cleanly.
 const STOPPED: &[u8] = include_bytes!("../../../testdata/cluster_metadata/stopped.log");
 /// The log of an Ottla node that finalized only `metadata.version`.
@@ -95,6 +97,29 @@ fn node_bootstraps_from_log_dir_formatted_by_kafka() {
     let before = node.image().features.clone();
     node.crash(true);
     assert_eq!(node.image().features, before);
+}
+
+fn started_with_bootstrap_file(bootstrap: &'static [u8], disk: Disk) -> Node {
+    let mut node = Node::on(Disk { bootstrap: Some(Bytes::from_static(bootstrap)), ..disk }, &[]);
+    node.start();
+    node
+}
+
+#[test]
+fn new_cluster_takes_its_features_and_users_from_the_bootstrap_file() {
+    let node = started_with_bootstrap_file(BOOTSTRAP, Disk::default());
+    assert_eq!(node.fatal, None);
+    assert_eq!((node.image().feature_level("metadata.version"), node.image().feature_level("group.version")), (27, 0));
+    assert!(node.committed_types().contains(&"USER_SCRAM_CREDENTIAL_RECORD"));
+}
+
+#[test]
+fn damaged_bootstrap_file_stops_only_a_new_cluster() {
+    for length in [0, 100, BOOTSTRAP.len() - 1] {
+        let new = started_with_bootstrap_file(&BOOTSTRAP[..length], Disk::default());
+        assert!(format!("{:?}", new.fatal).contains("bootstrap.checkpoint"), "{:?}", new.fatal);
+        assert_eq!(started_with_bootstrap_file(&BOOTSTRAP[..length], disk(None)).fatal, None);
+    }
 }
 
 /// Starts a node on a disk that Apache Kafka left after a clean shutdown.

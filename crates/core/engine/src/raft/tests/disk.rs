@@ -21,6 +21,7 @@ pub(crate) struct Disk {
     pub(crate) topic: String,
     pub(crate) quorum_state: Option<Bytes>,
     pub(crate) snapshot: Option<(Offset, i32, Bytes)>,
+    pub(crate) bootstrap: Option<Bytes>,
     /// Whole batches, in order.
     pub(crate) log: Vec<Bytes>,
     pub(crate) log_start: Offset,
@@ -35,6 +36,7 @@ impl Default for Disk {
             topic: String::new(),
             quorum_state: None,
             snapshot: None,
+            bootstrap: None,
             log: Vec::new(),
             log_start: Offset::ZERO,
             flushed: Offset::ZERO,
@@ -66,6 +68,7 @@ impl Disk {
             log_dirs: log_dirs.to_vec(),
             quorum_state: self.quorum_state.clone(),
             snapshot: self.snapshot.clone(),
+            bootstrap: self.bootstrap.clone(),
             ..StartupScan::default()
         }
     }

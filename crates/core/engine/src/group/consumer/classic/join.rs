@@ -48,7 +48,7 @@ impl ConsumerGroup {
         out: &mut Outcome,
     ) -> Result<JoinGroupResponse, JoinError> {
         let join_error = |code| (code, request.member_id.clone());
-        let subscription = self.check_join(request, cx).map_err(join_error)?;
+        self.check_join(request, cx).map_err(join_error)?;
         let generated_id = request.member_id.is_empty().then(|| new_uuid().to_string());
         let member_id = generated_id.as_deref().unwrap_or(&request.member_id);
         if generated_id.is_some() && request.group_instance_id.is_none() && caller.version >= 4 {
@@ -57,6 +57,8 @@ impl ConsumerGroup {
             return Err((ErrorCode::MemberIdRequired, member_id.to_string()));
         }
         let sender = self.classic_sender(member_id, generated_id.is_some(), request).map_err(join_error)?;
+        let subscription = request.protocols.first().and_then(|protocol| embedded::subscription(&protocol.metadata));
+        let (_, subscription) = subscription.ok_or_else(|| join_error(ErrorCode::InconsistentGroupProtocol))?;
         if matches!(sender, Sender::New(_)) && !subscription.owned_partitions.is_empty() {
             // If an unknown member claims to own partitions, it must have been removed from the group, for example
             // because its session expired. Those partitions may have new owners, and this error makes the client give
@@ -80,12 +82,8 @@ impl ConsumerGroup {
         })
     }
 
-    /// Runs the checks that apply to both new and existing members, in Kafka's order. Returns the decoded subscription.
-    fn check_join(
-        &self,
-        request: &JoinGroupRequest,
-        cx: &Context<'_>,
-    ) -> Result<ConsumerProtocolSubscription, ErrorCode> {
+    /// Runs the checks that apply to both new and existing members, in Kafka's order.
+    fn check_join(&self, request: &JoinGroupRequest, cx: &Context<'_>) -> Result<(), ErrorCode> {
         let classic = &cx.settings.classic;
         if request.group_id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);
@@ -112,8 +110,7 @@ impl ConsumerGroup {
         if request.protocol_type != CONSUMER || !request.protocols.iter().any(|protocol| all_support(&protocol.name)) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
-        let subscription = request.protocols.first().and_then(|protocol| embedded::subscription(&protocol.metadata));
-        subscription.map(|(_, subscription)| subscription).ok_or(ErrorCode::InconsistentGroupProtocol)
+        Ok(())
     }
 
     fn classic_sender(

@@ -109,15 +109,11 @@ fn convert_members(id: &str, record: &GroupMetadataValue, cx: &Context<'_>) -> R
     if !record.members.iter().all(|member| protocols_fit_record(core::iter::once(size(member)), cx.settings)) {
         return reject("the subscription of a member is too large for its record");
     }
-    let converted: Option<Vec<_>> = record.members.iter().map(|member| convert(member, protocol, cx)).collect();
-    match converted {
-        Some(converted) => Ok(converted),
-        None => reject("a member's subscription or assignment is malformed or has custom user data"),
-    }
+    record.members.iter().map(|member| convert(member, protocol, cx)).collect::<Result<_, _>>().or_else(reject)
 }
 
-fn convert(member: &MemberMetadata, protocol: &str, cx: &Context<'_>) -> Option<ConvertedMember> {
-    let (_, subscription) = embedded::subscription(&member.subscription)?;
+fn convert(member: &MemberMetadata, protocol: &str, cx: &Context<'_>) -> Result<ConvertedMember, &'static str> {
+    let (_, subscription) = embedded::subscription(&member.subscription).ok_or(embedded::MALFORMED)?;
     let mut names = subscription.topics;
     names.sort_unstable();
     names.dedup();
@@ -140,5 +136,5 @@ fn convert(member: &MemberMetadata, protocol: &str, cx: &Context<'_>) -> Option<
         ..ConsumerGroupMemberMetadataValue::default()
     };
     let assigned = embedded::assignment(&member.assignment, cx.topics)?;
-    Some(ConvertedMember { member_id: member.member_id.clone(), metadata, assigned })
+    Ok(ConvertedMember { member_id: member.member_id.clone(), metadata, assigned })
 }

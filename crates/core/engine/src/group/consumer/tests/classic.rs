@@ -219,7 +219,7 @@ fn ineligible_classic_groups_are_not_upgraded() {
         ("embedded protocol", |record, _| record.protocol_type = "connect".to_string()),
         ("maximum size", |_, settings| settings.max_size = 0),
         ("is malformed", |record, _| record.members[0].subscription = Bytes::from_static(b"\0")),
-        ("custom user data", |record, _| {
+        ("custom assignor", |record, _| {
             let len = record.members[0].assignment.len();
             // The last field is the assignor's user data.
             let with_data = [&record.members[0].assignment[..len - 4], &[0, 0, 0, 1, 9]].concat();
@@ -330,8 +330,8 @@ fn invalid_classic_joins_are_rejected() {
     let metadata = subscription_bytes(&["a"], Vec::new());
     let mut harness = Harness::new(&[("a", 2)]);
     harness.join("new", &["a"]);
-    let response = join_classic(&mut harness, 9, &join_request("", metadata.clone()));
-    assert_eq!(response.error_code, ErrorCode::MemberIdRequired.code());
+    let response = join_classic(&mut harness, 9, &join_request("", Bytes::new()));
+    assert_eq!(response.error_code, ErrorCode::MemberIdRequired.code(), "the subscription is not decoded yet");
     assert!(!response.member_id.is_empty());
     let response = join_classic(&mut harness, 3, &join_request("", metadata.clone()));
     assert_eq!((response.error_code, response.generation_id), (0, 2), "the assignment interval has not elapsed");
