@@ -32,7 +32,7 @@ struct Plan {
 /// Runs the command.
 pub(crate) fn run(args: &StartArgs) -> ExitCode {
     let started_at = Instant::now();
-    if let Err(error) = logging::init(args.log_format, args.log_level()) {
+    if let Err(error) = logging::init(args.log_format, args.log_levels()) {
         let _ = writeln!(stderr(), "ottla start: cannot start the logging thread: {error}");
         return ExitCode::FAILURE;
     }

@@ -5,9 +5,9 @@ use std::net::Ipv6Addr;
 use std::path::PathBuf;
 
 use clap::Args;
+use ottla_server::observe::LogLevels;
 
 use crate::explorer::ExplorerArgs;
-use crate::logging;
 use crate::logging::LogFormat;
 
 /// Settings are applied in this order, with later sources taking precedence: the --config file, KAFKA_* variables and
@@ -74,18 +74,19 @@ pub(crate) struct StartArgs {
     /// The log output format.
     #[arg(long, value_enum, default_value = "text", env = "OTTLA_LOG_FORMAT")]
     pub(crate) log_format: LogFormat,
-    /// The log level: error, warn, info, debug or trace. Accepts levels per module, as in info,ottla::event=debug
+    /// The log level: error, warn, info, debug or trace. Accepts levels per logger, as in info,ottla::event=debug
     /// [default: info, or warn for --demo on a terminal].
-    #[arg(long, value_name = "LEVEL", env = "OTTLA_LOG", value_parser = logging::parse_filter)]
-    log_level: Option<String>,
+    #[arg(long, value_name = "LEVEL", env = "OTTLA_LOG")]
+    log_level: Option<LogLevels>,
 }
 
 impl StartArgs {
     /// Returns the log filter. A demo on a terminal is quiet, because the lines about its topics and groups would
     /// scroll the banner away. It still confirms the commands that stop and start its nodes.
-    pub(crate) fn log_level(&self) -> &str {
+    pub(crate) fn log_levels(&self) -> LogLevels {
         let is_quiet = self.demo && stderr().is_terminal();
-        self.log_level.as_deref().unwrap_or(if is_quiet { "warn,ottla::nodes=info" } else { "info" })
+        let default = if is_quiet { "warn,ottla::nodes=info" } else { "info" };
+        self.log_level.clone().unwrap_or_else(|| default.parse().expect("both defaults are valid"))
     }
 
     /// Returns whether the data is removed on exit.

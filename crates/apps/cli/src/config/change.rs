@@ -22,6 +22,7 @@ use crate::output::{Cell, Report, Table, shell_word};
 #[command(after_help = examples(&[
     "ottla config set --topic orders retention.ms=3d segment.bytes=256MiB --yes",
     "ottla config set --cluster log.retention.ms=14d --dry-run",
+    "ottla config set --broker-logger 1 state.change.logger=DEBUG --dry-run",
 ]))]
 pub(super) struct SetArgs {
     #[command(flatten)]
@@ -150,6 +151,7 @@ fn undo_commands(resource: &ConfigResource, changes: &[Change<'_>]) -> impl Iter
     let flag = match resource {
         ConfigResource::Topic(name) => format!("--topic {name}"),
         ConfigResource::Broker(id) => format!("--broker {id}"),
+        ConfigResource::BrokerLogger(id) => format!("--broker-logger {id}"),
         ConfigResource::Cluster => "--cluster".to_owned(),
         ConfigResource::Group(id) => format!("--group {}", shell_word(id)),
     };

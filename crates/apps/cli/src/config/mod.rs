@@ -43,6 +43,9 @@ struct ResourceArgs {
     /// The configs of this broker.
     #[arg(long, value_name = "ID")]
     broker: Option<i32>,
+    /// The log levels of this broker, which last until it restarts.
+    #[arg(long, value_name = "ID")]
+    broker_logger: Option<i32>,
     /// The defaults for all brokers.
     #[arg(long)]
     cluster: bool,
@@ -158,17 +161,18 @@ async fn explain(args: ExplainArgs, cx: &Context) -> Result<()> {
 impl From<ResourceArgs> for ConfigResource {
     fn from(args: ResourceArgs) -> Self {
         let broker = args.broker.map(|id| Self::Broker(NodeId::new(id)));
-        args.topic.map(Self::Topic).or(broker).or(args.group.map(Self::Group)).unwrap_or(Self::Cluster)
+        let logger = args.broker_logger.map(|id| Self::BrokerLogger(NodeId::new(id)));
+        args.topic.map(Self::Topic).or(broker).or(logger).or(args.group.map(Self::Group)).unwrap_or(Self::Cluster)
     }
 }
 
 /// Returns all configs of a resource. For a topic, also requests any of `keys` that the broker's full list omits.
 async fn describe(cx: &Context, admin: &Admin, resource: &ConfigResource, keys: &[String]) -> Result<Vec<ConfigEntry>> {
     let mut resources = vec![resource.clone()];
-    if matches!(resource, ConfigResource::Broker(_) | ConfigResource::Cluster) {
+    if !matches!(resource, ConfigResource::Topic(_) | ConfigResource::Group(_)) {
         let brokers: Vec<_> = admin.describe_cluster().await?.brokers.into_iter().map(|it| it.id).collect();
         match resource {
-            ConfigResource::Broker(id) if !brokers.contains(id) => {
+            ConfigResource::Broker(id) | ConfigResource::BrokerLogger(id) if !brokers.contains(id) => {
                 let error = Error::new(Exit::NotFound, format!("broker {id} does not exist or is not running"));
                 return Err(error.hint("`ottla broker list` shows the brokers"));
             }
@@ -178,7 +182,10 @@ async fn describe(cx: &Context, admin: &Admin, resource: &ConfigResource, keys: 
                 let responsive = brokers.iter().find(|id| !admin.avoided_brokers().any(|it| it == **id));
                 resources.extend(responsive.copied().map(ConfigResource::Broker));
             }
-            ConfigResource::Broker(_) | ConfigResource::Topic(_) | ConfigResource::Group(_) => {}
+            ConfigResource::Broker(_)
+            | ConfigResource::BrokerLogger(_)
+            | ConfigResource::Topic(_)
+            | ConfigResource::Group(_) => {}
         }
     }
     let mut described = admin.describe_configs(resources).await;
@@ -240,6 +247,7 @@ const fn source_meaning(source: ConfigSource) -> &'static str {
         ConfigSource::Topic => "set for this topic",
         ConfigSource::Group => "set for this group",
         ConfigSource::Broker => "set for the broker at runtime",
+        ConfigSource::Logger => "the level in effect until the broker restarts",
         ConfigSource::Cluster => "set for all brokers at runtime",
         ConfigSource::Static => "set when the broker started",
         ConfigSource::Default => "the built-in default",

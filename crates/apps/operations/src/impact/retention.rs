@@ -75,7 +75,7 @@ pub(super) async fn changed_policies(
             ConfigResource::Topic(topic) => **topic == *name.topic,
             ConfigResource::Broker(id) => partition.replicas.contains(id),
             ConfigResource::Cluster => true,
-            ConfigResource::Group(_) => false,
+            ConfigResource::BrokerLogger(_) | ConfigResource::Group(_) => false,
         };
         if is_covered {
             partitions.entry(ConfigResource::Topic(name.topic.to_string())).or_default().push(name);

@@ -8,9 +8,11 @@ use std::time::Duration;
 use std::{panic, thread};
 
 use clap::ValueEnum;
-use ottla_server::observe::count_dropped_log_line;
-use tracing_subscriber::EnvFilter;
-use tracing_subscriber::filter::LevelFilter;
+use ottla_server::observe::{LogLevels, count_dropped_log_line};
+use tracing::Level;
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::prelude::*;
+use tracing_subscriber::{fmt, registry};
 
 use queue::LogQueue;
 
@@ -30,27 +32,13 @@ pub(crate) enum LogFormat {
     Json,
 }
 
-/// Validates a log filter: a comma-separated list of `LEVEL` and `TARGET=LEVEL` directives. Adds `info` as the default
-/// level if the filter has none.
-///
-/// `EnvFilter` alone would take a mistyped level for a target name, and then log nothing at all.
-pub(crate) fn parse_filter(text: &str) -> Result<String, String> {
-    let levels = text.split(',').filter(|directive| !directive.is_empty() && !directive.contains('='));
-    if let Some(unknown) = levels.clone().find(|level| level.parse::<LevelFilter>().is_err()) {
-        return Err(format!("`{unknown}` is not a log level; use error, warn, info, debug or trace"));
-    }
-    EnvFilter::try_new(text).map_err(|error| error.to_string())?;
-    // Without a default level, even errors would be hidden for the modules that the filter does not name.
-    Ok(if levels.count() == 0 { format!("info,{text}") } else { text.to_owned() })
-}
-
-/// Starts logging to standard error, with a filter that [`parse_filter`] has accepted.
+/// Starts logging to standard error.
 ///
 /// A separate thread writes the lines, so call [`flush`] before the process exits.
 ///
 /// # Errors
 /// Fails if the thread cannot be spawned.
-pub(crate) fn init(format: LogFormat, filter: &str) -> io::Result<()> {
+pub(crate) fn init(format: LogFormat, levels: LogLevels) -> io::Result<()> {
     thread::Builder::new().name("ottla-log".to_owned()).spawn(|| {
         loop {
             QUEUE.write_next(&mut io::stderr(), |dropped| {
@@ -60,15 +48,14 @@ pub(crate) fn init(format: LogFormat, filter: &str) -> io::Result<()> {
     })?;
     panic::set_hook(Box::new(log_panic));
     let is_terminal = io::stderr().is_terminal();
-    let lines = tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new(filter))
+    let lines = fmt::layer()
         .with_writer(|| &QUEUE)
         .with_ansi(is_terminal)
         // Otherwise, `tracing-subscriber` would bypass the queue and write its own errors directly to standard error.
         .log_internal_errors(false);
     match format {
-        LogFormat::Text => lines.init(),
-        LogFormat::Json => lines.json().flatten_event(true).init(),
+        LogFormat::Text => registry().with(lines).with(levels).init(),
+        LogFormat::Json => registry().with(lines.json().flatten_event(true)).with(levels).init(),
     }
     Ok(())
 }
@@ -76,12 +63,9 @@ pub(crate) fn init(format: LogFormat, filter: &str) -> io::Result<()> {
 /// Starts logging the events of a client command to standard error. The lines bypass the queue, so that they stay in
 /// order with the command's notes and errors, and are not lost when a signal ends the process.
 pub(crate) fn init_for_client() {
-    tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new("ottla_client=debug,ottla_cli=debug,ottla_operations=debug"))
-        .with_writer(io::stderr)
-        .with_ansi(false)
-        .log_internal_errors(false)
-        .init();
+    let targets = Targets::from_iter(["ottla_client", "ottla_cli", "ottla_operations"].map(|it| (it, Level::DEBUG)));
+    let lines = fmt::layer().with_writer(io::stderr).with_ansi(false).log_internal_errors(false);
+    registry().with(lines).with(targets).init();
 }
 
 /// Waits until the queued lines are written, for at most [`FLUSH_TIMEOUT`].

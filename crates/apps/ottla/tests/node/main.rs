@@ -19,6 +19,7 @@ mod lifecycle;
 mod listeners;
 mod live;
 mod log_dirs;
+mod loggers;
 mod logging;
 mod members;
 mod metrics;

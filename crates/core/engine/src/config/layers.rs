@@ -33,6 +33,8 @@ pub enum Source {
     StaticBroker = 4,
     /// The built-in default.
     Default = 5,
+    /// The level of a logger.
+    DynamicBrokerLogger = 6,
     /// An override of a client metrics subscription.
     DynamicClientMetrics = 7,
     /// A group override.

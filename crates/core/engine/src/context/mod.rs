@@ -69,6 +69,7 @@ impl Context<'_> {
 
     /// Adds the errors for a request's denied entries to its response, and removes what the client may not see.
     pub(crate) fn amend(&mut self, request: RequestId, body: &mut ResponseBody) {
+        self.requests.merge_logger_results(request, body);
         if let Some((origin, amendment)) = self.requests.take_amendment(request) {
             let access = Access::of(&origin, self.config, self.image);
             amendment.apply(body, access.expect("the authorizer's settings cannot change while the node runs"));

@@ -3,7 +3,9 @@
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
+use ottla_protocol::messages::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use crate::api::Amendment;
@@ -36,6 +38,8 @@ pub(crate) struct Requests {
     local_count: u64,
     /// For each request whose response must be amended for authorization: the amendment and the sender.
     amendments: BTreeMap<RequestId, (Arc<Origin>, Amendment)>,
+    /// The results of the logger resources that were taken out of a forwarded request, each with its position.
+    logger_results: BTreeMap<RequestId, Vec<(usize, AlterConfigsResourceResponse)>>,
 }
 
 impl Requests {
@@ -50,6 +54,7 @@ impl Requests {
     /// Removes a request that was completed or whose client disconnected. Returns `false` if it was already removed.
     pub(crate) fn close(&mut self, id: RequestId) -> bool {
         self.amendments.remove(&id);
+        self.logger_results.remove(&id);
         self.open.remove(&id).is_some() || self.from_peers.remove(&id)
     }
 
@@ -63,6 +68,18 @@ impl Requests {
 
     pub(super) fn has_amendment(&self, id: RequestId) -> bool {
         self.amendments.contains_key(&id)
+    }
+
+    /// Keeps the results of an IncrementalAlterConfigs request's logger resources until its response is complete.
+    pub(crate) fn keep_logger_results(&mut self, id: RequestId, results: Vec<(usize, AlterConfigsResourceResponse)>) {
+        self.logger_results.insert(id, results);
+    }
+
+    pub(super) fn merge_logger_results(&mut self, id: RequestId, body: &mut ResponseBody) {
+        let ResponseBody::IncrementalAlterConfigs(response) = body else { return };
+        for (position, result) in self.logger_results.remove(&id).unwrap_or_default() {
+            response.responses.insert(position.min(response.responses.len()), result);
+        }
     }
 
     /// Sends a request to this node's own broker.

@@ -259,8 +259,7 @@ impl Controller {
                 }
             }
             ResourceType::BrokerLogger => {
-                let message = "Unknown logger: Ottla does not have Java class loggers.";
-                return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+                return reject(format!("Unknown resource type {code}: log levels need IncrementalAlterConfigs."));
             }
             ResourceType::Topic | ResourceType::Broker | ResourceType::ClientMetrics | ResourceType::Group => {}
         }

@@ -6,6 +6,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use crate::config::{ConfigKey, ConfigMap, ConfigType, LayerValue, Layers, Source, broker, format_value, topic};
+use crate::event::Logger;
 
 /// One config of a resource, with its effective value.
 #[derive(Debug, Clone, PartialEq)]
@@ -44,6 +45,18 @@ pub(super) fn listener_entry(name: &str, key: &'static ConfigKey, layers: &Layer
     let mut entry = entry(key, &Layers { broker: &broker, cluster: &cluster, properties: &properties }, None);
     entry.synonyms.iter_mut().filter(|it| it.source != Source::Default).for_each(|it| it.name = name.to_string());
     ConfigEntry { name: name.to_string().into(), ..entry }
+}
+
+pub(super) fn logger_entry(logger: Logger) -> ConfigEntry {
+    ConfigEntry {
+        name: logger.name.into(),
+        value: Some(logger.level.name().into()),
+        source: Source::DynamicBrokerLogger,
+        is_sensitive: false,
+        synonyms: Vec::new(),
+        kind: ConfigType::String,
+        doc: "The level of a logger: TRACE, DEBUG, INFO, WARN, ERROR or FATAL.",
+    }
 }
 
 /// Hides the user information and the query of a URL.

@@ -16,11 +16,12 @@ use ottla_protocol::messages::list_config_resources_response::{
 };
 
 use super::View;
-use super::config_entries::{ConfigEntry, entry, listener_entry, topic_entries};
+use super::config_entries::{ConfigEntry, entry, listener_entry, logger_entry, topic_entries};
 use crate::api::{ApiError, MAX_DESCRIBED_CONFIGS, too_many_configs};
 use crate::config::{
     CLIENT_METRICS, ConfigKey, ConfigMap, GROUP, Layers, Source, UpdateMode, broker, topic, unprefixed,
 };
+use crate::event::Loggers;
 use crate::metadata::image::{ConfigResource, ResourceType};
 use crate::metadata::{layers, names};
 
@@ -77,7 +78,10 @@ fn entries(
         ResourceType::Topic => topic_entries(&below, overrides).map(|entry| (entry, false)).collect(),
         ResourceType::ClientMetrics => of(CLIENT_METRICS, Source::DynamicClientMetrics),
         ResourceType::Group => of(GROUP, Source::DynamicGroup),
-        ResourceType::BrokerLogger => Vec::new(),
+        ResourceType::BrokerLogger => {
+            let loggers = view.loggers.into_iter().flat_map(Loggers::list);
+            loggers.filter(|logger| is_named(&logger.name)).map(|logger| (logger_entry(logger), false)).collect()
+        }
         ResourceType::Broker if resource.name.is_empty() => {
             // The cluster default resource lists only the configs that were set explicitly.
             let none = ConfigMap::new();

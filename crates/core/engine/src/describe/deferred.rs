@@ -28,7 +28,7 @@ pub(crate) fn try_defer(request: &Request, properties: &Arc<NodeConfig>, cx: &mu
     let (id, request) = (request.id, request.clone());
     let (image, properties, config) = (Arc::clone(cx.image), Arc::clone(properties), Arc::clone(cx.config));
     let build = move || {
-        let view = View { image: &image, config: &properties, request: &request };
+        let view = View { image: &image, config: &properties, request: &request, loggers: None };
         let mut body = handle_read_request(view).expect("only Metadata requests are deferred");
         if let Some((_, amendment)) = amendment {
             let access = Access::of(&request.origin, &config, &image);

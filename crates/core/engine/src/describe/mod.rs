@@ -25,6 +25,7 @@ pub(crate) use self::deferred::try_defer;
 pub(crate) use self::metadata::topics_by_name;
 use crate::api::{Api as _, MetadataBody, is_invalid_metadata_request};
 use crate::config::NodeConfig;
+use crate::event::Loggers;
 use crate::input::Request;
 use crate::metadata::image::{Broker, Image, Partition};
 
@@ -41,6 +42,7 @@ pub(crate) struct View<'a> {
     pub(crate) image: &'a Image,
     pub(crate) config: &'a NodeConfig,
     pub(crate) request: &'a Request,
+    pub(crate) loggers: Option<&'a dyn Loggers>,
 }
 
 /// Handles a request on the metadata route of a broker listener. Returns `None` for an API of another route.

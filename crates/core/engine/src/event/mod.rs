@@ -11,6 +11,7 @@ mod field;
 mod group;
 mod kind;
 mod level;
+mod loggers;
 pub(crate) mod metadata;
 mod transaction;
 
@@ -33,6 +34,7 @@ pub use field::FieldValue;
 pub(crate) use group::{epoch_trigger, trigger_name};
 pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation, PartitionName};
 pub use level::Level;
+pub use loggers::{LogLevel, Logger, Loggers};
 pub use transaction::TransactionChange;
 
 /// One state change.
@@ -126,16 +128,21 @@ impl Caller {
     }
 }
 
+impl fmt::Display for Caller {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let client = self.client_id.as_deref().unwrap_or("a client without client.id");
+        let is_anonymous = self.principal == Principal::anonymous();
+        let principal = if is_anonymous { String::new() } else { format!(" as {}", self.principal) };
+        write!(f, "{} by {client}{principal}, {}", self.api.name(), self.peer)
+    }
+}
+
 impl Event {
     /// Describes the cause, for example `request 7 (CreateTopics by billing, 10.0.0.7:51234)`. A client
     /// that has authenticated is described as `billing as User:alice`.
     #[must_use]
     pub fn describe_cause(&self) -> String {
-        let Some(caller) = &self.caller else { return self.cause.to_string() };
-        let client = caller.client_id.as_deref().unwrap_or("a client without client.id");
-        let is_anonymous = caller.principal == Principal::anonymous();
-        let principal = if is_anonymous { String::new() } else { format!(" as {}", caller.principal) };
-        format!("{} ({} by {client}{principal}, {})", self.cause, caller.api.name(), caller.peer)
+        self.caller.as_ref().map_or_else(|| self.cause.to_string(), |caller| format!("{} ({caller})", self.cause))
     }
 }
 
@@ -146,6 +153,11 @@ pub trait Observer {
 
     /// Handles one event. This call blocks the node.
     fn event(&mut self, event: &Event);
+
+    /// Returns the loggers that filter the observer's log, if clients may control them.
+    fn loggers(&self) -> Option<&dyn Loggers> {
+        None
+    }
 }
 
 /// An observer that disables events.
@@ -190,6 +202,10 @@ impl<'a> Events<'a> {
     pub(crate) const fn for_step(mut self, node: NodeId, default_cause: Cause) -> Self {
         (self.node, self.default_cause) = (node, default_cause);
         self
+    }
+
+    pub(crate) fn loggers(&self) -> Option<&dyn Loggers> {
+        self.observer.loggers()
     }
 
     /// Sets the default cause of subsequent events.

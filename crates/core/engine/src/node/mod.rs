@@ -24,6 +24,7 @@ mod envelope;
 mod health;
 mod leaderless;
 mod log_requests;
+mod loggers;
 mod membership;
 mod remote_controller;
 mod requests;

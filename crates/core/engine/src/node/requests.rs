@@ -70,7 +70,8 @@ impl Node {
             return Ok(());
         }
         if matches!(from, Requester::Client(_) | Requester::Peer(_)) && route == Some(Route::Controller) {
-            return self.check_configs(request, from, io).map_or(Ok(()), |request| self.route(request, from, io));
+            let request = self.alter_loggers(request, io).and_then(|request| self.check_configs(request, from, io));
+            return request.map_or(Ok(()), |request| self.route(request, from, io));
         }
         self.route(request, from, io)
     }
@@ -124,7 +125,8 @@ impl Node {
                 Err(code) => Some(envelope::failure(code)),
             }
         } else if route == Route::Metadata {
-            let view = View { image: self.metadata.image(), config: &self.static_config, request: &request };
+            let (image, loggers) = (self.metadata.image(), io.observer.loggers());
+            let view = View { image, config: &self.static_config, request: &request, loggers };
             describe::handle_controller_read_request(view, self.metadata.features_offset(), self.raft.leader_id())
         } else {
             None

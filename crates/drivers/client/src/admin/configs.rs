@@ -27,6 +27,8 @@ pub enum ConfigResource {
     Topic(String),
     /// One broker.
     Broker(NodeId),
+    /// The log levels of one broker, which last until it restarts (KIP-412).
+    BrokerLogger(NodeId),
     /// The dynamic defaults of all brokers (KIP-226). Only the configs that are set are described.
     Cluster,
     /// A group (KIP-848).
@@ -75,6 +77,8 @@ pub enum ConfigSource {
     Group,
     /// It is set dynamically for the broker.
     Broker,
+    /// It is the level of one of the broker's loggers.
+    Logger,
     /// It is set dynamically for all brokers.
     Cluster,
     /// It is set in the broker's `server.properties`.
@@ -182,6 +186,7 @@ impl ConfigResource {
         match self {
             Self::Topic(_) => ConfigSource::Topic,
             Self::Broker(_) => ConfigSource::Broker,
+            Self::BrokerLogger(_) => ConfigSource::Logger,
             Self::Cluster => ConfigSource::Cluster,
             Self::Group(_) => ConfigSource::Group,
         }
@@ -190,13 +195,14 @@ impl ConfigResource {
     /// Returns where to send requests for this resource. Only a broker itself knows its static configs, so
     /// requests for a broker's configs go to that broker.
     const fn target(&self) -> Target {
-        if let Self::Broker(node) = self { Target::Broker(*node) } else { Target::Any }
+        if let Self::Broker(node) | Self::BrokerLogger(node) = self { Target::Broker(*node) } else { Target::Any }
     }
 
     fn to_wire(&self) -> (i8, String) {
         match self {
             Self::Topic(name) => (2, name.clone()),
             Self::Broker(node) => (4, node.to_string()),
+            Self::BrokerLogger(node) => (8, node.to_string()),
             Self::Cluster => (4, String::new()),
             Self::Group(id) => (32, id.clone()),
         }
@@ -208,6 +214,7 @@ impl fmt::Display for ConfigResource {
         match self {
             Self::Topic(name) => write!(f, "topic {name}"),
             Self::Broker(node) => write!(f, "broker {node}"),
+            Self::BrokerLogger(node) => write!(f, "the log of broker {node}"),
             Self::Cluster => f.write_str("the cluster"),
             Self::Group(id) => write!(f, "group {id}"),
         }
@@ -222,6 +229,7 @@ impl ConfigSource {
             Self::Topic => "topic",
             Self::Group => "group",
             Self::Broker => "broker",
+            Self::Logger => "logger",
             Self::Cluster => "cluster",
             Self::Static => "static",
             Self::Default => "default",
@@ -236,6 +244,7 @@ impl ConfigSource {
             3 => Self::Cluster,
             4 => Self::Static,
             5 => Self::Default,
+            6 => Self::Logger,
             8 => Self::Group,
             _ => Self::Unknown,
         }

@@ -1,16 +1,18 @@
-//! The latency and the errors of requests, by API.
+//! The latency and the errors of requests, by API, and the request log.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use ottla_engine::api::{ListenerType, is_inter_broker_request};
 use ottla_engine::effect::Response;
+use ottla_engine::event::Caller;
 use ottla_engine::input::Request;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 
 use crate::histogram::Histogram;
+use crate::observe::targets::REQUEST;
 
 /// Extra indexes after those of [`ApiKey::ALL`]. As in Kafka, Fetch requests from other nodes are counted separately
 /// from consumer fetches.
@@ -43,6 +45,8 @@ pub(super) struct RequestTimer {
     stats: Arc<RequestStats>,
     index: usize,
     started: Instant,
+    /// The sender and the API version, if requests are logged.
+    logged: Option<Box<(Caller, i16)>>,
 }
 
 impl Default for RequestStats {
@@ -77,7 +81,9 @@ impl RequestStats {
             ApiKey::Fetch if is_inter_broker_request(request) => FOLLOWER_FETCH,
             api => index_of(api),
         };
-        RequestTimer { stats: Arc::clone(self), index, started: Instant::now() }
+        let is_logged = tracing::enabled!(target: REQUEST, tracing::Level::DEBUG);
+        let logged = is_logged.then(|| Box::new((Caller::from_request(request), request.version)));
+        RequestTimer { stats: Arc::clone(self), index, started: Instant::now(), logged }
     }
 }
 
@@ -108,7 +114,11 @@ impl RequestTimer {
     pub(super) fn finish(self, response: &Response) {
         let api = &self.stats.apis[self.index];
         api.count.fetch_add(1, Ordering::Relaxed);
-        api.duration.observe(self.started.elapsed());
+        let duration = self.started.elapsed();
+        api.duration.observe(duration);
+        if let Some((caller, version)) = self.logged.as_deref() {
+            log_request(caller, *version, duration, response);
+        }
         let Response::Body(body) = response else { return };
         body.for_each_error(|code| api.count_error(code));
         if let (ResponseBody::Fetch(fetch), FOLLOWER_FETCH) = (&**body, self.index) {
@@ -117,6 +127,23 @@ impl RequestTimer {
             self.stats.replication_bytes_out.fetch_add(bytes as u64, Ordering::Relaxed);
         }
     }
+}
+
+/// Logs a request without its body, which may contain records or passwords.
+#[cold]
+fn log_request(caller: &Caller, version: i16, duration: Duration, response: &Response) {
+    let mut errors = Vec::new();
+    if let Response::Body(body) = response {
+        body.for_each_error(|code| errors.push(ErrorCode::from_wire(code).name()));
+    }
+    errors.sort_unstable();
+    errors.dedup();
+    let errors = (!errors.is_empty()).then(|| errors.join(","));
+    let Caller { request, api, client_id, peer, principal } = caller;
+    tracing::debug!(
+        target: REQUEST, request = request.0, api = api.name(), version, client_id, peer = &**peer,
+        principal = principal.as_str(), ?duration, errors, "request completed"
+    );
 }
 
 #[cfg(test)]
@@ -131,7 +158,7 @@ mod tests {
         for error_code in [0, 27, 27, i16::MAX] {
             let index = index_of(ApiKey::Heartbeat);
             let body = HeartbeatResponse { error_code, ..Default::default() };
-            let timer = RequestTimer { stats: Arc::clone(&stats), index, started: Instant::now() };
+            let timer = RequestTimer { stats: Arc::clone(&stats), index, started: Instant::now(), logged: None };
             timer.finish(&Response::Body(Box::new(body.into())));
         }
         let used: Vec<(_, _, Vec<_>)> =

@@ -1,18 +1,22 @@
 //! Converts the node's events into metric counters and log lines.
 
+mod log_levels;
+pub(crate) mod targets;
 mod traffic;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use ottla_engine::event::{DamageChange, Level, TransactionChange};
+use ottla_engine::event::{DamageChange, Level, Loggers, TransactionChange};
 use ottla_engine::metadata::MetadataEventKind;
 use ottla_engine::{Event, EventKind, Observer};
 use ottla_protocol::records::TransactionResult;
 use tracing::Span;
 
 use crate::histogram::Histogram;
+pub use log_levels::LogLevels;
+use targets::Component;
 pub(crate) use traffic::{Traffic, TrafficCounters};
 
 /// The number of dropped log lines. Global, because all nodes in a process share one log.
@@ -58,13 +62,14 @@ pub struct EventObserver {
     counters: Arc<Counters>,
     /// Identifies the node in log lines when several nodes share a process.
     span: Span,
+    levels: Option<LogLevels>,
 }
 
 impl EventObserver {
     /// Creates an observer that updates `counters` and logs within the caller's current span.
     #[must_use]
     pub fn new(counters: Arc<Counters>) -> Self {
-        Self { counters, span: Span::current() }
+        Self { counters, span: Span::current(), levels: LogLevels::current() }
     }
 }
 
@@ -77,6 +82,10 @@ impl Observer for EventObserver {
         self.counters.count(event);
         let _node = self.span.enter();
         log_event(event);
+    }
+
+    fn loggers(&self) -> Option<&dyn Loggers> {
+        self.levels.as_ref().map(|levels| levels as _)
     }
 }
 
@@ -152,11 +161,26 @@ fn add(counter: &AtomicU64, amount: u64) {
 /// Logs an event. Trace events occur on every append and fetch, and are formatted only if that level is enabled.
 fn log_event(event: &Event) {
     let (seq, kind) = (event.seq, &event.kind);
-    match kind.level() {
-        Level::Trace => tracing::trace!(target: "ottla::event", seq, cause = event.describe_cause(), "{kind}"),
-        Level::Info => tracing::debug!(target: "ottla::event", seq, cause = event.describe_cause(), "{kind}"),
-        Level::Notice => tracing::info!(target: "ottla::event", seq, cause = event.describe_cause(), "{kind}"),
-        Level::Alarm => tracing::warn!(target: "ottla::event", seq, cause = event.describe_cause(), "{kind}"),
+    // `tracing` needs the target and the level as constants.
+    macro_rules! log_to {
+        ($target:expr) => {
+            match kind.level() {
+                Level::Trace => tracing::trace!(target: $target, seq, cause = event.describe_cause(), "{kind}"),
+                Level::Info => tracing::debug!(target: $target, seq, cause = event.describe_cause(), "{kind}"),
+                Level::Notice => tracing::info!(target: $target, seq, cause = event.describe_cause(), "{kind}"),
+                Level::Alarm => tracing::warn!(target: $target, seq, cause = event.describe_cause(), "{kind}"),
+            }
+        };
+    }
+    match Component::of(kind) {
+        Component::Controller => log_to!(targets::CONTROLLER),
+        Component::Partition => log_to!(targets::PARTITION),
+        Component::Replica => log_to!(targets::REPLICA),
+        Component::Log => log_to!(targets::LOG),
+        Component::Cleaner => log_to!(targets::CLEANER),
+        Component::Group => log_to!(targets::GROUP),
+        Component::Transaction => log_to!(targets::TRANSACTION),
+        Component::Other => log_to!(targets::EVENT),
     }
 }
 

@@ -14,8 +14,8 @@ use parking_lot::Mutex;
 use super::denials::{RecentDenials, truncated};
 use crate::driver::{Clock, wall};
 use crate::line_limit::LineLimit;
+use crate::observe::targets::AUDIT;
 
-const TARGET: &str = "ottla::audit";
 const LINES_PER_SECOND: f64 = 10.0;
 /// This many seconds' worth of lines may be logged at once.
 const BURST_SECONDS: f64 = 20.0;
@@ -77,7 +77,7 @@ impl Audit {
         let Some(suppressed) = self.denial_lines.lock().admit(line, self.clock.mono()) else { return };
         let rule = truncated(rule);
         tracing::warn!(
-            target: TARGET, principal, %host, api, %operation, %resource_type, resource, rule, suppressed,
+            target: AUDIT, principal, %host, api, %operation, %resource_type, resource, rule, suppressed,
             "access denied"
         );
     }
@@ -88,13 +88,13 @@ impl Audit {
         let (user, reason) = (user.map(truncated), truncated(reason));
         let line = (listener, peer, user, reason);
         let Some(suppressed) = self.failure_lines.lock().admit(line, self.clock.mono()) else { return };
-        tracing::warn!(target: TARGET, listener, host = %peer, user, reason, suppressed, "authentication failed");
+        tracing::warn!(target: AUDIT, listener, host = %peer, user, reason, suppressed, "authentication failed");
     }
 
     pub(super) fn authenticated(&self, listener: &str, peer: IpAddr, principal: &Principal, method: &str) {
         self.authentications.lock().entry(listener.to_owned()).or_default().successes += 1;
         let principal = truncated(principal.as_str());
-        tracing::debug!(target: TARGET, listener, host = %peer, principal, method, "authenticated");
+        tracing::debug!(target: AUDIT, listener, host = %peer, principal, method, "authenticated");
     }
 
     /// Returns the number of denials, including those that were not logged.

@@ -16,6 +16,7 @@ use crate::api::lists::{by_item, nested};
 use crate::api::parts::{Budget, Plan};
 use crate::api::{Api, ApiError, ENTRIES_PER_STEP, Size};
 use crate::config;
+use crate::metadata::ResourceType;
 
 /// Once a response has this many config entries, the request's remaining resources are rejected. The frame limit bounds
 /// the request, but the response can be hundreds of times larger. No tool requests this many entries at once.
@@ -63,6 +64,10 @@ fn drop_unknown_keys(resource: &mut DescribeConfigsResource) {
     let Some(keys) = resource.configuration_keys.as_mut().filter(|keys| keys.len() > ENTRIES_PER_STEP / 2) else {
         return;
     };
+    if resource.resource_type == ResourceType::BrokerLogger.code() {
+        // Only the driver knows the loggers, and they are few.
+        return keys.clear();
+    }
     let known: BTreeSet<&str> = config::names().collect();
     let unknown = keys.iter().find(|key| !known.contains(key.as_str())).cloned();
     let kept: BTreeSet<String> = core::mem::take(keys).into_iter().filter(|key| known.contains(key.as_str())).collect();

@@ -170,7 +170,7 @@ impl Broker {
         if after_open.is_empty() && describe::try_defer(request, &self.static_config, cx) {
             return;
         }
-        let view = View { image: cx.image, config: &self.static_config, request };
+        let view = View { image: cx.image, config: &self.static_config, request, loggers: cx.events.loggers() };
         let body = describe::handle_read_request(view).expect(SAME_ROUTE);
         self.logs.respond_after_open(request.id, body, after_open, cx);
     }

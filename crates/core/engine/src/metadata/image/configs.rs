@@ -15,7 +15,7 @@ pub enum ResourceType {
     Topic = 2,
     /// A broker, or the cluster-wide default if the name is empty.
     Broker = 4,
-    /// A broker's loggers. Recognized for compatibility, but never stored.
+    /// A node's log levels, which are never stored.
     BrokerLogger = 8,
     /// A client-metrics subscription (KIP-714).
     ClientMetrics = 16,
