@@ -13,7 +13,7 @@ use ottla_protocol::records::{BatchBuilder, BatchError, HEADER_BYTES, parse_head
 
 use crate::disk::SECTOR_BYTES;
 use crate::error::{IoResultExt, into_fatal};
-use crate::files::names::{CLEANED, FileKind, REBUILD_MARKER, append_suffix};
+use crate::files::names::{CLEANED, CUT, FileKind, REBUILD_MARKER, append_suffix};
 pub use crate::segment::{BatchInfo, Boundary, Damage, Expected, Found, Verifier};
 use crate::segment::{BatchScanner, Step, remove_if_exists};
 use crate::{Disk, DiskFile, FileMode};
@@ -113,7 +113,7 @@ pub(crate) fn keep_bytes(
 /// Returns a new path for bytes that are cut from a log at `offset`. Apache Kafka ignores such files.
 pub(crate) fn unused_cut_path(disk: &dyn Disk, dir: &Path, offset: Offset) -> Result<PathBuf, StorageError> {
     let taken = disk.list(dir).context("list", dir)?;
-    let mut names = (0..=taken.len()).map(|number| format!("{:020}-{number}.cut", offset.get()));
+    let mut names = (0..=taken.len()).map(|number| format!("{:020}-{number}{CUT}", offset.get()));
     let name = names.find(|name| taken.iter().all(|entry| entry.name != *name));
     Ok(dir.join(name.expect("there are more names than entries")))
 }

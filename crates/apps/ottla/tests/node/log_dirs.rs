@@ -35,9 +35,11 @@ fn rejected_takeover_changes_no_file() {
     assert!(Node::start_on(&data, &[]).stop().success());
     let path = Path::new(&data);
     fs::remove_file(path.join(".lock")).unwrap();
-    fs::create_dir(path.join("t-0.0123456789abcdef0123456789abcdef-future")).unwrap();
+    fs::create_dir(path.join("t-0")).unwrap();
+    let v0_message = b"\0\0\0\0\0\0\0\0\0\0\0\x0f\x51\xdf\x3a\x32\0\0\xff\xff\xff\xff\0\0\0\x01a";
+    fs::write(path.join("t-0/00000000000000000000.log"), v0_message).unwrap();
     let modified = || [path, &path.join("__cluster_metadata-0")].map(|dir| dir.metadata().unwrap().modified().unwrap());
     let before = modified();
-    Process::start(&["--data", &data]).assert_fails(1, "let the move finish");
+    Process::start(&["--data", &data]).assert_fails(1, "message format v0 or v1");
     assert_eq!(modified(), before);
 }

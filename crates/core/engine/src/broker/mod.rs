@@ -20,6 +20,7 @@ mod lifecycle;
 mod log_dirs;
 mod logs;
 mod markers;
+mod moves;
 mod repairs;
 mod retention;
 mod router;

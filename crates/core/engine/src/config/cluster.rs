@@ -92,6 +92,8 @@ pub struct ReplicationConfig {
     pub leader_throttled_rate: i64,
     /// `follower.replication.throttled.rate`, in bytes per second.
     pub follower_throttled_rate: i64,
+    /// `replica.alter.log.dirs.io.max.bytes.per.second` (KIP-113).
+    pub log_dir_move_rate: u64,
 }
 
 impl Reader<'_> {
@@ -185,6 +187,7 @@ impl Reader<'_> {
             has_rack_aware_selector: self.text("replica.selector.class").as_deref() == Some(RACK_AWARE),
             leader_throttled_rate: self.integer("leader.replication.throttled.rate"),
             follower_throttled_rate: self.integer("follower.replication.throttled.rate"),
+            log_dir_move_rate: self.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs(),
         }
     }
 }

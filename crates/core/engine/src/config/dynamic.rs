@@ -23,7 +23,7 @@ pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.
 /// The property that sets whether the controller adds replicas to the schema registry's topic as brokers join.
 pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.replication.enable";
 
-const RECONFIGURABLE: [&str; 15] = [
+const RECONFIGURABLE: [&str; 16] = [
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
     "leader.replication.throttled.rate",
@@ -36,6 +36,7 @@ const RECONFIGURABLE: [&str; 15] = [
     "ottla.log.scrub.bytes.per.second",
     "ottla.log.scrub.interval.ms",
     "producer.id.expiration.ms",
+    "replica.alter.log.dirs.io.max.bytes.per.second",
     SCHEMAS_AUTO_REPLICATION,
     "transaction.partition.verification.enable",
     TRANSACTIONS_AUTO_REPLICATION,
@@ -63,6 +64,8 @@ impl NodeConfig {
         changed.replication.fetchers_per_leader = reader.unsigned("num.replica.fetchers");
         changed.replication.leader_throttled_rate = reader.integer("leader.replication.throttled.rate");
         changed.replication.follower_throttled_rate = reader.integer("follower.replication.throttled.rate");
+        changed.replication.log_dir_move_rate =
+            reader.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs();
         changed.transactions.is_verification_enabled = reader.transactions().is_verification_enabled;
         changed
     }

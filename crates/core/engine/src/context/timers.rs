@@ -21,6 +21,10 @@ pub(crate) enum Timer {
     Scrub,
     /// Retry the repair of a damaged log, or hand its partition over.
     Repair(LogId),
+    /// Retry a move between log directories that has met damage.
+    Move(LogId),
+    /// Check whether the throttle of those moves allows further steps.
+    MoveThrottle,
     /// Flush a log because `flush.ms` has elapsed.
     Flush(LogId),
     /// Retry opening or reopening a log after a full disk.

@@ -13,8 +13,6 @@ use super::kind::{EventKind, ExpiryReason, GroupChange, Isolation};
 use super::level::Level;
 use super::metadata::MetadataEventKind;
 
-const NO_REPLICA_MOVES: &str = "moving a replica between log directories is not supported; use \"any\" in the plan's \
-    log_dirs, or specify the directory that holds the replica";
 const ACLS_NOT_ENFORCED: &str = "the cluster has ACLs, but this node has no authorizer and allows every operation. Set \
      authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and restart the node";
 const VOTER_RECOVERING: &str = "this controller is new, or has lost part of its metadata log or its quorum-state. It \
@@ -94,7 +92,7 @@ impl EventKind {
             Self::BrokerRegistrationPending { .. } => "broker.registration.pending",
             Self::UnderMinIsr { .. } => "isr.insufficient",
             Self::FetchedRecordsRejected { .. } => "fetch.rejected",
-            Self::ReplicaMoveRejected { .. } => "replica.move.rejected",
+            Self::ReplicaMove { change, .. } => change.name(),
             Self::LogAppended { .. } => "log.appended",
             Self::LogRolled { .. } => "log.rolled",
             Self::LogTruncated { .. } => "log.truncated",
@@ -162,7 +160,6 @@ impl EventKind {
             | Self::PartitionOffline { .. }
             | Self::LogTruncated { bytes: 1.., .. }
             | Self::FetchedRecordsRejected { .. }
-            | Self::ReplicaMoveRejected { .. }
             | Self::LossDetected { .. }
             | Self::LogUncleanable { .. }
             | Self::LogDirFull { .. }
@@ -205,6 +202,7 @@ impl EventKind {
             | Self::ProducerFailed { .. } => Level::Info,
             Self::Transaction { change, .. } => change.level(),
             Self::LogDamage { change, .. } => change.level(),
+            Self::ReplicaMove { change, .. } => change.level(),
             Self::LogsScrubbed { .. } => Level::Trace,
         }
     }
@@ -229,6 +227,7 @@ impl EventKind {
             | Self::LogExpired { part, node, .. }
             | Self::LogCompacted { part, node, .. }
             | Self::LogDamage { part, node, .. }
+            | Self::ReplicaMove { part, node, .. }
             | Self::LogUncleanable { part, node, .. }
             | Self::LogFlushed { part, node, .. } => format!("rep:{part}@{node}"),
             Self::HighWatermarkAdvanced { part, .. }
@@ -242,7 +241,6 @@ impl EventKind {
             | Self::CoordinatorLoadFailed { part, .. }
             | Self::UnderMinIsr { part, .. }
             | Self::FetchedRecordsRejected { part, .. }
-            | Self::ReplicaMoveRejected { part, .. }
             | Self::FetchCompleted { part, .. } => format!("part:{part}"),
             Self::Group { group, .. } | Self::OffsetCommitted { group, .. } => {
                 format!("group:{group}")
@@ -341,9 +339,9 @@ impl EventKind {
                 visit("leader", Integer(leader.get().into()));
                 visit("reason", Text(reason));
             }
-            Self::ReplicaMoveRejected { log_dir, .. } => {
+            Self::ReplicaMove { log_dir, change, .. } => {
                 visit("log_dir", Text(log_dir));
-                visit("reason", Text(NO_REPLICA_MOVES));
+                change.fields(visit);
             }
             Self::FetchCompleted { offset, next_offset, bytes, isolation, wait_us, .. } => {
                 visit("offset", Integer(offset.get()));

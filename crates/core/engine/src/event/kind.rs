@@ -10,6 +10,7 @@ use ottla_protocol::log::RemovalReason;
 
 use super::damage::DamageChange;
 use super::metadata::MetadataEventKind;
+use super::moves::MoveChange;
 use super::transaction::TransactionChange;
 use super::{classic_group, consumer_group};
 
@@ -119,12 +120,16 @@ pub enum EventKind {
         /// An explanation for the operator.
         reason: String,
     },
-    /// A client requested a move between log directories, which is not supported (`replica.move.rejected`).
-    ReplicaMoveRejected {
+    /// A replica's move to another log directory has started or ended.
+    ReplicaMove {
         /// The partition.
         part: PartitionName,
-        /// The requested log directory.
-        log_dir: String,
+        /// The broker that hosts the replica.
+        node: NodeId,
+        /// The path of the target log directory.
+        log_dir: Arc<str>,
+        /// What has happened.
+        change: MoveChange,
     },
     /// Records were appended to a log, but not yet flushed (`log.appended`).
     LogAppended {

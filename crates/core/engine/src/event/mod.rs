@@ -12,6 +12,7 @@ mod group;
 mod kind;
 mod level;
 pub(crate) mod metadata;
+mod moves;
 mod transaction;
 
 use alloc::format;
@@ -33,6 +34,7 @@ pub use field::FieldValue;
 pub(crate) use group::{epoch_trigger, trigger_name};
 pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation, PartitionName};
 pub use level::Level;
+pub use moves::MoveChange;
 pub use transaction::TransactionChange;
 
 /// One state change.

@@ -1,33 +1,73 @@
 //! DescribeLogDirs: lists the replicas and free space of each log directory (API key 35; KIP-113, KIP-827).
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::log::LogDirUsage;
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::log::{LogDirUsage, LogId};
 use ottla_protocol::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
 use ottla_protocol::messages::{DescribeLogDirsRequest, DescribeLogDirsResponse};
 
 use crate::metadata::Image;
+use crate::replica::{Replica, Replicas};
 
-pub(super) fn respond(
+/// The copy of a replica in the log directory that it is moving to.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FutureReplica {
+    pub(crate) log: LogId,
+    pub(crate) log_dir: Uuid,
+    pub(crate) size_bytes: u64,
+    /// The number of offsets that have yet to be copied. `None` if the replica is offline.
+    pub(crate) offset_lag: Option<i64>,
+}
+
+/// Builds the response from the storage's description of the log directories.
+pub(crate) fn describe_log_dirs(
     request: &DescribeLogDirsRequest,
     dirs: Vec<LogDirUsage>,
+    futures: impl Iterator<Item = FutureReplica>,
+    replicas: &Replicas,
     image: &Image,
 ) -> DescribeLogDirsResponse {
     let requested = request.topics.as_ref().map(|topics| {
         let pairs = topics.iter().flat_map(|t| t.partitions.iter().map(move |p| (t.topic.as_str(), *p)));
         pairs.collect::<BTreeSet<_>>()
     });
-    let results = dirs.into_iter().map(|dir| describe(dir, requested.as_ref(), image));
+    let mut topics: BTreeMap<Uuid, BTreeMap<&str, Vec<DescribeLogDirsPartition>>> = BTreeMap::new();
+    let mut add = |log_dir, log: LogId, size_bytes, partition| {
+        let (topic, partition_index) = (image.topics.by_id(log.topic_id), log.partition.get());
+        let is_requested = |name: &&str| requested.as_ref().is_none_or(|it| it.contains(&(*name, partition_index)));
+        if let Some(name) = topic.map(|topic| &*topic.name).filter(is_requested) {
+            let partition =
+                DescribeLogDirsPartition { partition_index, partition_size: to_wire(size_bytes), ..partition };
+            topics.entry(log_dir).or_default().entry(name).or_default().push(partition);
+        }
+    };
+    for dir in &dirs {
+        for (log, size_bytes) in &dir.logs {
+            // A move may have completed since the storage described the log. Tools would take a replica in its old
+            // directory and without a future replica for a cancelled move.
+            let moved = replicas.get(*log).filter(|replica| replica.is_online()).and_then(Replica::log_dir);
+            add(moved.unwrap_or(dir.id), *log, *size_bytes, DescribeLogDirsPartition::default());
+        }
+    }
+    for FutureReplica { log, log_dir, size_bytes, offset_lag } in futures {
+        let offset_lag = offset_lag.unwrap_or(-1);
+        add(
+            log_dir,
+            log,
+            size_bytes,
+            DescribeLogDirsPartition { offset_lag, is_future_key: true, ..Default::default() },
+        );
+    }
+    let results = dirs.into_iter().map(|dir| describe(topics.remove(&dir.id).unwrap_or_default(), dir));
     DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
 }
 
-fn describe(dir: LogDirUsage, requested: Option<&BTreeSet<(&str, i32)>>, image: &Image) -> DescribeLogDirsResult {
-    let bytes = |count: Option<u64>| count.map_or(-1, |count| i64::try_from(count).unwrap_or(i64::MAX));
+fn describe(topics: BTreeMap<&str, Vec<DescribeLogDirsPartition>>, dir: LogDirUsage) -> DescribeLogDirsResult {
     if !dir.is_online {
         return DescribeLogDirsResult {
             error_code: ErrorCode::KafkaStorageError.code(),
@@ -35,27 +75,19 @@ fn describe(dir: LogDirUsage, requested: Option<&BTreeSet<(&str, i32)>>, image: 
             ..Default::default()
         };
     }
-    let mut topics: BTreeMap<String, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
-    for (log, size_bytes) in dir.logs {
-        let Some(topic) = image.topics.by_id(log.topic_id) else { continue };
-        if requested.is_some_and(|requested| !requested.contains(&(&*topic.name, log.partition.get()))) {
-            continue;
-        }
-        topics.entry(String::from(&*topic.name)).or_default().push(DescribeLogDirsPartition {
-            partition_index: log.partition.get(),
-            partition_size: i64::try_from(size_bytes).unwrap_or(i64::MAX),
-            ..Default::default()
-        });
-    }
     let topics = topics
         .into_iter()
-        .map(|(name, partitions)| DescribeLogDirsTopic { name, partitions, ..Default::default() })
+        .map(|(name, partitions)| DescribeLogDirsTopic { name: name.into(), partitions, ..Default::default() })
         .collect();
     DescribeLogDirsResult {
         log_dir: dir.path,
         topics,
-        total_bytes: bytes(dir.total_bytes),
-        usable_bytes: bytes(dir.usable_bytes),
+        total_bytes: dir.total_bytes.map_or(-1, to_wire),
+        usable_bytes: dir.usable_bytes.map_or(-1, to_wire),
         ..Default::default()
     }
+}
+
+fn to_wire(bytes: u64) -> i64 {
+    i64::try_from(bytes).unwrap_or(i64::MAX)
 }

@@ -1,9 +1,8 @@
 //! Requests that inspect logs (ListOffsets, OffsetForLeaderEpoch, DescribeLogDirs, DescribeProducers), plus
-//! DeleteRecords and AlterReplicaLogDirs.
+//! DeleteRecords.
 //!
 //! A request that needs the disk is parked here until all its partitions have a result.
 
-mod alter_log_dirs;
 mod delete_records;
 mod leader_epoch;
 mod list_offsets;
@@ -15,15 +14,15 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, LogDirUsage, LogId, StorageError, Ticket, TimestampAndOffset};
+use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, TimestampAndOffset};
 use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, ResponseBody};
 
 use crate::context::{Context, PartialResponses, Timer};
 use crate::input::RequestId;
-use crate::replica::Replicas;
 use crate::time::Mono;
 
 pub(crate) use leader_epoch::offset_for_leader_epoch;
+pub(crate) use log_dirs::{FutureReplica, describe_log_dirs};
 pub(crate) use producers::describe_producers;
 
 use delete_records::Deletion;
@@ -118,20 +117,9 @@ impl Queries {
         });
     }
 
-    /// Completes a DescribeLogDirs or AlterReplicaLogDirs request with the state of the log directories.
-    pub(crate) fn on_log_dirs_described(
-        &mut self,
-        ticket: Ticket,
-        dirs: Vec<LogDirUsage>,
-        replicas: &Replicas,
-        cx: &mut Context<'_>,
-    ) {
-        let Some((id, request)) = self.log_dir_requests.remove(&ticket) else { return };
-        let response = match request {
-            LogDirsRequest::Describe(request) => log_dirs::respond(&request, dirs, cx.image).into(),
-            LogDirsRequest::Alter(request) => alter_log_dirs::respond(id, &request, &dirs, replicas, cx).into(),
-        };
-        cx.respond(id, response);
+    /// Returns the DescribeLogDirs or AlterReplicaLogDirs request for which the log directories were described.
+    pub(crate) fn take_log_dirs_request(&mut self, ticket: Ticket) -> Option<(RequestId, LogDirsRequest)> {
+        self.log_dir_requests.remove(&ticket)
     }
 
     /// Serves a request once the storage has described the log directories (KIP-113, KIP-827).

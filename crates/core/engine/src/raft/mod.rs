@@ -285,6 +285,7 @@ impl Raft {
             | DiskReport::Cleaned(..)
             | DiskReport::Scrubbed(_)
             | DiskReport::Repaired(..)
+            | DiskReport::Moved(..)
             | DiskReport::Deleted(..)
             | DiskReport::LogDirsDescribed(..)
             | DiskReport::LogDirFailed(_) => false,

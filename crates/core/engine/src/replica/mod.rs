@@ -468,6 +468,11 @@ impl Replica {
         self.log_dir
     }
 
+    /// Records that the log has moved to another log directory, or is to be created there.
+    pub(crate) const fn set_log_dir(&mut self, log_dir: Uuid) {
+        self.log_dir = Some(log_dir);
+    }
+
     pub(crate) const fn log_start_offset(&self) -> Offset {
         self.log_start_offset
     }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use super::{
-    AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogOpen, LogRead, LogRepair,
-    LogScrub, LogState, LogWrite, MetadataFile, MetadataRebuild, OffsetQuery, ReadSlice, RemovedSegments, ScrubReport,
-    StorageError, TimestampAndOffset,
+    AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogMove, LogOpen, LogRead,
+    LogRepair, LogScrub, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport, MoveStep, OffsetQuery,
+    ReadSlice, RemovedSegments, ScrubReport, StorageError, TimestampAndOffset,
 };
 use crate::ids::{Offset, Timestamp};
 
@@ -89,6 +89,9 @@ pub enum DiskJob {
     Scrub(LogScrub),
     /// Replace damaged records. Not ordered with the log's other jobs. Reported by [`DiskReport::Repaired`].
     Repair(LogRepair),
+    /// Run a step of a move to another log directory. Only a [`MoveStep::Swap`] is ordered with the log's other jobs.
+    /// Reported by [`DiskReport::Moved`].
+    Move(LogMove),
     /// Delete a log. Its directory is renamed immediately and its files are removed after `file.delete.delay.ms`.
     /// Reported by [`DiskReport::Deleted`].
     Delete(LogId),
@@ -154,6 +157,7 @@ impl DiskJob {
             | Self::UpdateHighWatermark(log, _)
             | Self::Configure(log, _)
             | Self::ApplyRetention { log, .. }
+            | Self::Move(LogMove { log, step: MoveStep::Swap, .. })
             | Self::Delete(log)
             | Self::MarkStray(log) => Some(*log),
             Self::WriteQuorumState(_)
@@ -168,6 +172,7 @@ impl DiskJob {
             | Self::Clean(_)
             | Self::Scrub(_)
             | Self::Repair(_)
+            | Self::Move(_)
             | Self::DescribeLogDirs(_) => None,
         }
     }
@@ -207,6 +212,8 @@ pub enum DiskReport {
     Scrubbed(Result<ScrubReport, StorageError>),
     /// Completes [`DiskJob::Repair`] with the number of bytes written.
     Repaired(LogId, Result<u64, StorageError>),
+    /// Completes [`DiskJob::Move`].
+    Moved(LogId, Result<MoveReport, StorageError>),
     /// Completes [`DiskJob::Delete`].
     Deleted(LogId, Result<(), StorageError>),
     /// Completes [`DiskJob::DescribeLogDirs`].

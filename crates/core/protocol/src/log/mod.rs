@@ -12,6 +12,7 @@ mod epochs;
 mod id;
 mod job;
 mod metadata_damage;
+mod moves;
 mod producers;
 mod startup_scan;
 
@@ -27,5 +28,6 @@ pub use job::{
     StorageError, StorageErrorKind, TimestampAndOffset,
 };
 pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRebuild};
+pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};
 pub use producers::{AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, ProducerTable, SequenceCheck};
 pub use startup_scan::{ScannedLog, StartupScan, StoredMetadata};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::{LogId, MetadataDamage};
+use super::{LogId, MetadataDamage, ScannedFuture};
 use crate::ids::{Offset, Uuid};
 
 /// The result of scanning the log directories at startup.
@@ -29,6 +29,8 @@ pub struct StartupScan {
     pub salvaged_snapshot: Bytes,
     /// Every partition directory.
     pub logs: Vec<ScannedLog>,
+    /// The future logs of unfinished moves between log directories.
+    pub futures: Vec<ScannedFuture>,
     /// The broker epoch at the last shutdown, if that shutdown was clean in every log directory (KIP-966).
     pub clean_broker_epoch: Option<i64>,
 }

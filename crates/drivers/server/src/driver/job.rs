@@ -89,6 +89,7 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
         | DiskJob::Clean(_)
         | DiskJob::Scrub(_)
         | DiskJob::Repair(_)
+        | DiskJob::Move(_)
         | DiskJob::Delete(_)
         | DiskJob::MarkStray(_)
         | DiskJob::DescribeLogDirs(_)

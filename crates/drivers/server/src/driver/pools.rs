@@ -24,8 +24,8 @@ pub(super) struct Pools {
     /// Runs the jobs and flushes of the metadata log. If they queued behind partition jobs on a saturated disk, they
     /// could wait long enough to cause an election.
     pub(super) quorum: Pool,
-    /// Runs compaction, the scrubber and repairs, which take much longer than other disk jobs. This pool has no limit
-    /// of its own, because the core limits the number of these jobs.
+    /// Runs compaction, the scrubber, repairs and moves, which take much longer than other disk jobs. This pool has
+    /// no limit of its own, because the core limits the number of these jobs.
     cleaning: Pool,
     /// Builds large Metadata responses and encodes snapshots.
     pub(super) metadata: Pool,
@@ -65,7 +65,7 @@ impl Pools {
         match jobs.into_iter().find(|job| is_metadata(job) || !is_traffic(job)) {
             None => &self.records,
             Some(job) if is_metadata(job) => &self.quorum,
-            Some(DiskJob::Clean(_) | DiskJob::Scrub(_) | DiskJob::Repair(_)) => &self.cleaning,
+            Some(DiskJob::Clean(_) | DiskJob::Scrub(_) | DiskJob::Repair(_) | DiskJob::Move(_)) => &self.cleaning,
             Some(_) => &self.jobs,
         }
     }

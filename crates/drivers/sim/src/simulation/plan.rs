@@ -213,6 +213,9 @@ pub struct Plan {
     pub recreates_topics: bool,
     /// Whether replicas are moved between brokers. Requires a broker without a replica, and no dropped fsyncs.
     pub reassigns: bool,
+    /// The bytes per second at which replicas are moved between log directories, if they are. See
+    /// [`Plan::moves_logs`] for the requirements.
+    pub log_move_rate: Option<u64>,
     /// Whether ACLs protect the topics, and an intruder tries to access them.
     pub has_acls: bool,
     /// The quota of each producer, per broker. Consumers then have a quota too.
@@ -297,6 +300,7 @@ impl Plan {
             journal: journal_of(seed),
             max_step_us: *Random::stream(seed, "step time").pick(&[0, 0, 100, 1_000]),
             reassigns: false,
+            log_move_rate: *Random::stream(seed, "log moves").pick(&[None, None, Some(200_000), Some(1 << 40)]),
             has_acls: access.chance(1, 3),
             quota_bytes_per_second: *access.pick(&[None, None, None, None, Some(30_000), Some(100_000)]),
             validates_schemas: access.chance(1, 4),
@@ -390,6 +394,13 @@ impl Plan {
     /// only manual simulations, so there the compiler leaves out whatever depends on this.
     pub(super) const fn has_workload(&self) -> bool {
         !cfg!(target_family = "wasm") && !self.is_manual
+    }
+
+    /// Returns whether replicas are moved between log directories. That requires several directories, no dropped
+    /// fsyncs and no injected bug.
+    #[must_use]
+    pub fn moves_logs(&self) -> bool {
+        self.log_move_rate.is_some() && self.log_dirs.len() > 1 && !self.drops_fsyncs && self.bug == InjectedBug::None
     }
 
     /// Returns whether the nodes need cluster configuration.

@@ -69,7 +69,8 @@ impl Simulation {
 
     /// Sends the probes that the plan calls for, and schedules the next call.
     pub(super) fn on_probe_timer(&mut self) {
-        if self.is_draining || !(self.plan.has_acls || self.plan.validates_schemas || self.plan.reassigns) {
+        let plan = &self.plan;
+        if self.is_draining || !(plan.has_acls || plan.validates_schemas || plan.reassigns || plan.moves_logs()) {
             return;
         }
         self.queue.push(self.now + self.probe_random.below(2 * INTERVAL_US), ScheduledEvent::Probe);
@@ -81,6 +82,9 @@ impl Simulation {
         }
         if self.plan.reassigns {
             self.maybe_reassign();
+        }
+        if self.plan.moves_logs() {
+            self.move_log();
         }
     }
 

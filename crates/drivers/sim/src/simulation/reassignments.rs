@@ -1,12 +1,13 @@
-//! Moves replicas to brokers that have none, while the clients and the faults continue.
+//! Moves replicas to brokers that have none, and between log directories, while the clients and the faults continue.
 //!
-//! Half of the moves are undone as soon as they have completed. The first broker's flushes stall meanwhile, so that it
-//! gets the partition back while a flush of the deleted replica is still running.
+//! Half of the moves between brokers are undone as soon as they have completed. The first broker's flushes stall
+//! meanwhile, so that it gets the partition back while a flush of the deleted replica is still running.
 
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::AlterPartitionReassignmentsRequest;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
+use ottla_protocol::messages::alter_replica_log_dirs_request::{AlterReplicaLogDir, AlterReplicaLogDirTopic};
+use ottla_protocol::messages::{AlterPartitionReassignmentsRequest, AlterReplicaLogDirsRequest};
 
 use super::Simulation;
 use crate::history::{FaultWindow, MachineFault};
@@ -57,6 +58,19 @@ impl Simulation {
             });
             self.undone_move = Some(Move { log, from, source, until });
         }
+    }
+
+    /// Requests a random log directory for a random partition on a random node. That starts, redirects or cancels a
+    /// move, or is remembered for a replica that the node does not have yet.
+    pub(super) fn move_log(&mut self) {
+        let partitions: Vec<_> = self.metadata.partitions().map(|(log, name, _)| (log, name.to_owned())).collect();
+        let Some(at) = self.pick_reachable().filter(|_| !partitions.is_empty()) else { return };
+        let (log, name) = self.probe_random.pick(&partitions).clone();
+        let topics =
+            vec![AlterReplicaLogDirTopic { name, partitions: vec![log.partition.get()], ..Default::default() }];
+        let path = (*self.probe_random.pick(self.plan.log_dirs)).to_owned();
+        let dirs = vec![AlterReplicaLogDir { path, topics, ..Default::default() }];
+        self.send_to(at, 2, AlterReplicaLogDirsRequest { dirs, ..Default::default() }.into());
     }
 
     /// Asks any node to move a partition to these brokers.

@@ -13,6 +13,8 @@ pub(crate) const DELETED: &str = ".deleted";
 pub(crate) const CLEANED: &str = ".cleaned";
 /// Suffix of a fully compacted file that has not yet replaced its source segments.
 pub(crate) const SWAP: &str = ".swap";
+/// Suffix of a file with bytes that were removed from a log, and are kept for the operator.
+pub(crate) const CUT: &str = ".cut";
 /// The topic whose partition 0 is the metadata log.
 pub(crate) const METADATA_TOPIC: &str = "__cluster_metadata";
 /// The file in the metadata log's directory that holds the quorum epoch and vote.
@@ -116,7 +118,7 @@ pub(crate) enum DirName {
     Deleted,
     /// `...-stray`: kept for the operator, never served.
     Stray,
-    /// `...-future` or an unknown name: ignored.
+    /// A [future log](parse_future_dir), or an unknown name.
     Other,
 }
 
@@ -153,6 +155,28 @@ pub(crate) fn deleted_dir(dir: &str, id: Uuid) -> String {
 /// Returns `<topic>-<partition>.<32 hex digits>-stray`, with the topic truncated to fit the name limit.
 pub(crate) fn stray_dir(dir: &str, id: Uuid) -> String {
     with_suffix(dir, id, "stray")
+}
+
+/// Returns `<topic>-<partition>.<32 hex digits>-future`. The engine moves only logs whose names fit the limit.
+pub(crate) fn future_dir(dir: &str, id: Uuid) -> String {
+    with_suffix(dir, id, "future")
+}
+
+/// Like [`deleted_dir`], given the name of a future log's directory.
+pub(crate) fn deleted_future_dir(future: &str, id: Uuid) -> String {
+    deleted_dir(without_suffix(future), id)
+}
+
+/// Parses the name of a future log's directory into the partition and the id in the name.
+pub(crate) fn parse_future_dir(name: &str) -> Option<(PartitionId, Uuid)> {
+    let (dir, id) = name.strip_suffix("-future")?.rsplit_once('.')?;
+    let DirName::Partition(_, partition) = parse_dir(dir) else { return None };
+    Some((partition, Uuid::from_u128(u128::from_str_radix(id, 16).ok()?)))
+}
+
+/// Returns the `<topic>-<partition>` of a name that has a suffix.
+pub(crate) fn without_suffix(name: &str) -> &str {
+    name.rsplit_once('.').map_or(name, |(dir, _)| dir)
 }
 
 fn with_suffix(dir: &str, id: Uuid, suffix: &str) -> String {
@@ -207,6 +231,17 @@ mod tests {
         assert_eq!(parse_dir("t-0.0123456789abcdef0123456789abcdef-stray"), DirName::Stray);
         for other in ["t-0-future", "t", "-1", "t-+1", "t-99999999999"] {
             assert_eq!(parse_dir(other), DirName::Other, "{other}");
+        }
+    }
+
+    #[test]
+    fn future_dir_names_match_kafka() {
+        let (name, id) = ("a.b-3.000000000000000000000000000000ff-future", Uuid::from_u128(255));
+        assert_eq!(future_dir("a.b-3", id), name);
+        assert_eq!(parse_future_dir(name), Some((PartitionId::new(3), id)));
+        assert_eq!(deleted_future_dir(name, id), deleted_dir("a.b-3", id));
+        for other in ["t-0-future", "t.ff-future", "t-0.x-future", "t-0.ff-delete"] {
+            assert_eq!(parse_future_dir(other), None, "{other}");
         }
     }
 

@@ -21,7 +21,7 @@ const CRC_AT: usize = 2;
 /// The checksum covers everything from this position, starting with the entry count.
 const CRC_FROM: usize = 6;
 /// Size limit for reading a snapshot. It is large enough for ten million producers.
-const MAX_BYTES: u64 = 460 << 20;
+pub(crate) const MAX_BYTES: u64 = 460 << 20;
 
 /// A producer snapshot that is ready to be written.
 #[derive(Debug)]

@@ -55,9 +55,18 @@ impl OffsetIndex {
 
     /// Returns the largest indexed position at or before `position`, or 0 if there is none.
     pub(crate) fn floor_position(&self, position: u64) -> io::Result<u64> {
+        Ok(self.floor_entry(position)?.1.into())
+    }
+
+    /// Returns the offset of the last entry at or before `position`, or the base offset if there is none.
+    pub(crate) fn floor_offset(&self, position: u64) -> io::Result<Offset> {
+        Ok(Offset::new(self.base.get() + i64::from(self.floor_entry(position)?.0)))
+    }
+
+    fn floor_entry(&self, position: u64) -> io::Result<(u32, u32)> {
         let entries = self.entries.snapshot()?;
         let above = entries.partition_point(|entry| u64::from(decode(entry).1) <= position)?;
-        above.checked_sub(1).map_or(Ok(0), |at| Ok(u64::from(decode(&entries.get(at)?).1)))
+        above.checked_sub(1).map_or(Ok((0, 0)), |at| Ok(decode(&entries.get(at)?)))
     }
 
     /// Returns the offset of the last entry.

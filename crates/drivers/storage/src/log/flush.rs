@@ -227,7 +227,7 @@ impl Log {
     }
 
     /// Syncs `partition.metadata`, the partition directory and its parent, if directory entries have changed.
-    pub(super) fn sync_dir_entries(&self) -> Result<(), StorageError> {
+    pub(crate) fn sync_dir_entries(&self) -> Result<(), StorageError> {
         self.dir_entries.persist(|| {
             self.sync_if_exists(&self.file(partition_metadata::NAME))?;
             self.sync_dir(&self.dir)?;

@@ -15,6 +15,7 @@ mod clean;
 mod control;
 mod damage;
 mod flush;
+mod future;
 mod listing;
 mod open;
 mod read;
@@ -41,6 +42,7 @@ use crate::files::names::FileKind;
 use crate::segment::{Segment, Shared};
 
 pub(crate) use damage::LogScrubber;
+pub(crate) use future::FutureLog;
 pub(crate) use open::OpenedLog;
 pub(crate) use recover::Checkpointed;
 use retention::SaveStart;
@@ -55,8 +57,8 @@ pub(crate) struct Log {
     pub(crate) dir: PathBuf,
     config: RwLock<Arc<LogConfig>>,
     writer: Mutex<Writer>,
-    /// The producer state and leader epoch cache.
-    derived: DerivedStateWriter,
+    /// The producer state and leader epoch cache. A move hands them over to the log in the other log directory.
+    derived: Arc<DerivedStateWriter>,
     /// Sorted by base offset and never empty. The last segment is the active one.
     segments: RwLock<Vec<Arc<Segment>>>,
     offsets: Mutex<LogOffsets>,
@@ -73,12 +75,12 @@ pub(crate) struct Log {
     is_modified: AtomicBool,
     /// Set once the log has been compacted, after which there may be offset gaps between batches.
     was_compacted: AtomicBool,
-    /// Held by compaction, retention, truncation, the scrubber and repairs.
+    /// Held by compaction, retention, truncation, the scrubber, repairs and the last step of a move.
     cleaning: Mutex<clean::PausedRound>,
     /// Set permanently when the log is closed or deleted. Aborts a running cleaning round and prevents new ones.
     is_cleaning_stopped: AtomicBool,
-    /// Set while a truncation waits for `cleaning`. Aborts the running round, which is retried later.
-    is_truncation_pending: AtomicBool,
+    /// Set while a truncation or a move waits for `cleaning`. Aborts the running round, which is retried later.
+    is_cleaning_interrupted: AtomicBool,
     /// Prevents a truncation during a flush. Otherwise the flush could report batches appended after the truncation as
     /// durable.
     flushing: RwLock<()>,
@@ -90,6 +92,8 @@ pub(crate) struct Log {
     /// Set when the log is deleted. Jobs that are still running may then fail, and their errors must not take the log
     /// directory offline.
     is_deleted: AtomicBool,
+    /// Set along with `is_deleted` if a future log has replaced the log. Jobs that fail are then repeated on that log.
+    is_moved: AtomicBool,
 }
 
 /// State guarded by the writer lock.
@@ -152,7 +156,7 @@ impl Log {
     }
 
     /// Returns the producer state and leader epoch cache, which are shared with the engine.
-    pub(crate) const fn derived(&self) -> &DerivedState {
+    pub(crate) fn derived(&self) -> &DerivedState {
         self.derived.state()
     }
 

@@ -49,7 +49,7 @@ impl Log {
             recovery_point: Offset::ZERO,
             end: Offset::ZERO,
         };
-        let derived = DerivedStateWriter::default();
+        let derived = Arc::default();
         let log = Self::assemble(shared, id, topic, dir, config, vec![segment], derived, offsets, None, false);
         log.dir_entries.mark_dirty();
         Ok(OpenedLog { log, created: true, truncated_bytes: 0, kept_files: Vec::new(), lost_below: None })
@@ -67,7 +67,7 @@ impl Log {
         let listing = prepare_dir(shared, id, &dir, &mut checkpointed)?;
         let bases = Vec::from_iter(listing.bases.iter().copied());
         let recovered = Recovery::new(shared, &dir, &config, checkpointed, &bases).run()?;
-        let (offsets, derived) = (recovered.offsets, recovered.derived);
+        let (offsets, derived) = (recovered.offsets, Arc::new(recovered.derived));
         let (segments, snapshot) = (recovered.segments, recovered.snapshot);
         let was_compacted = checkpointed.cleaned_to.is_some();
         let log = Self {
@@ -103,15 +103,15 @@ impl Log {
         self.scan_suspects()
     }
 
-    #[allow(clippy::too_many_arguments, reason = "private constructor shared by create and open")]
-    fn assemble(
+    #[allow(clippy::too_many_arguments, reason = "the one constructor of created, opened and moved logs")]
+    pub(super) fn assemble(
         shared: &Shared,
         id: LogId,
         topic: Arc<str>,
         dir: PathBuf,
         config: Arc<LogConfig>,
         segments: Vec<Segment>,
-        derived: DerivedStateWriter,
+        derived: Arc<DerivedStateWriter>,
         offsets: LogOffsets,
         snapshot: Option<Offset>,
         was_compacted: bool,
@@ -135,11 +135,12 @@ impl Log {
             was_compacted: AtomicBool::new(was_compacted),
             cleaning: Mutex::default(),
             is_cleaning_stopped: AtomicBool::new(false),
-            is_truncation_pending: AtomicBool::new(false),
+            is_cleaning_interrupted: AtomicBool::new(false),
             flushing: RwLock::new(()),
             removals: AtomicU64::new(0),
             truncations: AtomicU64::new(0),
             is_deleted: AtomicBool::new(false),
+            is_moved: AtomicBool::new(false),
         }
     }
 }

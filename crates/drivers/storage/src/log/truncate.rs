@@ -46,10 +46,7 @@ impl Log {
 
     /// Runs `change` while appends, flushes, compaction and retention are excluded.
     fn exclusively(&self, change: impl FnOnce() -> Result<(), StorageError>) -> Result<(), StorageError> {
-        self.is_truncation_pending.store(true, Ordering::Release);
-        let mut paused_round = self.cleaning.lock();
-        paused_round.abandon();
-        self.is_truncation_pending.store(false, Ordering::Release);
+        let _cleaning = self.interrupt_cleaning();
         let _flushing = self.flushing.write();
         let mut writer = self.writer.lock();
         self.mark_modified();

@@ -94,6 +94,12 @@ impl Checkpoints {
         self.writes.mark_dirty();
     }
 
+    /// Adds the entries of a future log that is about to replace its log.
+    pub(super) fn insert(&self, log: &Log) {
+        self.files.lock().update(log);
+        self.writes.mark_dirty();
+    }
+
     /// Makes the next write replace every file.
     pub(super) fn mark_all_files_dirty(&self) {
         self.files.lock().all().into_iter().for_each(|file| file.is_dirty = true);
@@ -162,15 +168,17 @@ impl Files {
         [&mut self.recovery_points, &mut self.high_watermarks, &mut self.starts]
     }
 
+    fn update(&mut self, log: &Log) {
+        let key = (Arc::clone(&log.topic), log.partition());
+        self.high_watermarks.set(&key, Some(log.offsets().high_watermark));
+        self.recovery_points.set(&key, Some(log.checkpoint_offset()));
+        self.starts.set(&key, Some(log.start_to_save()).filter(|start| *start > Offset::ZERO));
+    }
+
     /// Updates the entries of `logs`. Returns the name and the content of each file that must be replaced.
     fn begin_write(&mut self, logs: impl Iterator<Item = Arc<Log>>) -> Vec<(&'static str, String)> {
         self.being_dropped.append(&mut self.removed);
-        for log in logs {
-            let key = (Arc::clone(&log.topic), log.partition());
-            self.high_watermarks.set(&key, Some(log.offsets().high_watermark));
-            self.recovery_points.set(&key, Some(log.checkpoint_offset()));
-            self.starts.set(&key, Some(log.start_to_save()).filter(|start| *start > Offset::ZERO));
-        }
+        logs.for_each(|log| self.update(&log));
         let encode = |file: &mut File| {
             mem::take(&mut file.is_dirty).then(|| (file.name, checkpoint::encode_offsets(&file.offsets)))
         };

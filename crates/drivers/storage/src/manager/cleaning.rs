@@ -16,7 +16,7 @@ impl LogManager {
     /// `cleanup.policy`. A round that exceeds the job's I/O budget pauses, and the next job for the log resumes it.
     ///
     /// Appends, reads and flushes run concurrently. Retention skips the log during the round. Truncation, deletion and
-    /// shutdown abort the round and wait for it to end.
+    /// shutdown abort the round and wait for it to end. A log is not compacted while it is being moved.
     ///
     /// A round covers only offsets below the last stable offset. If an open transaction keeps a sealed segment from
     /// being cleaned, the report sets `next_check_at`. Without it, the log would be checked again only at the next
@@ -32,6 +32,11 @@ impl LogManager {
             return Ok(CleanReport::default());
         }
         self.modify_log(log, |log_dir, log| {
+            if self.is_moving(log.id) {
+                // Each round would make the move copy its segments again, so a throttled move might never end.
+                log.abandon_paused_round();
+                return Ok(CleanReport { next_check_at: Some(now), ..CleanReport::default() });
+            }
             // On error, abandon any paused round. The engine would not resume the round, and a paused round keeps
             // retention from freeing space on a full disk.
             let advanced = self.check_space_for_data(log_dir).and_then(|()| log.maybe_advance_checkpoint(now));

@@ -31,6 +31,7 @@ impl LogManager {
             DiskJob::Clean(clean) => DiskReport::Cleaned(clean.log, self.clean(&clean)),
             DiskJob::Scrub(scrub) => DiskReport::Scrubbed(self.scrub(&scrub)),
             DiskJob::Repair(repair) => DiskReport::Repaired(repair.log, self.repair(&repair)),
+            DiskJob::Move(job) => DiskReport::Moved(job.log, self.move_log(&job)),
             DiskJob::Delete(log) => DiskReport::Deleted(log, self.delete(log)),
             DiskJob::DescribeLogDirs(ticket) => DiskReport::LogDirsDescribed(ticket, self.describe_log_dirs()),
             DiskJob::WriteQuorumState(content) => DiskReport::QuorumStateWritten(self.write_quorum_state(&content)),

@@ -16,10 +16,10 @@ use super::{LogManagerConfig, failed_flush};
 use crate::disk::create_dir_durably;
 use crate::files::checkpoint::{self, CLEANER_OFFSETS, Offsets};
 use crate::files::properties::{self, MetaProperties};
-use crate::files::{clean_shutdown, names};
+use crate::files::{clean_shutdown, names, partition_metadata};
 use crate::journal::{Journal, JournalConfig};
 use crate::log::Checkpointed;
-use crate::{Disk, DiskLock};
+use crate::{Disk, DiskLock, Entry};
 
 /// The file that the process which uses a log directory keeps locked.
 pub(super) const LOCK: &str = ".lock";
@@ -34,6 +34,21 @@ pub(super) enum LogDirError {
 
 /// The lock on a log directory, and its `meta.properties` if it has been formatted.
 pub(super) type LockedDir = (Box<dyn DiskLock>, Option<MetaProperties>);
+
+/// The directory of a future log.
+#[derive(Debug, Clone)]
+pub(super) struct FutureDir {
+    pub(super) name: String,
+    /// Whether it may have `partition.metadata` and entries in the checkpoints.
+    pub(super) has_topic_id: bool,
+}
+
+impl FutureDir {
+    /// Returns the name that the directory gets when the future log is promoted.
+    pub(super) fn partition_dir(&self) -> &str {
+        names::without_suffix(&self.name)
+    }
+}
 
 /// One of the directories in `log.dirs`, or `metadata.log.dir`.
 #[derive(Debug)]
@@ -52,6 +67,8 @@ pub(super) struct LogDir {
     pub(super) unopened: Mutex<BTreeSet<String>>,
     /// The directory names of the logs that the startup scan found and that have not been opened yet.
     pub(super) scanned: Mutex<BTreeMap<LogId, String>>,
+    /// The future logs, by the id of the log that is being moved here.
+    pub(super) futures: Mutex<BTreeMap<LogId, FutureDir>>,
     /// Locked before the topic id of a directory in `unopened` is read, and held until that directory has been renamed.
     /// Otherwise a new log could take the directory's name in between, and the new log's directory would be renamed by
     /// mistake.
@@ -128,6 +145,9 @@ impl LogDir {
         let reserve = Reserve::open(disk, path, config.reserve_bytes)?;
         let clean_shutdown = clean_shutdown::take(disk, path)?;
         let entries = disk.list(path)?;
+        let futures = find_futures(disk, path, &entries)?;
+        let promotable: BTreeSet<_> =
+            futures.values().filter(|it| it.has_topic_id).map(FutureDir::partition_dir).collect();
         let unopened: BTreeSet<String> = entries
             .into_iter()
             .filter(|entry| entry.is_dir && matches!(names::parse_dir(&entry.name), names::DirName::Partition(..)))
@@ -141,10 +161,11 @@ impl LogDir {
             id,
             offline: Mutex::new(None),
             _lock: Some(lock),
-            checkpoints: Checkpoints::load(read, |name| unopened.contains(name)),
+            checkpoints: Checkpoints::load(read, |name| unopened.contains(name) || promotable.contains(name)),
             cleaned: Mutex::new(read(CLEANER_OFFSETS)),
             clean_shutdown,
             unopened: Mutex::new(unopened),
+            futures: Mutex::new(futures),
             scanned: Mutex::default(),
             renaming: Mutex::new(()),
             case_insensitive_creation: disk
@@ -168,6 +189,7 @@ impl LogDir {
             cleaned: Mutex::default(),
             clean_shutdown: None,
             unopened: Mutex::default(),
+            futures: Mutex::default(),
             scanned: Mutex::default(),
             renaming: Mutex::new(()),
             case_insensitive_creation: None,
@@ -224,9 +246,29 @@ impl LogDir {
         error
     }
 
+    /// Drops the checkpoint entries of a future log, unless they are those of a partition directory.
+    pub(super) fn remove_checkpoints_of(&self, future: &FutureDir) {
+        if future.has_topic_id && !self.unopened.lock().contains(future.partition_dir()) {
+            self.checkpoints.remove(future.partition_dir());
+        }
+    }
+
     /// Returns the checkpointed state of one log.
     pub(super) fn checkpointed(&self, key: &(Arc<str>, PartitionId)) -> Checkpointed {
         let cleaned_to = self.cleaned.lock().get(key).copied();
         Checkpointed { is_clean: self.clean_shutdown.is_some(), cleaned_to, ..self.checkpoints.get(key) }
     }
+}
+
+/// Returns the future logs among `entries`. The id in a name is the topic id, or random if Apache Kafka chose it.
+fn find_futures(disk: &dyn Disk, log_dir: &Path, entries: &[Entry]) -> io::Result<BTreeMap<LogId, FutureDir>> {
+    let mut futures = BTreeMap::new();
+    for Entry { name, .. } in entries.iter().filter(|entry| entry.is_dir) {
+        if let Some((partition, id)) = names::parse_future_dir(name) {
+            let topic_id = partition_metadata::read(disk, &log_dir.join(name))?;
+            let future = FutureDir { name: name.clone(), has_topic_id: topic_id.is_some() };
+            futures.insert(LogId { topic_id: topic_id.unwrap_or(id), partition }, future);
+        }
+    }
+    Ok(futures)
 }

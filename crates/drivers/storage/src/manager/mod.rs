@@ -3,6 +3,7 @@
 mod checkpoints;
 mod cleaning;
 mod failed_flush;
+mod futures;
 mod housekeeping;
 mod jobs;
 mod log_dir;
@@ -10,6 +11,7 @@ mod metadata;
 mod metadata_batches;
 mod metadata_damage;
 mod moved;
+mod moves;
 mod opening;
 mod reserve;
 mod scrubbing;
@@ -39,7 +41,7 @@ use self::stray::NewName;
 use crate::error::{IoResultExt, into_fatal, missing};
 use crate::files::names;
 use crate::journal::JournalConfig;
-use crate::log::Log;
+use crate::log::{FutureLog, Log};
 use crate::segment::Shared;
 use crate::{Disk, FileLimits, OpenFiles};
 
@@ -105,6 +107,8 @@ pub struct LogManager {
     /// The logs whose recovery checkpoint may be able to advance. Housekeeping visits only these and skips idle logs.
     checkpoints_behind: Mutex<BTreeSet<LogId>>,
     pending_deletions: Mutex<Vec<PendingDeletion>>,
+    /// The future logs of the moves that are between two steps.
+    future_logs: Mutex<BTreeMap<LogId, FutureLog>>,
     /// See [`LogManager::take_new_strays`].
     new_strays: Mutex<Vec<PathBuf>>,
     /// The logs that the scrubber examines before it continues its pass.
@@ -168,6 +172,7 @@ impl LogManager {
             logs: RwLock::new(BTreeMap::new()),
             checkpoints_behind: Mutex::default(),
             pending_deletions: Mutex::new(Vec::new()),
+            future_logs: Mutex::default(),
             new_strays: Mutex::default(),
             suspects: Mutex::default(),
             pass: Mutex::default(),
@@ -202,27 +207,33 @@ impl LogManager {
         self.logs.read().get(&log).cloned().ok_or_else(|| missing(log))
     }
 
-    /// Runs `job` on an open log whose log directory is online, and handles its error.
+    /// Runs `job` on an open log whose log directory is online, and handles its error. If the job fails because the log
+    /// has moved to another log directory in the meantime, it runs again there.
     fn with_log<T>(
         &self,
-        log: LogId,
-        job: impl FnOnce(&LogDir, &Log) -> Result<T, StorageError>,
+        id: LogId,
+        mut job: impl FnMut(&LogDir, &Log) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
-        let (log_dir, log) = self.find(log)?;
-        log_dir.check_online()?;
-        job(&log_dir, &log).map_err(|error| {
+        loop {
+            let (log_dir, log) = self.find(id)?;
+            log_dir.check_online()?;
+            let error = match job(&log_dir, &log) {
+                Ok(result) => return Ok(result),
+                Err(_) if log.has_moved() => continue,
+                Err(error) => error,
+            };
             if error.kind == StorageErrorKind::Corrupt {
                 self.track_suspicion(&log);
             }
-            if log.is_deleted() { missing(log.id) } else { self.handle_error(&log_dir, error) }
-        })
+            return Err(if log.is_deleted() { missing(id) } else { self.handle_error(&log_dir, error) });
+        }
     }
 
     /// Like `with_log`, for a job that may roll or flush the log.
     fn modify_log<T>(
         &self,
         log: LogId,
-        job: impl FnOnce(&LogDir, &Log) -> Result<T, StorageError>,
+        job: impl Fn(&LogDir, &Log) -> Result<T, StorageError>,
     ) -> Result<T, StorageError> {
         self.with_log(log, |log_dir, log| {
             let result = job(log_dir, log);
@@ -442,7 +453,10 @@ impl LogManager {
     /// Returns the state and disk usage of every directory in `log.dirs`.
     #[must_use]
     pub fn describe_log_dirs(&self) -> Vec<LogDirUsage> {
+        // List all logs at once, so that a log that is being moved appears in exactly one directory.
+        let logs: Vec<LogEntry> = self.logs.read().values().cloned().collect();
         let describe = |log_dir: &Arc<LogDir>| {
+            let logs = logs.iter().filter(|(at, _)| Arc::ptr_eq(at, log_dir));
             let space = self.disk.space(&log_dir.path).ok();
             LogDirUsage {
                 id: log_dir.id,
@@ -450,7 +464,7 @@ impl LogManager {
                 is_online: log_dir.is_online(),
                 total_bytes: space.map(|space| space.total_bytes),
                 usable_bytes: space.map(|space| space.usable_bytes.saturating_sub(log_dir.reserve.shortfall_bytes())),
-                logs: self.logs_in(log_dir).iter().map(|log| (log.id, log.size_bytes())).collect(),
+                logs: logs.map(|(_, log)| (log.id, log.size_bytes())).collect(),
             }
         };
         self.data_dirs().map(describe).collect()

@@ -1,12 +1,13 @@
 //! Scanning the log directories and opening logs.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
-use ottla_protocol::ids::{Offset, PartitionId, Uuid};
+use ottla_protocol::ids::{Offset, PartitionId, TopicId, Uuid};
 use ottla_protocol::log::{
-    LOST_DIRECTORY, LogId, LogOpen, LogState, ScannedLog, StartupScan, StorageError, StorageErrorKind,
+    LOST_DIRECTORY, LogId, LogOpen, LogState, ScannedFuture, ScannedLog, StartupScan, StorageError, StorageErrorKind,
 };
 
 use super::LogManager;
@@ -32,6 +33,17 @@ impl LogManager {
                 self.handle_error(log_dir, error);
             }
             found.log_dirs.push((log_dir.id, log_dir.is_online()));
+            let future = |log: &LogId| ScannedFuture {
+                log: *log,
+                log_dir: log_dir.id,
+                path: log_dir.path.display().to_string(),
+            };
+            found.futures.extend(log_dir.futures.lock().keys().map(future));
+        }
+        // A future log that is promoted without its log may lack the last records.
+        let logs: BTreeSet<LogId> = found.logs.iter().map(|found| found.log).collect();
+        if found.futures.iter().any(|future| !logs.contains(&future.log)) {
+            found.clean_broker_epoch = None;
         }
         self.metadata_log_dir().check_online()?;
         Ok(found)
@@ -116,6 +128,7 @@ impl LogManager {
             return Ok(state_of(&log_dir, &log));
         }
         let name = names::partition_dir(&open.topic, open.log.partition);
+        self.recover_move(open, &name)?;
         let log_dir = self.select_log_dir(open, &name)?;
         let opened = log_dir.check_online().and_then(|()| {
             let share = if open.log == LogId::METADATA { Share::All } else { Share::Half };
@@ -267,7 +280,7 @@ impl LogManager {
         } else {
             let creation = log_dir.case_insensitive_creation.as_ref().map(|creation| creation.lock());
             if creation.is_some() {
-                self.check_no_case_collision(&path, open)?;
+                self.check_no_case_collision(&path, &open.topic, open.log.topic_id)?;
             }
             if log_dir.checkpoints.has_stale_entry(name) {
                 // Rewrite the checkpoints now, or the new log would inherit the deleted log's offsets after a crash. On
@@ -285,16 +298,15 @@ impl LogManager {
     }
 
     /// Fails if `path` resolves to another topic's directory, whose records a new log would overwrite.
-    fn check_no_case_collision(&self, path: &Path, open: &LogOpen) -> Result<(), StorageError> {
+    pub(super) fn check_no_case_collision(&self, path: &Path, topic: &str, id: TopicId) -> Result<(), StorageError> {
         let owner = partition_metadata::read(self.disk.as_ref(), path).context("read", path)?;
-        if owner.is_none_or(|owner| owner == open.log.topic_id) {
+        if owner.is_none_or(|owner| owner == id) {
             return Ok(());
         }
         let detail = format!(
-            "cannot create {}: the file system ignores case, and another topic's name differs from {} only in case. \
-             Delete this topic and choose a different name",
-            path.display(),
-            open.topic
+            "cannot create {}: the file system ignores case, and another topic's name differs from {topic} only in \
+             case. Delete this topic and choose a different name",
+            path.display()
         );
         Err(StorageError { kind: StorageErrorKind::Offline, log_dir: None, detail })
     }

@@ -21,7 +21,7 @@ const MAX_SNAPSHOT_BYTES: u64 = 1 << 30;
 /// engine to check. Does not modify the disk. Skips what it cannot read, because the normal startup reports that.
 ///
 /// # Errors
-/// Fails if a replica is being moved between log directories, or has records in the message format v0 or v1.
+/// Fails if a replica has records in the message format v0 or v1.
 pub fn inspect_takeover(disk: &dyn Disk, config: &LogManagerConfig) -> Result<Option<StoredMetadata>, StartError> {
     let taken_over: Vec<_> = config.all_dirs().filter(|dir| is_foreign(disk, dir)).collect();
     for log_dir in &taken_over {
@@ -43,13 +43,6 @@ fn is_foreign(disk: &dyn Disk, log_dir: &Path) -> bool {
 fn check_partitions(disk: &dyn Disk, log_dir: &Path) -> Result<(), StartError> {
     for entry in disk.list(log_dir).into_iter().flatten().filter(|entry| entry.is_dir) {
         let path = log_dir.join(&entry.name);
-        if entry.name.ends_with("-future") {
-            return Err(StartError(format!(
-                "{} belongs to a replica that is being moved between log directories, which Ottla cannot complete. \
-                 Start Apache Kafka again, and let the move finish",
-                path.display()
-            )));
-        }
         let DirName::Partition(topic, _) = names::parse_dir(&entry.name) else { continue };
         let mut segments = segment_paths(disk, &path).into_iter().flatten();
         if let Some(segment) = segments.find(|path| starts_with_legacy_message(disk, path).unwrap_or(false)) {

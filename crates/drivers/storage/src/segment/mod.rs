@@ -11,6 +11,7 @@ mod verify;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::{LogConfig, PendingBatch, StorageError};
@@ -47,6 +48,8 @@ pub(crate) struct Segment {
     pub(crate) time_index: TimeIndex,
     pub(crate) txn_index: TransactionIndex,
     state: Mutex<SegmentState>,
+    /// See [`Segment::truncations`].
+    truncations: AtomicU64,
     /// Boxed, because nearly all segments have no damage.
     health: Mutex<Option<Box<Health>>>,
 }
@@ -125,6 +128,7 @@ impl Segment {
             time_index: TimeIndex::new(shared, dir, base),
             txn_index: TransactionIndex::new(shared, dir, base),
             state: Mutex::new(SegmentState::empty(base)),
+            truncations: AtomicU64::new(0),
             health: Mutex::default(),
         })
     }
@@ -159,6 +163,7 @@ impl Segment {
             time_index: time_index.unwrap_or_else(|| TimeIndex::new(shared, dir, base)),
             txn_index,
             state: Mutex::new(state),
+            truncations: AtomicU64::new(0),
             health: Mutex::default(),
         };
         Ok((segment, is_indexed))

@@ -1,5 +1,7 @@
 //! Segment truncation.
 
+use std::sync::atomic::Ordering;
+
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::StorageError;
 
@@ -38,6 +40,12 @@ impl Segment {
     /// Restores an earlier state in memory only. [`Segment::truncate_to`] also truncates the files.
     pub(crate) fn restore_state(&self, before: SegmentState) {
         *self.state.lock() = before;
+        self.truncations.fetch_add(1, Ordering::AcqRel);
+    }
+
+    /// Returns a number that changes with every truncation, after the segment's size has been lowered.
+    pub(crate) fn truncations(&self) -> u64 {
+        self.truncations.load(Ordering::Acquire)
     }
 
     /// Restores an earlier state, removing the later batches (durably) and their index entries.

@@ -22,6 +22,7 @@ mod logs;
 mod metadata_damage;
 mod model;
 mod model_records;
+mod moves;
 #[cfg(target_os = "linux")]
 mod open_files;
 #[cfg(target_os = "linux")]

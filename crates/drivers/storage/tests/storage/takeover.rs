@@ -47,14 +47,6 @@ fn metadata_is_read_only_if_ottla_was_not_the_last_to_use_the_directory() {
 }
 
 #[test]
-fn unfinished_move_between_log_dirs_is_rejected() {
-    let harness = kafka_log_dir(&[]);
-    assert!(inspect(&harness).is_ok());
-    write(&harness, "log-1.0123456789abcdef0123456789abcdef-future/partition.metadata", b"");
-    assert!(inspect(&harness).unwrap_err().0.contains("-future belongs to a replica that is being moved"));
-}
-
-#[test]
 fn old_message_formats_are_rejected_but_a_corrupt_magic_is_not() {
     // Messages without a key and with the value "a". The checksums are from zlib.
     let v0 = b"\0\0\0\0\0\0\0\0\0\0\0\x0f\x51\xdf\x3a\x32\0\0\xff\xff\xff\xff\0\0\0\x01a";

@@ -66,7 +66,11 @@ impl Broker {
             let Some(config) = configs.get(of_topic[0].log.topic_id, &self.static_config) else { continue };
             for hosted in of_topic {
                 if self.shared.replicas.get(hosted.log).is_none() {
-                    let replica = self.logs.new_replica(hosted, config.clone(), cx);
+                    let mut replica = self.logs.new_replica(hosted, config.clone(), cx);
+                    let preferred = self.moves.take_preferred(&replica.name);
+                    if let Some(log_dir) = preferred.filter(|log_dir| self.log_dirs.online().contains(log_dir)) {
+                        replica.set_log_dir(log_dir);
+                    }
                     if !config.is_tiered {
                         self.logs.open(&replica, cx);
                     }
@@ -120,6 +124,8 @@ impl Broker {
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
         self.queries.fail_deletions(log, cx.image.deleted_replica_error(log), cx);
         self.follow_leader(log);
+        self.moves.on_replica_deleted(log, &self.shared.replicas, cx);
+        self.continue_moves(cx);
         self.finish_opening(log, cx);
     }
 

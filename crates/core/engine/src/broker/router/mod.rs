@@ -3,6 +3,7 @@
 
 mod changes;
 mod damage;
+mod moves;
 mod reports;
 mod requests;
 mod responses;
@@ -29,6 +30,7 @@ use super::lifecycle::Lifecycle;
 use super::log_dirs::LogDirs;
 use super::logs::Logs;
 use super::markers::MarkerRequests;
+use super::moves::Moves;
 use super::repairs::Repairs;
 use super::retention::Retention;
 use super::scrubber::Scrubber;
@@ -74,6 +76,7 @@ pub(crate) struct Broker {
     cleaner: Cleaner,
     scrubber: Scrubber,
     repairs: Repairs,
+    moves: Moves,
 }
 
 impl Broker {
@@ -102,6 +105,7 @@ impl Broker {
             cleaner: Cleaner::default(),
             scrubber: Scrubber::default(),
             repairs: Repairs::default(),
+            moves: Moves::default(),
         };
         broker.configure_replication(&static_config.replication);
         broker
@@ -157,6 +161,8 @@ impl Broker {
                 }
                 Timer::Scrub => self.scrubber.resume(&self.shared, cx),
                 Timer::Repair(log) => self.on_repair_timer(log, cx),
+                Timer::Move(log) => self.advance_move(log, cx),
+                Timer::MoveThrottle => self.continue_moves(cx),
                 Timer::Flush(log) => {
                     if let Some(replica) = self.shared.replicas.get_mut(log) {
                         replica.on_flush_timer(cx.now, cx.effects);
@@ -228,7 +234,7 @@ impl Broker {
     }
 
     const fn withdrawals(&mut self) -> WithdrawalHandle<'_> {
-        let Self { withdrawals, shared, dir_assignments: assignments, fetchers, logs, repairs, .. } = self;
-        WithdrawalHandle { withdrawals, shared, assignments, fetchers, logs, repairs }
+        let Self { withdrawals, shared, dir_assignments: assignments, fetchers, logs, repairs, moves, .. } = self;
+        WithdrawalHandle { withdrawals, shared, assignments, fetchers, logs, repairs, moves }
     }
 }

@@ -76,6 +76,7 @@ impl Broker {
             }
             DiskReport::Scrubbed(result) => self.on_scrubbed(result, cx),
             DiskReport::Repaired(_, result) => self.on_repaired(result, cx),
+            DiskReport::Moved(log, result) => self.on_moved(log, &result, cx),
             DiskReport::Deleted(log, result) => {
                 if let Some(abandoned) = self.logs.on_deleted(log, &self.shared.replicas, cx) {
                     self.finish_opening(abandoned, cx);
@@ -86,9 +87,7 @@ impl Broker {
             DiskReport::LogDirsDescribed(ticket, dirs) if self.withdrawals.requested(ticket) => {
                 self.withdrawals().on_free_space_measured(&dirs, cx);
             }
-            DiskReport::LogDirsDescribed(ticket, dirs) => {
-                self.queries.on_log_dirs_described(ticket, dirs, &self.shared.replicas, cx)
-            }
+            DiskReport::LogDirsDescribed(ticket, dirs) => self.on_log_dirs_described(ticket, dirs, cx),
             DiskReport::RecordsLoaded(log, result) => {
                 errors.extend(result.as_ref().err().cloned());
                 self.coordinators.on_records_loaded(log, &result, &self.shared.replicas, cx);
@@ -160,6 +159,7 @@ impl Broker {
                 self.on_storage_error(&error, cx);
             }
         }
+        self.advance_move(log, cx);
         self.serve_early_followers(log, cx);
         self.finish_opening(log, cx);
     }

@@ -96,7 +96,9 @@ impl Broker {
             if let Some(reason) = self.withdrawals().on_directory_accepted(log, directory, cx) {
                 self.resign(log, reason, cx);
             }
+            self.moves.on_directory_accepted(log, directory, &self.shared.replicas, cx);
         }
+        self.continue_moves(cx);
         self.dir_assignments.schedule_retry(cx);
         self.withdrawals().send_assignments(cx);
     }

@@ -20,6 +20,7 @@ impl Broker {
         self.lifecycle.start(found.clean_broker_epoch, &mut self.shared);
         self.log_dirs.start(&found.log_dirs);
         self.logs.start(found.logs);
+        self.moves.start(found.futures);
     }
 
     /// Starts registration once the metadata image has caught up with the quorum.
@@ -73,7 +74,10 @@ impl Broker {
 
     /// Returns whether no log is being opened, and no produce request or replica disk job is in flight.
     pub(crate) fn is_idle(&self) -> bool {
-        !self.logs.is_opening_any() && self.produces.is_idle() && self.shared.replicas.iter().all(Replica::is_idle)
+        !self.logs.is_opening_any()
+            && self.moves.is_idle()
+            && self.produces.is_idle()
+            && self.shared.replicas.iter().all(Replica::is_idle)
     }
 
     pub(super) fn enter(&mut self, state: BrokerState, cx: &mut Context<'_>) {
@@ -84,6 +88,8 @@ impl Broker {
                 let hosted = HostedPartition::all(cx.image, cx.config.node_id);
                 self.logs.mark_strays(&hosted, cx);
                 self.open(&hosted, cx);
+                self.moves.resume(&self.shared.replicas, cx);
+                self.continue_moves(cx);
                 self.unfence_if_recovered(cx);
             }
             BrokerState::Unfencing => {

@@ -87,6 +87,7 @@ impl Broker {
             self.queries.fail_deletions(log, ErrorCode::KafkaStorageError, cx);
             self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
             self.withdrawals().on_replica_failed(log, cx);
+            self.advance_move(log, cx);
         }
         if let Some(error) = error {
             self.on_storage_error(&error, cx);
@@ -180,6 +181,9 @@ impl Broker {
                 (Advance::default(), None)
             });
         }
+        // Report where these replicas really are before the heartbeat makes the controller take them offline.
+        self.moves.on_log_dir_failed(error, &self.shared.replicas, cx);
+        self.continue_moves(cx);
         if self.log_dirs.online().is_empty() {
             cx.effects.push(Effect::Fatal(
                 "all log directories have failed; fix the storage errors logged above and restart the node".to_string(),

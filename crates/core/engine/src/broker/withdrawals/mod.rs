@@ -25,6 +25,7 @@ mod transitions;
 
 use alloc::collections::BTreeMap;
 
+use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogId, Ticket};
 
 use super::dir_assignments::Assignment;
@@ -101,12 +102,16 @@ impl Withdrawals {
     }
 
     /// Returns the directory to report for a replica, if any. A withdrawn or tiered replica is reported as
-    /// `LOST_DIRECTORY`. An online replica is reported if the metadata has a different directory.
-    fn assignment(&self, log: LogId, replicas: &Replicas, cx: &Context<'_>) -> Option<Assignment> {
+    /// `LOST_DIRECTORY`. Otherwise the directory that a move is waiting for (`moved`) is reported, or that of an online
+    /// replica if the metadata has a different one.
+    fn assignment(&self, log: LogId, moved: Option<Uuid>, replicas: &Replicas, cx: &Context<'_>) -> Option<Assignment> {
         let (replica, is_withdrawn) = (replicas.get(log), self.is_withdrawn(log));
         if is_withdrawn || replica.is_some_and(|replica| tiered::must_withdraw(replica, cx)) {
             // The periodic check decides whether to retry a withdrawal.
-            return Some(Assignment { directory: LOST_DIRECTORY, is_retried: !is_withdrawn });
+            return Some(Assignment { directory: LOST_DIRECTORY, is_retried: !is_withdrawn || moved.is_some() });
+        }
+        if let Some(directory) = moved {
+            return Some(Assignment { directory, is_retried: true });
         }
         let directory = replica.filter(|replica| replica.is_online())?.log_dir()?;
         let known = cx.image.partition(log)?.directory_of(cx.config.node_id);

@@ -10,6 +10,7 @@ use crate::broker::channel::Purpose;
 use crate::broker::dir_assignments::DirAssignments;
 use crate::broker::fetchers::Fetchers;
 use crate::broker::logs::Logs;
+use crate::broker::moves::Moves;
 use crate::broker::repairs::Repairs;
 use crate::broker::shared::Shared;
 use crate::context::{Context, Timer};
@@ -32,6 +33,7 @@ pub(in crate::broker) struct WithdrawalHandle<'a> {
     pub(in crate::broker) fetchers: &'a mut Fetchers,
     pub(in crate::broker) logs: &'a mut Logs,
     pub(in crate::broker) repairs: &'a Repairs,
+    pub(in crate::broker) moves: &'a Moves,
 }
 
 impl WithdrawalHandle<'_> {
@@ -204,7 +206,10 @@ impl WithdrawalHandle<'_> {
 
     /// Sends the queued directory assignments.
     pub(in crate::broker) fn send_assignments(&mut self, cx: &Context<'_>) {
-        self.assignments.send(|log, replicas| self.withdrawals.assignment(log, replicas, cx), self.shared, cx);
+        let assign = |log, replicas: &_| {
+            self.withdrawals.assignment(log, self.moves.directory_to_report(log, replicas), replicas, cx)
+        };
+        self.assignments.send(assign, self.shared, cx);
     }
 
     fn replace_log(&mut self, log: LogId, cx: &mut Context<'_>) {

@@ -217,8 +217,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("9223372036854775807"),
         AtLeast(0),
         ClusterWide,
-        NoEffect,
-        "Maximum bytes per second for moving replicas between log directories. Ottla stores this value but does not \
-         throttle.",
+        Supported,
+        "Maximum bytes per second that this broker copies to move replicas between its log directories.",
     ),
 ];

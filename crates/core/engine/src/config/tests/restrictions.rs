@@ -8,7 +8,6 @@ const HARMLESS: [(&str, &[&str]); 4] = [
     (
         "they configure a feature whose requests Ottla rejects",
         &[
-            "alter.log.dirs.",
             "delegation.token.expiry.",
             "delegation.token.max.lifetime.ms",
             "errors.deadletterqueue.",
@@ -17,9 +16,7 @@ const HARMLESS: [(&str, &[&str]); 4] = [
             "group.streams.",
             "log.local.retention.",
             "log.remote.",
-            "num.replica.alter.log.dirs.threads",
             "remote.",
-            "replica.alter.log.dirs.",
             "sasl.kerberos.",
             "share.",
             "telemetry.max.bytes",
@@ -30,6 +27,7 @@ const HARMLESS: [(&str, &[&str]); 4] = [
     (
         "they tune threads, buffers, timers or the JVM",
         &[
+            "alter.log.dirs.replication.quota.window.",
             "background.threads",
             "controller.quorum.append.linger.ms",
             "controller.quorum.fetch.max.bytes",
@@ -50,6 +48,7 @@ const HARMLESS: [(&str, &[&str]); 4] = [
             "num.io.threads",
             "num.network.threads",
             "num.recovery.threads.per.data.dir",
+            "num.replica.alter.log.dirs.threads",
             "offsets.load.buffer.size",
             "producer.id.expiration.check.interval.ms",
             "producer.purgatory.",

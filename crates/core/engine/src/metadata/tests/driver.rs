@@ -11,8 +11,8 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use ottla_protocol::ids::{BrokerEpoch, Offset, Timestamp, TopicId, Uuid};
 use ottla_protocol::log::{
-    AppendReport, CleanReport, DiskJob, DiskReport, FlushReport, LogId, LogState, LogWrite, StartupScan, StorageError,
-    StorageErrorKind,
+    AppendReport, CleanReport, DiskJob, DiskReport, FlushReport, LogId, LogState, LogWrite, ScannedFuture, StartupScan,
+    StorageError, StorageErrorKind,
 };
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{IncrementalAlterConfigsRequest, RequestBody, ResponseBody};
@@ -37,6 +37,8 @@ pub(crate) struct Node {
     /// The configuration for the next restart.
     pub(crate) config: NodeConfig,
     pub(crate) log_dirs: Vec<(Uuid, bool)>,
+    /// The future logs that the next start finds.
+    pub(crate) futures: Vec<ScannedFuture>,
     /// The broker epoch of the previous incarnation, if it shut down cleanly.
     pub(crate) clean_broker_epoch: Option<i64>,
     /// The disk jobs issued for partition logs.
@@ -88,6 +90,7 @@ impl Node {
             disk,
             config,
             log_dirs: vec![(LOG_DIR, true)],
+            futures: Vec::new(),
             clean_broker_epoch: None,
             jobs: Vec::new(),
             calls: Vec::new(),
@@ -117,8 +120,8 @@ impl Node {
     }
 
     pub(crate) fn start(&mut self) {
-        let clean_broker_epoch = self.clean_broker_epoch.take();
-        self.step(Input::Start(StartupScan { clean_broker_epoch, ..self.disk.found(&self.log_dirs) }));
+        let (clean_broker_epoch, futures) = (self.clean_broker_epoch.take(), core::mem::take(&mut self.futures));
+        self.step(Input::Start(StartupScan { clean_broker_epoch, futures, ..self.disk.found(&self.log_dirs) }));
     }
 
     /// Kills and restarts the node, optionally dropping unflushed data.
@@ -347,6 +350,7 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         | DiskJob::Flush(..)
         | DiskJob::Scrub(_)
         | DiskJob::Repair(_)
+        | DiskJob::Move(_)
         | DiskJob::Truncate(..)
         | DiskJob::TruncateFully(..) => return None,
         other => panic!("unexpected disk job for an empty partition log: {other:?}"),

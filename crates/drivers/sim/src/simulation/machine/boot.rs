@@ -139,6 +139,9 @@ impl Machine {
             set("ottla.log.scrub.interval.ms", &Random::stream(self.seed, "scrubber").between(1000, 3000).to_string());
             set("ottla.log.scrub.bytes.per.second", "67108864");
         }
+        if let Some(rate) = self.plan.log_move_rate {
+            set("replica.alter.log.dirs.io.max.bytes.per.second", &rate.to_string());
+        }
         if self.plan.damages_metadata {
             set("metadata.log.max.record.bytes.between.snapshots", &(1000 + self.seed % 7 * 1000).to_string());
             set("internal.metadata.log.segment.bytes", "3000");

@@ -1,10 +1,9 @@
 //! Executes disk jobs on the real storage, where an injected bug may alter the job or its report.
 
 use std::collections::btree_map::Entry;
-use std::path::PathBuf;
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId};
+use ottla_protocol::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId, MoveReport};
 
 use super::super::{InjectedBug, Observation, compaction, dump};
 use super::log_aliases::LogAliases;
@@ -67,9 +66,8 @@ impl Machine {
         let Some(process) = &mut self.process else { return };
         match (job, report) {
             (DiskJob::Open(open), DiskReport::Opened(log, Ok(state))) => {
-                let log_dirs = process.manager.describe_log_dirs();
-                let path = log_dirs.into_iter().find(|log_dir| log_dir.id == state.log_dir).map(|log_dir| log_dir.path);
-                let path = PathBuf::from(path.unwrap_or_default()).join(format!("{}-{}", open.topic, log.partition));
+                let path = process.manager.log_dir_path(state.log_dir).unwrap_or_default();
+                let path = path.join(format!("{}-{}", open.topic, log.partition));
                 let (start, end) = (state.log_start_offset, state.log_end_offset);
                 let opened = OpenedLog {
                     path,
@@ -102,6 +100,12 @@ impl Machine {
                     self.resets.push((*log, at.get()));
                 }
                 self.log_history.truncated(*log, done, self.disk_faults.lying_syncs_ppm > 0);
+            }
+            (DiskJob::Move(job), DiskReport::Moved(log, Ok(MoveReport::Swapped { .. }))) => {
+                if let Some((opened, to)) = process.opened.get_mut(log).zip(process.manager.log_dir_path(job.target)) {
+                    (opened.path, opened.log_dir) = (to.join(opened.path.file_name().unwrap_or_default()), job.target);
+                    self.log_history.flushed(*log, opened.end);
+                }
             }
             (_, DiskReport::Appended(log, Ok(done))) => {
                 process.opened.entry(*log).and_modify(|opened| opened.end = done.log_end_offset);

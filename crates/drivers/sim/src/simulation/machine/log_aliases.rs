@@ -34,6 +34,7 @@ impl LogAliases {
             DiskJob::Open(open) => &mut open.log,
             DiskJob::Append(write) => &mut write.log,
             DiskJob::Repair(repair) => &mut repair.log,
+            DiskJob::Move(job) => &mut job.log,
             DiskJob::Clean(clean) => &mut clean.log,
             DiskJob::Flush(log, _)
             | DiskJob::LoadRecords { log, .. }
@@ -74,6 +75,7 @@ impl LogAliases {
             | DiskReport::RetentionApplied(log, _)
             | DiskReport::Cleaned(log, _)
             | DiskReport::Repaired(log, _)
+            | DiskReport::Moved(log, _)
             | DiskReport::Deleted(log, _) => *log = original,
             DiskReport::Read(..)
             | DiskReport::OffsetFound(..)

@@ -174,6 +174,15 @@ impl Log {
         self.cleaning.lock().abandon();
     }
 
+    /// Aborts a running or paused round, and waits for it to end. It is retried once the guard has been dropped.
+    pub(crate) fn interrupt_cleaning(&self) -> MutexGuard<'_, PausedRound> {
+        self.is_cleaning_interrupted.store(true, Ordering::Release);
+        let mut paused = self.cleaning.lock();
+        paused.abandon();
+        self.is_cleaning_interrupted.store(false, Ordering::Release);
+        paused
+    }
+
     /// Aborts a running or paused round, waits for it to end, and prevents further rounds. Called before the log is
     /// deleted or closed.
     pub(crate) fn stop_cleaning(&self) -> MutexGuard<'_, PausedRound> {
@@ -185,7 +194,7 @@ impl Log {
 
     pub(super) fn check_not_aborted(&self) -> Result<(), StorageError> {
         let is_aborted =
-            self.is_cleaning_stopped.load(Ordering::Acquire) || self.is_truncation_pending.load(Ordering::Acquire);
+            self.is_cleaning_stopped.load(Ordering::Acquire) || self.is_cleaning_interrupted.load(Ordering::Acquire);
         if is_aborted { Err(missing(self.id)) } else { Ok(()) }
     }
 }

@@ -37,7 +37,7 @@ impl Log {
 
     /// Returns `error`, after requesting a rebuild from `from` if the error reports corruption.
     pub(in crate::log) fn on_corrupt_txn_index<T>(&self, from: Offset, error: StorageError) -> Result<T, StorageError> {
-        if error.kind == StorageErrorKind::Corrupt {
+        if error.kind == StorageErrorKind::Corrupt && !self.has_moved() {
             self.request_rebuild(from)?;
         }
         Err(error)
