@@ -13,6 +13,7 @@ mod kind;
 mod level;
 mod loggers;
 pub(crate) mod metadata;
+mod moves;
 mod transaction;
 
 use alloc::format;
@@ -35,6 +36,7 @@ pub(crate) use group::{epoch_trigger, trigger_name};
 pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation, PartitionName};
 pub use level::Level;
 pub use loggers::{LogLevel, Logger, Loggers};
+pub use moves::MoveChange;
 pub use transaction::TransactionChange;
 
 /// One state change.
