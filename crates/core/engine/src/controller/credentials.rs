@@ -85,7 +85,8 @@ fn check_upsertion(upsertion: &ScramCredentialUpsertion) -> Alteration {
     let ScramCredentialUpsertion { name, salt, salted_password, .. } = upsertion;
     let mechanism = check_user(name, upsertion.mechanism)?;
     let Some(iterations) = u32::try_from(upsertion.iterations).ok().filter(|count| ITERATIONS.contains(count)) else {
-        let message = format!("The iteration count must be from {} to {}.", ITERATIONS.start(), ITERATIONS.end());
+        let is_low = i64::from(upsertion.iterations) < i64::from(*ITERATIONS.start());
+        let message = if is_low { "Too few iterations" } else { "Too many iterations" };
         return Err(ApiError::new(ErrorCode::UnacceptableCredential, message));
     };
     if salted_password.is_empty() {
@@ -97,8 +98,8 @@ fn check_upsertion(upsertion: &ScramCredentialUpsertion) -> Alteration {
 
 fn check_user(name: &str, mechanism: i8) -> Result<ScramMechanism, ApiError> {
     if name.is_empty() {
-        return Err(ApiError::new(ErrorCode::UnacceptableCredential, "The user name must not be empty."));
+        return Err(ApiError::new(ErrorCode::UnacceptableCredential, "Username must not be empty"));
     }
-    let message = "Unknown SCRAM mechanism: use SCRAM-SHA-256 or SCRAM-SHA-512.";
+    let message = "Unknown SCRAM mechanism";
     ScramMechanism::from_code(mechanism).ok_or_else(|| ApiError::new(ErrorCode::UnsupportedSaslMechanism, message))
 }

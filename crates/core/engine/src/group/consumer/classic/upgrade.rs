@@ -54,6 +54,9 @@ impl ConsumerGroup {
         let record = classic.to_record();
         let converted = match classic.state() {
             ClassicState::Empty | ClassicState::Dead => Vec::new(),
+            _ if !cx.settings.migration.allows_upgrade() => {
+                return Err(ineligible(id, "online upgrade is disabled").into());
+            }
             ClassicState::Stable => convert_members(id, &record, cx)?,
             ClassicState::PreparingRebalance | ClassicState::CompletingRebalance => {
                 let message = format!("Classic group {id} is rebalancing.");
@@ -90,14 +93,13 @@ impl ConsumerGroup {
     }
 }
 
+fn ineligible(id: &str, why: &str) -> ApiError {
+    let message = format!("Cannot upgrade classic group {id} to consumer group because {why}.");
+    ApiError::new(ErrorCode::GroupIdNotFound, message)
+}
+
 fn convert_members(id: &str, record: &GroupMetadataValue, cx: &Context<'_>) -> Result<Vec<ConvertedMember>, ApiError> {
-    let reject = |why: &str| {
-        let message = format!("Cannot upgrade classic group {id} to consumer group because {why}.");
-        Err(ApiError::new(ErrorCode::GroupIdNotFound, message))
-    };
-    if !cx.settings.migration.allows_upgrade() {
-        return reject("online upgrade is disabled");
-    }
+    let reject = |why: &str| Err(ineligible(id, why));
     if record.protocol_type != CONSUMER {
         return reject("the group does not use the consumer embedded protocol");
     }

@@ -244,6 +244,10 @@ fn rebalancing_classic_group_is_not_upgraded() {
     classic.on_loaded(&none, at(0), &mut classic::Outcome::default());
     let error = upgrade_group(&mut harness, &classic).unwrap_err();
     assert_eq!(error.error_code, ErrorCode::CoordinatorLoadInProgress.code(), "the error is retriable");
+    let policy = core::mem::replace(&mut harness.settings.migration, Migration::Downgrade);
+    let error = upgrade_group(&mut harness, &classic).unwrap_err();
+    assert_eq!(error.error_code, ErrorCode::GroupIdNotFound.code(), "a retry could never succeed");
+    harness.settings.migration = policy;
     upgrade_group(&mut harness, &ClassicGroup::new("g".to_string(), at(0))).unwrap();
     assert!(harness.group.is_dead(), "an empty group has no records until a member joins");
 }
