@@ -1,4 +1,5 @@
-//! Broker heartbeats: liveness, unfencing, controlled shutdown and offline log directories (KIP-631, KIP-858).
+//! Broker heartbeats: liveness, unfencing, controlled shutdown, and offline and cordoned log directories
+//! (KIP-631, KIP-858, KIP-1066).
 //!
 //! A remote controller gets periodic heartbeats, because it fences a broker that stays silent. A controller on the same
 //! node gets a heartbeat only when there is a change to report, so that an idle node does no work.
@@ -12,7 +13,7 @@ use super::channel::Purpose;
 use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
 use crate::context::{Context, Timer};
-use crate::metadata::{METADATA, METADATA_WITH_CORDONED_LOG_DIRS, MetadataCause};
+use crate::metadata::MetadataCause;
 use crate::time::Mono;
 
 /// The delay before the next heartbeat while the broker is not caught up, or waits for permission to shut down.
@@ -59,7 +60,13 @@ impl Heartbeats {
         // A new controller does not leave a partition to this broker alone until it has had a heartbeat.
         let is_controller_new = self.quorum_epoch < cx.image.epoch;
         let is_due = !self.has_local_controller && (is_controller_new || self.due.is_none_or(|due| due <= cx.now.mono));
-        let has_update = (is_ready && registered.is_fenced) || !offline_log_dirs.is_empty() || want_shut_down;
+        // Like Apache Kafka's brokers, report the cordoned directories once the logs are open.
+        let cordoned = log_dirs.cordoned(cx).filter(|_| is_ready);
+        let known = registered.cordoned_log_dirs.as_deref().unwrap_or_default();
+        let is_cordoning_new =
+            cordoned.as_ref().is_some_and(|ids| ids.len() != known.len() || !ids.iter().all(|id| known.contains(id)));
+        let has_update =
+            (is_ready && registered.is_fenced) || !offline_log_dirs.is_empty() || want_shut_down || is_cordoning_new;
         let is_backing_off = self.backoff_until.is_some_and(|until| cx.now.mono < until);
         // A node without any online log directory sends no heartbeat, because it is about to exit.
         if !(has_update || is_due)
@@ -70,7 +77,6 @@ impl Heartbeats {
         {
             return;
         }
-        let has_cordoning = cx.image.feature_level(METADATA.name) >= METADATA_WITH_CORDONED_LOG_DIRS;
         let request = BrokerHeartbeatRequest {
             broker_id: node.get(),
             broker_epoch: registered.epoch.get(),
@@ -78,9 +84,7 @@ impl Heartbeats {
             want_fence: !is_ready && registered.is_fenced,
             want_shut_down,
             offline_log_dirs,
-            // Like Apache Kafka's brokers, send the list of cordoned directories once the logs are open. Ottla's list
-            // is always empty.
-            cordoned_log_dirs: (has_cordoning && !self.has_local_controller && is_ready).then(Vec::new),
+            cordoned_log_dirs: cordoned.filter(|_| is_cordoning_new || !self.has_local_controller),
             ..Default::default()
         };
         self.quorum_epoch = cx.image.epoch;

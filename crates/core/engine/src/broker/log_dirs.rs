@@ -2,11 +2,13 @@
 //! becomes writable again, however many appends fail in between.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 
+use crate::config::cordoned;
 use crate::context::Context;
 use crate::event::{Cause, EventKind};
 use crate::replica::{DiskFull, Replicas};
@@ -17,6 +19,10 @@ const BLOCK_BYTES: u64 = 4096;
 
 #[derive(Debug, Default)]
 pub(super) struct LogDirs {
+    /// All directories, in the order of `log.dirs`.
+    ids: Vec<Uuid>,
+    /// The position, among the usable directories, of the one that [`Self::choose`] chose last.
+    turn: usize,
     /// The directories that have not failed.
     online: BTreeSet<Uuid>,
     /// The directories that have failed since the last call to `take_failed`.
@@ -30,6 +36,7 @@ pub(super) struct LogDirs {
 impl LogDirs {
     /// Records the directories found at startup, each with whether it is online.
     pub(super) fn start(&mut self, found: &[(Uuid, bool)]) {
+        self.ids = found.iter().map(|(id, _)| *id).collect();
         self.online = found.iter().filter(|(_, is_online)| *is_online).map(|(id, _)| *id).collect();
     }
 
@@ -39,6 +46,28 @@ impl LogDirs {
 
     pub(super) fn full(&self) -> impl Iterator<Item = Uuid> {
         self.full.keys().copied()
+    }
+
+    /// Returns the online directories that are cordoned, or `None` if the `metadata.version` predates KIP-1066.
+    pub(super) fn cordoned(&self, cx: &Context<'_>) -> Option<Vec<Uuid>> {
+        let is_cordoned = |(id, path): &(&Uuid, &String)| {
+            self.online.contains(id) && cordoned::includes(&cx.config.cordoned_log_dirs, path)
+        };
+        let cordoned = self.ids.iter().zip(&cx.config.log_dirs).filter(is_cordoned).map(|(id, _)| *id);
+        cx.image.has_cordoning().then(|| cordoned.collect())
+    }
+
+    /// Chooses the directory of a new replica: the requested one if it is usable. If the controller has not assigned
+    /// one either, the uncordoned directories take turns. Returns `None` to leave the choice to the storage.
+    pub(super) fn choose(&mut self, requested: Option<Uuid>, is_unassigned: bool, cx: &Context<'_>) -> Option<Uuid> {
+        let cordoned = self.cordoned(cx).unwrap_or_default();
+        let mut usable = self.online.iter().copied().filter(|id| !cordoned.contains(id));
+        let requested = usable.clone().find(|id| Some(*id) == requested);
+        if requested.is_some() || !is_unassigned || cordoned.is_empty() {
+            return requested;
+        }
+        self.turn = (self.turn + 1).checked_rem(usable.clone().count())?;
+        usable.nth(self.turn)
     }
 
     /// Takes a directory offline until the node restarts. Returns whether it was online.

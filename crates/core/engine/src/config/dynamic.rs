@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::connections::is_connection_property;
+use super::cordoned::CORDONED_LOG_DIRS;
 use super::error::ConfigError;
 use super::layers::{ConfigMap, Layers};
 use super::node::NodeConfig;
@@ -23,7 +24,8 @@ pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.
 /// The property that sets whether the controller adds replicas to the schema registry's topic as brokers join.
 pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.replication.enable";
 
-const RECONFIGURABLE: [&str; 16] = [
+const RECONFIGURABLE: [&str; 17] = [
+    CORDONED_LOG_DIRS,
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
     "leader.replication.throttled.rate",
@@ -53,6 +55,7 @@ impl NodeConfig {
     pub(crate) fn with_dynamic_config(&self, layers: Layers<'_>) -> Self {
         let reader = Reader { layers };
         let mut changed = self.clone();
+        changed.cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
         changed.groups.consumer.assignment_interval_ms = reader.assignment_interval_ms();
         changed.log_cleaner_backoff_ms = reader.integer("log.cleaner.backoff.ms");
         changed.log_cleaner_dedupe_buffer_size = reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs();

@@ -11,6 +11,7 @@ mod cluster;
 pub mod cluster_defaults;
 mod connections;
 pub(crate) mod consumer_group;
+pub(crate) mod cordoned;
 mod dynamic;
 mod error;
 mod group;

@@ -13,6 +13,7 @@ use super::classic_group;
 use super::cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
 use super::connections::ConnectionLimits;
 use super::consumer_group::{self, Assignor, Migration};
+use super::cordoned::{self, CORDONED_LOG_DIRS};
 use super::error::ConfigError;
 use super::groups::{GroupsConfig, codec};
 use super::key::Status;
@@ -131,6 +132,8 @@ pub struct NodeConfig {
     pub listeners: Vec<Listener>,
     /// `log.dirs`, or `log.dir`.
     pub log_dirs: Vec<String>,
+    /// `cordoned.log.dirs`: `*`, or some of `log_dirs`, separated by commas.
+    pub cordoned_log_dirs: String,
     /// `metadata.log.dir`, or the first of `log_dirs`.
     pub metadata_log_dir: String,
     /// Metadata log settings.
@@ -250,7 +253,9 @@ impl NodeConfig {
         }
         let security = reader.security(&listeners, &quorum).map_err(|error| Vec::from([error]))?;
         let connection_limits = reader.connection_limits(&listeners).map_err(|error| Vec::from([error]))?;
-        let log_dirs = reader.log_dirs();
+        let (log_dirs, cordoned_log_dirs) = (reader.log_dirs(), reader.list(CORDONED_LOG_DIRS).join(","));
+        let checked = cordoned::check(&cordoned_log_dirs, &log_dirs);
+        checked.map_err(|message| Vec::from([ConfigError::new(CORDONED_LOG_DIRS, message)]))?;
         Ok(Self {
             node_id,
             is_id_provisional: false,
@@ -268,6 +273,7 @@ impl NodeConfig {
             listeners,
             metadata_log_dir: reader.text("metadata.log.dir").or_else(|| log_dirs.first().cloned()).unwrap_or_default(),
             log_dirs,
+            cordoned_log_dirs,
             metadata_log: reader.metadata_log(),
             num_partitions: i32::try_from(reader.integer("num.partitions")).unwrap_or(1),
             // As in Kafka, an impossibly large value is accepted here and causes an error when a topic is created.

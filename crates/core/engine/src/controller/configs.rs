@@ -16,6 +16,7 @@ use ottla_protocol::messages::{ConfigRecord, RequestBody};
 use super::Controller;
 use super::features::MIN_INSYNC_REPLICAS;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
+use crate::config::cordoned::CORDONED_LOG_DIRS;
 use crate::config::{
     CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, NodeConfig, Source,
     Status, UpdateMode, broker, check_consistency, is_reconfigurable, is_security_property, topic, unprefixed,
@@ -356,6 +357,10 @@ impl Editor<'_> {
         };
         check_changeable(resource, name)?;
         check_value(resource, name, &value)?;
+        if name == CORDONED_LOG_DIRS && !self.image.has_cordoning() {
+            let message = format!("{name} requires metadata.version 4.3 or later; upgrade it with kafka-features.");
+            return Err(ApiError::new(ErrorCode::InvalidConfig, message));
+        }
         if resource.kind == ResourceType::Group {
             self.check_group_bounds(name, &value)?;
         }

@@ -23,7 +23,7 @@ use ottla_protocol::messages::{
 };
 
 use super::{Controller, Operation};
-use crate::metadata::{Broker, METADATA, METADATA_WITH_CORDONED_LOG_DIRS};
+use crate::metadata::Broker;
 use crate::time::Now;
 
 /// The state that a heartbeat moves a broker to.
@@ -175,8 +175,7 @@ impl Controller {
 
     fn update_cordoned_log_dirs(&mut self, node: NodeId, cordoned: Option<&Vec<Uuid>>) {
         let known = self.image.brokers[&node].cordoned_log_dirs.as_ref();
-        let has_cordoning = self.image.feature_level(METADATA.name) >= METADATA_WITH_CORDONED_LOG_DIRS;
-        if has_cordoning && cordoned.is_some() && cordoned != known {
+        if self.image.has_cordoning() && cordoned.is_some() && cordoned != known {
             self.change_registration(node, |change| change.cordoned_log_dirs = cordoned.cloned());
         }
     }

@@ -37,13 +37,14 @@ impl Controller {
             ));
         }
         if !racks.has_unfenced_broker() {
-            return reject("Unable to replicate the partition: all brokers are currently fenced".into());
+            return reject("Unable to replicate the partition: all brokers are currently fenced or cordoned".into());
         }
         if count > racks.len() {
             return reject(format!(
                 "Unable to replicate the partition {count} time(s): the target replication factor of {count} cannot be \
-                 reached because only {} broker(s) are registered",
-                racks.len()
+                 reached because only {} broker(s) are registered{}",
+                racks.len(),
+                if racks.len() < self.image.brokers.len() { ", not cordoned and not shutting down" } else { "" }
             ));
         }
         Ok((0..partitions).map(|_| racks.place(count)).collect())

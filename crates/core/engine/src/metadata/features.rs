@@ -1,6 +1,6 @@
 //! The features that this node supports, and their levels (KIP-584).
 
-use super::image::METADATA_VERSION;
+use super::image::{Image, METADATA_VERSION};
 
 /// A feature and its inclusive range of supported levels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,7 +16,7 @@ pub(crate) const METADATA: Feature = feature(METADATA_VERSION, 25, 33);
 pub(crate) const METADATA_FORMAT_CHANGES: [i16; 3] = [30, 32, 33];
 /// The first `metadata.version` level with cordoned log directories (KIP-1066). Older nodes can decode neither the
 /// heartbeats nor the records that list them.
-pub(crate) const METADATA_WITH_CORDONED_LOG_DIRS: i16 = 30;
+const METADATA_WITH_CORDONED_LOG_DIRS: i16 = 30;
 /// The feature that enables the consumer group protocol (KIP-848).
 pub(crate) const GROUP_VERSION: &str = "group.version";
 /// The KRaft protocol feature. Its level is stored in control records.
@@ -45,4 +45,11 @@ pub(crate) const FEATURES: [Feature; 7] = [
 
 const fn feature(name: &'static str, min: i16, max: i16) -> Feature {
     Feature { name, min, max }
+}
+
+impl Image {
+    /// Returns whether the cluster's `metadata.version` has cordoned log directories.
+    pub(crate) fn has_cordoning(&self) -> bool {
+        self.feature_level(METADATA.name) >= METADATA_WITH_CORDONED_LOG_DIRS
+    }
 }

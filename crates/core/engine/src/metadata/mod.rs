@@ -18,7 +18,7 @@ pub use effective::topic_config;
 pub(crate) use effective::{TopicConfigs, layers};
 pub(crate) use features::{
     ELR_VERSION, FEATURES, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES,
-    METADATA_WITH_CORDONED_LOG_DIRS, TRANSACTION_VERSION,
+    TRANSACTION_VERSION,
 };
 pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, ReplayError, ResourceType, Topic};
 pub(crate) use image::{NO_LEADER, PartitionEntry, node_ids_to_wire};

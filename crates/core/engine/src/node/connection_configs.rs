@@ -2,7 +2,7 @@
 //!
 //! Only a node's own driver can tell whether a keystore is usable. As in Kafka, a broker therefore validates a change
 //! to its own configs before it forwards the request to the controller. So does a controller that a client asks
-//! directly.
+//! directly. The same holds for `cordoned.log.dirs`, because only a broker knows the paths of its log directories.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
@@ -13,6 +13,7 @@ use ottla_protocol::ErrorCode;
 
 use super::{Io, Node};
 use crate::api::{self, ApiError};
+use crate::config::cordoned::{self, CORDONED_LOG_DIRS};
 use crate::config::{ConfigMap, DYNAMIC_SECURITY, Layers, is_connection_property};
 use crate::controller::{BrokerUpdate, Requester, broker_updates};
 use crate::effect::{Effect, Effects, SecurityChange};
@@ -45,13 +46,15 @@ impl Node {
         from: Requester,
         io: &mut Io<'_>,
     ) -> Option<Box<Request>> {
-        match self.overrides_after(&request) {
+        let updates = broker_updates(&request.body, self.metadata.image(), &self.static_config);
+        let checked = updates.iter().try_for_each(|update| self.check_cordoned(update));
+        match checked.and_then(|()| self.overrides_after(&updates).map_err(invalid_request)) {
             Ok(None) => return Some(request),
             Ok(Some(overrides)) => {
                 io.effects.push(Effect::CheckConfigs(request.id, overrides));
                 self.connection_configs.checking.insert(request.id, (request, from));
             }
-            Err(message) => self.reject_configs(&request, message, io),
+            Err(error) => self.reject_configs(&request, &error, io),
         }
         None
     }
@@ -64,15 +67,37 @@ impl Node {
         io: &mut Io<'_>,
     ) -> Option<(Box<Request>, Requester)> {
         let (request, from) = self.connection_configs.checking.remove(&id).expect("the driver reports each check once");
-        result.map_err(|message| self.reject_configs(&request, message, io)).ok().map(|()| (request, from))
+        result
+            .map_err(|message| self.reject_configs(&request, &invalid_request(message), io))
+            .ok()
+            .map(|()| (request, from))
     }
 
-    /// Returns the overrides that this node would have after `request`, or `None` if there is nothing to check.
-    fn overrides_after(&self, request: &Request) -> Result<Option<ConfigMap>, String> {
+    /// Any node may uncordon a directory, so that this works while its broker is down (KIP-1066).
+    fn check_cordoned(&self, BrokerUpdate { resource, overrides, .. }: &BrokerUpdate) -> Result<(), ApiError> {
+        let before = self.metadata.image().configs.get(resource).get(CORDONED_LOG_DIRS);
+        let Some(after) = overrides.get(CORDONED_LOG_DIRS).filter(|after| Some(*after) != before) else {
+            return Ok(());
+        };
+        let config = &self.static_config;
+        if config.is_broker && *resource == ConfigResource::broker(config.node_id) {
+            let checked = cordoned::check(after, &config.log_dirs);
+            return checked.map_err(|message| invalid_request(format!("{CORDONED_LOG_DIRS}: {message}")));
+        }
+        let was_listed = |entry| before.is_some_and(|before| cordoned::entries(before).any(|old| old == entry));
+        if cordoned::entries(after).all(was_listed) {
+            return Ok(());
+        }
+        let message =
+            format!("Only broker {} can add to its {CORDONED_LOG_DIRS}; send the request there.", resource.name);
+        Err(ApiError::new(ErrorCode::InvalidConfig, message))
+    }
+
+    /// Returns the overrides that this node would have after `updates`, or `None` if there is nothing to check.
+    fn overrides_after(&self, updates: &[BrokerUpdate]) -> Result<Option<ConfigMap>, String> {
         let (config, image) = (&*self.static_config, self.metadata.image());
-        let updates = broker_updates(&request.body, image, config);
         let (mut layers, mut is_affected) = (metadata::layers(image, config), false);
-        for BrokerUpdate { resource, overrides, touched } in &updates {
+        for BrokerUpdate { resource, overrides, touched } in updates {
             let mut touched = touched.iter().filter(|name| is_connection_property(name)).peekable();
             let is_own = *resource == ConfigResource::broker(config.node_id);
             let applies_here = is_own || *resource == ConfigResource::cluster();
@@ -97,9 +122,12 @@ impl Node {
         Ok((is_affected && config.security.is_dynamic).then(|| config.connection_overrides(layers)))
     }
 
-    fn reject_configs(&mut self, request: &Request, message: String, io: &mut Io<'_>) {
-        let error = ApiError::new(ErrorCode::InvalidRequest, message);
-        let response = api::error_response(&request.body, request.version, &error);
+    fn reject_configs(&mut self, request: &Request, error: &ApiError, io: &mut Io<'_>) {
+        let response = api::error_response(&request.body, request.version, error);
         self.broker(io).1.respond(request.id, response.expect("an API with a route has a descriptor"));
     }
+}
+
+fn invalid_request(message: String) -> ApiError {
+    ApiError::new(ErrorCode::InvalidRequest, message)
 }

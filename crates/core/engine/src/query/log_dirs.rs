@@ -28,6 +28,7 @@ pub(crate) struct FutureReplica {
 pub(crate) fn describe_log_dirs(
     request: &DescribeLogDirsRequest,
     dirs: Vec<LogDirUsage>,
+    cordoned: &[Uuid],
     futures: impl Iterator<Item = FutureReplica>,
     replicas: &Replicas,
     image: &Image,
@@ -63,7 +64,10 @@ pub(crate) fn describe_log_dirs(
             DescribeLogDirsPartition { offset_lag, is_future_key: true, ..Default::default() },
         );
     }
-    let results = dirs.into_iter().map(|dir| describe(topics.remove(&dir.id).unwrap_or_default(), dir));
+    let results = dirs.into_iter().map(|dir| DescribeLogDirsResult {
+        is_cordoned: cordoned.contains(&dir.id),
+        ..describe(topics.remove(&dir.id).unwrap_or_default(), dir)
+    });
     DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
 }
 

@@ -26,6 +26,7 @@ impl Moves {
         &mut self,
         request: &AlterReplicaLogDirsRequest,
         log_dirs: &[LogDirUsage],
+        cordoned: &[Uuid],
         shared: &Shared,
         cx: &mut Context<'_>,
     ) -> AlterReplicaLogDirsResponse {
@@ -40,7 +41,12 @@ impl Moves {
                 return Err(ErrorCode::KafkaStorageError);
             }
             let log = locate(cx.image, TopicRef::Name(topic), partition);
-            let Some(replica) = log.ok().and_then(|log| shared.replicas.get(log)) else {
+            let replica = log.ok().and_then(|log| shared.replicas.get(log));
+            // A replica may stay in a cordoned directory, which is also how a move out of it is cancelled.
+            if cordoned.contains(&target.id) && replica.is_none_or(|it| it.log_dir() != Some(target.id)) {
+                return Err(ErrorCode::InvalidReplicaAssignment);
+            }
+            let Some(replica) = replica else {
                 // Until the broker has opened its logs, the replica may already have a log, in another directory.
                 if shared.state == BrokerState::Serving {
                     self.prefer(

@@ -68,7 +68,9 @@ impl Broker {
                 if self.shared.replicas.get(hosted.log).is_none() {
                     let mut replica = self.logs.new_replica(hosted, config.clone(), cx);
                     let preferred = self.moves.take_preferred(&replica.name);
-                    if let Some(log_dir) = preferred.filter(|log_dir| self.log_dirs.online().contains(log_dir)) {
+                    // An Apache Kafka controller leaves the directory of a new replica unassigned.
+                    let is_unassigned = replica.log_dir().is_none() && self.shared.state == BrokerState::Serving;
+                    if let Some(log_dir) = self.log_dirs.choose(preferred, is_unassigned, cx) {
                         replica.set_log_dir(log_dir);
                     }
                     if !config.is_tiered {

@@ -12,13 +12,20 @@ impl Broker {
     /// Completes a DescribeLogDirs or AlterReplicaLogDirs request with the state of the log directories.
     pub(super) fn on_log_dirs_described(&mut self, ticket: Ticket, dirs: Vec<LogDirUsage>, cx: &mut Context<'_>) {
         let Some((id, request)) = self.queries.take_log_dirs_request(ticket) else { return };
-        let replicas = &self.shared.replicas;
+        let (replicas, cordoned) = (&self.shared.replicas, self.log_dirs.cordoned(cx).unwrap_or_default());
         let response = match request {
-            LogDirsRequest::Describe(request) => {
-                query::describe_log_dirs(&request, dirs, self.moves.future_replicas(replicas), replicas, cx.image)
-                    .into()
+            LogDirsRequest::Describe(request) => query::describe_log_dirs(
+                &request,
+                dirs,
+                &cordoned,
+                self.moves.future_replicas(replicas),
+                replicas,
+                cx.image,
+            )
+            .into(),
+            LogDirsRequest::Alter(request) => {
+                self.moves.on_request(&request, &dirs, &cordoned, &self.shared, cx).into()
             }
-            LogDirsRequest::Alter(request) => self.moves.on_request(&request, &dirs, &self.shared, cx).into(),
         };
         cx.respond(id, response);
         self.continue_moves(cx);

@@ -2,7 +2,7 @@
 
 use super::{Row, key};
 use crate::config::ConfigType::{Boolean, Double, Int, List, Long, String};
-use crate::config::Status::{NoEffect, Supported, Unsupported, UnsupportedFatal};
+use crate::config::Status::{NoEffect, Supported, Unsupported};
 use crate::config::UpdateMode::{ClusterWide, PerBroker, ReadOnly};
 use crate::config::Validator::{Any, AtLeast, Between, BetweenOr, Fraction, ListOf, OneOf};
 
@@ -32,8 +32,9 @@ pub(super) const KEYS: &[Row] = &[
         Some(""),
         Any,
         PerBroker,
-        UnsupportedFatal,
-        "Log directories in which no new partitions are placed.",
+        Supported,
+        "Log directories that get no new replicas, or * for all. A broker whose directories are all cordoned gets no \
+         new partitions. Takes effect from metadata.version 4.3.",
     ),
     key(
         "num.recovery.threads.per.data.dir",

@@ -16,6 +16,7 @@ use ottla_protocol::messages::{
 
 use crate::controller::tests::cluster::Cluster;
 use crate::input::Input;
+use crate::metadata::tests::create;
 use crate::metadata::tests::driver::{LOG_DIR, alter_config_request};
 
 const B: Uuid = Uuid::from_u128(7 << 100);
@@ -31,7 +32,7 @@ struct Fixture {
 
 impl Fixture {
     fn new() -> Self {
-        let mut cluster = Cluster::with(&[2], &[]);
+        let mut cluster = Cluster::with(&[2], &[("log.dirs", "/a,/b,/c")]);
         let topic_id = cluster.create("orders", &[&[1], &[2]]);
         cluster.node.log_dirs = DIRS.map(|(id, _)| (id, true)).to_vec();
         cluster.node.crash(false);
@@ -94,6 +95,11 @@ impl Fixture {
     fn complete(&mut self, target: Uuid, step: MoveStep, result: Result<MoveReport, StorageError>) {
         assert_eq!(self.take_job().map(|job| (job.log, job.target, job.step)), Some((self.log, target, step)));
         self.cluster.node.step(Input::Disk(DiskReport::Moved(self.log, result)));
+    }
+
+    fn cordon(&mut self, broker: &str, paths: Option<&str>) -> ErrorCode {
+        let response = self.cluster.node.call(1, alter_config_request(4, broker, "cordoned.log.dirs", paths));
+        ErrorCode::from_code(response.responses[0].error_code).unwrap()
     }
 
     /// Returns the replica's directory according to the controller.
@@ -244,4 +250,35 @@ fn failed_source_is_reported_to_the_controller_and_its_future_log_is_kept() {
     f.complete(C, MoveStep::Swap, failed(StorageErrorKind::Io, B));
     assert_eq!((f.assigned(), f.take_job()), (B, None));
     assert_eq!(f.cluster.node.image().partition(f.log).unwrap().leader, None);
+}
+
+#[test]
+fn cordoned_directories_get_no_new_replicas_even_after_a_restart() {
+    let mut f = Fixture::new();
+    assert_eq!(f.cordon("1", Some("/a/,/b")), ErrorCode::None);
+    for topic in ["before", "after"] {
+        let response = f.request(DescribeLogDirsRequest::default());
+        let ResponseBody::DescribeLogDirs(response) = response else { panic!("{response:?}") };
+        assert_eq!(Vec::from_iter(response.results.iter().map(|dir| dir.is_cordoned)), [true, true, false]);
+        assert_eq!((f.alter("/a"), f.alter("/b")), (ErrorCode::None, ErrorCode::InvalidReplicaAssignment));
+        let topic_id = f.cluster.create(topic, &[&[1], &[1]]);
+        let partitions = &f.cluster.node.image().topics.by_id(topic_id).unwrap().partitions;
+        assert!(partitions.iter().all(|partition| partition.directory_of(NodeId::new(1)) == Some(C)));
+        f.cluster.node.crash(false);
+    }
+    assert_eq!(f.cordon("1", Some("*")), ErrorCode::None);
+    let mut on_both_brokers = create("wide", 1);
+    on_both_brokers.topics[0].replication_factor = 2;
+    let response = f.cluster.node.call(7, on_both_brokers.clone());
+    assert_eq!(response.topics[0].error_code, ErrorCode::InvalidReplicationFactor.code());
+    assert_eq!(f.cordon("1", None), ErrorCode::None);
+    assert_eq!(f.cluster.node.call(7, on_both_brokers).topics[0].error_code, 0);
+}
+
+#[test]
+fn only_a_broker_cordons_its_own_directories() {
+    let mut f = Fixture::new();
+    assert_eq!(f.cordon("1", Some("/a,/absent")), ErrorCode::InvalidRequest);
+    assert_eq!(f.cordon("2", Some("/a")), ErrorCode::InvalidConfig);
+    assert_eq!(f.cordon("2", Some("")), ErrorCode::None);
 }
