@@ -2,7 +2,6 @@
 
 use std::hash::{Hash as _, Hasher as _};
 use std::io;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -434,9 +433,13 @@ async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, 
 }
 
 fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<LogManager, StartError> {
+    // DescribeLogDirs and AlterReplicaLogDirs identify a directory by its absolute path (KIP-113).
+    let absolute = |dir: &String| {
+        std::path::absolute(dir).map_err(|error| StartError(format!("cannot resolve log directory {dir}: {error}")))
+    };
     let setup = LogManagerConfig {
-        log_dirs: config.log_dirs.iter().map(PathBuf::from).collect(),
-        metadata_log_dir: Some(PathBuf::from(&config.metadata_log_dir)),
+        log_dirs: config.log_dirs.iter().map(absolute).collect::<Result<_, _>>()?,
+        metadata_log_dir: Some(absolute(&config.metadata_log_dir)?),
         node_id: config.node_id,
         cluster_id: Some(config.cluster_id.clone()).filter(|id| !id.is_empty()),
         journal: JournalConfig::default(),
