@@ -1,7 +1,5 @@
 //! Log levels as the configs of a `BROKER_LOGGER` resource (KIP-412).
 
-use std::net::SocketAddr;
-
 use ottla_protocol::ErrorCode::{self, ClusterAuthorizationFailed, InvalidConfig, InvalidRequest};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{
@@ -95,12 +93,13 @@ fn an_invalid_or_validated_request_changes_no_level() {
 
 #[test]
 fn results_keep_their_order_and_a_controller_listener_requires_cluster_action() {
-    let controller = SocketAddr::from(([127, 0, 0, 1], free_port()));
+    let port = free_port();
     let node = Node::start_empty(&[
-        &format!("--controller-port={}", controller.port()),
+        &format!("--controller-port={port}"),
         "--set=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
         "--set=allow.everyone.if.no.acl.found=true",
     ]);
+    let controller = format!("127.0.0.1:{port}").parse().unwrap();
     let [mut broker, mut controller] = [node.kafka, controller].map(Client::connect);
     let logger = resource(LOGGER, "1", &[(SET, "kafka", "INFO")]);
     let mixed = [resource(LOGGER, "2", &[]), resource(TOPIC, "missing", &[]), logger];
