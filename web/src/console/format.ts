@@ -60,6 +60,12 @@ export function dateTime(time_ms: Measured, precision: "s" | "ms" = "s"): string
 /** Like `dateTime`, without the date. */
 export const timeOfDay = (time_ms: Measured) => dateTime(time_ms).replace(/^\S+ /, "");
 
+/** Names the chosen time zone at a Unix timestamp: `UTC`, `UTC-5` or `UTC+5:30`. */
+export const zoneName = (time_ms: Measured) =>
+  timeOfDay(time_ms)
+    .replace(/^\S+ /, "")
+    .replace(/^([+-])0?(\d+)(:00)?/, "UTC$1$2");
+
 /** The inverse of `dateTime`, or null for invalid text. The later parts are optional; the zone is the chosen one. */
 export function parseDateTime(text: string): number | null {
   const [, date, minutes = "00:00", seconds = "", zone = isUtc.value ? "Z" : ""] = DATE_TIME.exec(text.trim()) ?? [];

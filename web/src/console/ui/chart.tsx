@@ -1,7 +1,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type uPlot from "uplot";
 import { isDark, isUtc } from "../../shell/preferences";
-import { compact, timeOfDay } from "../format";
+import { compact, timeOfDay, zoneName } from "../format";
 import type { ChartProps } from "./plot";
 
 /** A time series chart. Its legend shows the values under the pointer, or else the latest ones. */
@@ -38,7 +38,7 @@ export function Chart(props: ChartProps) {
         })}
       </figcaption>
       <div ref={box} aria-hidden="true" />
-      {hasLine && <small title="Time zone">{timeOfDay(times_ms.at(-1)).split(" ")[1]}</small>}
+      {hasLine && <small title="Time zone">{zoneName(times_ms.at(-1))}</small>}
       {!hasLine && <p>Collecting measurements…</p>}
       {hasFailed && <p>The chart did not load. Reload the page.</p>}
     </figure>
