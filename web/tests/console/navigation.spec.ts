@@ -46,6 +46,25 @@ test("the overview leads with a group that needs action, however far abandoned g
   await page.unrouteAll({ behavior: "wait" });
 });
 
+test("a pending page, search, preview and change name what they are waiting for", async ({ page }) => {
+  await page.route("**/console/delays", (route) => route.fulfill({ json: { causes: ["broker 2 is slow"] } }));
+  const notice = page.getByRole("status").filter({ hasText: "Waiting. Broker 2 is slow." });
+  const expectNoticeWhilePending = async (path: string, start: () => Promise<unknown>) => {
+    let release = () => {};
+    const released = new Promise<void>((resolve) => (release = resolve));
+    await page.route(`**/console/${path}`, (route) => released.then(() => route.continue()), { times: 1 });
+    await start();
+    await expect(notice).toBeInViewport();
+    release();
+    await expect(notice).toBeHidden();
+  };
+  await expectNoticeWhilePending("records/scan", () => page.goto("topics/orders"));
+  await expectNoticeWhilePending("topics", () => page.goto("topics"));
+  await page.getByRole("button", { name: "Create topic" }).click();
+  await expectNoticeWhilePending("topics/create*", () => page.getByRole("dialog").getByLabel("Name").fill("awaited"));
+  await expectNoticeWhilePending("topics/create*", () => page.keyboard.press("Enter"));
+});
+
 test("the pages are accessible, and work under a proxy prefix", async ({ page, cluster }) => {
   const proxy = await startProxy(cluster.url, "/tools/ottla/");
   await page.goto(`${proxy.url}brokers/1`);

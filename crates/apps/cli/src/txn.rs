@@ -2,8 +2,8 @@
 
 use clap::{Args, Subcommand};
 use ottla_client::{Admin, ErrorCode, TopicPartition};
-use ottla_operations::abort;
 use ottla_operations::transactions::{self, OpenTransaction, Transaction, TransactionStatus};
+use ottla_operations::{abort, failure};
 
 use crate::confirm::Confirm;
 use crate::context::Context;
@@ -149,17 +149,14 @@ async fn abort_hanging(cx: &Context, partition: &TopicPartition, offset: i64, ar
 
 /// Describes a transactional id that the user named.
 async fn find(admin: &Admin, id: &str) -> Result<Transaction> {
-    match admin.describe_transactions([id.to_owned()]).await.remove(id).transpose() {
-        Ok(Some(description)) => Ok(Transaction::new(id.to_owned(), description)),
-        Err(error) if error.code() != Some(ErrorCode::TransactionalIdNotFound) => {
-            Err(Error::from(error).context(format!("cannot describe \"{id}\"")))
-        }
-        Ok(None) | Err(_) => {
+    match transactions::describe(admin, id.to_owned()).await {
+        Err(failure::Error::Client(error)) if error.code() == Some(ErrorCode::TransactionalIdNotFound) => {
             // Ignore a failure to list the ids, because the list is needed only for the suggestion.
             let listed = admin.list_transactions().await.unwrap_or_default().into_values().flatten().flatten();
             let error = Error::not_found("transactional id", id, listed.map(|it| it.transactional_id));
             Err(error.kafka(ErrorCode::TransactionalIdNotFound))
         }
+        result => result.map_err(|error| Error::from(error).context(format!("cannot describe \"{id}\""))),
     }
 }
 

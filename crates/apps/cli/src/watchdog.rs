@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::select_ok;
 use ottla_client::Admin;
-use ottla_operations::responsive::{missing_brokers, missing_leaders, probe, scaled};
+use ottla_operations::responsive::{late_brokers, missing_leaders, probe, scaled};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
@@ -98,7 +98,7 @@ impl Watchdog {
         };
         let leaders = admin.metadata().await.ok().and_then(|metadata| missing_leaders(&metadata, |_| true));
         warning_due.await;
-        missing_brokers(&admin).filter(|_| !self.is_avoiding_brokers.get()).into_iter().chain(leaders).collect()
+        late_brokers(&admin).filter(|_| !self.is_avoiding_brokers.get()).into_iter().chain(leaders).collect()
     }
 }
 

@@ -62,8 +62,18 @@ pub async fn list(admin: &Admin) -> Result<Listing<GroupSummary>> {
 /// # Errors
 /// Fails if the group is unknown, or if its coordinator does not respond or is [offline](unless_offline).
 pub async fn describe(admin: &Admin, id: &str) -> Result<GroupDescription, Error> {
-    let described = unless_offline(admin, |it| &*it.topic == OFFSETS_TOPIC, admin.describe_groups([id.to_owned()]));
-    Ok(described.await?.remove(id).transpose()?.unwrap_or_default())
+    Ok(describe_each(admin, [id.to_owned()]).await?.remove(id).transpose()?.unwrap_or_default())
+}
+
+/// Like [`describe`], with a result for each group.
+///
+/// # Errors
+/// Fails if a coordinator is [offline](unless_offline).
+pub async fn describe_each(
+    admin: &Admin,
+    ids: impl IntoIterator<Item = String>,
+) -> Result<Results<String, GroupDescription>, Error> {
+    unless_offline(admin, |it| &*it.topic == OFFSETS_TOPIC, admin.describe_groups(ids)).await
 }
 
 /// Checks that a group can be deleted, or its offsets moved.

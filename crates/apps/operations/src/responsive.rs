@@ -7,9 +7,10 @@ use std::collections::BTreeSet;
 use std::future::pending;
 use std::time::Duration;
 
+use futures_util::future::join;
 use ottla_client::admin::{Metadata, Probe};
 use ottla_client::{Admin, Error, ErrorCode, NodeId, TopicPartition};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::failure::{self, Failure, Rejection};
 use crate::text::abbreviate;
@@ -19,9 +20,14 @@ const PROBE_TIMEOUT: Duration = Duration::from_millis(750);
 const DEADLINE: Duration = Duration::from_millis(1700);
 /// The time for the probe and all requests to a slow broker together.
 const SLOW_BROKER_DEADLINE: Duration = Duration::from_millis(1500);
+/// The time that each of the checks of [`delays`] has after the probe.
+const CHECK_TIMEOUT: Duration = Duration::from_millis(600);
+/// A probe that takes this long explains a delay, even if no broker is slower than the others.
+const SLOW_PROBE: Duration = Duration::from_millis(250);
 /// How long a registry may take before the brokers are probed. It usually responds sooner, and then no broker is
 /// needed.
 const REGISTRY_PROBE_DELAY: Duration = Duration::from_millis(250);
+const NO_CONTROLLER: &str = "no active controller responds";
 /// The default of `kafkastore.topic`.
 const REGISTRY_TOPIC: &str = "_schemas";
 /// A client whose `default.api.timeout.ms` is longer than this waits longer in proportion.
@@ -51,8 +57,35 @@ pub fn forwarder(admin: &Admin, probe: &Probe) -> Admin {
 /// Names the brokers that `admin` avoids, as in "broker 2 is not responding". Returns `None` if there are none.
 #[must_use]
 pub fn missing_brokers(admin: &Admin) -> Option<String> {
-    let ids = BTreeSet::from_iter(admin.avoided_brokers());
-    Some(format!("{} {} not responding", name_brokers(&ids)?, if ids.len() == 1 { "is" } else { "are" }))
+    describe_brokers(&admin.avoided_brokers().collect(), "not responding")
+}
+
+/// Like [`missing_brokers`], and also names the slow brokers for which `admin` still waits.
+#[must_use]
+pub fn late_brokers(admin: &Admin) -> Option<String> {
+    let slow = admin.slow_brokers().filter(|id| !admin.avoided_brokers().any(|it| it == *id));
+    let causes = [missing_brokers(admin), describe_brokers(&slow.collect(), "slow")];
+    causes.into_iter().flatten().reduce(|missing, slow| format!("{missing}, and {slow}"))
+}
+
+/// Names everything in the cluster that can keep a request waiting: late brokers, a missing controller, and partitions
+/// without a leader. Takes at most about 1.4 seconds.
+///
+/// `prober` must have no slow requests in flight. Without a client for the [`forwarder`], the controller is not checked.
+pub async fn delays(prober: &Admin, admin: &Admin, for_controller: Option<&Admin>) -> Vec<String> {
+    let (started_at, all_slow) = (Instant::now(), || "the brokers are slow".to_owned());
+    let Ok(probe) = timeout(PROBE_TIMEOUT + CHECK_TIMEOUT, probe(prober)).await else { return vec![all_slow()] };
+    let limited = |admin: &Admin| admin.avoiding(&probe).limited_to(CHECK_TIMEOUT);
+    let admin = limited(admin);
+    let brokers = late_brokers(&admin);
+    if brokers.is_none() && started_at.elapsed() > SLOW_PROBE {
+        // The other checks could time out only because of that.
+        return vec![all_slow()];
+    }
+    let controller = async { limited(for_controller?).describe_quorum().await.err().filter(Error::is_retriable) };
+    let (controller, metadata) = join(Box::pin(controller), Box::pin(admin.metadata())).await;
+    let leaders = metadata.ok().and_then(|metadata| missing_leaders(&metadata, |_| true));
+    [brokers, controller.map(|_| NO_CONTROLLER.to_owned()), leaders].into_iter().flatten().collect()
 }
 
 /// Names the partitions that have no leader and satisfy `is_relevant`, and the brokers of their replicas. Returns
@@ -140,7 +173,11 @@ fn controller_timeout(admin: &Admin) -> Duration {
 
 fn describe_missing_controller(admin: &Admin) -> String {
     let brokers = missing_brokers(admin).map(|brokers| format!(", and {brokers}")).unwrap_or_default();
-    format!("no active controller responds{brokers}")
+    format!("{NO_CONTROLLER}{brokers}")
+}
+
+fn describe_brokers(ids: &BTreeSet<NodeId>, state: &str) -> Option<String> {
+    Some(format!("{} {} {state}", name_brokers(ids)?, if ids.len() == 1 { "is" } else { "are" }))
 }
 
 fn name_brokers(ids: &BTreeSet<NodeId>) -> Option<String> {

@@ -4,6 +4,7 @@ import type { ScanEnd, ScanUpdate } from "../api/schema";
 import { integer } from "../format";
 import { Missing } from "../ui/loaded";
 import { ErrorMessage, Problem } from "../ui/status";
+import { Waiting } from "../ui/waiting";
 import { MAX_RECORDS, type Scan } from "./scan";
 
 const ENDS: Record<ScanEnd, string> = {
@@ -53,6 +54,7 @@ export function ScanProgress({ scan, isTail = false }: { scan: Scan; isTail?: bo
           </details>
         )}
       </div>
+      {isRunning && !(isTail && progress) && <Waiting />}
       {error && <ErrorMessage>{error.message}</ErrorMessage>}
       {progress?.error && <ErrorMessage>{sentence(progress.error)}</ErrorMessage>}
       {progress && <Missing reasons={omissions(progress)} />}

@@ -11,6 +11,7 @@ import { Dialog, closeDialog, openDialog } from "./dialog";
 import { TextField } from "./fields";
 import { ErrorMessage, Problem } from "./status";
 import { toast } from "./toast";
+import { NO_RESPONSE, Waiting } from "./waiting";
 
 /** The pause in typing after which the dry run starts. */
 const DEBOUNCE_MS = 250;
@@ -56,6 +57,7 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
   const [failure, setFailure] = useState<string | null>(null);
   const confirm = dryRun.response?.confirm ?? null;
   const isReady = dryRun.isCurrent && dryRun.response && (confirm === null || typed === confirm) && !isApplying;
+  const isBusy = isApplying || (body !== null && !dryRun.isCurrent);
   useEffect(() => setFailure(null), [dryRun.isCurrent]);
 
   const apply = async (event: Event) => {
@@ -78,7 +80,7 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
 
   return (
     <Dialog title={title} isWide={isWide} isLocked={isApplying}>
-      <form class="form" onSubmit={apply} aria-busy={isApplying || (body !== null && !dryRun.isCurrent)}>
+      <form class="form" onSubmit={apply} aria-busy={isBusy}>
         {children}
         {dryRun.response && (
           <>
@@ -113,6 +115,7 @@ export function ChangeDialog<Result>(props: ChangeDialogProps<Result>) {
           </ErrorMessage>
         )}
         {failure && <ErrorMessage>{failure}</ErrorMessage>}
+        {isBusy && <Waiting key={dryRun.key} fallback={NO_RESPONSE} />}
         <footer>
           <button type="button" class="button" disabled={isApplying} onClick={closeDialog}>
             Cancel
@@ -174,5 +177,5 @@ function useDryRun<Result>(path: string, body: object | null) {
       superseded.abort();
     };
   }, [key]);
-  return { ...outcome, isCurrent: outcome.key === key, retry: () => setAttempt(attempt + 1) };
+  return { ...outcome, key, isCurrent: outcome.key === key, retry: () => setAttempt(attempt + 1) };
 }

@@ -5,6 +5,7 @@ import { ago } from "../format";
 import { Icon } from "./icon";
 import { Empty } from "./page";
 import { ErrorMessage } from "./status";
+import { NO_RESPONSE, Waiting } from "./waiting";
 
 /**
  * Renders a resource in each of its states: loading, failed, stale (dimmed, with its age) and partial (with the
@@ -14,8 +15,8 @@ export function Loaded<T extends object>(props: { resource: Resource<T>; childre
   const { data, error, updated_ms } = props.resource;
   if (!data && !error)
     return (
-      <div class="skeleton" role="status" aria-busy="true">
-        <p>Waiting for the cluster…</p>
+      <div class="skeleton" aria-busy="true">
+        <Waiting fallback={NO_RESPONSE} />
       </div>
     );
   if (error?.isUnsupported)

@@ -87,7 +87,7 @@ async fn list(cx: &Context) -> Result<Report> {
 
 async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let (admin, ids) = (cx.admin().await?, BTreeSet::from_iter(args.groups));
-    for (id, group) in admin.describe_groups(ids.clone()).await {
+    for (id, group) in groups::describe_each(&admin, ids.clone()).await? {
         match group {
             Ok(group) => require_empty(&id, &group)?,
             Err(error) => return Err(explain_error(cx, &id, error).await),

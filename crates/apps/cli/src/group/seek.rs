@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::{ArgGroup, Args};
 use ottla_client::admin::GroupDescription;
 use ottla_client::{ErrorCode, Offset, TopicPartition};
+use ottla_operations::groups::describe_each;
 use ottla_operations::offsets::Located;
 use ottla_operations::seek::{Seek, commit, default_partitions, plan_seek};
 
@@ -51,7 +52,7 @@ pub(super) struct SeekArgs {
 
 pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     let (admin, id) = (cx.admin().await?, &args.group);
-    let group = match admin.describe_groups([id.clone()]).await.remove(id).transpose() {
+    let group = match describe_each(&admin, [id.clone()]).await?.remove(id).transpose() {
         Ok(group) => group.unwrap_or_default(),
         Err(error) if args.create && error.code() == Some(ErrorCode::GroupIdNotFound) => GroupDescription::default(),
         Err(error) => return Err(explain_error(cx, id, error).await),

@@ -22,6 +22,7 @@ mod acls;
 mod brokers;
 mod configs;
 mod connect;
+mod delays;
 mod groups;
 mod overview;
 mod partitions;
@@ -93,6 +94,7 @@ pub fn openapi() -> serde_json::Value {
 fn routes() -> Routes {
     let mut routes = Routes::default();
     session_info::routes(&mut routes);
+    delays::routes(&mut routes);
     overview::routes(&mut routes);
     throughput::routes(&mut routes);
     topics::routes(&mut routes);

@@ -4,8 +4,7 @@ use serde_json::{Value, json};
 
 use crate::failures::{closed_port, other_server, run};
 use crate::harness::Outcome;
-use crate::proxy;
-use crate::testkit::{Cluster, eventually, free_port};
+use crate::testkit::{Cluster, eventually, free_port, proxy};
 
 /// Returns the broker id and the failed step of each address.
 fn failed_steps(outcome: &Outcome) -> Value {

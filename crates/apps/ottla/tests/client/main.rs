@@ -12,7 +12,6 @@
 #![allow(clippy::unwrap_used, reason = "a failed unwrap is a test failure")]
 
 mod harness;
-mod proxy;
 #[path = "../testkit/mod.rs"]
 #[allow(dead_code, reason = "the node tests use the rest of this module")]
 mod testkit;

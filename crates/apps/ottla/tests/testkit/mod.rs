@@ -7,6 +7,7 @@ mod help;
 pub(crate) mod http;
 mod ports;
 mod process;
+pub(crate) mod proxy;
 
 use std::fmt::Display;
 use std::path::{Path, PathBuf};

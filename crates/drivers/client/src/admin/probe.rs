@@ -86,6 +86,11 @@ impl Admin {
         let abandoned = slow.iter().filter(|_| deadline.is_some_and(|it| it <= Instant::now()));
         BTreeSet::from_iter(unresponsive.keys().chain(abandoned).copied()).into_iter()
     }
+
+    /// Returns the brokers that this client's probe has found [slow](Probe::with_deadline), ordered by id.
+    pub fn slow_brokers(&self) -> impl Iterator<Item = NodeId> {
+        self.probe.slow.iter().copied()
+    }
 }
 
 impl Probe {

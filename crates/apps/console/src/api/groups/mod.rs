@@ -8,9 +8,9 @@ mod view;
 
 use futures_util::future::join;
 use ottla_client::access::acl::{Operation, ResourceType};
-use ottla_operations::Listing;
 use ottla_operations::lag::{GroupLag, History, LagSample, explain};
-use ottla_operations::responsive::missing_brokers;
+use ottla_operations::responsive::{late_brokers, missing_brokers};
+use ottla_operations::{Listing, now_ms};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -55,7 +55,7 @@ struct Group {
 }
 
 async fn list(user: User, query: GroupsQuery) -> Result<List<GroupRow>> {
-    let (_, Listing { items, warnings }) = measure(user, None).await?;
+    let (_, _, Listing { items, warnings }) = measure(user, None).await?;
     let rows = items.into_iter().filter_map(|mut lag| {
         let Some(topic) = &query.topic else { return Some(GroupRow::from(&lag)) };
         lag.partitions.retain(|it| *it.partition.topic == **topic);
@@ -64,9 +64,24 @@ async fn list(user: User, query: GroupsQuery) -> Result<List<GroupRow>> {
     Ok(List { items: rows.collect(), warnings })
 }
 
-/// Measures the groups, or only one of them, and names the brokers that do not respond. Also returns the probed user.
-async fn measure(user: User, only: Option<String>) -> Result<(User, Listing<GroupLag>)> {
-    let (groups, user) = join(user.api.groups.measure(&user, only), user.clone().probed()).await;
+/// Measures the groups, or only one of them, and names the brokers that do not respond. Also returns the probed user
+/// and the Unix time of the measurement.
+async fn measure(user: User, only: Option<String>) -> Result<(User, i64, Listing<GroupLag>)> {
+    let (monitor, probing) = (&user.api.groups, user.clone().probed());
+    let (groups, user) = if monitor.has_periodic() {
+        let user = probing.await;
+        // A measurement sends many requests to every broker, so with a late broker it would take several seconds.
+        if let Some(brokers) = late_brokers(user.admin())
+            && let Some((time_ms, mut groups)) = monitor.periodic(&user, only.as_deref())
+        {
+            let age_s = (now_ms() - time_ms).max(0) / 1000;
+            groups.warnings.insert(0, format!("the lag was measured {age_s} s ago, because {brokers}"));
+            return Ok((user, time_ms, groups));
+        }
+        (monitor.measure(&user, only).await, user)
+    } else {
+        join(monitor.measure(&user, only), probing).await
+    };
     let mut groups = groups?;
     if let Some(brokers) = missing_brokers(user.admin()) {
         match groups.warnings.first_mut() {
@@ -75,7 +90,7 @@ async fn measure(user: User, only: Option<String>) -> Result<(User, Listing<Grou
             None => groups.warnings.push(brokers),
         }
     }
-    Ok((user, groups))
+    Ok((user, now_ms(), groups))
 }
 
 async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
@@ -84,7 +99,7 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
             ApiError::new(Code::Forbidden, "group authorization failed").needs(format!("DESCRIBE on group {id}"))
         );
     }
-    let (user, Listing { mut items, mut warnings }) = measure(user, Some(id.clone())).await?;
+    let (user, time_ms, Listing { mut items, mut warnings }) = measure(user, Some(id.clone())).await?;
     let lag = items.pop().ok_or_else(|| match warnings.first() {
         Some(warning) => ApiError::new(Code::Unavailable, format!("cannot find group {id}: {warning}")),
         None => ApiError::new(Code::NotFound, format!("consumer group {id} does not exist")),
@@ -100,7 +115,7 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
     let timeline = Timeline::read(&user, &lag, &history).await;
     Ok(Group {
         summary: GroupRow::from(&lag),
-        time_ms: ottla_operations::now_ms(),
+        time_ms,
         findings: explain(&lag).findings.into_iter().map(LagFinding::from).collect(),
         timeline,
         partitions: lag.partitions.into_iter().map(GroupPartition::from).collect(),

@@ -24,6 +24,8 @@ const CLIENT_MAX_AGE: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct GroupMonitor {
     history: parking_lot::Mutex<History>,
+    /// The last periodic measurement, with the Unix time of its start.
+    periodic: parking_lot::Mutex<Option<(i64, Arc<Listing<GroupLag>>)>>,
     /// The runtime that the node's lag monitor and its connections belong to.
     runtime: Handle,
     client: tokio::sync::Mutex<Option<ClientMonitor>>,
@@ -38,8 +40,8 @@ struct ClientMonitor {
 impl GroupMonitor {
     /// Creates a monitor that records each periodic measurement of `node`, if there is one.
     pub(crate) fn start(node: Option<&Arc<NodeView>>) -> Arc<Self> {
-        let (history, client) = Default::default();
-        let monitor = Arc::new(Self { history, runtime: Handle::current(), client });
+        let (history, periodic, client) = Default::default();
+        let monitor = Arc::new(Self { history, periodic, runtime: Handle::current(), client });
         if let Some(node) = node {
             tokio::spawn(follow_node(Arc::downgrade(&monitor), Arc::downgrade(node), node.lag.subscribe()));
         }
@@ -59,13 +61,21 @@ impl GroupMonitor {
             groups.items.retain(|it| only.as_ref().is_none_or(|only| **only == *it.group.id));
             Ok(groups)
         });
-        let mut groups = task.await.map_err(|_| shutting_down())??;
-        ottla_lag::redact(&mut groups.items, |resource_type, name| user.may(Operation::Describe, resource_type, name));
-        // DescribeProducers, which finds a blocking transaction, requires READ.
-        for lag in groups.items.iter_mut().flat_map(|group| &mut group.partitions) {
-            lag.blocked_by.take_if(|_| !user.may(Operation::Read, ResourceType::Topic, &lag.partition.topic));
-        }
-        Ok(groups)
+        Ok(redact(task.await.map_err(|_| shutting_down())??, user))
+    }
+
+    /// Returns whether there has been a periodic measurement since the last change to a group.
+    pub(super) fn has_periodic(&self) -> bool {
+        self.periodic.lock().is_some()
+    }
+
+    /// Like [`Self::measure`], but returns the last periodic measurement and its Unix time. Returns `None` if there is
+    /// none, or if it lacks the only group.
+    pub(super) fn periodic(&self, user: &User, only: Option<&str>) -> Option<(i64, Listing<GroupLag>)> {
+        let (time_ms, all) = self.periodic.lock().clone()?;
+        let items = Vec::from_iter(all.items.iter().filter(|it| only.is_none_or(|id| *id == *it.group.id)).cloned());
+        let is_found = only.is_none() || !items.is_empty();
+        is_found.then(|| (time_ms, redact(Listing { items, warnings: all.warnings.clone() }, user)))
     }
 
     /// Discards the cached measurement, so that the next request sees a change to a group.
@@ -75,6 +85,7 @@ impl GroupMonitor {
         } else if let Some(client) = &mut *self.client.lock().await {
             client.last = None;
         }
+        self.periodic.lock().take();
     }
 
     /// Returns a group's history, which is not redacted.
@@ -134,9 +145,9 @@ async fn follow_node(
 ) {
     while measured.changed().await.is_ok() {
         let Some((monitor, node)) = monitor.upgrade().zip(node.upgrade()) else { return };
-        if monitor.measure_on_node(&node, None).await.is_err() {
-            return;
-        }
+        let time_ms = ottla_operations::now_ms();
+        let Ok(groups) = Arc::clone(&monitor).measure_on_node(&node, None).await else { return };
+        *monitor.periodic.lock() = Some((time_ms, Arc::new(groups)));
     }
 }
 
@@ -144,10 +155,22 @@ async fn poll_cluster(monitor: Weak<GroupMonitor>, admin: Admin) {
     loop {
         tokio::time::sleep(CLIENT_INTERVAL).await;
         let Some(monitor) = monitor.upgrade() else { return };
-        if let Err(error) = monitor.measure_as_client(&admin).await {
-            tracing::debug!(%error, "Cannot measure the consumer lag; its history will have a gap");
+        let time_ms = ottla_operations::now_ms();
+        match monitor.measure_as_client(&admin).await {
+            Ok(groups) => *monitor.periodic.lock() = Some((time_ms, Arc::new(groups))),
+            Err(error) => tracing::debug!(%error, "Cannot measure the consumer lag; its history will have a gap"),
         }
     }
+}
+
+/// Removes what `user` may not see.
+fn redact(mut groups: Listing<GroupLag>, user: &User) -> Listing<GroupLag> {
+    ottla_lag::redact(&mut groups.items, |resource_type, name| user.may(Operation::Describe, resource_type, name));
+    // DescribeProducers, which finds a blocking transaction, requires READ.
+    for lag in groups.items.iter_mut().flat_map(|group| &mut group.partitions) {
+        lag.blocked_by.take_if(|_| !user.may(Operation::Read, ResourceType::Topic, &lag.partition.topic));
+    }
+    groups
 }
 
 fn shutting_down() -> ApiError {

@@ -7,8 +7,7 @@ use std::thread;
 use ottla_protocol::random::split_mix;
 
 use crate::failures::closed_port;
-use crate::proxy;
-use crate::testkit::{Cluster, wait_until};
+use crate::testkit::{Cluster, proxy, wait_until};
 
 const SEEDS_PER_COMMAND: usize = 8;
 const COMMANDS_PER_THREAD: usize = 3;

@@ -1,5 +1,7 @@
 //! The console when a broker is down or hard to reach.
 
+use std::time::Duration;
+
 use ottla_protocol::messages::AlterPartitionReassignmentsRequest;
 use ottla_protocol::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use rustix::process::Signal;
@@ -7,7 +9,9 @@ use serde_json::json;
 
 use crate::cluster::{create_topic, join, join_as, start_first_node};
 use crate::members::SoleMember;
-use crate::testkit::{CSRF, Client, Console, Node, Process, TempDir, batch, command, item, retry, run_json};
+use crate::testkit::{
+    CSRF, Client, Console, Node, Process, TempDir, batch, command, free_port, item, proxy, retry, run_json,
+};
 
 /// Asserts that a command gives up with the exit code of a timeout, and names `cause`. Returns its output.
 fn assert_gives_up(node: &Node, line: &str, cause: &str) -> String {
@@ -52,6 +56,10 @@ fn killed_broker_and_its_partitions_are_named() {
     assert!(console.get("transactions")["warnings"].to_string().contains("offline"));
     assert_gives_up(&first, "topic trim single --before @latest --dry-run", "single-0 on broker 2 has no leader");
     assert_waits(&first, "consume single --exit-at-end", "single-0 on broker 2 has no leader");
+    assert_eq!(
+        console.until("delays", |it| it.to_string().contains("leader"))["causes"][0],
+        "single-0 on broker 2 has no leader"
+    );
     for check in overview["checks"].as_array().unwrap() {
         let file = format!(
             "{}/../explorer/scenarios/{}.json",
@@ -60,6 +68,38 @@ fn killed_broker_and_its_partitions_are_named() {
         );
         assert!(std::fs::exists(file).unwrap(), "{check}");
     }
+}
+
+#[test]
+fn commands_give_up_on_an_offline_coordinator() {
+    let dir = TempDir::new("console");
+    let factors = ["offsets.topic", "transaction.state.log"].map(|it| format!("--set={it}.replication.factor=1"));
+    let first = Node::start_on(&dir.join("1"), &["--controller-port", "0", &factors[0], &factors[1]]);
+    let second = join(&first, &dir, "2");
+    for topic in ["__consumer_offsets", "__transaction_state"] {
+        create_topic(&mut Client::connect(first.kafka), topic, &[2]);
+    }
+    second.kill();
+    Console(first.http).until("overview", |it| it["offline_partitions"] == 2);
+    std::thread::scope(|scope| {
+        for line in
+            ["group delete g --dry-run", "group seek g --to 0 --dry-run", "txn abort t --dry-run", "txn describe t"]
+        {
+            scope.spawn(|| assert_gives_up(&first, line, "on broker 2 has no leader"));
+        }
+    });
+}
+
+#[test]
+fn slow_broker_is_named_and_groups_show_their_last_measurement() {
+    let (dir, advertised) = (TempDir::new("console"), format!("127.0.0.1:{}", free_port()));
+    let first = start_first_node(&dir);
+    let second = join_as(&[&format!("--set=advertised.listeners=PLAINTEXT://{advertised}")], &first, &dir, "2");
+    proxy::start(&advertised, &second.kafka.to_string(), |_, _| std::thread::sleep(Duration::from_millis(300)));
+    // On a busy machine, the broker may also miss the probe.
+    let console = Console(first.http);
+    console.until("delays", |it| it["causes"].to_string().contains("broker 2 is"));
+    console.until("groups", |it| it["warnings"].to_string().contains("s ago, because broker 2 is"));
 }
 
 #[test]
@@ -138,6 +178,7 @@ fn lost_controller_does_not_make_a_live_broker_look_unreachable() {
         scope.spawn(|| assert!(assert_gives_up(&second, retention, cause).contains("retention.ms")));
         scope.spawn(|| assert_gives_up(&second, "topic create a --dry-run", cause));
         scope.spawn(|| assert_waits(&second, "topic create a", cause));
+        scope.spawn(|| console.until("delays", |it| it["causes"].to_string().contains(cause)));
         for path in ["topics/create?dry_run=true", "topics/delete?dry_run=true"] {
             scope.spawn(move || {
                 let (_, response) = console.send(path, &[CSRF], Some(&json!({ "name": "shared" })));

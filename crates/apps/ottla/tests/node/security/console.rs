@@ -49,7 +49,7 @@ fn acls_apply_to_passwords_and_tokens() {
     cluster.allow("alice", Operation::Read, "orders");
     assert_eq!(cluster.https("http", "GET /api/v1/console/topics", &[], "").0, 401);
     assert_eq!(Visitor(&cluster, basic("admin", "wrong")).get("topics").0, 401);
-    assert_eq!(["overview", "topics"].map(|path| Visitor::new(&cluster, "alice").get(path).0), [200; 2]);
+    assert_eq!(["overview", "topics", "delays"].map(|path| Visitor::new(&cluster, "alice").get(path).0), [200; 3]);
     assert_eq!(admin.get("denials").1["items"], json!([]), "polling must not cause denials");
 
     for alice in
