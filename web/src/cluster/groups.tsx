@@ -2,7 +2,7 @@ import type { Group, Member } from "../contract";
 import { useCommands } from "../controls/commands";
 import { Controls } from "../marks/controls";
 import { Selectable } from "../marks/drawing";
-import { fit, fitNumbered, textWidth } from "../marks/measure";
+import { fit, textWidth } from "../marks/measure";
 import { Ring, sessionLeft } from "../marks/shapes";
 import { count, list, number } from "../text/format";
 import { GROUP_TITLE_HEIGHT, HEADING_HEIGHT, LINE_HEIGHT, type GroupLayout, type MemberLayout } from "./client-layout";
@@ -130,7 +130,7 @@ function GroupBeside({ place: { group, members, x, y, width, height }, ...layer 
 
 function Consumer({ group, place, ...layer }: Layer & { group: Group; place: MemberLayout }) {
   const { member, x, y, width, height } = place;
-  const name = fitNumbered(member.id, Math.max(28, width / 2 - 4), "label");
+  const name = fitMemberId(member.id, Math.max(28, width / 2 - 4));
   const indent = 20 + Math.max(22, textWidth(name, "label") + 6);
   const isOut = member.state === "out" || (member.state === "dead" && member.assigned.length === 0);
   return (
@@ -189,7 +189,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
               {fit(["unassigned", "none"], layout.columnWidth - 4)}
             </text>
           );
-        const name = fitNumbered(member.id, layout.columnWidth - 12, "label");
+        const name = fitMemberId(member.id, layout.columnWidth - 12);
         return (
           <Selectable
             key={partition}
@@ -216,4 +216,11 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
       )}
     </>
   );
+}
+
+/** Shortens a member id, but keeps the number at the end of its client id, which is often all that distinguishes it. */
+function fitMemberId(id: string, width: number): string {
+  const client = id.replace(/-[0-9a-f]{8}-[0-9a-f-]{27}$/, "");
+  const [, stem = client, suffix = ""] = /^(.+-)(\d{1,3})$/.exec(client) ?? [];
+  return fit([id, client, fit(stem, width - textWidth(suffix, "label"), "label") + suffix], width, "label");
 }

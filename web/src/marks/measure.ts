@@ -52,9 +52,3 @@ export function fit(alternatives: string | string[], availableWidth: number, fon
   while (letters.length > 0 && textWidth(`${letters.join("")}…`, font) > availableWidth) letters.pop();
   return letters.length > 0 ? `${letters.join("")}…` : "";
 }
-
-/** Like `fit`, but keeps a number at the end of a name, which is often all that distinguishes it from its neighbors. */
-export function fitNumbered(name: string, availableWidth: number, font: Font): string {
-  const [, stem = name, number = ""] = /^(.+-)(\d{1,3})$/.exec(name) ?? [];
-  return fit([name, fit(stem, availableWidth - textWidth(number, font), font) + number], availableWidth, font);
-}
