@@ -71,7 +71,7 @@ pub fn late_brokers(admin: &Admin) -> Option<String> {
 /// Names everything in the cluster that can keep a request waiting: late brokers, a missing controller, and partitions
 /// without a leader. Takes at most about 1.4 seconds.
 ///
-/// `prober` must have no slow requests in flight. Without a client for the [`forwarder`], the controller is not checked.
+/// `prober` must have no slow requests in flight. The controller is checked only with a client for the [`forwarder`].
 pub async fn delays(prober: &Admin, admin: &Admin, for_controller: Option<&Admin>) -> Vec<String> {
     let (started_at, all_slow) = (Instant::now(), || "the brokers are slow".to_owned());
     let Ok(probe) = timeout(PROBE_TIMEOUT + CHECK_TIMEOUT, probe(prober)).await else { return vec![all_slow()] };
