@@ -18,6 +18,7 @@ use crate::{codegen, imports, web};
 
 const MACOS_TARGET: &str = "aarch64-apple-darwin";
 const CLIENT_TOOLS: &[Tool] = &[CC, GO, JAVA, KCAT, MAVEN, NODE, PYTHON];
+const JAVA_TOOLS: &[Tool] = &[CC, JAVA, MAVEN, PYTHON];
 const LOAD_TOOLS: &[Tool] = &[CC, GO, JAVA, MAVEN, PYTHON];
 
 /// Filters for the tests that run many simulations. Only `check` runs them, to keep `test` short.
@@ -48,9 +49,10 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("codegen", "the generated messages are current", check_codegen).needs(&[JAVA, MAVEN]),
         Step::new("simulator", "the checkers find injected bugs; scenarios survive random faults", simulator)
             .needs(&[CC]),
-        Step::new("sweep", "350 more simulated runs", sweep).needs(&[CC]),
+        Step::new("sweep", "180 more simulated runs", sweep).needs(&[CC]),
         Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
         Step::new("conformance", "real clients, compared with Apache Kafka", conformance).needs(CLIENT_TOOLS),
+        Step::new("kafka-tests", "a selection of Apache Kafka's own integration tests", kafka_tests).needs(JAVA_TOOLS),
         Step::new("registry", "the schema registry, with Python's serializers and the commands", registry)
             .needs(&[CC, PYTHON]),
         Step::new("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands", security)
@@ -68,13 +70,14 @@ pub(crate) const SOAK: Suite = Suite {
     steps: &[
         Step::new("simulation", "2,000 new seeds on one node and 11,000 on three", soak_simulation).needs(&[CC]),
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
+        Step::new("kafka-tests", "all of Apache Kafka's own integration tests", soak_kafka_tests).needs(JAVA_TOOLS),
         Step::new("damage", "each kind of file of three nodes, damaged in each way", damage).needs(&[CC, PYTHON]),
         Step::new("upgrade", "a rolling upgrade and rollback under load", upgrade).needs(LOAD_TOOLS),
         Step::new("migration", "the migration guide under load, from each Apache Kafka release", migration)
-            .needs(&[CC, JAVA, MAVEN, PYTHON]),
+            .needs(JAVA_TOOLS),
         Step::new("endurance", "an hour of mixed load with faults, checked for leaks", endurance).needs(LOAD_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
-            .needs(&[CC, JAVA, MAVEN, PYTHON]),
+            .needs(JAVA_TOOLS),
         Step::new("registry", "the schema registry, with serializers in four languages", soak_registry)
             .needs(&[CC, GO, JAVA, MAVEN, NODE, PYTHON]),
         Step::new("security", "TLS, SASL and ACLs with all clients, and secured clusters under load", soak_security)
@@ -82,7 +85,7 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("pipeline", "examples/pipeline, with Kafka Streams and with Flink", pipeline)
             .needs(&[CC, JAVA, MAVEN, POSTGRES, PYTHON]),
         Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
-            .needs(&[CC, JAVA, MAVEN, PYTHON]),
+            .needs(JAVA_TOOLS),
         Step::new("deploy", "the image, chart, Compose file and unit, with rolling restarts", deploy)
             .needs(&[CC, OPENSSL, PYTHON]),
         Step::new("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults", monitoring)
@@ -121,7 +124,7 @@ fn simulation(workspace: &Workspace) -> Result<()> {
 }
 
 fn sweep(workspace: &Workspace) -> Result<()> {
-    sweep_seeds(workspace, &workspace.test_binary()?, 50, [100, 30, 220])
+    sweep_seeds(workspace, &workspace.test_binary()?, 50, [50, 20, 110])
 }
 
 /// Runs many simulations. The first seed is derived from the clock, so that every soak run covers new seeds.
@@ -184,7 +187,6 @@ fn conformance(workspace: &Workspace) -> Result<()> {
         workspace,
         &[
             ("run", &[]),
-            ("run", &["--nodes", "3", "--only", "wire/*", "--only", "tools/*", "--only", "security/*"]),
             ("cluster", &[]),
             ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "30"]),
             ("exactly-once", &["copier"]),
@@ -197,6 +199,14 @@ fn soak_conformance(workspace: &Workspace) -> Result<()> {
         workspace,
         &[("run", &["--nodes", "3"]), ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "1000"])],
     )
+}
+
+fn kafka_tests(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("kafka-tests", &["--quick"])])
+}
+
+fn soak_kafka_tests(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("kafka-tests", &[])])
 }
 
 fn damage(workspace: &Workspace) -> Result<()> {

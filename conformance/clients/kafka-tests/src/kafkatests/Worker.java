@@ -1,0 +1,82 @@
+package kafkatests;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import java.io.BufferedReader;
+import java.io.InputStream;
+import java.io.InputStreamReader;
+import java.io.PrintStream;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import org.junit.platform.engine.FilterResult;
+import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.engine.support.descriptor.MethodSource;
+import org.junit.platform.launcher.Launcher;
+import org.junit.platform.launcher.PostDiscoveryFilter;
+import org.junit.platform.launcher.TestExecutionListener;
+import org.junit.platform.launcher.TestIdentifier;
+import org.junit.platform.launcher.core.LauncherConfig;
+import org.junit.platform.launcher.core.LauncherDiscoveryRequestBuilder;
+import org.junit.platform.launcher.core.LauncherFactory;
+
+/**
+ * Reads jobs of the form {@code CLASS METHOD...} from standard input, and runs them on the JUnit Platform. Prints one
+ * line per job: a JSON array with the result of each invocation of a test.
+ */
+public final class Worker implements TestExecutionListener {
+    /** The method is null if the class itself failed, and the error is null if the invocation passed. */
+    public record Result(String method, String name, String error, String directory, double seconds) { }
+
+    private final List<Result> results = new ArrayList<>();
+    private long startedNanos;
+
+    public static void main(String[] args) throws Exception {
+        // The tests of the command line tools use both standard streams.
+        BufferedReader jobs = new BufferedReader(new InputStreamReader(System.in));
+        PrintStream output = System.out;
+        System.setIn(InputStream.nullInputStream());
+        System.setOut(System.err);
+        Launcher launcher = launcher();
+        for (String line; (line = jobs.readLine()) != null; ) {
+            List<String> job = List.of(line.split(" "));
+            PostDiscoveryFilter isInJob = test -> FilterResult.includedIf(
+                methodOf(TestIdentifier.from(test)).map(method -> job.contains(method.getMethodName())).orElse(true));
+            Worker worker = new Worker();
+            var request = LauncherDiscoveryRequestBuilder.request().filters(isInJob);
+            launcher.execute(request.selectors(DiscoverySelectors.selectClass(job.get(0))).build(), worker);
+            Node.killAll();
+            output.println(new ObjectMapper().writeValueAsString(worker.results));
+        }
+        Runtime.getRuntime().halt(0);
+    }
+
+    /** Returns a launcher without the filter of Kafka's build, which selects tests by their history. */
+    static Launcher launcher() {
+        var config = LauncherConfig.builder().enablePostDiscoveryFilterAutoRegistration(false);
+        return LauncherFactory.create(config.build());
+    }
+
+    static Optional<MethodSource> methodOf(TestIdentifier test) {
+        return test.getSource().filter(MethodSource.class::isInstance).map(MethodSource.class::cast);
+    }
+
+    @Override
+    public void executionStarted(TestIdentifier test) {
+        startedNanos = System.nanoTime();
+        CurrentTest.begin(methodOf(test));
+        System.err.println("=== " + test.getUniqueId());
+    }
+
+    @Override
+    public void executionFinished(TestIdentifier test, TestExecutionResult result) {
+        boolean hasFailed = result.getStatus() == TestExecutionResult.Status.FAILED;
+        boolean isSkipped = result.getStatus() == TestExecutionResult.Status.ABORTED || CurrentTest.isSkipped();
+        if (test.isTest() ? isSkipped : !hasFailed) {
+            return;
+        }
+        String error = CurrentTest.describeFailure(result.getThrowable().orElse(null));
+        results.add(new Result(methodOf(test).map(MethodSource::getMethodName).orElse(null), test.getDisplayName(),
+            error, CurrentTest.directory().toString(), (System.nanoTime() - startedNanos) / 1e9));
+    }
+}
