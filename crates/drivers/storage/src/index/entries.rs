@@ -172,6 +172,11 @@ impl<const N: usize> EntryFile<N> {
         if self.state.lock().has_partial_entry {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
+        self.read_whole_entries()
+    }
+
+    /// Like `read_all`, but ignores a partial last entry, as lookups do.
+    pub(crate) fn read_whole_entries(&self) -> io::Result<Vec<[u8; N]>> {
         let entries = self.snapshot()?;
         let mut all = Vec::with_capacity(entries.len());
         while all.len() < entries.len() {

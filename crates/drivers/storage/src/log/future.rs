@@ -181,11 +181,11 @@ impl Log {
     fn read_files(&self, segment: &Segment) -> Result<Vec<(FileKind, Vec<u8>)>, StorageError> {
         let (offsets, times) = (segment.offset_index.file(), segment.time_index.file());
         let mut files = vec![
-            (FileKind::OffsetIndex, segment.check_read(offsets.read_all(), offsets.path())?.into_flattened()),
-            (FileKind::TimeIndex, segment.check_read(times.read_all(), times.path())?.into_flattened()),
+            (FileKind::OffsetIndex, segment.check_read(offsets.read_whole_entries(), offsets.path())?.into_flattened()),
+            (FileKind::TimeIndex, segment.check_read(times.read_whole_entries(), times.path())?.into_flattened()),
         ];
         let aborted = segment.txn_index.file();
-        let entries = segment.check_read(aborted.read_all(), aborted.path());
+        let entries = segment.check_read(aborted.read_whole_entries(), aborted.path());
         let entries = entries.or_else(|error| self.on_corrupt_txn_index(segment.base, error))?;
         files.extend((!entries.is_empty()).then(|| (FileKind::TransactionIndex, entries.into_flattened())));
         let path = FileKind::ProducerSnapshot.path(&self.dir, segment.base);

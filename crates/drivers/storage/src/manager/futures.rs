@@ -48,7 +48,11 @@ impl LogManager {
         if !(future.has_topic_id || is_assigned) || self.has_unopened(open.log, future.partition_dir())? {
             return Ok(false);
         }
-        self.data_dirs().try_for_each(|log_dir| log_dir.check_online())?;
+        for log_dir in self.data_dirs() {
+            // The process may have been killed after it renamed the log. A power loss must not bring that log back.
+            log_dir.check_online()?;
+            self.sync_log_dir(log_dir).map_err(|error| self.handle_error(log_dir, error))?;
+        }
         // If the assigned directory is no longer configured, it still has the log, which may have grown since.
         let is_known = |id| id == LOST_DIRECTORY || self.data_dirs().any(|log_dir| log_dir.id == id);
         if future.has_topic_id || open.has_remote_leader {
