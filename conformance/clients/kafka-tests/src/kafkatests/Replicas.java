@@ -18,7 +18,7 @@ import scala.jdk.javaapi.CollectionConverters;
 record Replicas(Node node, TopicPartition partition, File directory) {
     /** Implements ReplicaManager and LogManager. */
     static Object manager(Node node, Call call) throws Exception {
-        List<File> logDirs = node.config().logDirs().stream().map(File::new).toList();
+        List<File> logDirs = node.config().logDirs().stream().map(File::new).map(File::getAbsoluteFile).toList();
         if (call.name().equals("liveLogDirs")) {
             return CollectionConverters.asScala(logDirs).toList();
         }
