@@ -5,7 +5,8 @@ use std::path::Path;
 use anyhow::anyhow;
 use ottla_operations::migration::{NodeSupport, Objection, Severity};
 use ottla_server::config::{
-    Properties, Sources, Status, broker, check_metadata_version, check_properties, resolve, topic, unprefixed,
+    NodeConfig, Properties, Sources, Status, broker, check_metadata_version, check_properties, resolve, topic,
+    unprefixed,
 };
 
 /// The node in this binary.
@@ -20,8 +21,11 @@ impl NodeSupport for OwnNode {
         // Kafka also hides the values of the properties that only a plugin knows, and those cannot be checked.
         let is_secret = broker::find(unprefixed(name)).is_none_or(|key| key.is_sensitive());
         let value = value.or_else(|| is_secret.then_some("[hidden]"))?;
-        let report = check_properties(&Properties::from([(name.into(), value.into())]));
-        let errors = report.errors.into_iter().map(|it| (Severity::Blocker, it.message));
+        let alone = Properties::from([(name.into(), value.into())]);
+        let report = check_properties(&alone);
+        // Only a whole configuration rejects a class that Ottla cannot load. Other properties may be invalid alone.
+        let unloadable = name.contains(".class").then(|| NodeConfig::from_properties(alone).err()).flatten();
+        let errors = unloadable.unwrap_or(report.errors).into_iter().map(|it| (Severity::Blocker, it.message));
         errors.chain(report.warnings.into_iter().map(|it| (Severity::Difference, it.message))).next()
     }
 
@@ -39,7 +43,14 @@ impl NodeSupport for OwnNode {
         let read = sources.file(path).map_err(|error| vec![format!("{:#}", anyhow!(error))]);
         match read.and_then(|()| resolve(&sources)) {
             Ok(settings) => settings.warnings.into_iter().map(|it| (Severity::Difference, it)).collect(),
-            Err(errors) => errors.into_iter().map(|it| (Severity::Blocker, it)).collect(),
+            Err(errors) => {
+                let note = "the file's blockers may hide further problems in it; check it again after you fix them";
+                errors
+                    .into_iter()
+                    .map(|it| (Severity::Blocker, it))
+                    .chain([(Severity::Difference, note.into())])
+                    .collect()
+            }
         }
     }
 }
@@ -53,6 +64,8 @@ mod tests {
         let cases = [
             ("log.retention.hours", Some("24"), None),
             ("principal.builder.class", Some("com.example.Builder"), Some(Severity::Blocker)),
+            ("authorizer.class.name", Some("com.example.Authorizer"), Some(Severity::Blocker)),
+            ("authorizer.class.name", Some("org.apache.kafka.metadata.authorizer.StandardAuthorizer"), None),
             ("metric.reporters", Some("com.example.Reporter"), Some(Severity::Difference)),
             ("delegation.token.secret.key", None, Some(Severity::Blocker)),
             ("ssl.keystore.password", None, None),

@@ -207,8 +207,31 @@ async fn describe(cx: &Context, admin: &Admin, resource: &ConfigResource, keys: 
         let named = admin.describe_named_configs([resource.clone()], &missing).await;
         entries.extend(named.into_values().next().transpose()?.unwrap_or_default());
     }
+    if matches!(resource, ConfigResource::Broker(_) | ConfigResource::Cluster) {
+        entries.extend(missing.into_iter().filter(|key| THROTTLES.contains(&key.as_str())).map(unset_throttle));
+    }
     entries.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(entries)
+}
+
+/// The broker configs that Apache Kafka and Ottla describe only while they are set.
+const THROTTLES: [&str; 3] = [
+    "follower.replication.throttled.rate",
+    "leader.replication.throttled.rate",
+    "replica.alter.log.dirs.io.max.bytes.per.second",
+];
+
+const fn unset_throttle(name: String) -> ConfigEntry {
+    ConfigEntry {
+        name,
+        value: None,
+        source: ConfigSource::Default,
+        is_read_only: false,
+        is_sensitive: false,
+        type_name: Some("long"),
+        documentation: None,
+        synonyms: Vec::new(),
+    }
 }
 
 /// Turns a broker's entry into the config's built-in default, by removing the values that are set for that broker.

@@ -23,7 +23,7 @@ impl Layout {
         if let Some(broker) = hosts.find(|it| !self.brokers.contains_key(it)) {
             return Err(PlanError::BrokerDown(*broker));
         }
-        let brokers: Vec<_> = self.brokers.keys().copied().collect();
+        let brokers: Vec<_> = self.brokers.keys().copied().filter(|it| !self.cordoned.contains(it)).collect();
         let mut draft = Draft::new(self);
         for partition in 0..self.partitions.len() {
             while let Some((source, target)) = rack_move(&draft, partition, &brokers) {

@@ -19,9 +19,10 @@ impl Layout {
             return Err(PlanError::UnknownBroker(*broker));
         }
         let remaining: Vec<_> = self.brokers.keys().copied().filter(|it| !drained.contains(it)).collect();
+        let targets: Vec<_> = remaining.iter().copied().filter(|it| !self.cordoned.contains(it)).collect();
         for (partition, placement) in self.partitions.iter().enumerate() {
             for source in placement.replicas.iter().copied().filter(|it| drained.contains(it)) {
-                let target = draft.best_target(partition, source, &remaining).ok_or_else(|| {
+                let target = draft.best_target(partition, source, &targets).ok_or_else(|| {
                     let brokers = draft.replicas(partition).iter().filter(|it| !drained.contains(it)).count();
                     let (partition, replication_factor) = (placement.partition.clone(), placement.replicas.len());
                     PlanError::TooFewBrokers { partition, replication_factor, brokers }

@@ -14,6 +14,7 @@ mod progress;
 mod tests;
 pub mod throttle;
 
+use ottla_client::admin::LogDir;
 use ottla_client::admin::Results;
 use ottla_client::{Admin, ErrorCode, NodeId, TopicPartition};
 
@@ -48,13 +49,18 @@ impl Layout {
                 .code(ErrorCode::ReassignmentInProgress)
                 .into());
         }
-        let sizes = partition_sizes(&admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await);
+        let log_dirs = admin.limited_to(DETAIL_TIMEOUT).describe_log_dirs(Some(&partitions)).await;
+        let is_closed = |dirs: &Vec<LogDir>| {
+            dirs.iter().any(|it| it.is_cordoned) && dirs.iter().all(|it| it.is_cordoned || !it.is_online)
+        };
+        let cordoned = log_dirs.iter().flatten().filter(|(_, dirs)| dirs.as_ref().is_ok_and(is_closed));
+        let (cordoned, sizes) = (cordoned.map(|(id, _)| id.get()).collect(), partition_sizes(&log_dirs));
         let partitions = partitions.iter().filter_map(|partition| {
             let replicas = ids(&metadata.partition(partition)?.replicas);
             Some(Placement { partition: partition.clone(), replicas, size_bytes: sizes.get(partition).copied() })
         });
         let brokers = metadata.brokers.iter().map(|it| (it.id.get(), it.rack.clone())).collect();
-        Ok(Self { brokers, partitions: partitions.collect() })
+        Ok(Self { brokers, cordoned, partitions: partitions.collect() })
     }
 }
 

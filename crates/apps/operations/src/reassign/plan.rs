@@ -12,6 +12,8 @@ use serde::Serialize;
 pub struct Layout {
     /// The live brokers and their racks. Brokers without a rack count as one rack.
     pub brokers: BTreeMap<i32, Option<String>>,
+    /// The brokers whose log directories are all cordoned. Balancing and draining give them no replicas.
+    pub cordoned: BTreeSet<i32>,
     /// The partitions that a plan may move.
     pub partitions: Vec<Placement>,
 }

@@ -156,7 +156,14 @@ mod tests {
         let moving = TopicPartition::new("t", 2);
         let running = [(moving.clone(), Reassignment { replicas: vec![], adding: vec![], removing: vec![] })].into();
         let replica_bytes = [(moving, 30)].into();
-        let dir = LogDir { path: String::new(), is_online: true, total_bytes: None, usable_bytes: None, replica_bytes };
+        let dir = LogDir {
+            path: String::new(),
+            is_online: true,
+            is_cordoned: false,
+            total_bytes: None,
+            usable_bytes: None,
+            replica_bytes,
+        };
         let progress = Progress::new(&moves, &running, &metadata, &[(NodeId::new(2), Ok(vec![dir]))].into());
         let waiting_for_brokers = vec![1, 2];
         let expected = Progress {

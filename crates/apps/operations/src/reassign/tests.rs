@@ -16,7 +16,7 @@ fn layout(racks: &str, partitions: &[(&str, &[i32])]) -> Layout {
         replicas: replicas.to_vec(),
         size_bytes: Some(100),
     });
-    Layout { brokers, partitions: partitions.collect() }
+    Layout { brokers, cordoned: BTreeSet::new(), partitions: partitions.collect() }
 }
 
 fn apply(layout: &Layout, plan: &Plan) -> Layout {
@@ -139,5 +139,13 @@ proptest! {
             prop_assert_eq!(BTreeSet::from_iter(&it.to).len(), it.from.len());
             prop_assert!(rack_count(&layout, &it.to) >= rack_count(&layout, &it.from).min(racks));
         }
+    }
+}
+
+#[test]
+fn cordoned_brokers_get_no_replicas() {
+    let layout = Layout { cordoned: [3].into(), ..layout("aabb", &[("t", &[1, 2][..]); 8]) };
+    for plan in [layout.plan_balance().unwrap(), layout.plan_drain(&[1]).unwrap()] {
+        assert!(!plan.moves.is_empty() && plan.moves.iter().all(|it| !it.to.contains(&3)), "{plan:?}");
     }
 }

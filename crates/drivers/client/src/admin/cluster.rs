@@ -59,6 +59,8 @@ pub struct LogDir {
     pub path: String,
     /// False if the directory has failed.
     pub is_online: bool,
+    /// Whether the directory is closed to new replicas (KIP-1066).
+    pub is_cordoned: bool,
     /// The size of the volume that holds the directory; `None` before Kafka 3.3 (KIP-827).
     pub total_bytes: Option<u64>,
     /// The free space of its volume; `None` before Kafka 3.3.
@@ -181,6 +183,7 @@ fn log_dir(dir: DescribeLogDirsResult) -> LogDir {
     LogDir {
         path: dir.log_dir,
         is_online: dir.error_code == 0,
+        is_cordoned: dir.is_cordoned,
         total_bytes: dir.total_bytes.try_into().ok(),
         usable_bytes: dir.usable_bytes.try_into().ok(),
         replica_bytes: flatten(topics, |it| (it.partition_index, it.partition_size.try_into().unwrap_or(0))),

@@ -41,6 +41,8 @@ pub(super) struct FutureDir {
     pub(super) name: String,
     /// Whether it may have `partition.metadata` and entries in the checkpoints.
     pub(super) has_topic_id: bool,
+    /// The bytes that its move has yet to copy.
+    pub(super) pending_bytes: u64,
 }
 
 impl FutureDir {
@@ -266,7 +268,7 @@ fn find_futures(disk: &dyn Disk, log_dir: &Path, entries: &[Entry]) -> io::Resul
     for Entry { name, .. } in entries.iter().filter(|entry| entry.is_dir) {
         if let Some((partition, id)) = names::parse_future_dir(name) {
             let topic_id = partition_metadata::read(disk, &log_dir.join(name))?;
-            let future = FutureDir { name: name.clone(), has_topic_id: topic_id.is_some() };
+            let future = FutureDir { name: name.clone(), has_topic_id: topic_id.is_some(), pending_bytes: 0 };
             futures.insert(LogId { topic_id: topic_id.unwrap_or(id), partition }, future);
         }
     }

@@ -71,17 +71,22 @@ impl LogManager {
             }
             self.check_space_for_data(target)?;
             let future = FutureLog::create(self.shared(target), target.path.join(&future_name))?;
-            target.futures.lock().insert(log.id, FutureDir { name: future_name.clone(), has_topic_id: false });
+            let dir = FutureDir { name: future_name.clone(), has_topic_id: false, pending_bytes: 0 };
+            target.futures.lock().insert(log.id, dir);
             self.sync_log_dir(target)?;
             Ok((future, self.disk.space(&target.path).context("stat", &target.path)?.usable_bytes))
         };
         let (future, usable_bytes) = create().map_err(|error| self.handle_error(target, error))?;
         let (size_bytes, path) = (log.size_bytes(), target.path.display());
-        if usable_bytes < size_bytes {
+        let mut futures = target.futures.lock();
+        let free_bytes = usable_bytes.saturating_sub(futures.values().map(|dir| dir.pending_bytes).sum());
+        if free_bytes < size_bytes {
             // Fail now, instead of filling the disk and stopping the appends to the target's own logs.
-            let detail = format!("the log has {size_bytes} bytes, but only {usable_bytes} bytes are free in {path}.");
+            let detail =
+                format!("the log has {size_bytes} bytes, but only {free_bytes} are free in {path} after other moves.");
             return Err(StorageError { kind: StorageErrorKind::Full, log_dir: None, detail });
         }
+        futures.entry(log.id).and_modify(|dir| dir.pending_bytes = size_bytes);
         Ok(future)
     }
 
@@ -103,6 +108,8 @@ impl LogManager {
                 break;
             }
         }
+        let pending_bytes = log.size_bytes().saturating_sub(progress.size_bytes);
+        target.futures.lock().entry(job.log).and_modify(|dir| dir.pending_bytes = pending_bytes);
         Ok(progress)
     }
 

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bytes::Bytes;
 use ottla_protocol::ids::{ProducerId, Timestamp, Uuid};
 use ottla_protocol::log::{
-    AbortedTransaction, CleanupPolicy, LogClean, LogConfig, LogMove, LogOpen, LogRead, LogRepair, LogScrub, LogState,
-    MoveReport, MoveStep, PendingBatch, StorageError, StorageErrorKind,
+    AbortedTransaction, CleanupPolicy, LogClean, LogConfig, LogId, LogMove, LogOpen, LogRead, LogRepair, LogScrub,
+    LogState, MoveReport, MoveStep, PendingBatch, StorageError, StorageErrorKind,
 };
 use ottla_protocol::records::TransactionResult;
 use ottla_storage::{CrashKind, FaultPlan, FileMode, LogManager, MemDisk, Operation};
@@ -381,6 +381,22 @@ fn move_to_a_log_dir_without_enough_space_fails_before_it_fills_up() {
     disk.set_faults(FaultPlan { capacity_bytes: Some(used(&disk) + 2000), ..FaultPlan::default() });
     assert_eq!(node.step(1, MoveStep::Copy, 0).unwrap_err().kind, StorageErrorKind::Full);
     assert_eq!(node.fill(40, 1), Ok(44));
+}
+
+#[test]
+fn moves_that_fit_only_one_at_a_time_do_not_start_together() {
+    let disk = MemDisk::new(1);
+    let node = Node::with_log(&Harness::on(&disk));
+    let size_bytes = node.manager.describe_log_dirs()[0].logs[0].1;
+    let other = LogId { topic_id: Uuid::from_u128(78), ..LOG };
+    node.manager.open(&LogOpen { log_dir: Some(node.dirs[0]), ..open_request(other, "u", config()) }).unwrap();
+    (0..10).fold(0, |base, _| append_to(&node.manager, other, group(base)).unwrap().log_end_offset.get());
+    let start = |log| node.manager.move_log(&LogMove { log, target: node.dirs[1], step: MoveStep::Copy, max_bytes: 0 });
+    start(LOG).unwrap();
+    disk.set_faults(FaultPlan { capacity_bytes: Some(used(&disk) + size_bytes * 3 / 2), ..FaultPlan::default() });
+    assert_eq!(start(other).unwrap_err().kind, StorageErrorKind::Full);
+    node.step(1, MoveStep::Discard, 0).unwrap();
+    start(other).unwrap();
 }
 
 #[test]

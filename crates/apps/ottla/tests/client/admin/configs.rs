@@ -73,8 +73,9 @@ fn destructive_changes_show_their_impact_and_ask() {
 fn broker_and_group_configs_are_set_and_unset() {
     let cluster = Cluster::start();
     let broker = cluster.items("broker list")[0]["id"].to_string();
-    // Neither config affects the other tests that use the cluster.
+    // None of these configs affects the other tests that use the cluster.
     for (kind, name, key, value) in [
+        ("broker", broker.clone(), "replica.alter.log.dirs.io.max.bytes.per.second", "1000000000"),
         ("broker", broker, "log.cleaner.backoff.ms", "14000"),
         ("group", unique("group"), "consumer.session.timeout.ms", "50000"),
     ] {
