@@ -23,8 +23,8 @@ CLASS_PATH = f"{BUILD / 'classes'}:{SOURCES / 'resources'}:{BUILD / 'libs'}/*"
 # A large class is divided between workers.
 TESTS_PER_JOB = 20
 JOB_TIMEOUT = 1800
-# Each worker gets its own ports, below those of paths.PORTS.
-PORT_BLOCKS = range(11000, 20000, 250)
+# Each worker gets its own ports, below those of paths.PORTS. Some tests expect that nothing listens on port 12345.
+PORT_BLOCKS = range(13000, 20000, 250)
 
 
 @dataclasses.dataclass

@@ -22,7 +22,6 @@ use crate::output::{Cell, Report, Table, shell_word};
 #[command(after_help = examples(&[
     "ottla config set --topic orders retention.ms=3d segment.bytes=256MiB --yes",
     "ottla config set --cluster log.retention.ms=14d --dry-run",
-    "ottla config set --broker-logger 1 state.change.logger=DEBUG --dry-run",
 ]))]
 pub(super) struct SetArgs {
     #[command(flatten)]

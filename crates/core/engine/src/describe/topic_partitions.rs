@@ -131,7 +131,10 @@ fn partition(view: View<'_>, id: PartitionId, state: &Partition) -> DescribeTopi
         replica_nodes: node_ids_to_wire(&state.replicas),
         isr_nodes: node_ids_to_wire(&state.isr),
         eligible_leader_replicas: Some(node_ids_to_wire(&state.eligible_leader_replicas)),
-        last_known_elr: Some(node_ids_to_wire(&state.last_known_elr)),
+        // Apache Kafka reports only the last leader of a leaderless partition, which is the first in the list.
+        last_known_elr: Some(node_ids_to_wire(
+            state.last_known_elr.get(..usize::from(state.leader.is_none())).unwrap_or_default(),
+        )),
         offline_replicas: view.offline_replicas(state),
         ..Default::default()
     }

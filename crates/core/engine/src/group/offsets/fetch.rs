@@ -111,12 +111,7 @@ fn topics(
     offsets: &Offsets,
 ) -> Vec<OffsetFetchResponseTopics> {
     match &group.topics {
-        Some(topics) => {
-            let mut topics: Vec<_> = topics.iter().map(|it| topic_response(it, version, image, offsets)).collect();
-            // As in Apache Kafka, the topics with an unknown id come last.
-            topics.sort_by_key(|topic| topic.partitions.first().is_some_and(|it| it.error_code != 0));
-            topics
-        }
+        Some(topics) => topics.iter().map(|topic| topic_response(topic, version, image, offsets)).collect(),
         None => offsets.iter().filter_map(|(name, _)| all_topic_offsets(name, version, image, offsets)).collect(),
     }
 }

@@ -117,7 +117,7 @@ fn new_cluster_takes_its_features_and_users_from_the_bootstrap_file() {
 fn damaged_bootstrap_file_stops_only_a_new_cluster() {
     for length in [0, 100, BOOTSTRAP.len() - 1] {
         let new = started_with_bootstrap_file(&BOOTSTRAP[..length], Disk::default());
-        assert!(format!("{:?}", new.fatal).contains("bootstrap.checkpoint"), "{:?}", new.fatal);
+        assert!(alloc::format!("{:?}", new.fatal).contains("bootstrap.checkpoint"), "{:?}", new.fatal);
         assert_eq!(started_with_bootstrap_file(&BOOTSTRAP[..length], disk(None)).fatal, None);
     }
 }

@@ -48,7 +48,8 @@ impl Default for Disk {
 impl Clone for Disk {
     fn clone(&self) -> Self {
         let (topic, quorum_state, snapshot) = (self.topic.clone(), self.quorum_state.clone(), self.snapshot.clone());
-        Self { topic, quorum_state, snapshot, log: self.log.clone(), derived: DerivedStateWriter::default(), ..*self }
+        let (bootstrap, log) = (self.bootstrap.clone(), self.log.clone());
+        Self { topic, quorum_state, snapshot, bootstrap, log, derived: DerivedStateWriter::default(), ..*self }
     }
 }
 

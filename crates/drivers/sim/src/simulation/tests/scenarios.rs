@@ -42,6 +42,7 @@ impl Simulation {
             drops_fsyncs: false,
             deletes_records: false,
             recreates_topics: false,
+            log_move_rate: None,
             work_us: 600 * SECOND_US,
             ..Plan::of(seed)
         }
