@@ -32,6 +32,11 @@ public final class Worker implements TestExecutionListener {
     private long startedNanos;
 
     public static void main(String[] args) throws Exception {
+        // JUnit does not catch an OutOfMemoryError, and the test's other threads would keep the JVM alive.
+        Thread.currentThread().setUncaughtExceptionHandler((thread, error) -> {
+            error.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        });
         // The tests of the command line tools use both standard streams.
         BufferedReader jobs = new BufferedReader(new InputStreamReader(System.in));
         PrintStream output = System.out;
