@@ -232,7 +232,7 @@ impl BoundNode {
             http::serve(bound.sockets, port, pages, routes(view), allowed_hosts);
         }
         tokio::spawn(serve_when_ready(Arc::clone(&net), driver.state(), brokers));
-        driver.step([Input::Start(scan)]);
+        driver.step([Input::Start(scan.into())]);
         // Serve controller listeners immediately, because other nodes may join and wait for this controller while it
         // starts.
         net.serve(ListenerType::Controller, controllers);

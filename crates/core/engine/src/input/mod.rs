@@ -63,7 +63,7 @@ pub struct Request {
 #[derive(Debug, Clone)]
 pub enum Input {
     /// The first input of an incarnation, with the state found on disk.
-    Start(StartupScan),
+    Start(Box<StartupScan>),
     /// A request has arrived. Boxed to keep inputs cheap to move.
     Request(Box<Request>),
     /// A client has disconnected, so these requests no longer need a response.

@@ -222,7 +222,7 @@ impl Node {
             Input::Start(found) => {
                 self.raft.start(io.now, &found, io.effects)?;
                 self.metadata.bootstrap_file.clone_from(&found.bootstrap);
-                self.broker.start(found);
+                self.broker.start(*found);
             }
             Input::Request(request) => self.handle_request(request, io)?,
             Input::PeerResponse(id, body) => self.on_peer_response(id, body.map(VerifiedResponse::into_body), io)?,

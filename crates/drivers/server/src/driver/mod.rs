@@ -104,7 +104,6 @@ pub enum NodeState {
 }
 
 /// An input waiting for the next step.
-#[expect(clippy::large_enum_variant, reason = "most entries are inputs, and boxing them would cost an allocation each")]
 enum InboxEntry {
     Input(Input),
     /// A request and the destination of its response.

@@ -118,7 +118,7 @@ async fn log_jobs_complete_in_order_and_flush_covers_earlier_appends() {
         }
         _ => {}
     });
-    driver.step([Input::Start(StartupScan::default())]);
+    driver.step([Input::Start(StartupScan::default().into())]);
     let (mut opened, mut appended, mut flushed) = (false, 0, 0);
     // A flush may be reported before the appends that it covers, because it runs on another thread.
     while flushed < 100 || appended < 100 {
@@ -163,7 +163,7 @@ async fn busy_logs_share_the_pool_with_other_logs() {
         }
         _ => {}
     });
-    driver.step([Input::Start(StartupScan::default())]);
+    driver.step([Input::Start(StartupScan::default().into())]);
     assert_eq!(finished.recv_timeout(TIMEOUT), Ok(0), "the number of starved logs");
 }
 
@@ -174,7 +174,7 @@ async fn timer_fires_at_the_deadline() {
         Input::Tick => *deadline = None,
         _ => {}
     });
-    driver.step([Input::Start(StartupScan::default())]);
+    driver.step([Input::Start(StartupScan::default().into())]);
     let (_, inputs) = next(inputs).await;
     let (input, _inputs) = next(inputs).await;
     assert!(matches!(input, Input::Tick));
@@ -194,7 +194,7 @@ async fn refused_peer_connection_is_reported() {
             effects.push(Effect::Call(Box::new(Call { id, to: to.clone(), timeout_ms: 60_000, body })));
         }
     });
-    driver.step([Input::Start(StartupScan::default())]);
+    driver.step([Input::Start(StartupScan::default().into())]);
     let (_, inputs) = next(inputs).await;
     let (input, _inputs) = next(inputs).await;
     assert!(matches!(input, Input::ConnectionRefused(refused_id) if refused_id == id), "{input:?}");
@@ -403,7 +403,7 @@ async fn validation_result_does_not_depend_on_the_pool() {
                 effects.push(Effect::CheckRecords(Ticket(5), vec![job]));
             }
         });
-        driver.step([Input::Start(StartupScan::default())]);
+        driver.step([Input::Start(StartupScan::default().into())]);
         let (_, inputs) = next(inputs).await;
         let (input, _inputs) = next(inputs).await;
         let Input::RecordsChecked(Ticket(5), results) = input else { panic!("{input:?}") };

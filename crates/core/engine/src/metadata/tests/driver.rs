@@ -121,7 +121,7 @@ impl Node {
 
     pub(crate) fn start(&mut self) {
         let (clean_broker_epoch, futures) = (self.clean_broker_epoch.take(), core::mem::take(&mut self.futures));
-        self.step(Input::Start(StartupScan { clean_broker_epoch, futures, ..self.disk.found(&self.log_dirs) }));
+        self.step(Input::Start(StartupScan { clean_broker_epoch, futures, ..self.disk.found(&self.log_dirs) }.into()));
     }
 
     /// Kills and restarts the node, optionally dropping unflushed data.

@@ -89,7 +89,7 @@ impl TestNode {
 
     fn start(&mut self) {
         let found = self.disk.scan();
-        self.step(Input::Start(found));
+        self.step(Input::Start(found.into()));
         self.run();
         assert!(self.seen.iter().any(|effect| matches!(effect, Effect::Ready)), "the node is ready");
     }

@@ -67,7 +67,7 @@ impl Machine {
             hit_disk_full: BTreeSet::new(),
         });
         self.tasks.push((now + HOUSEKEEPING_US, Task::Housekeeping));
-        self.step(now, epoch_ms, [Input::Start(found)]);
+        self.step(now, epoch_ms, [Input::Start(found.into())]);
         None
     }
 
