@@ -16,7 +16,7 @@ QUICK = [
     "*RequestTest.*",
     "AclCommandTest.*",
     "ConfigCommandIntegrationTest.*",
-    "ConsumerProtocolMigrationTest.*",
+    "ConsumerProtocolMigrationTest$WithAssignmentBatchingDisabledTest.*",
     "CordonedLogDirsIntegrationTest.*",
     "PlaintextConsumerCommitTest.*",
     "TopicCommandTest.*",
