@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Apache Kafka's integration tests. 4.3.1 is the newest release for which all the test jars are published. -->
+<!-- Apache Kafka's integration tests. 4.4.0 does not publish kafka-clients-integration-tests. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>conformance</groupId>
