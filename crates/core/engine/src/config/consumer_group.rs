@@ -2,6 +2,8 @@
 
 use alloc::vec::Vec;
 
+use super::modern_group::ModernGroupSettings;
+
 /// A server-side assignor, selected by the members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Assignor {
@@ -54,26 +56,18 @@ impl Migration {
 /// The effective settings of a group: the broker's settings with the group's overrides.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
-    /// `consumer.session.timeout.ms`.
-    pub session_timeout_ms: i32,
-    /// `consumer.heartbeat.interval.ms`: the interval returned to members.
-    pub heartbeat_interval_ms: i32,
-    /// `ottla.group.rebalance.heartbeat.interval.ms`: the interval returned during a rebalance, if it is shorter than
-    /// `heartbeat_interval_ms`. Each heartbeat advances reconciliation by one step, so a shorter interval speeds up
-    /// rebalances. Kafka always uses `heartbeat_interval_ms`.
-    pub rebalance_heartbeat_interval_ms: i32,
-    /// `consumer.assignment.interval.ms`: the minimum time between two assignments (KIP-1263). If `None`, the interval
-    /// is `1 + members / 10` ms.
-    pub assignment_interval_ms: Option<i32>,
-    /// `group.consumer.max.size`.
-    pub max_size: usize,
-    /// The size limit in bytes for two kinds of `__consumer_offsets` records: a member's metadata, and the topics that
-    /// match a subscription pattern. The limit is three quarters of `message.max.bytes`.
-    pub member_max_bytes: usize,
+    /// The timeouts, intervals and limits.
+    pub common: ModernGroupSettings,
     /// `group.consumer.assignors`. The first is the default.
     pub assignors: Vec<Assignor>,
     /// `group.consumer.migration.policy`.
     pub migration: Migration,
     /// The classic protocol's settings, used for classic members and downgrades.
     pub classic: super::classic_group::Settings,
+}
+
+impl AsRef<ModernGroupSettings> for Settings {
+    fn as_ref(&self) -> &ModernGroupSettings {
+        &self.common
+    }
 }

@@ -56,7 +56,7 @@ impl NodeConfig {
         let reader = Reader { layers };
         let mut changed = self.clone();
         changed.cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
-        changed.groups.consumer.assignment_interval_ms = reader.assignment_interval_ms();
+        changed.groups.consumer.common.assignment_interval_ms = reader.assignment_interval_ms("consumer");
         changed.log_cleaner_backoff_ms = reader.integer("log.cleaner.backoff.ms");
         changed.log_cleaner_dedupe_buffer_size = reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs();
         changed.log_cleaner_io_max_bytes_per_second = reader.double("log.cleaner.io.max.bytes.per.second");

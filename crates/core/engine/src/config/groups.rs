@@ -21,10 +21,8 @@ impl GroupsConfig {
     /// Returns the range that the broker allows for a group config, or `None` if the broker sets no range for it.
     #[must_use]
     pub fn bounds(&self, name: &str) -> Option<&RangeInclusive<i32>> {
-        match name {
-            "consumer.session.timeout.ms" => Some(&self.consumer_session_timeouts_ms),
-            "consumer.heartbeat.interval.ms" => Some(&self.consumer_heartbeat_intervals_ms),
-            "consumer.assignment.interval.ms" => Some(&self.consumer_assignment_intervals_ms),
+        match name.split_once('.')? {
+            ("consumer", name) => self.consumer.common.bounds(name),
             _ => None,
         }
     }
@@ -39,12 +37,6 @@ pub struct GroupsConfig {
     pub classic: classic_group::Settings,
     /// Settings for consumer groups (KIP-848).
     pub consumer: consumer_group::Settings,
-    /// The allowed range of a group's `consumer.session.timeout.ms`.
-    pub consumer_session_timeouts_ms: RangeInclusive<i32>,
-    /// The allowed range of a group's `consumer.heartbeat.interval.ms`.
-    pub consumer_heartbeat_intervals_ms: RangeInclusive<i32>,
-    /// The allowed range of a group's `consumer.assignment.interval.ms`.
-    pub consumer_assignment_intervals_ms: RangeInclusive<i32>,
     /// `ottla.group.memory.max.bytes`.
     pub memory_max_bytes: usize,
     /// `ottla.group.lag.interval.ms`.

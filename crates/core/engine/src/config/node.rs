@@ -383,7 +383,7 @@ impl Reader<'_> {
     }
 
     fn groups(&self) -> GroupsConfig {
-        let int = |name| i32::try_from(self.integer(name)).unwrap_or(i32::MAX);
+        let int = |name| self.int(name);
         let classic = classic_group::Settings {
             min_session_timeout_ms: int("group.min.session.timeout.ms"),
             max_session_timeout_ms: int("group.max.session.timeout.ms"),
@@ -395,12 +395,7 @@ impl Reader<'_> {
             classic,
             is_consumer_protocol_enabled: protocols.iter().any(|protocol| protocol == "consumer"),
             consumer: consumer_group::Settings {
-                session_timeout_ms: int("group.consumer.session.timeout.ms"),
-                heartbeat_interval_ms: int("group.consumer.heartbeat.interval.ms"),
-                rebalance_heartbeat_interval_ms: int("ottla.group.rebalance.heartbeat.interval.ms"),
-                assignment_interval_ms: self.assignment_interval_ms(),
-                max_size: self.unsigned("group.consumer.max.size") as usize,
-                member_max_bytes: self.unsigned("message.max.bytes") as usize / 4 * 3,
+                common: self.modern_group("consumer"),
                 assignors: self.list("group.consumer.assignors").iter().filter_map(|it| Assignor::parse(it)).collect(),
                 migration: match self
                     .text("group.consumer.migration.policy")
@@ -415,12 +410,6 @@ impl Reader<'_> {
                 },
                 classic,
             },
-            consumer_session_timeouts_ms: int("group.consumer.min.session.timeout.ms")
-                ..=int("group.consumer.max.session.timeout.ms"),
-            consumer_heartbeat_intervals_ms: int("group.consumer.min.heartbeat.interval.ms")
-                ..=int("group.consumer.max.heartbeat.interval.ms"),
-            consumer_assignment_intervals_ms: int("group.consumer.min.assignment.interval.ms")
-                ..=int("group.consumer.max.assignment.interval.ms"),
             memory_max_bytes: usize::try_from(self.integer("ottla.group.memory.max.bytes")).unwrap_or(usize::MAX),
             lag_interval_ms: self.integer("ottla.group.lag.interval.ms"),
             offset_metadata_max_bytes: self.unsigned("offset.metadata.max.bytes"),
@@ -433,13 +422,6 @@ impl Reader<'_> {
             offsets_topic_segment_bytes: self.unsigned("offsets.topic.segment.bytes"),
             offsets_topic_compression: codec(self.integer("offsets.topic.compression.codec")),
         }
-    }
-
-    /// Returns `None` if the property is not set, in which case the coordinator derives the interval from the group
-    /// size.
-    pub(super) fn assignment_interval_ms(&self) -> Option<i32> {
-        const NAME: &str = "group.consumer.assignment.interval.ms";
-        self.is_set(NAME).then(|| i32::try_from(self.integer(NAME)).unwrap_or(i32::MAX))
     }
 
     fn request_memory_max_bytes(&self) -> u64 {

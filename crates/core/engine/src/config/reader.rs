@@ -35,6 +35,10 @@ impl Reader<'_> {
         }
     }
 
+    pub(super) fn int(&self, name: &str) -> i32 {
+        i32::try_from(self.integer(name)).unwrap_or(i32::MAX)
+    }
+
     pub(super) fn double(&self, name: &str) -> f64 {
         let Some(ConfigValue::Double(value)) = self.value(name) else { unreachable!("{name} has a double default") };
         value

@@ -6,12 +6,12 @@ use core::fmt;
 
 use ottla_protocol::ErrorCode;
 
-use super::consumer_group;
 use super::field::FieldValue;
 use super::group;
 use super::kind::{EventKind, ExpiryReason, GroupChange, Isolation};
 use super::level::Level;
 use super::metadata::MetadataEventKind;
+use super::modern_group;
 
 const ACLS_NOT_ENFORCED: &str = "the cluster has ACLs, but this node has no authorizer and allows every operation. Set \
      authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and restart the node";
@@ -164,7 +164,7 @@ impl EventKind {
             | Self::LogUncleanable { .. }
             | Self::LogDirFull { .. }
             | Self::ReplicaWithdrawn { .. }
-            | Self::Group { change: GroupChange::Consumer(consumer_group::Change::PatternFailed { .. }), .. }
+            | Self::Group { change: GroupChange::Modern(modern_group::Change::PatternFailed { .. }), .. }
             | Self::GroupMemoryExhausted { .. }
             | Self::CoordinatorLoadFailed { .. }
             | Self::InvariantViolated { .. } => Level::Alarm,

@@ -1,15 +1,15 @@
 //! The names and fields of group events, as they appear in logs and in the web explorer's JSON API.
 
 use super::classic_group::{Change, LeaveReason, Trigger};
-use super::consumer_group;
 use super::field::FieldValue::{self, Integer, Text};
 use super::kind::GroupChange;
+use super::modern_group;
 
 /// Returns the event's name.
 pub(super) const fn name(change: &GroupChange) -> &'static str {
     match change {
         GroupChange::Classic(change) => classic_name(change),
-        GroupChange::Consumer(change) => consumer_name(change),
+        GroupChange::Modern(change) => modern_name(change),
     }
 }
 
@@ -17,12 +17,12 @@ pub(super) const fn name(change: &GroupChange) -> &'static str {
 pub(super) fn fields(change: &GroupChange, visit: &mut dyn FnMut(&'static str, FieldValue<'_>)) {
     match change {
         GroupChange::Classic(change) => classic_fields(change, visit),
-        GroupChange::Consumer(change) => consumer_fields(change, visit),
+        GroupChange::Modern(change) => modern_fields(change, visit),
     }
 }
 
-const fn consumer_name(change: &consumer_group::Change) -> &'static str {
-    use consumer_group::{Change, LeaveReason};
+const fn modern_name(change: &modern_group::Change) -> &'static str {
+    use modern_group::{Change, LeaveReason};
     match change {
         Change::Joined { .. } => "member.joined",
         Change::Left { reason: LeaveReason::Requested, .. } | Change::LeftTemporarily { .. } => "member.left",
@@ -35,8 +35,8 @@ const fn consumer_name(change: &consumer_group::Change) -> &'static str {
     }
 }
 
-fn consumer_fields(change: &consumer_group::Change, visit: &mut dyn FnMut(&'static str, FieldValue<'_>)) {
-    use consumer_group::Change;
+fn modern_fields(change: &modern_group::Change, visit: &mut dyn FnMut(&'static str, FieldValue<'_>)) {
+    use modern_group::Change;
     let size = |number: usize| Integer(i64::try_from(number).unwrap_or(i64::MAX));
     match change {
         Change::Joined { member_id } => visit("member", Text(member_id)),
@@ -46,7 +46,7 @@ fn consumer_fields(change: &consumer_group::Change, visit: &mut dyn FnMut(&'stat
         }
         Change::Left { member_id, reason } => {
             visit("member", Text(member_id));
-            visit("reason", Text(consumer_leave_reason(*reason)));
+            visit("reason", Text(modern_leave_reason(*reason)));
         }
         Change::EpochBumped { epoch, trigger } => {
             visit("gen", Integer((*epoch).into()));
@@ -67,8 +67,8 @@ fn consumer_fields(change: &consumer_group::Change, visit: &mut dyn FnMut(&'stat
     }
 }
 
-const fn consumer_leave_reason(reason: consumer_group::LeaveReason) -> &'static str {
-    use consumer_group::LeaveReason;
+const fn modern_leave_reason(reason: modern_group::LeaveReason) -> &'static str {
+    use modern_group::LeaveReason;
     match reason {
         LeaveReason::Requested => "requested",
         LeaveReason::SessionExpired => "session_expired",
@@ -80,8 +80,8 @@ const fn consumer_leave_reason(reason: consumer_group::LeaveReason) -> &'static 
 }
 
 /// Returns the name of an epoch bump's trigger, as used in events and the rebalance history.
-pub(crate) const fn epoch_trigger(trigger: consumer_group::Trigger) -> &'static str {
-    use consumer_group::Trigger;
+pub(crate) const fn epoch_trigger(trigger: modern_group::Trigger) -> &'static str {
+    use modern_group::Trigger;
     match trigger {
         Trigger::MemberJoined => "member_joined",
         Trigger::MemberLeft => "member_left",

@@ -12,7 +12,7 @@ use super::damage::DamageChange;
 use super::metadata::MetadataEventKind;
 use super::moves::MoveChange;
 use super::transaction::TransactionChange;
-use super::{classic_group, consumer_group};
+use super::{classic_group, modern_group};
 
 /// A partition, identified by topic name.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,8 +34,8 @@ impl fmt::Display for PartitionName {
 pub enum GroupChange {
     /// A classic group, in which the group leader computes the assignment.
     Classic(classic_group::Change),
-    /// A consumer group, in which the coordinator computes the assignment (KIP-848).
-    Consumer(consumer_group::Change),
+    /// A consumer, share or streams group, in which the coordinator computes the assignment.
+    Modern(modern_group::Change),
 }
 
 impl GroupChange {
@@ -44,7 +44,7 @@ impl GroupChange {
     pub const fn completes_rebalance(&self) -> bool {
         matches!(
             self,
-            Self::Classic(classic_group::Change::Stable { .. }) | Self::Consumer(consumer_group::Change::Stable { .. })
+            Self::Classic(classic_group::Change::Stable { .. }) | Self::Modern(modern_group::Change::Stable { .. })
         )
     }
 }

@@ -4,7 +4,6 @@
 //! built. Skipped events still consume sequence numbers, so numbering does not depend on the observer.
 
 pub(crate) mod classic_group;
-pub(crate) mod consumer_group;
 mod damage;
 mod describe;
 mod field;
@@ -13,6 +12,7 @@ mod kind;
 mod level;
 mod loggers;
 pub(crate) mod metadata;
+pub mod modern_group;
 mod moves;
 mod transaction;
 

@@ -7,15 +7,14 @@ use ottla_protocol::messages::consumer_group_describe_response::{
     Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
 };
 
-use super::member::{Member, partitions};
-use super::{ConsumerGroup, Context};
+use super::{AnyGroup as _, ConsumerGroup, Context, Member};
 use crate::group::assign::Partitions;
+use crate::group::modern::partitions;
 
 impl ConsumerGroup {
     /// Returns the group's ConsumerGroupDescribe entry. A member's assignment includes its partitions pending
     /// revocation.
-    #[must_use]
-    pub fn describe(&self, cx: &Context<'_>) -> DescribedGroup {
+    pub(in crate::group) fn describe(&self, cx: &Context<'_>) -> DescribedGroup {
         let member = |(member_id, member): (&alloc::sync::Arc<str>, &Member)| {
             let mut assigned = partitions(&member.current.assigned);
             for (topic, revoking) in partitions(&member.current.revoking) {

@@ -28,7 +28,7 @@ const PAUSE_MS: i64 = 50;
 
 /// The state of matching a group's patterns against the topics.
 #[derive(Debug, Default)]
-pub(super) struct Resolution {
+pub(in crate::group) struct Resolution {
     /// The [`Context::version`] of the last round.
     version: Option<u64>,
     /// When the last round started.
@@ -98,7 +98,7 @@ pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError>
             topics.insert(name.to_string());
         }
     }
-    let max_bytes = cx.settings.member_max_bytes;
+    let max_bytes = cx.settings.common.member_max_bytes;
     if found_bytes > max_bytes {
         let count = topics.len();
         return Err(invalid_regex(format!(
@@ -116,17 +116,21 @@ impl ConsumerGroup {
     ///
     /// A new pattern is matched when a member sends it. This method picks up topics that are created later.
     pub(super) fn update_patterns(&mut self, cx: &Context<'_>, out: &mut Outcome) -> bool {
-        let is_stale = |pattern: &&String| !self.durable.patterns.contains_key(*pattern);
-        let stale: Vec<_> = self.durable.resolved.keys().filter(is_stale).cloned().collect();
+        let is_stale = |pattern: &&String| !self.durable.protocol.patterns.contains_key(*pattern);
+        let stale: Vec<_> = self.durable.protocol.resolved.keys().filter(is_stale).cloned().collect();
         for pattern in stale {
             self.write_pattern(&pattern, None, cx.version, cx.now.wall, out);
         }
         if matches!(cx.visible_topics, VisibleTopics::Unknown) {
             return false;
         }
-        let Resolution { version, at, round } = &mut self.patterns;
+        let Resolution { version, at, round } = &mut self.transient;
         let is_refresh_due = at.is_none_or(|at| cx.now.mono >= at.plus_ms(REFRESH_INTERVAL_MS));
-        if round.is_none() && is_refresh_due && *version != Some(cx.version) && !self.durable.patterns.is_empty() {
+        if round.is_none()
+            && is_refresh_due
+            && *version != Some(cx.version)
+            && !self.durable.protocol.patterns.is_empty()
+        {
             let is_first = version.is_none();
             (*version, *at) = (Some(cx.version), Some(cx.now.mono));
             *round = Some(Round { last: String::new(), next_at: cx.now.mono, has_changed: false, is_first });
@@ -145,7 +149,7 @@ impl ConsumerGroup {
                 // during a pause, it may have written new matches without the bump, and this round would not see them
                 // as changes.
                 round.has_changed |= round.is_first;
-                self.patterns.round = Some(round);
+                self.transient.round = Some(round);
                 return false;
             }
             match find(&pattern, cx) {
@@ -166,7 +170,7 @@ impl ConsumerGroup {
     }
 
     fn pattern_after(&self, last: &str) -> Option<String> {
-        let rest = self.durable.patterns.range::<str, _>((Bound::Excluded(last), Bound::Unbounded));
+        let rest = self.durable.protocol.patterns.range::<str, _>((Bound::Excluded(last), Bound::Unbounded));
         rest.map(|(pattern, _)| pattern.clone()).next()
     }
 
@@ -178,7 +182,7 @@ impl ConsumerGroup {
         cx: &Context<'_>,
         out: &mut Outcome,
     ) -> bool {
-        let before = self.durable.resolved.get(pattern);
+        let before = self.durable.protocol.resolved.get(pattern);
         if before == Some(topics) {
             return false;
         }

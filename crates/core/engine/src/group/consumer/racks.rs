@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
 
-use super::{ConsumerGroup, Context};
+use super::{Consumer, ConsumerGroup, Context, Protocol as _};
 use crate::group::assign::Racks;
 use crate::metadata::image::{Partition, Topic};
 
@@ -15,7 +15,8 @@ impl ConsumerGroup {
     /// now, or if they affected it before the change. The second case shows up as a changed metadata hash, because the
     /// hash includes racks only while they affect the assignment.
     pub(super) fn is_rack_aware(&self, cx: &Context<'_>) -> bool {
-        !self.racks(&self.subscribed(cx), cx).is_empty() || self.metadata_hash(cx) != self.durable.epochs.metadata_hash
+        !self.racks(&self.subscribed(cx), cx).is_empty()
+            || Consumer::metadata_hash(self, cx) != self.durable.epochs.metadata_hash
     }
 
     /// For each partition of `topics`, returns the relevant racks that host one of its replicas. A rack is relevant if
@@ -24,13 +25,13 @@ impl ConsumerGroup {
     ///
     /// Offline brokers are included, so that partitions do not move when a broker restarts.
     pub(super) fn racks(&self, topics: &[&Arc<Topic>], cx: &Context<'_>) -> Racks {
-        if self.durable.racks.is_empty() {
+        if self.durable.protocol.racks.is_empty() {
             return Racks::new();
         }
         let mut names: BTreeMap<&str, Arc<str>> = BTreeMap::new();
         let mut of_brokers: BTreeMap<NodeId, Arc<str>> = BTreeMap::new();
         for (node, broker) in cx.brokers {
-            if let Some(rack) = broker.rack.as_deref().filter(|rack| self.durable.racks.contains_key(*rack)) {
+            if let Some(rack) = broker.rack.as_deref().filter(|rack| self.durable.protocol.racks.contains_key(*rack)) {
                 of_brokers.insert(*node, names.entry(rack).or_insert_with(|| rack.into()).clone());
             }
         }

@@ -1,94 +1,148 @@
 //! Builds and applies a consumer group's records.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{PartitionId, Timestamp, TopicId};
+use ottla_protocol::messages::consumer_group_current_member_assignment_value::TopicPartitions;
 use ottla_protocol::messages::consumer_group_target_assignment_member_value::TopicPartition;
 use ottla_protocol::messages::{
-    ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupMemberMetadataKey, ConsumerGroupMemberMetadataValue,
+    ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue, ConsumerGroupMemberMetadataKey,
     ConsumerGroupMetadataKey, ConsumerGroupMetadataValue, ConsumerGroupRegularExpressionKey,
     ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMemberKey,
     ConsumerGroupTargetAssignmentMemberValue, ConsumerGroupTargetAssignmentMetadataKey,
     ConsumerGroupTargetAssignmentMetadataValue,
 };
 
-use super::member::CurrentAssignment;
-use super::{ConsumerGroup, Outcome};
+use super::{Consumer, ConsumerGroup, CurrentAssignment, DurableState, Outcome, Update};
 use crate::group::assign::Partitions;
+use crate::group::modern::{AssignmentWithEpochs, MemberState, with_epochs};
+use crate::group::text_bytes;
 
-/// Returns whether a record is part of a consumer group's state.
-pub(crate) const fn is_consumer_record(record: &GroupRecord) -> bool {
-    matches!(
-        record,
-        GroupRecord::ConsumerGroupMetadata(..)
-            | GroupRecord::ConsumerGroupMember(..)
-            | GroupRecord::TargetAssignment(..)
-            | GroupRecord::TargetAssignmentMember(..)
-            | GroupRecord::CurrentAssignment(..)
-            | GroupRecord::RegularExpression(..)
-    )
+/// The number of [`MemberState::Stable`] in a record.
+const STABLE: i8 = 0;
+
+#[expect(clippy::wildcard_enum_match_arm, reason = "the records of offsets and other group types are ignored")]
+pub(super) fn replay(durable: &mut DurableState, record: &GroupRecord) {
+    match record {
+        GroupRecord::ConsumerGroupMetadata(_, value) => {
+            durable.set_epoch(value.as_ref().map(|value| (value.epoch, value.metadata_hash)));
+        }
+        GroupRecord::ConsumerGroupMember(key, value) => durable.set_member(&key.member_id, value.as_ref()),
+        GroupRecord::TargetAssignment(_, value) => {
+            durable.set_assignment_epoch(value.as_ref().map(|value| value.assignment_epoch));
+        }
+        GroupRecord::TargetAssignmentMember(key, value) => {
+            durable.set_target(&key.member_id, value.as_ref().map(target_from_record));
+        }
+        GroupRecord::CurrentAssignment(key, value) => {
+            durable.set_current(&key.member_id, value.as_ref().map(current_from_record));
+        }
+        GroupRecord::RegularExpression(key, value) => {
+            let size = |topics: &BTreeSet<String>| topics.iter().map(|topic| text_bytes(topic)).sum();
+            let topics: Option<BTreeSet<String>> = value.as_ref().map(|value| value.topics.iter().cloned().collect());
+            durable.held_bytes += topics.as_ref().map_or(0_usize, size);
+            let before = match topics {
+                Some(topics) => durable.protocol.resolved.insert(key.regular_expression.clone(), topics),
+                None => durable.protocol.resolved.remove(&key.regular_expression),
+            };
+            durable.held_bytes -= before.as_ref().map_or(0, size);
+        }
+        // ConsumerGroupPartitionMetadata is ignored too, since the metadata hash supersedes it.
+        _ => {}
+    }
+}
+
+pub(super) fn build(group_id: String, update: Update<'_, Consumer>) -> GroupRecord {
+    match update {
+        Update::Epoch(value) => GroupRecord::ConsumerGroupMetadata(
+            ConsumerGroupMetadataKey { group_id, ..Default::default() },
+            value.map(|(epoch, metadata_hash)| ConsumerGroupMetadataValue {
+                epoch,
+                metadata_hash,
+                ..Default::default()
+            }),
+        ),
+        Update::AssignmentEpoch(value) => GroupRecord::TargetAssignment(
+            ConsumerGroupTargetAssignmentMetadataKey { group_id, ..Default::default() },
+            value.map(|(assignment_epoch, at)| ConsumerGroupTargetAssignmentMetadataValue {
+                assignment_epoch,
+                assignment_timestamp: at.get(),
+                ..Default::default()
+            }),
+        ),
+        Update::Member(id, metadata) => GroupRecord::ConsumerGroupMember(
+            ConsumerGroupMemberMetadataKey { group_id, member_id: id.to_string(), ..Default::default() },
+            metadata,
+        ),
+        Update::Target(id, target) => GroupRecord::TargetAssignmentMember(
+            ConsumerGroupTargetAssignmentMemberKey { group_id, member_id: id.to_string(), ..Default::default() },
+            target.map(target_to_record),
+        ),
+        Update::Current(id, current) => GroupRecord::CurrentAssignment(
+            ConsumerGroupCurrentMemberAssignmentKey { group_id, member_id: id.to_string(), ..Default::default() },
+            current.map(current_to_record),
+        ),
+    }
+}
+
+fn target_to_record(target: &Partitions) -> ConsumerGroupTargetAssignmentMemberValue {
+    let topic = |(topic_id, partitions): (&TopicId, &BTreeSet<PartitionId>)| TopicPartition {
+        topic_id: *topic_id,
+        partitions: partitions.iter().map(|partition| partition.get()).collect(),
+        ..Default::default()
+    };
+    ConsumerGroupTargetAssignmentMemberValue {
+        topic_partitions: target.iter().map(topic).collect(),
+        ..Default::default()
+    }
+}
+
+fn target_from_record(record: &ConsumerGroupTargetAssignmentMemberValue) -> Partitions {
+    let topic =
+        |topic: &TopicPartition| (topic.topic_id, topic.partitions.iter().copied().map(PartitionId::new).collect());
+    record.topic_partitions.iter().map(topic).collect()
+}
+
+fn current_to_record(current: &CurrentAssignment) -> ConsumerGroupCurrentMemberAssignmentValue {
+    let topic = |(topic_id, partitions): (&TopicId, &BTreeMap<PartitionId, i32>)| TopicPartitions {
+        topic_id: *topic_id,
+        partitions: partitions.keys().map(|partition| partition.get()).collect(),
+        assignment_epochs: Some(partitions.values().copied().collect()),
+        ..Default::default()
+    };
+    let topics = |held: &AssignmentWithEpochs<TopicId>| held.iter().map(topic).collect::<Vec<_>>();
+    ConsumerGroupCurrentMemberAssignmentValue {
+        member_epoch: current.epoch,
+        previous_member_epoch: current.previous_epoch,
+        state: current.state.to_wire(STABLE),
+        assigned_partitions: topics(&current.assigned),
+        partitions_pending_revocation: topics(&current.revoking),
+        ..Default::default()
+    }
+}
+
+fn current_from_record(record: &ConsumerGroupCurrentMemberAssignmentValue) -> CurrentAssignment {
+    let held = |topics: &[TopicPartitions]| {
+        let mut held = AssignmentWithEpochs::new();
+        for topic in topics {
+            let partitions = with_epochs(&topic.partitions, topic.assignment_epochs.as_deref(), record.member_epoch);
+            held.entry(topic.topic_id).or_default().extend(partitions);
+        }
+        held
+    };
+    CurrentAssignment {
+        epoch: record.member_epoch,
+        previous_epoch: record.previous_member_epoch,
+        state: MemberState::from_wire(record.state, STABLE),
+        assigned: held(&record.assigned_partitions),
+        revoking: held(&record.partitions_pending_revocation),
+    }
 }
 
 impl ConsumerGroup {
-    pub(super) fn write_epoch(&mut self, epoch: i32, metadata_hash: i64, out: &mut Outcome) {
-        let key = ConsumerGroupMetadataKey { group_id: self.id.clone(), ..Default::default() };
-        let value = ConsumerGroupMetadataValue { epoch, metadata_hash, ..Default::default() };
-        self.write(GroupRecord::ConsumerGroupMetadata(key, Some(value)), out);
-    }
-
-    pub(super) fn write_member(
-        &mut self,
-        id: &str,
-        metadata: Option<ConsumerGroupMemberMetadataValue>,
-        out: &mut Outcome,
-    ) {
-        let key = ConsumerGroupMemberMetadataKey {
-            group_id: self.id.clone(),
-            member_id: id.to_string(),
-            ..Default::default()
-        };
-        self.write(GroupRecord::ConsumerGroupMember(key, metadata), out);
-    }
-
-    pub(super) fn write_current(&mut self, id: &str, current: Option<&CurrentAssignment>, out: &mut Outcome) {
-        let key = ConsumerGroupCurrentMemberAssignmentKey {
-            group_id: self.id.clone(),
-            member_id: id.to_string(),
-            ..Default::default()
-        };
-        self.write(GroupRecord::CurrentAssignment(key, current.map(CurrentAssignment::to_record)), out);
-    }
-
-    pub(super) fn write_target(&mut self, id: &str, target: Option<&Partitions>, out: &mut Outcome) {
-        let key = ConsumerGroupTargetAssignmentMemberKey {
-            group_id: self.id.clone(),
-            member_id: id.to_string(),
-            ..Default::default()
-        };
-        let topic = |(topic_id, partitions): (&TopicId, &BTreeSet<PartitionId>)| TopicPartition {
-            topic_id: *topic_id,
-            partitions: partitions.iter().map(|partition| partition.get()).collect(),
-            ..Default::default()
-        };
-        let value = target.map(|target| ConsumerGroupTargetAssignmentMemberValue {
-            topic_partitions: target.iter().map(topic).collect(),
-            ..Default::default()
-        });
-        self.write(GroupRecord::TargetAssignmentMember(key, value), out);
-    }
-
-    pub(super) fn write_assignment_epoch(&mut self, assignment_epoch: i32, at: Timestamp, out: &mut Outcome) {
-        let key = ConsumerGroupTargetAssignmentMetadataKey { group_id: self.id.clone(), ..Default::default() };
-        let value = ConsumerGroupTargetAssignmentMetadataValue {
-            assignment_epoch,
-            assignment_timestamp: at.get(),
-            ..Default::default()
-        };
-        self.write(GroupRecord::TargetAssignment(key, Some(value)), out);
-    }
-
     /// Writes the topics that a pattern matches at this `version` of the metadata image, or a tombstone if `topics` is
     /// `None`.
     pub(super) fn write_pattern(
@@ -111,18 +165,5 @@ impl ConsumerGroup {
             ..Default::default()
         });
         self.write(GroupRecord::RegularExpression(key, value), out);
-    }
-
-    /// Writes the tombstones of the group, which must be empty. Afterwards the group [`is_dead`](Self::is_dead).
-    pub fn delete(&mut self, out: &mut Outcome) {
-        debug_assert!(self.is_empty(), "{} is deleted with {} members", self.id, self.len());
-        let patterns: alloc::vec::Vec<_> = self.durable.resolved.keys().cloned().collect();
-        for pattern in patterns {
-            self.write_pattern(&pattern, None, 0, Timestamp::new(0), out);
-        }
-        let key = ConsumerGroupTargetAssignmentMetadataKey { group_id: self.id.clone(), ..Default::default() };
-        self.write(GroupRecord::TargetAssignment(key, None), out);
-        let key = ConsumerGroupMetadataKey { group_id: self.id.clone(), ..Default::default() };
-        self.write(GroupRecord::ConsumerGroupMetadata(key, None), out);
     }
 }

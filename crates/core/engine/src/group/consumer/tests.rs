@@ -16,6 +16,7 @@ use alloc::vec;
 use ottla_protocol::ErrorCode;
 
 use super::*;
+use crate::group::modern::State;
 use harness::{Harness, Owned, join, owned};
 
 #[test]
@@ -108,7 +109,7 @@ fn members_that_join_together_are_assigned_together() {
 #[test]
 fn heartbeat_interval_is_shorter_during_a_rebalance() {
     let mut harness = Harness::new(&[("a", 2)]);
-    harness.settings.rebalance_heartbeat_interval_ms = 1_000;
+    harness.settings.common.rebalance_heartbeat_interval_ms = 1_000;
     assert_eq!(harness.join("m1", &["a"]).heartbeat_interval_ms, 1_000, "more members may join");
     harness.advance(3_000);
     assert_eq!(harness.heartbeat("m1", 2, None).heartbeat_interval_ms, 5_000);
@@ -118,7 +119,7 @@ fn heartbeat_interval_is_shorter_during_a_rebalance() {
     harness.heartbeat("m1", 2, None);
     assert_eq!(harness.heartbeat("m1", 2, Some(&owned(&[("a", &[0])]))).heartbeat_interval_ms, 5_000);
     assert_eq!(harness.heartbeat("m2", 3, None).heartbeat_interval_ms, 5_000);
-    harness.settings.rebalance_heartbeat_interval_ms = 60_000;
+    harness.settings.common.rebalance_heartbeat_interval_ms = 60_000;
     assert_eq!(harness.join("m3", &["a"]).heartbeat_interval_ms, 5_000, "the regular interval is the upper limit");
 }
 
@@ -293,7 +294,7 @@ fn rejoining_member_keeps_its_epoch_and_assignment() {
 fn commit_epoch_is_validated_per_partition() {
     let mut harness = Harness::new(&[("a", 2), ("b", 2)]);
     let epoch = |harness: &Harness, id: &str, epoch, topic: &str, partition| {
-        harness.group.check_commit(9, id, epoch, [harness.topic_partition(topic, partition)].into_iter())
+        harness.group.check_commit(9, id, epoch, [Some(harness.topic_partition(topic, partition))].into_iter())
     };
     assert_eq!(epoch(&harness, "", -1, "a", 0), Ok(()), "an empty group accepts commits from non-members");
     harness.join("m1", &["a"]);

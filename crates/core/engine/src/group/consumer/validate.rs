@@ -4,47 +4,27 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+use ottla_protocol::messages::ConsumerGroupHeartbeatRequest;
 
-use super::member::LEAVE_GROUP_STATIC_MEMBER_EPOCH;
-use super::{Assignor, Settings};
+use super::{Assignor, Consumer, Settings};
 use crate::api::ApiError;
+use crate::group::modern::{LEAVE_GROUP_STATIC_MEMBER_EPOCH, Protocol as _, invalid};
 
-/// The maximum length of an id in a record key, in bytes.
-const MAX_ID_BYTES: usize = i16::MAX as usize;
 /// The maximum number of owned partitions in a heartbeat. Each topic counts as one extra partition.
 const MAX_OWNED_PARTITIONS: usize = 100_000;
-
-fn invalid(message: &str) -> ApiError {
-    ApiError::new(ErrorCode::InvalidRequest, message)
-}
-
-impl From<ApiError> for ConsumerGroupHeartbeatResponse {
-    fn from(error: ApiError) -> Self {
-        Self { error_code: error.code.code(), error_message: Some(error.message), ..Default::default() }
-    }
-}
-
-/// Returns whether the ids fit in the keys of a member's records.
-pub(super) const fn ids_fit_record(group_id: &str, member_id: &str) -> bool {
-    group_id.len() <= MAX_ID_BYTES && member_id.len() <= MAX_ID_BYTES
-}
 
 /// Returns whether a classic member's protocols, given as sizes in bytes, fit in the member's record. The protocols may
 /// use only half of the size limit, because the record repeats their subscribed topics in a separate field.
 pub(super) fn protocols_fit_record(protocols: impl Iterator<Item = usize>, settings: &Settings) -> bool {
-    protocols.sum::<usize>() <= settings.member_max_bytes / 2
+    protocols.sum::<usize>() <= settings.common.member_max_bytes / 2
 }
 
 /// Rejects a heartbeat whose records would be too large to write, or that lists too many owned partitions.
 fn validate_size(request: &ConsumerGroupHeartbeatRequest, settings: &Settings) -> Result<(), ApiError> {
-    if !ids_fit_record(&request.group_id, &request.member_id) {
-        return Err(invalid("GroupId or MemberId is too long."));
-    }
     // The subscription regex has a separate limit.
     let metadata = [&request.instance_id, &request.rack_id, &request.server_assignor];
     let texts = metadata.into_iter().flatten().chain(request.subscribed_topic_names.iter().flatten());
-    if texts.map(|text| text.len() + size_of::<i16>()).sum::<usize>() > settings.member_max_bytes {
+    if texts.map(|text| text.len() + size_of::<i16>()).sum::<usize>() > settings.common.member_max_bytes {
         return Err(invalid("The subscription and metadata are too large for a member's record."));
     }
     let owned = request.topic_partitions.iter().flatten().map(|topic| 1 + topic.partitions.len());
@@ -63,25 +43,11 @@ pub(super) fn validate(
     validate_size(request, settings)?;
     let epoch = request.member_epoch;
     // From version 1, the client generates its member id (KIP-1082).
-    if (version >= 1 || epoch > 0 || epoch == -1) && is_blank(&request.member_id) {
-        return Err(invalid("MemberId can't be empty."));
-    }
-    if is_blank(&request.group_id) {
-        return Err(invalid("GroupId can't be empty."));
-    }
-    if request.instance_id.as_deref().is_some_and(is_blank) {
-        return Err(invalid("InstanceId can't be empty."));
-    }
-    if request.rack_id.as_deref().is_some_and(is_blank) {
-        return Err(invalid("RackId can't be empty."));
-    }
-    match epoch {
-        0 => validate_join(request)?,
-        LEAVE_GROUP_STATIC_MEMBER_EPOCH if request.instance_id.is_none() => {
-            return Err(invalid("InstanceId can't be null."));
-        }
-        ..LEAVE_GROUP_STATIC_MEMBER_EPOCH => return Err(invalid("MemberEpoch is invalid.")),
-        LEAVE_GROUP_STATIC_MEMBER_EPOCH.. => {}
+    Consumer::header(request).validate(version >= 1 || epoch > 0 || epoch == -1, request.rack_id.as_deref())?;
+    if epoch == 0 {
+        validate_join(request)?;
+    } else if epoch < LEAVE_GROUP_STATIC_MEMBER_EPOCH {
+        return Err(invalid("MemberEpoch is invalid."));
     }
     match &request.server_assignor {
         Some(name) if !Assignor::parse(name).is_some_and(|assignor| settings.assignors.contains(&assignor)) => {
@@ -106,8 +72,4 @@ fn validate_join(request: &ConsumerGroupHeartbeatRequest) -> Result<(), ApiError
         return Err(invalid(message));
     }
     Ok(())
-}
-
-fn is_blank(text: &str) -> bool {
-    text.trim().is_empty()
 }

@@ -22,16 +22,20 @@ use crate::group::classic::State;
 use crate::input::{Request, RequestId};
 
 /// The value of `authorized_operations` when the client did not request it.
-pub(super) const AUTHORIZED_OPERATIONS_OMITTED: i32 = i32::MIN;
-/// The bit field of all group operations. Authorization later clears the bits of the denied operations.
-pub(super) const ALL_OPERATIONS: i32 = 0b1101_0100_1000;
+const AUTHORIZED_OPERATIONS_OMITTED: i32 = i32::MIN;
+/// The bit field of all group operations.
+const ALL_OPERATIONS: i32 = 0b1101_0100_1000;
 /// The first DescribeGroups version that returns an error for an unknown group (KIP-1043).
 const FIRST_VERSION_WITH_NOT_FOUND: i16 = 6;
 
+/// Returns the value of a description's `authorized_operations`. Authorization later clears the denied operations.
+pub(super) const fn authorized_operations(is_requested: bool) -> i32 {
+    if is_requested { ALL_OPERATIONS } else { AUTHORIZED_OPERATIONS_OMITTED }
+}
+
 impl GroupCoordinator {
     pub(super) fn describe_groups(&mut self, request: &Request, body: &DescribeGroupsRequest, cx: &mut Context<'_>) {
-        let authorized_operations =
-            if body.include_authorized_operations { ALL_OPERATIONS } else { AUTHORIZED_OPERATIONS_OMITTED };
+        let authorized_operations = authorized_operations(body.include_authorized_operations);
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
             let groups = body.groups.iter().map(|id| match coordinator.group(id, visibility, cx.image) {
                 Ok(group) => match describe(id, group, request.version) {

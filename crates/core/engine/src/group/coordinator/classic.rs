@@ -5,25 +5,17 @@ use alloc::sync::Arc;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ResponseBody, SyncGroupRequest};
 
-use super::members::{self, Members, group_context};
+use super::members::{Members, caller};
 use super::memory::MemberRequest;
 use super::{GroupCoordinator, Groups, check_group_id};
 use crate::context::Context;
 use crate::event::Cause;
+use crate::group::GroupType;
 use crate::group::classic::{Caller, ClassicGroup, Outcome};
-use crate::group::consumer::{self, ConsumerGroup};
+use crate::group::consumer::{self, Consumer, ConsumerGroup};
+use crate::group::modern::{self, Environment};
 use crate::input::{Request, RequestId};
 use crate::time::Now;
-
-/// Returns the sender of a request.
-pub(super) fn caller(request: &Request) -> Caller<'_> {
-    Caller {
-        request: request.id,
-        version: request.version,
-        client_id: request.client_id.as_deref().unwrap_or_default(),
-        peer: &request.origin.peer,
-    }
-}
 
 pub(super) fn join(
     groups: &mut Groups<'_>,
@@ -50,24 +42,25 @@ pub(super) fn join(
     group.note_sender(Some(&body.protocol_type), request, cx);
     let mut new_uuid = || groups.shared.new_member_uuid();
     let (caller, cause) = (caller(request), Cause::Request(request.id));
-    let mut consumer_out = consumer::Outcome::default();
-    if let Members::Consumer(consumer) = &mut group.members {
-        if consumer.is_empty() && body.member_id.is_empty() {
+    let mut modern_out = modern::Outcome::default();
+    if let Members::Modern(modern) = &mut group.members {
+        if modern.is_empty() && body.member_id.is_empty() && modern.group_type() != GroupType::Share {
             // An empty group may switch protocols. It keeps its offsets.
-            consumer.delete(&mut consumer_out);
+            modern.delete(&mut modern_out);
             group.members = Members::empty(&id, cx.now);
         } else {
-            let settings = members::settings(cx, &id);
-            consumer.classic_join(&caller, body, &group_context(cx, &settings), &mut new_uuid, &mut consumer_out);
+            let consumer = group.members.get_mut::<Consumer>().ok_or(ErrorCode::InconsistentGroupProtocol)?;
+            Environment::of(cx)
+                .enter(&id, |cx| consumer.classic_join(&caller, body, cx, &mut new_uuid, &mut modern_out));
         }
     }
     let mut out = Outcome::default();
     if let Members::Classic(classic) = &mut group.members {
         classic.join(&caller, body, &settings, &mut new_uuid, cx.now, &mut out);
     }
-    groups.park(request.id, &id, out.replies.iter().chain(&consumer_out.replies));
-    if !consumer_out.replies.is_empty() || !consumer_out.records.is_empty() {
-        groups.apply_consumer_outcome(&id, consumer_out, cause, cx);
+    groups.park(request.id, &id, out.replies.iter().chain(&modern_out.replies));
+    if !modern_out.replies.is_empty() || !modern_out.records.is_empty() {
+        groups.apply_modern_outcome(&id, modern_out, cause, cx);
     }
     groups.apply_outcome(&id, out, cause, cx);
     Ok(())
@@ -139,7 +132,7 @@ impl Groups<'_> {
         group_id: &str,
         cx: &mut Context<'_>,
         classic: impl FnOnce(&mut ClassicGroup, &Caller<'_>, Now, &mut Outcome),
-        consumer: impl FnOnce(&mut ConsumerGroup, &Caller<'_>, &consumer::Context<'_>, &mut consumer::Outcome),
+        consumer: impl FnOnce(&mut ConsumerGroup, &Caller<'_>, &consumer::Context<'_>, &mut modern::Outcome),
     ) -> Result<(), ErrorCode> {
         let id = self.state.groups.get_key_value(group_id).ok_or(ErrorCode::UnknownMemberId)?.0.clone();
         let group = self.state.groups.get_mut(&id).ok_or(ErrorCode::UnknownMemberId)?;
@@ -151,10 +144,11 @@ impl Groups<'_> {
                 self.park(request.id, &id, out.replies.iter());
                 self.apply_outcome(&id, out, cause, cx);
             }
-            Members::Consumer(group) => {
-                let mut out = consumer::Outcome::default();
-                consumer(group, &caller, &group_context(cx, &members::settings(cx, &id)), &mut out);
-                self.apply_consumer_outcome(&id, out, cause, cx);
+            members @ Members::Modern(_) => {
+                let group = members.get_mut::<Consumer>().ok_or(ErrorCode::UnknownMemberId)?;
+                let mut out = modern::Outcome::default();
+                Environment::of(cx).enter(&id, |cx| consumer(group, &caller, cx, &mut out));
+                self.apply_modern_outcome(&id, out, cause, cx);
             }
         }
         Ok(())

@@ -24,7 +24,7 @@ pub(crate) enum Completion {
     DeleteGroup(RequestId, usize, ErrorCode),
     /// A response that was built from uncommitted state ([`reads`](super::reads)).
     Read(RequestId),
-    /// The responses that a consumer group sends once the write is committed.
+    /// The responses that a modern group sends once the write is committed.
     Responses(Vec<(RequestId, ResponseBody)>),
     /// A classic group that waits for its record to be committed.
     Classic(Arc<str>, WriteToken),

@@ -12,7 +12,7 @@ pub(super) struct Group {
     pub(super) offsets: Offsets,
     /// The number of the group's offset records that are not yet committed to the log.
     pub(super) pending_commits: u32,
-    /// The number of records that the consumer group has applied, but that are not yet committed to the log.
+    /// The number of records that the modern group has applied, but that are not yet committed to the log.
     pub(super) uncommitted_changes: u32,
     /// The ListGroups entry for the group's last committed state. ListGroups returns this entry while the group has
     /// uncommitted changes. `None` if the group's creation is not committed yet.

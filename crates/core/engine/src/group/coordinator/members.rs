@@ -1,25 +1,25 @@
-//! A common interface to the members of classic and consumer groups. Only the handlers of one group protocol need to
+//! A common interface to the members of classic and modern groups. Only the handlers of one group protocol need to
 //! distinguish the types.
 
-use alloc::borrow::Cow;
 use alloc::boxed::Box;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::ops::RangeInclusive;
+use core::any::Any;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::{GroupMetadataKey, GroupMetadataValue, OffsetCommitRequest};
 
 use crate::context::Context;
-use crate::group::classic::{self, ClassicGroup};
-use crate::group::consumer::{self, ConsumerGroup, Settings};
+use crate::group::GroupType;
+use crate::group::classic::{self, Caller, ClassicGroup};
+use crate::group::consumer::ConsumerGroup;
 use crate::group::history::Owners;
+use crate::group::modern::{self, AnyGroup, Environment, ModernGroup, Protocol};
 use crate::group::offsets::Retention;
-use crate::metadata::Image;
-use crate::metadata::image::{ConfigResource, ResourceType};
+use crate::input::Request;
 use crate::time::{Mono, Now};
 
 /// The members of a group.
@@ -27,8 +27,8 @@ use crate::time::{Mono, Now};
 pub(super) enum Members {
     /// A classic group, whose leader assigns the partitions. Also used for groups that only store offsets.
     Classic(Box<ClassicGroup>),
-    /// A consumer group, whose partitions the coordinator assigns (KIP-848).
-    Consumer(Box<ConsumerGroup>),
+    /// A consumer, share or streams group, whose assignment the coordinator computes.
+    Modern(Box<dyn AnyGroup>),
 }
 
 /// A group's entry in a ListGroups response.
@@ -53,15 +53,26 @@ impl Members {
         if let Self::Classic(group) = self { Some(group) } else { None }
     }
 
+    /// Returns the group if it is a modern group of this type.
+    pub(super) fn get<P: Protocol>(&self) -> Option<&ModernGroup<P>> {
+        let Self::Modern(group) = self else { return None };
+        (&**group as &dyn Any).downcast_ref()
+    }
+
+    pub(super) fn get_mut<P: Protocol>(&mut self) -> Option<&mut ModernGroup<P>> {
+        let Self::Modern(group) = self else { return None };
+        (&mut **group as &mut dyn Any).downcast_mut()
+    }
+
     /// Returns whether the group is deleted, and is kept only until its tombstones are committed.
     pub(super) fn is_dead(&self) -> bool {
-        matches!(self, Self::Consumer(group) if group.is_dead())
+        matches!(self, Self::Modern(group) if group.is_dead())
     }
 
     pub(super) fn listing(&self) -> Listing {
         let (group_type, state) = match self {
-            Self::Classic(group) => ("classic", group.state().name()),
-            Self::Consumer(group) => ("consumer", group.state().name()),
+            Self::Classic(group) => (GroupType::Classic.name(), group.state().name()),
+            Self::Modern(group) => (group.group_type().name(), group.state().name()),
         };
         Listing { group_type, state, protocol_type: self.protocol_type().to_string() }
     }
@@ -69,30 +80,30 @@ impl Members {
     pub(super) fn protocol_type(&self) -> &str {
         match self {
             Self::Classic(group) => group.protocol_type().unwrap_or_default(),
-            Self::Consumer(_) => "consumer",
+            Self::Modern(group) => group.group_type().name(),
         }
     }
 
-    /// Returns the generation id of a classic group, or the epoch of a consumer group.
+    /// Returns the generation id of a classic group, or the epoch of a modern group.
     pub(super) fn generation(&self) -> i32 {
         match self {
             Self::Classic(group) => group.generation(),
-            Self::Consumer(group) => group.epoch(),
+            Self::Modern(group) => group.epoch(),
         }
     }
 
     pub(super) fn count(&self) -> usize {
         match self {
             Self::Classic(group) => group.size(),
-            Self::Consumer(group) => group.len(),
+            Self::Modern(group) => group.len(),
         }
     }
 
     /// Returns the approximate memory used by the members, in bytes.
-    pub(super) const fn held_bytes(&self) -> usize {
+    pub(super) fn held_bytes(&self) -> usize {
         match self {
             Self::Classic(group) => group.held_bytes(),
-            Self::Consumer(group) => group.held_bytes(),
+            Self::Modern(group) => group.held_bytes(),
         }
     }
 
@@ -100,7 +111,7 @@ impl Members {
     pub(super) fn is_empty(&self) -> bool {
         match self {
             Self::Classic(group) => matches!(group.state(), classic::State::Empty | classic::State::Dead),
-            Self::Consumer(group) => matches!(group.state(), consumer::State::Empty | consumer::State::Dead),
+            Self::Modern(group) => group.is_empty(),
         }
     }
 
@@ -110,7 +121,7 @@ impl Members {
             Self::Classic(group) => {
                 group.state() == classic::State::Empty && group.generation() == 0 && group.next_deadline().is_none()
             }
-            Self::Consumer(group) => group.is_dead(),
+            Self::Modern(group) => group.is_dead(),
         }
     }
 
@@ -119,10 +130,10 @@ impl Members {
     pub(super) fn subscription_filter(&self) -> impl Fn(&str) -> bool {
         let classic = match self {
             Self::Classic(group) if !self.is_empty() => Some(group.subscribed_topics()),
-            Self::Classic(_) | Self::Consumer(_) => None,
+            Self::Classic(_) | Self::Modern(_) => None,
         };
         move |topic| match (self, &classic) {
-            (Self::Consumer(group), _) => group.is_subscribed(topic),
+            (Self::Modern(group), _) => group.is_subscribed(topic),
             (Self::Classic(_), Some(topics)) => topics.as_ref().is_none_or(|topics| topics.contains(topic)),
             (Self::Classic(_), None) => false,
         }
@@ -140,7 +151,7 @@ impl Members {
                 | classic::State::CompletingRebalance
                 | classic::State::Dead => Retention::Forever,
             },
-            Self::Consumer(_) => Retention::SinceCommit,
+            Self::Modern(_) => Retention::SinceCommit,
         }
     }
 
@@ -154,7 +165,7 @@ impl Members {
         let (member_id, epoch) = (&body.member_id, body.generation_id_or_member_epoch);
         match self {
             Self::Classic(group) => group.check_commit(member_id, body.group_instance_id.as_deref(), epoch, cx.now),
-            Self::Consumer(group) => group.check_commit(version, member_id, epoch, partitions_of(body, cx.image)),
+            Self::Modern(group) => group.check_commit_request(version, body, cx.image),
         }
     }
 
@@ -168,7 +179,7 @@ impl Members {
         let (member_id, epoch) = (&body.member_id, body.generation_id_or_member_epoch);
         match self {
             Self::Classic(it) => it.check_transactional_commit(member_id, body.group_instance_id.as_deref(), epoch),
-            Self::Consumer(it) => it.check_commit(version, member_id, epoch, partitions_of(body, cx.image)),
+            Self::Modern(it) => it.check_commit_request(version, body, cx.image),
         }
     }
 
@@ -176,11 +187,11 @@ impl Members {
     pub(super) fn check_fetch(&self, member_id: Option<&str>, member_epoch: i32) -> Result<(), ErrorCode> {
         match self {
             Self::Classic(_) => Ok(()),
-            Self::Consumer(group) => group.check_fetch(member_id, member_epoch),
+            Self::Modern(group) => group.check_fetch_request(member_id, member_epoch),
         }
     }
 
-    /// Returns the tombstones that delete an empty group. Tombstones for its offsets are not included. A consumer group
+    /// Returns the tombstones that delete an empty group. Tombstones for its offsets are not included. A modern group
     /// applies its tombstones immediately, but a classic group is unchanged until its tombstone is committed.
     pub(super) fn delete(&mut self, id: &str) -> Vec<GroupRecord> {
         match self {
@@ -188,8 +199,8 @@ impl Members {
                 let key = GroupMetadataKey { group: id.to_string(), ..Default::default() };
                 [GroupRecord::GroupMetadata(key, None)].into()
             }
-            Self::Consumer(group) => {
-                let mut out = consumer::Outcome::default();
+            Self::Modern(group) => {
+                let mut out = modern::Outcome::default();
                 group.delete(&mut out);
                 out.records
             }
@@ -199,11 +210,11 @@ impl Members {
     pub(super) fn next_deadline(&self) -> Option<Mono> {
         match self {
             Self::Classic(group) => group.next_deadline(),
-            Self::Consumer(group) => group.next_deadline(),
+            Self::Modern(group) => group.next_deadline(),
         }
     }
 
-    /// Returns the owner of each partition in a classic group. Empty for a consumer group, which counts moved
+    /// Returns the owner of each partition in a classic group. Empty for a modern group, which counts moved
     /// partitions itself.
     pub(super) fn owners(&self) -> Owners {
         let mut owners = Owners::new();
@@ -222,53 +233,13 @@ impl Members {
     }
 }
 
-/// Returns the partitions of a commit, by topic id.
-fn partitions_of<'a>(
-    body: &'a OffsetCommitRequest,
-    image: &'a Image,
-) -> impl Iterator<Item = (TopicId, PartitionId)> + 'a {
-    body.topics.iter().flat_map(|topic| {
-        let known = image.topics.by_name(&topic.name).map_or(topic.topic_id, |known| known.id);
-        topic.partitions.iter().map(move |it| (known, PartitionId::new(it.partition_index)))
-    })
-}
-
-/// Returns a consumer group's effective settings. Group overrides are clamped to the broker's current bounds.
-pub(super) fn settings<'a>(cx: &Context<'a>, id: &str) -> Cow<'a, Settings> {
-    let config = &cx.config.groups;
-    let own = cx.image.configs.get(&ConfigResource { kind: ResourceType::Group, name: id.to_string() });
-    if own.is_empty() {
-        return Cow::Borrowed(&config.consumer);
-    }
-    let mut settings = config.consumer.clone();
-    let value = |name: &str, bounds: &RangeInclusive<i32>| {
-        let own = own.get(name)?.trim().parse::<i32>().ok()?;
-        Some(own.clamp(*bounds.start(), (*bounds.end()).max(*bounds.start())))
-    };
-    if let Some(ms) = value("consumer.session.timeout.ms", &config.consumer_session_timeouts_ms) {
-        settings.session_timeout_ms = ms;
-    }
-    if let Some(ms) = value("consumer.heartbeat.interval.ms", &config.consumer_heartbeat_intervals_ms) {
-        settings.heartbeat_interval_ms = ms;
-    }
-    if let Some(ms) = value("consumer.assignment.interval.ms", &config.consumer_assignment_intervals_ms) {
-        settings.assignment_interval_ms = Some(ms);
-    }
-    Cow::Owned(settings)
-}
-
-/// Builds the context that a consumer group needs to handle a request or a timer.
-pub(super) fn group_context<'s, 'a: 's>(cx: &Context<'a>, settings: &'s Settings) -> consumer::Context<'s> {
-    consumer::Context {
-        topics: &cx.image.topics,
-        visible_topics: match cx.config.security.authorizer {
-            Some(_) => consumer::VisibleTopics::Unknown,
-            None => consumer::VisibleTopics::All,
-        },
-        brokers: &cx.image.brokers,
-        version: cx.image.end_offset.get().unsigned_abs(),
-        settings,
-        now: cx.now,
+/// Returns the sender of a request.
+pub(super) fn caller(request: &Request) -> Caller<'_> {
+    Caller {
+        request: request.id,
+        version: request.version,
+        client_id: request.client_id.as_deref().unwrap_or_default(),
+        peer: &request.origin.peer,
     }
 }
 
@@ -276,20 +247,36 @@ pub(super) fn group_context<'s, 'a: 's>(cx: &Context<'a>, settings: &'s Settings
 #[derive(Debug, Default)]
 pub(super) struct ReplayedMembers {
     pub(super) classic: Option<GroupMetadataValue>,
-    pub(super) consumer: Option<Box<ConsumerGroup>>,
+    /// At most one group of each type. The log can hold several types while the group is being converted.
+    modern: Vec<Box<dyn AnyGroup>>,
 }
 
 impl ReplayedMembers {
+    /// Applies a record of a modern group of this type.
+    pub(super) fn replay(&mut self, group_type: GroupType, record: &GroupRecord) {
+        let known = self.modern.iter().position(|group| group.group_type() == group_type);
+        let id = || record.group().to_string();
+        let mut group: Box<dyn AnyGroup> = match (known, group_type) {
+            (Some(index), _) => self.modern.remove(index),
+            (None, GroupType::Consumer) => Box::new(ConsumerGroup::new(id())),
+            (None, GroupType::Classic | GroupType::Share | GroupType::Streams) => return,
+        };
+        group.load(record);
+        if group.has_durable_state() {
+            self.modern.push(group);
+        }
+    }
+
     /// Returns whether tombstones have removed every record so far.
     pub(super) fn is_empty(&self) -> bool {
-        self.classic.is_none() && self.consumer.as_ref().is_none_or(|group| !group.has_durable_state())
+        self.classic.is_none() && self.modern.is_empty()
     }
 
     /// Returns `None` if the group was deleted.
     pub(super) fn into_members(self, id: &str, cx: &Context<'_>) -> Option<Members> {
-        if let Some(mut group) = self.consumer.filter(|group| !group.is_dead()) {
-            group.on_loaded(&group_context(cx, &settings(cx, id)));
-            return Some(Members::Consumer(group));
+        if let Some(mut group) = self.modern.into_iter().rfind(|group| !group.is_dead()) {
+            group.activate(id, Environment::of(cx));
+            return Some(Members::Modern(group));
         }
         Some(Members::Classic(Box::new(ClassicGroup::load(id.to_string(), self.classic?, cx.now))))
     }

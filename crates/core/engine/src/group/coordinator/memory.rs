@@ -14,15 +14,16 @@
 //! and retries. Groups loaded from the log are never rejected.
 
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
-use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, JoinGroupRequest, SyncGroupRequest};
+use ottla_protocol::messages::{JoinGroupRequest, SyncGroupRequest};
 
 use super::Groups;
 use super::group::Group;
 use super::members::Members;
 use crate::context::Context;
 use crate::event::{Cause, EventKind};
-use crate::group::STRING_OVERHEAD_BYTES;
 use crate::group::classic::ClassicGroup;
+use crate::group::modern::Header;
+use crate::group::{STRING_OVERHEAD_BYTES, text_bytes};
 use crate::input::Request;
 
 /// Tracks the memory used by the members of all groups.
@@ -61,22 +62,22 @@ impl Group {
 impl Members {
     /// Returns how many bytes to deduct from the request's size when computing memory growth. Normally this is the size
     /// of the sender's earlier data, which the request replaces. Returns `None` if the sender is not a member, or if
-    /// the request sends assignments to a consumer group.
+    /// the request sends assignments to a modern group.
     fn bytes_replaced_by(&self, request: &MemberRequest<'_>) -> Option<usize> {
         match (self, request) {
             (Self::Classic(group), MemberRequest::Join(it)) => {
                 group.held_bytes_of(&it.member_id, it.group_instance_id.as_deref())
             }
-            (Self::Consumer(group), MemberRequest::Join(it)) => {
+            (Self::Modern(group), MemberRequest::Join(it)) => {
                 group.held_bytes_of(&it.member_id, it.group_instance_id.as_deref())
             }
             // Assignments may use as much memory as the members do, so that a rebalance can finish when the budget is
             // exhausted.
             (Self::Classic(group), MemberRequest::Assignments(_)) => Some(group.held_bytes()),
-            (Self::Consumer(_), MemberRequest::Assignments(_)) => None,
-            (Self::Consumer(group), MemberRequest::Heartbeat(it)) => group.bytes_replaced_by(it),
-            (Self::Classic(group), MemberRequest::Heartbeat(it)) => {
-                group.held_bytes_of(&it.member_id, it.instance_id.as_deref())
+            (Self::Modern(_), MemberRequest::Assignments(_)) => None,
+            (Self::Modern(_), MemberRequest::Heartbeat { replaced_bytes, .. }) => replaced_bytes(self),
+            (Self::Classic(group), MemberRequest::Heartbeat { header, .. }) => {
+                group.held_bytes_of(header.member_id, header.instance_id)
             }
         }
     }
@@ -86,8 +87,8 @@ impl Members {
 pub(super) enum MemberRequest<'a> {
     /// A classic member joins or rejoins.
     Join(&'a JoinGroupRequest),
-    /// A consumer protocol member sends a heartbeat, with which it may join or change its subscription.
-    Heartbeat(&'a ConsumerGroupHeartbeatRequest),
+    /// A member of a modern group sends a heartbeat, with which it may join or change its metadata.
+    Heartbeat { header: Header<'a>, bytes: usize, replaced_bytes: &'a dyn Fn(&Members) -> Option<usize> },
     /// The leader of a classic group sends the assignments.
     Assignments(&'a SyncGroupRequest),
 }
@@ -96,7 +97,7 @@ impl MemberRequest<'_> {
     fn group_id(&self) -> &str {
         match self {
             Self::Join(request) => &request.group_id,
-            Self::Heartbeat(request) => &request.group_id,
+            Self::Heartbeat { header, .. } => header.group_id,
             Self::Assignments(request) => &request.group_id,
         }
     }
@@ -105,14 +106,14 @@ impl MemberRequest<'_> {
     const fn is_join(&self) -> bool {
         match self {
             Self::Join(_) => true,
-            Self::Heartbeat(request) => request.member_epoch == 0,
+            Self::Heartbeat { header, .. } => header.member_epoch == 0,
             Self::Assignments(_) => false,
         }
     }
 
     /// Returns the bytes needed to store the request, counted the same way as in [`Members::held_bytes`].
     fn bytes(&self, client_id: Option<&str>) -> usize {
-        let text = |text: &str| STRING_OVERHEAD_BYTES + text.len();
+        let text = text_bytes;
         let fields = match self {
             Self::Join(request) => {
                 let of_protocol =
@@ -120,12 +121,7 @@ impl MemberRequest<'_> {
                 let instance_id = request.group_instance_id.as_deref().map_or(0, text);
                 text(&request.member_id) + instance_id + request.protocols.iter().map(of_protocol).sum::<usize>()
             }
-            Self::Heartbeat(request) => {
-                let fields =
-                    [&request.instance_id, &request.rack_id, &request.server_assignor, &request.subscribed_topic_regex];
-                let texts = fields.into_iter().flatten().chain(request.subscribed_topic_names.iter().flatten());
-                texts.map(|it| text(it)).sum()
-            }
+            Self::Heartbeat { bytes, .. } => *bytes,
             Self::Assignments(request) => return request.assignments.iter().map(|share| share.assignment.len()).sum(),
         };
         fields + client_id.map_or(0, text)

@@ -1,9 +1,9 @@
 //! The group coordinator, which manages the groups in every `__consumer_offsets` partition that this node leads. It
 //! runs on the [coordinator runtime](crate::coordinator).
 //!
-//! An offset commit takes effect once its record is replicated. A consumer group (KIP-848) applies its records before
-//! replication, because each heartbeat depends on the previous one's result. Clients never see that uncommitted state
-//! ([`reads`]). If the write fails, the shard is reloaded.
+//! An offset commit takes effect once its record is replicated. A consumer, share or streams group applies its records
+//! before replication, because each heartbeat depends on the previous one's result. Clients never see that uncommitted
+//! state ([`reads`]). If the write fails, the shard is reloaded.
 
 mod admin;
 mod classic;
@@ -13,6 +13,7 @@ mod expiry;
 mod group;
 mod members;
 mod memory;
+mod modern;
 mod offsets;
 mod outcome;
 mod reads;

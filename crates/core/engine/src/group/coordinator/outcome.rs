@@ -1,4 +1,4 @@
-//! Executes the `Outcome` that a classic group returns for a request or timer. Also keeps the rebalance history of both
+//! Executes the `Outcome` that a classic group returns for a request or timer. Also keeps the rebalance history of all
 //! group types.
 
 use alloc::collections::BTreeMap;
@@ -12,13 +12,13 @@ use ottla_protocol::messages::GroupMetadataKey;
 use super::Groups;
 use super::completion::Completion;
 use super::group::Group;
-use super::members::{Members, group_context, settings};
+use super::members::Members;
 use super::shard::Timer;
 use crate::context::Context;
 use crate::event::{Cause, EventKind, GroupChange, epoch_trigger, trigger_name};
 use crate::group::classic::{Change, Outcome};
-use crate::group::consumer;
 use crate::group::history::Owners;
+use crate::group::modern::{self, Environment};
 use crate::time::Now;
 
 impl Groups<'_> {
@@ -30,10 +30,10 @@ impl Groups<'_> {
                 group.tick(cx.now, &mut out);
                 self.apply_outcome(id, out, Cause::Timer, cx);
             }
-            Some(Members::Consumer(group)) => {
-                let mut out = consumer::Outcome::default();
-                group.tick(&group_context(cx, &settings(cx, id)), &mut out);
-                self.apply_consumer_outcome(id, out, Cause::Timer, cx);
+            Some(Members::Modern(group)) => {
+                let mut out = modern::Outcome::default();
+                group.on_deadline(id, Environment::of(cx), &mut out);
+                self.apply_modern_outcome(id, out, Cause::Timer, cx);
             }
             None => {}
         }
@@ -110,9 +110,9 @@ impl Group {
         }
     }
 
-    /// Updates the rebalance history from the changes of a consumer group.
-    pub(super) fn record_consumer_history(&mut self, changes: &[consumer::Change], now: Now) {
-        use consumer::Change;
+    /// Updates the rebalance history from the changes of a modern group.
+    pub(super) fn record_modern_history(&mut self, changes: &[modern::Change], now: Now) {
+        use modern::Change;
         let mut member = None;
         for change in changes {
             match change {

@@ -1,4 +1,4 @@
-//! Keeps uncommitted changes of consumer groups out of responses.
+//! Keeps uncommitted changes of modern groups out of responses.
 //!
 //! A response that describes a group with uncommitted changes is held until the group's records are committed. If a
 //! write fails or times out, the client gets COORDINATOR_NOT_AVAILABLE for each such group instead. Groups without

@@ -1,6 +1,5 @@
 //! Rebuilds the groups of a shard from the entries of its log.
 
-use alloc::boxed::Box;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -17,8 +16,8 @@ use super::shard::GroupShard;
 use crate::context::Context;
 use crate::coordinator::LogEntry;
 use crate::event::{Cause, EventKind, PartitionName};
+use crate::group::GroupType;
 use crate::group::classic::Outcome;
-use crate::group::consumer::{ConsumerGroup, is_consumer_record};
 use crate::time::Now;
 
 impl GroupShard {
@@ -47,14 +46,12 @@ impl GroupShard {
             LogEntry::Record { record: GroupRecord::GroupMetadata(key, value), .. } => {
                 self.replay_members(key.group, |members| members.classic = value);
             }
-            LogEntry::Record { record, .. } if is_consumer_record(&record) => {
-                let new = || Box::new(ConsumerGroup::new(record.group().to_string()));
-                self.replay_members(record.group().to_string(), |it| {
-                    it.consumer.get_or_insert_with(new).replay(&record)
-                });
+            LogEntry::Record { record, .. } => {
+                // The other record types are obsolete.
+                if let Some(group_type) = GroupType::of_modern_record(&record) {
+                    self.replay_members(record.group().to_string(), |members| members.replay(group_type, &record));
+                }
             }
-            // The remaining record types are obsolete.
-            LogEntry::Record { .. } => {}
         }
     }
 

@@ -9,17 +9,16 @@ use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::messages::OffsetDeleteResponse;
 
 use super::completion::Completion;
-use super::consumer::error_response;
 use super::group::Group;
 use super::members::Members;
+use super::modern::error_response;
 use super::shard::GroupShard;
 use super::{Groups, transactions};
 use crate::context::Context;
 use crate::coordinator::{LogEntry, Write};
 use crate::event::{Cause, EventKind, PartitionName};
 use crate::group::classic::Outcome;
-use crate::group::consumer::is_consumer_record;
-use crate::group::offsets;
+use crate::group::{GroupType, offsets};
 
 impl Group {
     /// Returns the group's counter of pending records of the same kind as `record`. Returns `None` for a classic
@@ -28,7 +27,7 @@ impl Group {
         if matches!(record, GroupRecord::OffsetCommit(..)) {
             Some(&mut self.pending_commits)
         } else {
-            is_consumer_record(record).then_some(&mut self.uncommitted_changes)
+            GroupType::of_modern_record(record).map(|_| &mut self.uncommitted_changes)
         }
     }
 }
@@ -83,7 +82,7 @@ impl Groups<'_> {
                     if let (GroupRecord::GroupMetadata(_, None), Some(it)) = (record, group.members.classic_mut()) {
                         it.record_deleted();
                     }
-                    // Replace a deleted consumer group with an empty classic group. If an offset commit is queued
+                    // Replace a deleted modern group with an empty classic group. If an offset commit is queued
                     // behind the tombstones, its offset then goes into a classic group, as it would in a log replay.
                     if group.existing_members().is_none() {
                         group.members = Members::empty(&id, now);
@@ -99,8 +98,8 @@ impl Groups<'_> {
 
     pub(super) fn discard(&mut self, record: &GroupRecord) {
         let Some((id, _)) = self.count_finished(record) else { return };
-        if is_consumer_record(record) {
-            // Reload to roll back: the consumer group has already applied this record, so its state is ahead of the
+        if GroupType::of_modern_record(record).is_some() {
+            // Reload to roll back: the modern group has already applied this record, so its state is ahead of the
             // log.
             self.writes.request_reload();
         }

@@ -242,7 +242,7 @@ fn cluster_min_insync_replicas_overrides_static_config() {
 fn dynamic_broker_configs_apply_without_restart() {
     let mut node = Node::with(&[("log.cleaner.threads", "3")]);
     assert_eq!(node.settings().log_cleaner_threads, 3);
-    assert_eq!(node.settings().groups.consumer.assignment_interval_ms, None);
+    assert_eq!(node.settings().groups.consumer.common.assignment_interval_ms, None);
     let requested = [
         (SET, "log.cleaner.backoff.ms", Some("7")),
         (SET, "log.cleaner.dedupe.buffer.size", Some("5000000")),
@@ -257,7 +257,7 @@ fn dynamic_broker_configs_apply_without_restart() {
         (config.log_cleaner_backoff_ms, config.log_cleaner_dedupe_buffer_size, config.log_cleaner_threads),
         (8, 5_000_000, 2)
     );
-    assert_eq!((config.producer_id_expiration_ms, config.groups.consumer.assignment_interval_ms), (9, Some(11)));
+    assert_eq!((config.producer_id_expiration_ms, config.groups.consumer.common.assignment_interval_ms), (9, Some(11)));
 }
 
 #[test]

@@ -8,10 +8,10 @@ use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::group_metadata_value::MemberMetadata;
 use ottla_protocol::messages::{GroupMetadataKey, GroupMetadataValue};
 
-use super::super::member::{Member, partitions};
-use super::super::{ConsumerGroup, Context, Outcome};
+use super::super::{AnyGroup as _, ConsumerGroup, Context, Member, Outcome};
 use crate::group::embedded;
 use crate::group::embedded::CONSUMER;
+use crate::group::modern::partitions;
 
 impl ConsumerGroup {
     /// Downgrades the group if only classic members remain and the migration policy allows it. The group must also be
@@ -19,16 +19,16 @@ impl ConsumerGroup {
     ///
     /// Must be called after any step in which members may have left. On a downgrade, this method adds the consumer
     /// group's tombstones and the classic group's record to `out`. It also returns that record. Afterwards this group
-    /// [`is_dead`](Self::is_dead).
+    /// [`is_dead`](super::super::AnyGroup::is_dead).
     ///
     /// The record names no leader, which makes a coordinator start a rebalance when it loads the record. The rebalance
     /// is needed because the partitions of the departed members have no owner.
-    pub fn downgrade(&mut self, cx: &Context<'_>, out: &mut Outcome) -> Option<GroupMetadataValue> {
+    pub(in crate::group) fn downgrade(&mut self, cx: &Context<'_>, out: &mut Outcome) -> Option<GroupMetadataValue> {
         let is_due = !self.is_empty()
-            && self.durable.classic_members == self.len()
+            && self.durable.protocol.classic_members == self.len()
             && cx.settings.migration.allows_downgrade()
             && self.len() <= cx.settings.classic.max_size
-            && self.classic_metadata_bytes() <= cx.settings.member_max_bytes;
+            && self.classic_metadata_bytes() <= cx.settings.common.member_max_bytes;
         if !is_due {
             return None;
         }
@@ -58,7 +58,7 @@ impl ConsumerGroup {
     /// subscription or assignment cannot be converted.
     fn to_classic(&self, cx: &Context<'_>) -> Option<GroupMetadataValue> {
         let (_, first) = self.durable.members.first_key_value()?;
-        let is_common = |name: &&String| self.durable.classic_protocols.get(*name) == Some(&self.len());
+        let is_common = |name: &&String| self.durable.protocol.classic_protocols.get(*name) == Some(&self.len());
         let protocols = &first.metadata.classic_member_metadata.as_ref()?.supported_protocols;
         let protocol = protocols.iter().map(|protocol| &protocol.name).find(is_common)?;
         let member = |(member_id, member): (&Arc<str>, &Member)| {

@@ -11,13 +11,12 @@ use ottla_protocol::messages::{
     ConsumerGroupMemberMetadataValue, ConsumerProtocolSubscription, JoinGroupRequest, JoinGroupResponse,
 };
 
-use super::super::admit::Sender;
-use super::super::timers::Timer;
-use super::super::validate::{ids_fit_record, protocols_fit_record};
+use super::super::validate::protocols_fit_record;
 use super::super::{Caller, ConsumerGroup, Context, Migration, Outcome};
 use crate::api::join_error_response;
 use crate::group::embedded;
 use crate::group::embedded::CONSUMER;
+use crate::group::modern::{Header, Sender, Timer};
 
 /// The error code and member id of a JoinGroup error response.
 type JoinError = (ErrorCode, String);
@@ -25,7 +24,7 @@ type JoinError = (ErrorCode, String);
 impl ConsumerGroup {
     /// Handles JoinGroup. The response is immediate, because the coordinator assigns partitions without waiting for
     /// other members.
-    pub fn classic_join(
+    pub(in crate::group) fn classic_join(
         &mut self,
         caller: &Caller<'_>,
         request: &JoinGroupRequest,
@@ -68,7 +67,7 @@ impl ConsumerGroup {
         let before = self.previous_member_state(&sender);
         let metadata = metadata(caller, request, &subscription);
         let owned = embedded::owned(&subscription, cx.topics);
-        let member_id = self.advance(sender, &before, metadata, Some(&owned), cx, out);
+        let member_id = self.update_member(sender, &before, metadata, Some(&owned), cx, out);
         self.timers.cancel(&Timer::Join(member_id.clone()));
         self.timers.cancel(&Timer::Sync(member_id.clone()));
         self.start_classic_timer(Timer::Sync(member_id.clone()), &member_id, cx);
@@ -91,7 +90,7 @@ impl ConsumerGroup {
         if !classic.allows_session_timeout(request.session_timeout_ms) {
             return Err(ErrorCode::InvalidSessionTimeout);
         }
-        if !ids_fit_record(&request.group_id, &request.member_id) {
+        if !Header::ids_fit_record(&request.group_id, &request.member_id) {
             return Err(ErrorCode::UnknownMemberId);
         }
         let sizes = request.protocols.iter().map(|protocol| protocol.name.len() + protocol.metadata.len());
@@ -105,8 +104,10 @@ impl ConsumerGroup {
         self.check_max_size(&request.member_id, request.group_instance_id.as_deref(), cx)
             .map_err(|error| error.code)?;
         // Require a protocol that all classic members support, because a later downgrade needs one.
-        let all_support =
-            |name: &str| self.durable.classic_protocols.get(name).copied().unwrap_or(0) == self.durable.classic_members;
+        let all_support = |name: &str| {
+            self.durable.protocol.classic_protocols.get(name).copied().unwrap_or(0)
+                == self.durable.protocol.classic_members
+        };
         if request.protocol_type != CONSUMER || !request.protocols.iter().any(|protocol| all_support(&protocol.name)) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }

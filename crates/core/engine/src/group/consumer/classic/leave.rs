@@ -6,12 +6,12 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::leave_group_response::MemberResponse;
 use ottla_protocol::messages::{LeaveGroupRequest, LeaveGroupResponse};
 
-use super::super::{Caller, ConsumerGroup, Context, LeaveReason, Outcome, Trigger};
+use super::super::{AnyGroup as _, Caller, ConsumerGroup, Context, LeaveReason, Outcome, Trigger};
 
 impl ConsumerGroup {
     /// Handles LeaveGroup for one member or, from version 3, a batch of members, with a single epoch bump. Admin
     /// clients can also use it to remove consumer protocol members.
-    pub fn classic_leave(
+    pub(in crate::group) fn classic_leave(
         &mut self,
         caller: &Caller<'_>,
         request: &LeaveGroupRequest,
@@ -43,12 +43,7 @@ impl ConsumerGroup {
         // Admin clients identify a static member by instance id only.
         let holder =
             instance_id.filter(|_| member_id.is_empty()).and_then(|id| self.durable.static_members.get(id)).cloned();
-        let member_id = match (holder, instance_id) {
-            (Some(holder), _) => Ok(holder),
-            (None, Some(instance_id)) => self.validate_instance_id(instance_id, member_id),
-            (None, None) => self.validate_member_id(member_id),
-        };
-        let member_id = match member_id {
+        let member_id = match holder.map_or_else(|| self.validate_member(member_id, instance_id), Ok) {
             Ok(member_id) => member_id,
             Err(error) => return error.code,
         };

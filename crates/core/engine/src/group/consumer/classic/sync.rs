@@ -6,15 +6,14 @@ use alloc::sync::Arc;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{HeartbeatRequest, HeartbeatResponse, SyncGroupRequest, SyncGroupResponse};
 
-use super::super::member::{MemberState, partitions};
-use super::super::timers::Timer;
 use super::super::{Caller, ConsumerGroup, Context, Outcome};
 use crate::group::embedded;
 use crate::group::embedded::CONSUMER;
+use crate::group::modern::{MemberState, Timer, partitions};
 
 impl ConsumerGroup {
     /// Handles SyncGroup, with which a classic member requests its assignment.
-    pub fn classic_sync(
+    pub(in crate::group) fn classic_sync(
         &mut self,
         caller: &Caller<'_>,
         request: &SyncGroupRequest,
@@ -28,7 +27,7 @@ impl ConsumerGroup {
     }
 
     /// Handles Heartbeat. The error code in the response indicates whether the classic member must rejoin.
-    pub fn classic_heartbeat(
+    pub(in crate::group) fn classic_heartbeat(
         &mut self,
         caller: &Caller<'_>,
         request: &HeartbeatRequest,
@@ -111,7 +110,7 @@ impl ConsumerGroup {
     fn is_target_released(&self, member_id: &Arc<str>) -> bool {
         let target = self.durable.targets.get(member_id).into_iter().flatten();
         let mut tps = target.flat_map(|(topic, ids)| ids.iter().map(|partition| (*topic, *partition)));
-        tps.all(|tp| self.durable.owners.get(&tp).is_none_or(|holder| holder == member_id))
+        tps.all(|tp| self.durable.protocol.owners.get(&tp).is_none_or(|holder| holder == member_id))
     }
 
     /// Validates the sender of a classic protocol request, and returns its member id.
@@ -125,11 +124,7 @@ impl ConsumerGroup {
         if group_id.is_empty() {
             return Err(ErrorCode::InvalidGroupId);
         }
-        let member_id = match instance_id {
-            Some(instance_id) => self.validate_instance_id(instance_id, member_id),
-            None => self.validate_member_id(member_id),
-        };
-        let member_id = member_id.map_err(|error| error.code)?;
+        let member_id = self.validate_member(member_id, instance_id).map_err(|error| error.code)?;
         let member = self.durable.members.get(&member_id).filter(|member| member.is_classic());
         let member = member.ok_or(ErrorCode::UnknownMemberId)?;
         if member.current.epoch != generation {

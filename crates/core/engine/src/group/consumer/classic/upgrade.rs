@@ -9,18 +9,17 @@ use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::consumer_group_member_metadata_value::{ClassicMemberMetadata, ClassicProtocol};
 use ottla_protocol::messages::group_metadata_value::MemberMetadata;
 use ottla_protocol::messages::{
-    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, ConsumerGroupMemberMetadataValue, GroupMetadataKey,
-    GroupMetadataValue,
+    ConsumerGroupHeartbeatRequest, ConsumerGroupMemberMetadataValue, GroupMetadataKey, GroupMetadataValue,
 };
 
-use super::super::member::{CurrentAssignment, MemberState, PartitionsWithEpochs};
-use super::super::validate::{protocols_fit_record, validate};
-use super::super::{Caller, ConsumerGroup, Context, Outcome};
+use super::super::validate::protocols_fit_record;
+use super::super::{Consumer, ConsumerGroup, Context, CurrentAssignment, Outcome};
 use crate::api::ApiError;
 use crate::group::assign::Partitions;
 use crate::group::classic::{ClassicGroup, State as ClassicState};
 use crate::group::embedded;
 use crate::group::embedded::CONSUMER;
+use crate::group::modern::{AssignmentWithEpochs, MemberState, Protocol as _, Update};
 
 /// A member of the classic group, converted for the consumer group.
 struct ConvertedMember {
@@ -35,32 +34,34 @@ impl ConsumerGroup {
     ///
     /// # Errors
     ///
-    /// Returns the heartbeat's error response if the request is not a join or the group cannot be converted. While the
+    /// Returns the heartbeat's error if the request is not a join or the group cannot be converted. While the
     /// classic group is rebalancing, partition ownership is unknown. The error is then COORDINATOR_LOAD_IN_PROGRESS,
     /// which makes the client retry.
-    pub fn upgrade(
+    pub(in crate::group) fn upgrade(
         id: &str,
         classic: &ClassicGroup,
-        caller: &Caller<'_>,
         request: &ConsumerGroupHeartbeatRequest,
         cx: &Context<'_>,
         out: &mut Outcome,
-    ) -> Result<Self, ConsumerGroupHeartbeatResponse> {
-        validate(caller.version, request, cx.settings)?;
+    ) -> Result<Self, ApiError> {
+        if classic.generation() == 0 && classic.state() == ClassicState::Empty {
+            // The group only stores offsets.
+            return Ok(Self::new(id.to_string()));
+        }
         if request.member_epoch != 0 {
             let message = format!("Group {id} is not a consumer group.");
-            return Err(ApiError::new(ErrorCode::GroupIdNotFound, message).into());
+            return Err(ApiError::new(ErrorCode::GroupIdNotFound, message));
         }
         let record = classic.to_record();
         let converted = match classic.state() {
             ClassicState::Empty | ClassicState::Dead => Vec::new(),
             _ if !cx.settings.migration.allows_upgrade() => {
-                return Err(ineligible(id, "online upgrade is disabled").into());
+                return Err(ineligible(id, "online upgrade is disabled"));
             }
             ClassicState::Stable => convert_members(id, &record, cx)?,
             ClassicState::PreparingRebalance | ClassicState::CompletingRebalance => {
                 let message = format!("Classic group {id} is rebalancing.");
-                return Err(ApiError::new(ErrorCode::CoordinatorLoadInProgress, message).into());
+                return Err(ApiError::new(ErrorCode::CoordinatorLoadInProgress, message));
             }
         };
         let mut group = Self::new(id.to_string());
@@ -81,14 +82,14 @@ impl ConsumerGroup {
                 previous_epoch: epoch,
                 state: MemberState::Stable,
                 assigned: held.collect(),
-                revoking: PartitionsWithEpochs::new(),
+                revoking: AssignmentWithEpochs::new(),
             };
-            self.write_member(&member_id, Some(metadata), out);
-            self.write_target(&member_id, Some(&assigned), out);
-            self.write_current(&member_id, Some(&current), out);
+            self.update(Update::Member(&member_id, Some(metadata)), out);
+            self.update(Update::Target(&member_id, Some(&assigned)), out);
+            self.update(Update::Current(&member_id, Some(&current)), out);
         }
-        self.write_epoch(epoch, self.metadata_hash(cx), out);
-        self.write_assignment_epoch(epoch, cx.now.wall, out);
+        self.update(Update::Epoch(Some((epoch, Consumer::metadata_hash(self, cx)))), out);
+        self.update(Update::AssignmentEpoch(Some((epoch, cx.now.wall))), out);
         self.on_loaded(cx);
     }
 }
@@ -103,7 +104,7 @@ fn convert_members(id: &str, record: &GroupMetadataValue, cx: &Context<'_>) -> R
     if record.protocol_type != CONSUMER {
         return reject("the group does not use the consumer embedded protocol");
     }
-    if record.members.len() > cx.settings.max_size {
+    if record.members.len() > cx.settings.common.max_size {
         return reject("the group size exceeds the consumer group maximum size");
     }
     let protocol = record.protocol.as_deref().unwrap_or_default();

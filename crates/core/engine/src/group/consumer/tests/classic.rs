@@ -12,8 +12,8 @@ use ottla_protocol::messages::group_metadata_value::MemberMetadata;
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::leave_group_request::MemberIdentity;
 use ottla_protocol::messages::{
-    ConsumerGroupHeartbeatResponse, ConsumerProtocolSubscription, GroupMetadataValue, HeartbeatRequest,
-    JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest, SyncGroupRequest, SyncGroupResponse,
+    ConsumerProtocolSubscription, GroupMetadataValue, HeartbeatRequest, JoinGroupRequest, JoinGroupResponse,
+    LeaveGroupRequest, ResponseBody, SyncGroupRequest, SyncGroupResponse,
 };
 use ottla_protocol::wire::{Message, Writer};
 
@@ -22,6 +22,7 @@ use super::harness::{Harness, at, join, owned};
 use super::records::rebuilt;
 use crate::group::classic::{self, ClassicGroup};
 use crate::group::embedded;
+use crate::group::modern::State;
 
 pub(super) fn subscription_bytes(topics: &[&str], owned_partitions: Vec<TopicPartition>) -> Bytes {
     let topics = topics.iter().map(ToString::to_string).collect();
@@ -103,7 +104,7 @@ fn heartbeat(harness: &mut Harness, member_id: &str, generation_id: i32) -> Erro
 /// Returns the record of a classic group at generation 7, whose only member owns both partitions of `a`.
 fn record(harness: &Harness) -> GroupMetadataValue {
     let cx = harness.context();
-    let all = [(harness.topic("a"), [0, 1].into_iter().map(ottla_protocol::ids::PartitionId::new).collect())];
+    let all = [(harness.topic("a"), [0, 1].into_iter().map(PartitionId::new).collect())];
     let member = MemberMetadata {
         member_id: "old".to_string(),
         group_instance_id: None,
@@ -124,16 +125,15 @@ fn record(harness: &Harness) -> GroupMetadataValue {
 }
 
 /// Upgrades the classic group with this record, as a joining consumer protocol member would.
-fn upgrade(harness: &mut Harness, record: GroupMetadataValue) -> Result<(), ConsumerGroupHeartbeatResponse> {
+fn upgrade(harness: &mut Harness, record: GroupMetadataValue) -> Result<(), ApiError> {
     let classic = ClassicGroup::load("g".to_string(), record, at(harness.ms));
     upgrade_group(harness, &classic)
 }
 
-fn upgrade_group(harness: &mut Harness, classic: &ClassicGroup) -> Result<(), ConsumerGroupHeartbeatResponse> {
-    let caller = Caller { request: RequestId(0), version: 1, client_id: "c", peer: "h:1" };
+fn upgrade_group(harness: &mut Harness, classic: &ClassicGroup) -> Result<(), ApiError> {
     let mut out = Outcome::default();
     let request = join("new", &["a"]);
-    let group = ConsumerGroup::upgrade("g", classic, &caller, &request, &harness.context(), &mut out);
+    let group = ConsumerGroup::upgrade("g", classic, &request, &harness.context(), &mut out);
     assert!(group.is_ok() || out.records.is_empty());
     harness.group = group?;
     assert_eq!(rebuilt(&out.records).durable, harness.group.durable);
@@ -199,10 +199,10 @@ fn group_downgrades_when_only_classic_members_remain() {
     assert_eq!((classic.state(), classic.generation()), (classic::State::PreparingRebalance, 7));
 
     upgrade(&mut harness, before.clone()).unwrap();
-    let max_bytes = core::mem::replace(&mut harness.settings.member_max_bytes, 10);
+    let max_bytes = core::mem::replace(&mut harness.settings.common.member_max_bytes, 10);
     let mut group = core::mem::replace(&mut harness.group, ConsumerGroup::new("g".to_string()));
     assert_eq!(group.downgrade(&harness.context(), &mut out), None, "the members do not fit in the classic record");
-    harness.settings.member_max_bytes = max_bytes;
+    harness.settings.common.member_max_bytes = max_bytes;
     assert!(group.downgrade(&harness.context(), &mut out).is_some());
 
     harness.settings.migration = Migration::Upgrade;
@@ -217,7 +217,7 @@ fn ineligible_classic_groups_are_not_upgraded() {
     let cases: [(&str, Edit); 5] = [
         ("disabled", |_, settings| settings.migration = Migration::Downgrade),
         ("embedded protocol", |record, _| record.protocol_type = "connect".to_string()),
-        ("maximum size", |_, settings| settings.max_size = 0),
+        ("maximum size", |_, settings| settings.common.max_size = 0),
         ("is malformed", |record, _| record.members[0].subscription = Bytes::from_static(b"\0")),
         ("custom assignor", |record, _| {
             let len = record.members[0].assignment.len();
@@ -231,8 +231,8 @@ fn ineligible_classic_groups_are_not_upgraded() {
         let mut record = record(&harness);
         edit(&mut record, &mut harness.settings);
         let error = upgrade(&mut harness, record).unwrap_err();
-        assert_eq!(error.error_code, ErrorCode::GroupIdNotFound.code());
-        assert!(error.error_message.unwrap().contains(why));
+        assert_eq!(error.code, ErrorCode::GroupIdNotFound);
+        assert!(error.message.contains(why));
     }
 }
 
@@ -243,10 +243,10 @@ fn rebalancing_classic_group_is_not_upgraded() {
     let none = classic::Settings { max_size: 0, ..harness.settings.classic };
     classic.on_loaded(&none, at(0), &mut classic::Outcome::default());
     let error = upgrade_group(&mut harness, &classic).unwrap_err();
-    assert_eq!(error.error_code, ErrorCode::CoordinatorLoadInProgress.code(), "the error is retriable");
+    assert_eq!(error.code, ErrorCode::CoordinatorLoadInProgress, "the error is retriable");
     let policy = core::mem::replace(&mut harness.settings.migration, Migration::Downgrade);
     let error = upgrade_group(&mut harness, &classic).unwrap_err();
-    assert_eq!(error.error_code, ErrorCode::GroupIdNotFound.code(), "a retry could never succeed");
+    assert_eq!(error.code, ErrorCode::GroupIdNotFound, "a retry could never succeed");
     harness.settings.migration = policy;
     upgrade_group(&mut harness, &ClassicGroup::new("g".to_string(), at(0))).unwrap();
     assert!(harness.group.is_dead(), "an empty group has no records until a member joins");

@@ -98,7 +98,7 @@ fn unknown_members_and_wrong_epochs_are_rejected() {
 #[test]
 fn full_group_accepts_only_existing_members() {
     let mut harness = Harness::new(&[("a", 1)]);
-    harness.settings.max_size = 1;
+    harness.settings.common.max_size = 1;
     let mut request = join("m1", &["a"]);
     request.instance_id = Some("i".to_string());
     assert_eq!(harness.send(1, &request).error_code, 0);

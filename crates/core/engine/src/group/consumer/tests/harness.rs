@@ -9,12 +9,15 @@ use ottla_protocol::ids::{PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::messages::consumer_group_describe_response::DescribedGroup;
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
 use ottla_protocol::messages::{
-    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, PartitionRecord, RegisterBrokerRecord, TopicRecord,
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, PartitionRecord, RegisterBrokerRecord, ResponseBody,
+    TopicRecord,
 };
 
 use super::super::*;
+use crate::config::ModernGroupSettings;
+use crate::input::RequestId;
 use crate::metadata::image::Image;
-use crate::time::Mono;
+use crate::time::{Mono, Now};
 
 /// Partitions by topic name.
 pub(in super::super) type Owned = BTreeMap<String, BTreeSet<i32>>;
@@ -73,12 +76,7 @@ pub(in super::super) struct Harness {
 impl Harness {
     pub(in super::super) fn new(topics: &[(&str, i32)]) -> Self {
         let settings = Settings {
-            session_timeout_ms: 45_000,
-            heartbeat_interval_ms: 5_000,
-            rebalance_heartbeat_interval_ms: 5_000,
-            assignment_interval_ms: Some(1_000),
-            max_size: 100,
-            member_max_bytes: 768 * 1024,
+            common: ModernGroupSettings::for_tests(),
             assignors: alloc::vec![Assignor::Uniform, Assignor::Range],
             migration: Migration::Bidirectional,
             classic: crate::group::classic::Settings {

@@ -170,7 +170,8 @@ fn changed_pattern_counts_as_additional_memory() {
     let mut harness = Harness::new(&[("a", 1)]);
     let epoch = joined(&mut harness, "m1", "a.*").member_epoch;
     let replaced = |pattern| {
-        harness.group.bytes_replaced_by(&with_pattern(harness::heartbeat("m1", epoch, None), pattern)).unwrap()
+        harness.group.durable.members["m1"]
+            .replaced_bytes(&with_pattern(harness::heartbeat("m1", epoch, None), pattern))
     };
     assert!(replaced("..*") < replaced("a.*"));
 }

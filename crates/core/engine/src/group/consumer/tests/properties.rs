@@ -18,6 +18,7 @@ use super::super::*;
 use super::harness::{Harness, heartbeat, join};
 use super::records::rebuilt;
 use crate::group::assign;
+use crate::group::modern::State;
 use classic::Next;
 
 /// Each client's protocol and instance id.
@@ -292,7 +293,8 @@ impl Simulation {
     /// that it cannot commit offsets for partitions that other members own.
     fn commit(&mut self, index: usize) {
         let (member_id, client, group) = (self.member_id(index), &self.clients[index], &self.harness.group);
-        let commit = |tps: &[TopicIdPartition]| group.check_commit(9, &member_id, client.epoch, tps.iter().copied());
+        let commit =
+            |tps: &[TopicIdPartition]| group.check_commit(9, &member_id, client.epoch, tps.iter().copied().map(Some));
         // Commits for deleted topics are rejected regardless of the epoch.
         let topics = self.harness.context().topics;
         let owns: Vec<_> = client.owns.iter().copied().filter(|(topic, _)| topics.by_id(*topic).is_some()).collect();

@@ -9,6 +9,7 @@ use ottla_protocol::messages::{
 
 use super::super::*;
 use super::harness::{Harness, join, owned};
+use crate::group::modern::State;
 
 /// Rebuilds the group from `records`, as another coordinator would.
 pub(super) fn rebuilt(records: &[GroupRecord]) -> ConsumerGroup {

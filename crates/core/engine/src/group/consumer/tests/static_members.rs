@@ -7,6 +7,7 @@ use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeart
 
 use super::super::*;
 use super::harness::{self, Harness, join, owned};
+use crate::group::modern::State;
 
 fn as_static(mut request: ConsumerGroupHeartbeatRequest) -> ConsumerGroupHeartbeatRequest {
     request.instance_id = Some("i".to_string());

@@ -1,7 +1,7 @@
 //! Simulated classic protocol clients in a consumer group.
 
 use ottla_protocol::messages::consumer_protocol_subscription::TopicPartition;
-use ottla_protocol::messages::{HeartbeatRequest, SyncGroupRequest};
+use ottla_protocol::messages::{HeartbeatRequest, ResponseBody, SyncGroupRequest};
 
 use super::super::classic::{join_request, subscription_bytes};
 use super::*;

@@ -1,4 +1,4 @@
-//! Events of groups that use the consumer protocol (KIP-848).
+//! Events of consumer, share and streams groups. In a streams group, tasks take the place of partitions.
 
 use alloc::string::String;
 use alloc::sync::Arc;

@@ -1,40 +1,31 @@
 //! Permanent and temporary departure of members.
 
-use alloc::string::ToString;
 use alloc::sync::Arc;
 
 use ottla_protocol::ids::Timestamp;
-use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 
-use super::member::{CurrentAssignment, LEAVE_GROUP_STATIC_MEMBER_EPOCH, PartitionsWithEpochs};
+use super::member::{AssignmentWithEpochs, CurrentAssignment, LEAVE_GROUP_STATIC_MEMBER_EPOCH};
 use super::timers::Timer;
-use super::{Change, ConsumerGroup, Context, LeaveReason, Outcome, Trigger};
+use super::{Change, Context, Header, LeaveReason, ModernGroup, Outcome, Protocol, Trigger, Update};
 use crate::api::ApiError;
 
-impl ConsumerGroup {
+impl<P: Protocol> ModernGroup<P> {
     /// Handles a heartbeat with member epoch -1 (leave) or -2 (temporary leave of a static member).
-    pub(super) fn leave(
+    pub(in crate::group) fn leave(
         &mut self,
-        request: &ConsumerGroupHeartbeatRequest,
-        cx: &Context<'_>,
+        header: Header<'_>,
+        cx: &Context<'_, P>,
         out: &mut Outcome,
-    ) -> Result<ConsumerGroupHeartbeatResponse, ApiError> {
+    ) -> Result<(), ApiError> {
         self.check_exists("Group")?;
-        let member_id = match &request.instance_id {
-            Some(instance_id) => self.validate_instance_id(instance_id, &request.member_id)?,
-            None => self.validate_member_id(&request.member_id)?,
-        };
-        if request.member_epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH {
+        let member_id = self.validate_member(header.member_id, header.instance_id)?;
+        if header.member_epoch == LEAVE_GROUP_STATIC_MEMBER_EPOCH {
             self.leave_temporarily(&member_id, out);
         } else {
             self.remove(&member_id, LeaveReason::Requested, out);
             self.on_members_left(Trigger::MemberLeft, cx, out);
         }
-        Ok(ConsumerGroupHeartbeatResponse {
-            member_id: Some(member_id.to_string()),
-            member_epoch: request.member_epoch,
-            ..Default::default()
-        })
+        Ok(())
     }
 
     /// Marks a static member as temporarily gone. Partitions that are pending revocation are released. The member keeps
@@ -43,20 +34,20 @@ impl ConsumerGroup {
         let member = self.durable.members.get(member_id).expect("`leave` has validated the member");
         let mut current = CurrentAssignment {
             epoch: LEAVE_GROUP_STATIC_MEMBER_EPOCH,
-            revoking: PartitionsWithEpochs::new(),
+            revoking: AssignmentWithEpochs::new(),
             ..member.current.clone()
         };
         // A commit with a stale epoch is accepted only for partitions that were assigned at or before that epoch
         // (KIP-1251). The replacement member starts at epoch 0, so record the partitions as assigned at epoch 0.
         current.assigned.values_mut().flat_map(|partitions| partitions.values_mut()).for_each(|epoch| *epoch = 0);
-        self.write_current(member_id, Some(&current), out);
+        self.update(Update::Current(member_id, Some(&current)), out);
         self.timers.cancel(&Timer::Revocation(member_id.clone()));
         out.changes.push(Change::LeftTemporarily { member_id: member_id.clone() });
     }
 
     /// Removes a member. Unless the member is being replaced, the caller must call
     /// [`on_members_left`](Self::on_members_left) afterwards.
-    pub(super) fn remove(&mut self, member_id: &Arc<str>, reason: LeaveReason, out: &mut Outcome) {
+    pub(in crate::group) fn remove(&mut self, member_id: &Arc<str>, reason: LeaveReason, out: &mut Outcome) {
         if self.durable.members.contains_key(member_id) {
             self.erase(member_id, out);
             out.changes.push(Change::Left { member_id: member_id.clone(), reason });
@@ -64,22 +55,22 @@ impl ConsumerGroup {
     }
 
     /// Writes a member's tombstones and cancels its timers.
-    pub(super) fn erase(&mut self, member_id: &Arc<str>, out: &mut Outcome) {
+    pub(in crate::group) fn erase(&mut self, member_id: &Arc<str>, out: &mut Outcome) {
         // Write the member's own tombstone last, so that no record refers to a missing member.
-        self.write_current(member_id, None, out);
-        self.write_target(member_id, None, out);
-        self.write_member(member_id, None, out);
+        self.update(Update::Current(member_id, None), out);
+        self.update(Update::Target(member_id, None), out);
+        self.update(Update::Member(member_id, None), out);
         self.cancel_timers(member_id);
     }
 
     /// Bumps the group epoch, so that the partitions of removed members are reassigned. Must be called after removing
     /// members.
-    pub(super) fn on_members_left(&mut self, trigger: Trigger, cx: &Context<'_>, out: &mut Outcome) {
-        self.update_patterns(cx, out);
-        self.bump_epoch(trigger, cx, out);
-        if self.is_empty() {
+    pub(in crate::group) fn on_members_left(&mut self, trigger: Trigger, cx: &Context<'_, P>, out: &mut Outcome) {
+        P::on_members_left(self, cx, out);
+        self.maybe_bump_epoch(Some(trigger), cx, out);
+        if self.durable.members.is_empty() {
             // There is nothing to assign, so the assignment epoch catches up with the group epoch.
-            self.write_assignment_epoch(self.durable.epochs.group, Timestamp::new(0), out);
+            self.update(Update::AssignmentEpoch(Some((self.durable.epochs.group, Timestamp::new(0)))), out);
             self.schedule.on_emptied();
             out.changes.push(Change::Emptied { epoch: self.durable.epochs.group });
         }

@@ -1,13 +1,9 @@
-//! The epochs of a group whose assignment the coordinator computes, and when it computes one. Consumer groups (KIP-848)
-//! have this in common with share groups (KIP-932) and streams groups (KIP-1071).
-//!
-//! Any change that can affect the assignment bumps the group epoch. The coordinator then computes a target assignment
-//! for the new epoch, and each member reconciles with its target.
+//! The epochs of a group, and when it computes an assignment.
 
 use alloc::sync::Arc;
 
-use super::assign::Racks;
-use crate::event::consumer_group::Trigger;
+use crate::event::modern_group::Trigger;
+use crate::group::assign::Racks;
 use crate::metadata::image::Topic;
 use crate::time::Mono;
 
@@ -17,9 +13,11 @@ const REBALANCE_WINDOW_MS: i64 = 3_000;
 
 /// The state of a group.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum State {
+pub(in crate::group) enum State {
     /// The group has no members, but may still have committed offsets.
     Empty,
+    /// The topics of a streams group are missing or incorrectly partitioned.
+    NotReady,
     /// A new target assignment has to be computed.
     Assigning,
     /// At least one member has not reached its target assignment.
@@ -31,11 +29,11 @@ pub enum State {
 }
 
 impl State {
-    /// Returns the state's name in ConsumerGroupDescribe and ListGroups.
-    #[must_use]
-    pub const fn name(self) -> &'static str {
+    /// Returns the state's name in ListGroups and in descriptions of the group.
+    pub(in crate::group) const fn name(self) -> &'static str {
         match self {
             Self::Empty => "Empty",
+            Self::NotReady => "NotReady",
             Self::Assigning => "Assigning",
             Self::Reconciling => "Reconciling",
             Self::Stable => "Stable",
@@ -46,26 +44,27 @@ impl State {
 
 /// The epochs in a group's records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) struct Epochs {
+pub(in crate::group) struct Epochs {
     /// Whether the group has a metadata record.
     pub(super) exists: bool,
-    pub(super) group: i32,
+    pub(in crate::group) group: i32,
     /// The [`metadata_hash`] at the group epoch.
-    pub(super) metadata_hash: i64,
+    pub(in crate::group) metadata_hash: i64,
     /// The group epoch for which the target assignment was computed.
-    pub(super) assignment: i32,
+    pub(in crate::group) assignment: i32,
 }
 
 impl Epochs {
-    pub(super) const fn is_assigning(self) -> bool {
+    pub(in crate::group) const fn is_assigning(self) -> bool {
         self.group > self.assignment
     }
 
     /// Returns the state of a group with `members`, of which `reconciled` are stable at the assignment epoch.
-    pub(super) const fn state(self, members: usize, reconciled: usize) -> State {
+    pub(super) const fn state(self, members: usize, reconciled: usize, is_ready: bool) -> State {
         match members {
             _ if !self.exists => State::Dead,
             0 => State::Empty,
+            _ if !is_ready => State::NotReady,
             _ if self.is_assigning() => State::Assigning,
             _ if reconciled == members => State::Stable,
             _ => State::Reconciling,
@@ -121,7 +120,7 @@ impl AssignmentSchedule {
 /// relevant racks.
 ///
 /// Kafka uses a different hash, so a group loaded from a log written by Kafka is reassigned once.
-pub(super) fn metadata_hash(topics: &[&Arc<Topic>], racks: &Racks) -> i64 {
+pub(in crate::group) fn metadata_hash(topics: &[&Arc<Topic>], racks: &Racks) -> i64 {
     if topics.is_empty() {
         return 0;
     }

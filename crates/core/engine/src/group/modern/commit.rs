@@ -1,15 +1,15 @@
-//! OffsetCommit and OffsetFetch validation for consumer groups.
+//! OffsetCommit and OffsetFetch validation.
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::PartitionId;
 
-use super::ConsumerGroup;
+use super::{AssignmentWithEpochs, ModernGroup, Protocol};
 
 /// The first OffsetCommit version that supports member epochs.
 const COMMIT_WITH_EPOCHS: i16 = 9;
 
-impl ConsumerGroup {
-    /// Validates an offset commit for `partitions`.
+impl<P: Protocol> ModernGroup<P> {
+    /// Validates an offset commit for `partitions`, in which `None` is a partition that no member can own.
     ///
     /// A member with a stale epoch may still commit an offset for a partition that it has owned since that epoch, even
     /// if the partition is pending revocation (KIP-1251).
@@ -17,14 +17,14 @@ impl ConsumerGroup {
     /// # Errors
     ///
     /// Returns the error code to report for every partition of the request.
-    pub fn check_commit(
+    pub(in crate::group) fn check_commit(
         &self,
         version: i16,
         member_id: &str,
         member_epoch: i32,
-        mut partitions: impl Iterator<Item = (TopicId, PartitionId)>,
+        mut partitions: impl Iterator<Item = Option<(P::Key, PartitionId)>>,
     ) -> Result<(), ErrorCode> {
-        if member_epoch < 0 && self.is_empty() {
+        if member_epoch < 0 && self.durable.members.is_empty() {
             // The sender is an admin client, or a consumer that uses manual partition assignment.
             return Ok(());
         }
@@ -34,8 +34,9 @@ impl ConsumerGroup {
             return Err(ErrorCode::UnsupportedVersion);
         }
         let current = &member.current;
-        let owned_at_epoch = |(topic, partition): (TopicId, PartitionId)| {
-            let epoch = |held: &super::member::PartitionsWithEpochs| held.get(&topic)?.get(&partition).copied();
+        let owned_at_epoch = |partition: Option<(P::Key, PartitionId)>| {
+            let Some((key, partition)) = partition else { return false };
+            let epoch = |held: &AssignmentWithEpochs<P::Key>| held.get(&key)?.get(&partition).copied();
             let since = epoch(&current.assigned).or_else(|| epoch(&current.revoking));
             since.is_some_and(|since| since <= member_epoch)
         };
@@ -52,7 +53,7 @@ impl ConsumerGroup {
     /// # Errors
     ///
     /// Returns the group-level error code.
-    pub fn check_fetch(&self, member_id: Option<&str>, member_epoch: i32) -> Result<(), ErrorCode> {
+    pub(in crate::group) fn check_fetch(&self, member_id: Option<&str>, member_epoch: i32) -> Result<(), ErrorCode> {
         if member_id.is_none() && member_epoch < 0 {
             return Ok(());
         }

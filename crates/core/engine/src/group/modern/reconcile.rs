@@ -1,32 +1,31 @@
 //! Reconciles a member's current assignment with its target, one step per heartbeat.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
-use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::ids::PartitionId;
 
-use super::member::{CurrentAssignment, MemberState, PartitionsWithEpochs, topic_partitions};
-use crate::group::assign::Partitions;
+use super::member::{Assignment, AssignmentWithEpochs, CurrentAssignment, MemberState, flatten};
 
 /// One step of a member's reconciliation.
-pub(super) struct Reconciliation<'a> {
+pub(super) struct Reconciliation<'a, K> {
     /// The target assignment epoch.
     pub(super) epoch: i32,
     /// The member's target assignment.
-    pub(super) target: &'a Partitions,
+    pub(super) target: &'a Assignment<K>,
     /// The partitions that the member reports as owned. `None` if the heartbeat omits them, in which case the member
     /// may still own everything that it was assigned.
-    pub(super) owned: Option<&'a Partitions>,
+    pub(super) owned: Option<&'a Assignment<K>>,
     /// Whether this heartbeat changed the member's subscription.
     pub(super) has_resubscribed: bool,
-    /// Returns whether the member subscribes to a topic. The target may have been computed for an older subscription.
-    pub(super) is_subscribed: &'a dyn Fn(TopicId) -> bool,
-    /// Returns whether another member owns a partition. A partition that is pending revocation still counts as owned.
-    pub(super) is_owned_by_other: &'a dyn Fn(TopicId, PartitionId) -> bool,
+    /// See [`Protocol::subscription`](super::Protocol::subscription).
+    pub(super) subscription: Option<&'a BTreeSet<K>>,
+    /// See [`Protocol::is_unreleased`](super::Protocol::is_unreleased).
+    pub(super) is_unreleased: &'a dyn Fn(&K, PartitionId) -> bool,
 }
 
-impl Reconciliation<'_> {
+impl<K: Ord + Clone> Reconciliation<'_, K> {
     /// Returns the member's assignment after this step.
-    pub(super) fn next(&self, current: &CurrentAssignment) -> CurrentAssignment {
+    pub(super) fn next(&self, current: &CurrentAssignment<K>) -> CurrentAssignment<K> {
         let has_to_wait = match current.state {
             MemberState::Stable => current.epoch == self.epoch,
             MemberState::UnrevokedPartitions => self.owns_any(&current.revoking),
@@ -40,11 +39,11 @@ impl Reconciliation<'_> {
     }
 
     /// Revokes the partitions of topics that the member no longer subscribes to, without waiting for a new target.
-    fn revoke_unsubscribed(&self, current: &CurrentAssignment) -> CurrentAssignment {
-        let (assigned, unsubscribed) = split(&current.assigned, |topic, _| (self.is_subscribed)(topic));
+    fn revoke_unsubscribed(&self, current: &CurrentAssignment<K>) -> CurrentAssignment<K> {
+        let (assigned, unsubscribed) = split(&current.assigned, |key, _| self.is_subscribed(key));
         let mut revoking = current.revoking.clone();
-        for (topic, partitions) in unsubscribed {
-            revoking.entry(topic).or_default().extend(partitions);
+        for (key, partitions) in unsubscribed {
+            revoking.entry(key).or_default().extend(partitions);
         }
         if self.owns_any(&revoking) {
             CurrentAssignment { state: MemberState::UnrevokedPartitions, assigned, revoking, ..current.clone() }
@@ -53,10 +52,10 @@ impl Reconciliation<'_> {
         }
     }
 
-    fn advance_to_target(&self, current: &CurrentAssignment) -> CurrentAssignment {
-        let target = |topic| self.target.get(&topic).filter(|_| (self.is_subscribed)(topic));
+    fn advance_to_target(&self, current: &CurrentAssignment<K>) -> CurrentAssignment<K> {
+        let target = |key: &K| self.target.get(key).filter(|_| self.is_subscribed(key));
         let (mut assigned, revoking) =
-            split(&current.assigned, |topic, partition| target(topic).is_some_and(|ids| ids.contains(&partition)));
+            split(&current.assigned, |key, partition| target(key).is_some_and(|ids| ids.contains(&partition)));
         if self.owns_any(&revoking) {
             return CurrentAssignment {
                 state: MemberState::UnrevokedPartitions,
@@ -66,41 +65,45 @@ impl Reconciliation<'_> {
             };
         }
         let mut state = MemberState::Stable;
-        for topic in self.target.keys().copied() {
-            for partition in target(topic).into_iter().flatten().copied() {
-                if (self.is_owned_by_other)(topic, partition) {
+        for key in self.target.keys() {
+            for partition in target(key).into_iter().flatten().copied() {
+                if (self.is_unreleased)(key, partition) {
                     state = MemberState::UnreleasedPartitions;
                 } else {
                     // A partition that the member already has keeps its assignment epoch.
-                    assigned.entry(topic).or_default().entry(partition).or_insert(self.epoch);
+                    assigned.entry(key.clone()).or_default().entry(partition).or_insert(self.epoch);
                 }
             }
         }
         let previous_epoch = if current.epoch == self.epoch { current.previous_epoch } else { current.epoch };
-        CurrentAssignment { epoch: self.epoch, previous_epoch, state, assigned, revoking: PartitionsWithEpochs::new() }
+        CurrentAssignment { epoch: self.epoch, previous_epoch, state, assigned, revoking: BTreeMap::new() }
     }
 
-    fn owns_any(&self, held: &PartitionsWithEpochs) -> bool {
-        let is_owned = |(topic, partition)| match self.owned {
-            Some(owned) => owned.get(&topic).is_some_and(|owned| owned.contains(&partition)),
+    fn is_subscribed(&self, key: &K) -> bool {
+        self.subscription.is_none_or(|keys| keys.contains(key))
+    }
+
+    fn owns_any(&self, held: &AssignmentWithEpochs<K>) -> bool {
+        let is_owned = |(key, partition): (&K, PartitionId)| match self.owned {
+            Some(owned) => owned.get(key).is_some_and(|owned| owned.contains(&partition)),
             None => true,
         };
-        topic_partitions(held).any(is_owned)
+        flatten(held).any(is_owned)
     }
 }
 
 /// Splits `held` into the partitions that match `is_first` and the rest.
-fn split(
-    held: &PartitionsWithEpochs,
-    is_first: impl Fn(TopicId, PartitionId) -> bool,
-) -> (PartitionsWithEpochs, PartitionsWithEpochs) {
-    let (mut first, mut second) = (PartitionsWithEpochs::new(), PartitionsWithEpochs::new());
-    for (topic, partitions) in held {
+fn split<K: Ord + Clone>(
+    held: &AssignmentWithEpochs<K>,
+    is_first: impl Fn(&K, PartitionId) -> bool,
+) -> (AssignmentWithEpochs<K>, AssignmentWithEpochs<K>) {
+    let (mut first, mut second) = (BTreeMap::new(), BTreeMap::new());
+    for (key, partitions) in held {
         let all = partitions.iter().map(|(partition, epoch)| (*partition, *epoch));
-        let (yes, no): (BTreeMap<_, _>, BTreeMap<_, _>) = all.partition(|(partition, _)| is_first(*topic, *partition));
+        let (yes, no): (BTreeMap<_, _>, BTreeMap<_, _>) = all.partition(|(partition, _)| is_first(key, *partition));
         for (side, partitions) in [(&mut first, yes), (&mut second, no)] {
             if !partitions.is_empty() {
-                side.insert(*topic, partitions);
+                side.insert(key.clone(), partitions);
             }
         }
     }
