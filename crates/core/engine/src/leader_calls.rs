@@ -1,10 +1,10 @@
 //! Sends items to the leaders of partitions, in batches.
 //!
-//! Each remote broker has at most one call in flight, and the items that arrive meanwhile share the next call. If an
+//! Calls to a remote broker are sent in rounds, and the items that arrive during a round share the next one. If an
 //! item's partition gets a new leader, the item is sent to the new leader without waiting for the call in flight. The
 //! old leader may have failed without closing its connections, in which case the call ends only when it times out.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::NodeId;
@@ -23,6 +23,8 @@ pub(crate) trait CallItem: Sized {
     /// The timer that `LeaderCalls` sets. When it fires, [`LeaderCalls::on_timer`] must be called.
     const TIMER: Timer;
     const TIMEOUT_MS: i64;
+    /// The maximum number of calls in a round.
+    const MAX_CALLS: usize = 1;
 
     /// The delay before a retry, and the interval between checks for leader changes.
     fn retry_backoff_ms(config: &NodeConfig) -> i64;
@@ -46,8 +48,8 @@ pub(crate) struct LeaderCalls<T> {
     /// Items that wait for their broker's call to complete. Empty queues are removed from the map.
     queued: BTreeMap<NodeId, VecDeque<T>>,
     in_flight: BTreeMap<u64, (NodeId, Vec<T>)>,
-    /// The remote brokers with a call in flight.
-    busy: BTreeSet<NodeId>,
+    /// The remote brokers with calls in flight, each with their number.
+    busy: BTreeMap<NodeId, usize>,
     last_call: u64,
     is_timer_set: bool,
 }
@@ -59,7 +61,7 @@ impl<T> Default for LeaderCalls<T> {
             delayed: Vec::new(),
             queued: BTreeMap::new(),
             in_flight: BTreeMap::new(),
-            busy: BTreeSet::new(),
+            busy: BTreeMap::new(),
             last_call: 0,
             is_timer_set: false,
         }
@@ -93,7 +95,7 @@ impl<T: CallItem> LeaderCalls<T> {
                 None => leaderless.push(item),
             }
         }
-        let idle: Vec<NodeId> = self.queued.keys().copied().filter(|node| !self.busy.contains(node)).collect();
+        let idle: Vec<NodeId> = self.queued.keys().copied().filter(|node| !self.busy.contains_key(node)).collect();
         for node in idle {
             let mut queue = self.queued.remove(&node).unwrap_or_default();
             if node == cx.config.node_id {
@@ -102,9 +104,13 @@ impl<T: CallItem> LeaderCalls<T> {
                     cx.requests.call_locally(id, body);
                 }
             } else if let Some(to) = endpoint(node, cx) {
-                let (id, body) = self.begin_call(node, &mut queue, cx);
-                cx.effects.push(Effect::Call(Call { id, to, timeout_ms: T::TIMEOUT_MS, body }.into()));
-                self.busy.insert(node);
+                let mut calls = 0;
+                while calls < T::MAX_CALLS && !queue.is_empty() {
+                    let (id, body) = self.begin_call(node, &mut queue, cx);
+                    cx.effects.push(Effect::Call(Call { id, to: to.clone(), timeout_ms: T::TIMEOUT_MS, body }.into()));
+                    calls += 1;
+                }
+                self.busy.insert(node, calls);
                 self.queued.extend((!queue.is_empty()).then_some((node, queue)));
             } else {
                 leaderless.extend(queue);
@@ -125,7 +131,9 @@ impl<T: CallItem> LeaderCalls<T> {
     /// Ends a call, and returns its items.
     pub(crate) fn complete(&mut self, call: CallId) -> Vec<T> {
         let Some((node, items)) = self.in_flight.remove(&call.number) else { return Vec::new() };
-        self.busy.remove(&node);
+        if let Some(calls @ 2..) = self.busy.remove(&node) {
+            self.busy.insert(node, calls - 1);
+        }
         items
     }
 

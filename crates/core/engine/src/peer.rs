@@ -75,6 +75,8 @@ pub enum Link {
     Markers,
     /// From a partition leader to a transaction coordinator: AddPartitionsToTxn.
     Verification,
+    /// To a share coordinator: WriteShareGroupState and the other persister APIs.
+    ShareState,
 }
 
 /// Identifies a replica fetcher.

@@ -21,6 +21,7 @@ pub mod properties;
 pub mod random;
 pub mod records;
 mod response_errors;
+pub mod share_state;
 mod throttle;
 pub mod transaction;
 pub mod wire;

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_engine::config::{ConfigMap, Layers, NodeConfig};
-use ottla_engine::metadata::{Broker, ConfigResource, Image, OFFSETS_TOPIC, Partition, TRANSACTION_TOPIC, Topic};
+use ottla_engine::metadata::{
+    Broker, ConfigResource, Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic,
+};
 use ottla_protocol::group::coordinator_partition;
 use ottla_protocol::health::Replication;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
@@ -14,7 +16,7 @@ const MAX_TOPICS: usize = 200;
 const MAX_PARTITIONS: usize = 2_000;
 /// The number of topics read per acquisition of the node's lock.
 const TOPICS_PER_LOCK: usize = 100;
-const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, "__share_group_state"];
+const INTERNAL_TOPICS: [&str; 3] = [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_STATE_TOPIC];
 
 #[derive(Debug, Default)]
 pub(super) struct Metadata {

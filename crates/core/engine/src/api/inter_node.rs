@@ -17,7 +17,12 @@ pub const fn is_inter_broker_request(request: &Request) -> bool {
         RequestBody::Fetch(fetch) if request.version >= 15 => fetch.replica_state.replica_id >= 0,
         RequestBody::Fetch(fetch) => fetch.replica_id >= 0,
         RequestBody::AddPartitionsToTxn(_) => request.version >= FIRST_BATCHED_ADD_PARTITIONS,
-        RequestBody::WriteTxnMarkers(_) => true,
+        RequestBody::WriteTxnMarkers(_)
+        | RequestBody::InitializeShareGroupState(_)
+        | RequestBody::ReadShareGroupState(_)
+        | RequestBody::WriteShareGroupState(_)
+        | RequestBody::DeleteShareGroupState(_)
+        | RequestBody::ReadShareGroupStateSummary(_) => true,
         _ => false,
     }
 }
@@ -47,9 +52,15 @@ pub fn is_inter_node_denial(response: &ResponseBody) -> bool {
                 ResponseBody::Fetch(it) => {
                     it.responses.iter().flat_map(|topic| &topic.partitions).next().map(|data| data.error_code)
                 }
-                ResponseBody::WriteTxnMarkers(it) => {
-                    let topics = it.markers.iter().flat_map(|marker| &marker.topics);
-                    topics.flat_map(|topic| &topic.partitions).next().map(|partition| partition.error_code)
+                ResponseBody::WriteTxnMarkers(_)
+                | ResponseBody::InitializeShareGroupState(_)
+                | ResponseBody::ReadShareGroupState(_)
+                | ResponseBody::WriteShareGroupState(_)
+                | ResponseBody::DeleteShareGroupState(_)
+                | ResponseBody::ReadShareGroupStateSummary(_) => {
+                    let mut first = None;
+                    response.for_each_error(|code| first = first.or(Some(code)));
+                    first
                 }
                 _ => None,
             }

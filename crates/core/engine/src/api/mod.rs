@@ -33,7 +33,9 @@ pub use split::{ENTRIES_PER_STEP, RequestParts, Split, exceeds_step, split_reque
 pub use table::{ListenerType, byte_quota, consumed_bytes};
 
 pub(crate) use crate::api_error::{ApiError, truncate_message};
-pub(crate) use table::{ControllerBody, GroupBody, MetadataBody, QuorumBody, ReplicaBody, Route, TransactionBody};
+pub(crate) use table::{
+    ControllerBody, GroupBody, MetadataBody, QuorumBody, ReplicaBody, Route, ShareStateBody, TransactionBody,
+};
 
 use parts::{Plan, SplitOptions};
 use permissions::Authorize;

@@ -208,6 +208,16 @@ apis! {
         DescribeTransactions(DescribeTransactionsRequest -> DescribeTransactionsResponse) on Broker;
         ListTransactions(ListTransactionsRequest -> ListTransactionsResponse) on Broker;
     }
+    /// Served by the share coordinator.
+    ShareState(owned ShareStateBody) {
+        InitializeShareGroupState(InitializeShareGroupStateRequest -> InitializeShareGroupStateResponse)
+            on Broker;
+        ReadShareGroupState(ReadShareGroupStateRequest -> ReadShareGroupStateResponse) on Broker;
+        WriteShareGroupState(WriteShareGroupStateRequest -> WriteShareGroupStateResponse) on Broker;
+        DeleteShareGroupState(DeleteShareGroupStateRequest -> DeleteShareGroupStateResponse) on Broker;
+        ReadShareGroupStateSummary(ReadShareGroupStateSummaryRequest -> ReadShareGroupStateSummaryResponse)
+            on Broker;
+    }
     /// Served by the active controller. A broker forwards these requests to it (KIP-590).
     Controller(borrowed ControllerBody) {
         CreateTopics(CreateTopicsRequest -> CreateTopicsResponse) on Broker, Controller;

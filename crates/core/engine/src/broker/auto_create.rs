@@ -1,5 +1,5 @@
 //! Automatic topic creation: topics named in Metadata requests (`auto.create.topics.enable`), and a coordinator's
-//! internal topic on the first FindCoordinator request that needs it.
+//! internal topic when it is first needed.
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -65,15 +65,39 @@ impl AutoTopicCreation {
             }
             _ => return Vec::new(),
         };
+        self.create(&needed, || cause_of(request), static_config, shared, cx);
+        needed
+    }
+
+    /// Starts creating a coordinator's topic that this broker itself needs.
+    pub(super) fn create_internal(
+        &mut self,
+        topic: CoordinatorTopic,
+        static_config: &NodeConfig,
+        shared: &mut Shared,
+        cx: &Context<'_>,
+    ) {
+        if shared.state == BrokerState::Serving {
+            self.create(&[topic.name().into()], || MetadataCause::Node, static_config, shared, cx);
+        }
+    }
+
+    fn create(
+        &mut self,
+        needed: &[String],
+        cause: impl FnOnce() -> MetadataCause,
+        static_config: &NodeConfig,
+        shared: &mut Shared,
+        cx: &Context<'_>,
+    ) {
         let new = needed.iter().filter(|name| !self.being_created.contains(*name));
         let topics: Vec<CreatableTopic> = new.map(|name| to_create(name, static_config, cx)).collect();
         if !topics.is_empty() {
             let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
             self.being_created.extend(names.iter().cloned());
             let body = CreateTopicsRequest { topics, ..Default::default() };
-            shared.channel.send(Purpose::Topics(names), cause_of(request), body);
+            shared.channel.send(Purpose::Topics(names), cause(), body);
         }
-        needed
     }
 
     /// Handles the CreateTopics response and returns the requests whose wait is over, with their topics. A failure

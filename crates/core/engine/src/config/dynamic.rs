@@ -21,10 +21,12 @@ const LISTENERS: [&str; 2] = ["listeners", "listener.security.protocol.map"];
 pub(crate) const OFFSETS_AUTO_REPLICATION: &str = "ottla.offsets.topic.auto.replication.enable";
 /// The property that sets whether the controller adds replicas to `__transaction_state` as brokers join.
 pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.log.auto.replication.enable";
+/// The property that sets whether the controller adds replicas to `__share_group_state` as brokers join.
+pub(crate) const SHARE_STATE_AUTO_REPLICATION: &str = "ottla.share.coordinator.state.topic.auto.replication.enable";
 /// The property that sets whether the controller adds replicas to the schema registry's topic as brokers join.
 pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.replication.enable";
 
-const RECONFIGURABLE: [&str; 17] = [
+const RECONFIGURABLE: &[&str] = &[
     CORDONED_LOG_DIRS,
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
@@ -40,6 +42,7 @@ const RECONFIGURABLE: [&str; 17] = [
     "producer.id.expiration.ms",
     "replica.alter.log.dirs.io.max.bytes.per.second",
     SCHEMAS_AUTO_REPLICATION,
+    SHARE_STATE_AUTO_REPLICATION,
     "transaction.partition.verification.enable",
     TRANSACTIONS_AUTO_REPLICATION,
 ];

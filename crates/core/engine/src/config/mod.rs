@@ -26,6 +26,7 @@ mod reader;
 mod registry;
 mod security;
 mod security_keys;
+mod share_state;
 mod throttled_replicas;
 pub mod topic;
 mod topic_config;
@@ -37,7 +38,8 @@ pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationCon
 pub use connections::{Capacity, ConnectionLimits, is_connection_property};
 pub use dynamic::DYNAMIC_SECURITY;
 pub(crate) use dynamic::{
-    OFFSETS_AUTO_REPLICATION, SCHEMAS_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION, is_reconfigurable,
+    OFFSETS_AUTO_REPLICATION, SCHEMAS_AUTO_REPLICATION, SHARE_STATE_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION,
+    is_reconfigurable,
 };
 pub use error::ConfigError;
 pub use group::GROUP;
@@ -50,6 +52,7 @@ pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, ch
 pub use registry::RegistryConfig;
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
 pub use security_keys::{is_security_property, prefixed, unprefixed};
+pub use share_state::ShareStateConfig;
 pub use throttled_replicas::ThrottledReplicas;
 pub use transactions::TransactionsConfig;
 pub use value::ConfigValue;

@@ -23,6 +23,7 @@ use super::reader::Reader;
 use super::registry::RegistryConfig;
 use super::security::SecurityConfig;
 use super::security_keys::{self, is_security_property};
+use super::share_state::ShareStateConfig;
 use super::transactions::TransactionsConfig;
 use super::{GROUP, broker, names, topic};
 
@@ -194,6 +195,8 @@ pub struct NodeConfig {
     pub groups: GroupsConfig,
     /// Transaction settings.
     pub transactions: TransactionsConfig,
+    /// Share coordinator settings.
+    pub share_state: ShareStateConfig,
     /// Schema registry settings.
     pub registry: RegistryConfig,
     /// Authentication, authorization and quota settings.
@@ -304,6 +307,7 @@ impl NodeConfig {
             log_cleaner_dedupe_buffer_size: reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs(),
             groups: reader.groups(),
             transactions: reader.transactions(),
+            share_state: reader.share_state(),
             registry,
             security,
             properties,

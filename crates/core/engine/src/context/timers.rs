@@ -57,6 +57,8 @@ pub(crate) enum Timer {
     Markers,
     /// Retry or reroute the verifications of transactional writes.
     Verifications,
+    /// Retry, reroute or time out the persister's operations.
+    ShareState,
 }
 
 /// The pending timers, ordered by deadline.

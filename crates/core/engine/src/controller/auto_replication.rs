@@ -1,4 +1,4 @@
-//! Raises the replication factor of `__consumer_offsets`, `__transaction_state` and `_schemas` as brokers join.
+//! Raises the replication factor of the coordinators' topics and of `_schemas` as brokers join.
 //!
 //! A cluster's first node creates these topics with a single replica. Without expansion, all groups, transactions
 //! and schemas would depend on that node permanently. (Apache Kafka instead delays creating a topic until there are

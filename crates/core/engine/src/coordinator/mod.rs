@@ -1,6 +1,6 @@
 //! The runtime that all coordinators share, like Kafka's `coordinator-common`.
 //!
-//! A coordinator stores its state in a compacted internal topic. The state in one partition of that topic is a
+//! A coordinator stores its state in an internal topic. The state in one partition of that topic is a
 //! [`Shard`], which the partition's leader serves. The [`Runtime`] gives each shard this lifecycle:
 //!
 //! - *Loading*, once this node leads the partition and its log is open: the log is replayed in chunks ([`loading`]).
@@ -54,7 +54,7 @@ pub(crate) trait Shard: Debug + Default {
 
     fn write_options(config: &NodeConfig) -> WriteOptions;
 
-    /// Applies an entry of the log during loading. The topic is compacted, so earlier records of a key may be missing.
+    /// Applies an entry of the log during loading. Earlier records of a key may have been compacted or pruned.
     fn replay(&mut self, entry: LogEntry<Self::Record>, now: Now);
 
     /// Called when the whole log has been replayed and the shard becomes active. `took_us` is the load time.

@@ -1,5 +1,5 @@
-//! FindCoordinator (KIP-699). The coordinator of a group or transactional id is the leader of its partition in the
-//! internal topic.
+//! FindCoordinator (KIP-699). The coordinator of a group, transactional id or share-partition is the leader of its
+//! partition in the internal topic.
 
 use alloc::format;
 use alloc::string::ToString as _;
@@ -10,8 +10,10 @@ use ottla_protocol::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
 
 use super::View;
 use crate::metadata::{CoordinatorTopic, coordinator_log};
+use crate::share_state::SharePartitionKey;
 
 const FIRST_BATCHED_VERSION: i16 = 4;
+const FIRST_SHARE_VERSION: i16 = 6;
 
 /// Handles FindCoordinator, with one result per key. An unavailable coordinator gets a retriable error.
 pub(crate) fn handle(view: View<'_>, request: &FindCoordinatorRequest) -> FindCoordinatorResponse {
@@ -43,7 +45,18 @@ fn find(view: View<'_>, key_type: i8, key: &str) -> Coordinator {
     let Some(topic) = CoordinatorTopic::by_key_type(key_type) else {
         return error(ErrorCode::InvalidRequest, "Unsupported coordinator key type.");
     };
-    let leader = coordinator_log(view.image, topic.name(), key).and_then(|log| {
+    let share_key = SharePartitionKey::parse(key).filter(|_| view.request.version >= FIRST_SHARE_VERSION);
+    let hashed = match share_key {
+        _ if topic != CoordinatorTopic::ShareState => key.to_string(),
+        Some(key) => key.coordinator_key(),
+        None => {
+            return error(
+                ErrorCode::InvalidRequest,
+                "A share key needs version 6 and the form group:topicId:partition.",
+            );
+        }
+    };
+    let leader = coordinator_log(view.image, topic.name(), &hashed).and_then(|log| {
         let leader = view.image.partition(log)?.leader?;
         let broker = view.image.brokers.get(&leader).filter(|broker| broker.is_active())?;
         Some((leader, view.address(leader, broker)?))

@@ -121,6 +121,7 @@ impl EventKind {
             Self::GroupsLoaded { .. } => "groups.loaded",
             Self::Transaction { change, .. } => change.name(),
             Self::TransactionsLoaded { .. } => "txns.loaded",
+            Self::ShareStateLoaded { .. } => "shares.loaded",
             Self::CoordinatorLoadFailed { .. } => "coordinator.failed",
             Self::InvariantViolated { .. } => "invariant.violated",
         }
@@ -199,6 +200,7 @@ impl EventKind {
             | Self::Group { .. }
             | Self::GroupsLoaded { .. }
             | Self::TransactionsLoaded { .. }
+            | Self::ShareStateLoaded { .. }
             | Self::ProducerFailed { .. } => Level::Info,
             Self::Transaction { change, .. } => change.level(),
             Self::LogDamage { change, .. } => change.level(),
@@ -248,6 +250,7 @@ impl EventKind {
             Self::GroupsLoaded { partition, .. } => format!("part:__consumer_offsets/{partition}"),
             Self::Transaction { id, .. } => format!("txn:{id}"),
             Self::TransactionsLoaded { partition, .. } => format!("part:__transaction_state/{partition}"),
+            Self::ShareStateLoaded { partition, .. } => format!("part:__share_group_state/{partition}"),
             Self::LogDirFull { directory_id, .. } | Self::LogDirWritable { directory_id, .. } => {
                 format!("logdir:{directory_id}")
             }
@@ -362,6 +365,10 @@ impl EventKind {
                 visit("took_us", unsigned(*took_us));
             }
             Self::Transaction { change, .. } => change.fields(visit),
+            Self::ShareStateLoaded { share_partitions, took_us, .. } => {
+                visit("share_partitions", unsigned(*share_partitions as u64));
+                visit("took_us", unsigned(*took_us));
+            }
             Self::TransactionsLoaded { ids, took_us, .. } => {
                 visit("ids", unsigned(*ids as u64));
                 visit("took_us", unsigned(*took_us));

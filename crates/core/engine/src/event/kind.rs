@@ -404,6 +404,15 @@ pub enum EventKind {
         /// The load time, in microseconds.
         took_us: u64,
     },
+    /// The share coordinator loaded a partition of `__share_group_state` (`shares.loaded`).
+    ShareStateLoaded {
+        /// The partition.
+        partition: PartitionId,
+        /// The number of share-partitions loaded.
+        share_partitions: usize,
+        /// The load time, in microseconds.
+        took_us: u64,
+    },
     /// A coordinator failed to load a partition of its internal topic, so the state in it is unavailable
     /// (`coordinator.failed`).
     CoordinatorLoadFailed {

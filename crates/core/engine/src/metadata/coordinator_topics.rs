@@ -3,14 +3,17 @@
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
-use super::names::{OFFSETS_TOPIC, TRANSACTION_TOPIC};
-use crate::config::{NodeConfig, OFFSETS_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION};
+use super::names::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
+use crate::config::{
+    NodeConfig, OFFSETS_AUTO_REPLICATION, SHARE_STATE_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION,
+};
 
 /// The internal topic of a coordinator. It is created when a client first looks for that kind of coordinator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CoordinatorTopic {
     Offsets,
     Transactions,
+    ShareState,
 }
 
 /// The settings with which a coordinator's topic is created.
@@ -23,7 +26,7 @@ pub(crate) struct TopicDefinition {
 }
 
 impl CoordinatorTopic {
-    pub(crate) const ALL: [Self; 2] = [Self::Offsets, Self::Transactions];
+    pub(crate) const ALL: [Self; 3] = [Self::Offsets, Self::Transactions, Self::ShareState];
 
     pub(crate) fn by_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|topic| topic.name() == name)
@@ -34,6 +37,7 @@ impl CoordinatorTopic {
         match key_type {
             0 => Some(Self::Offsets),
             1 => Some(Self::Transactions),
+            2 => Some(Self::ShareState),
             _ => None,
         }
     }
@@ -42,6 +46,7 @@ impl CoordinatorTopic {
         match self {
             Self::Offsets => OFFSETS_TOPIC,
             Self::Transactions => TRANSACTION_TOPIC,
+            Self::ShareState => SHARE_STATE_TOPIC,
         }
     }
 
@@ -50,6 +55,7 @@ impl CoordinatorTopic {
         match self {
             Self::Offsets => "offsets.topic.num.partitions",
             Self::Transactions => "transaction.state.log.num.partitions",
+            Self::ShareState => "share.coordinator.state.topic.num.partitions",
         }
     }
 
@@ -58,11 +64,12 @@ impl CoordinatorTopic {
         match self {
             Self::Offsets => OFFSETS_AUTO_REPLICATION,
             Self::Transactions => TRANSACTIONS_AUTO_REPLICATION,
+            Self::ShareState => SHARE_STATE_AUTO_REPLICATION,
         }
     }
 
     pub(crate) fn definition(self, config: &NodeConfig) -> TopicDefinition {
-        let (groups, transactions) = (&config.groups, &config.transactions);
+        let (groups, transactions, share_state) = (&config.groups, &config.transactions, &config.share_state);
         let compact = ("cleanup.policy", "compact".into());
         match self {
             Self::Offsets => TopicDefinition {
@@ -83,6 +90,18 @@ impl CoordinatorTopic {
                     ("min.insync.replicas", transactions.topic_min_isr.to_string()),
                     ("segment.bytes", transactions.topic_segment_bytes.to_string()),
                     ("unclean.leader.election.enable", "false".into()),
+                ]),
+            },
+            Self::ShareState => TopicDefinition {
+                partitions: share_state.topic_partitions,
+                replication_factor: share_state.topic_replication_factor,
+                // The coordinator prunes the topic itself.
+                configs: Vec::from([
+                    ("cleanup.policy", "delete".into()),
+                    ("compression.type", "producer".into()),
+                    ("min.insync.replicas", share_state.topic_min_isr.to_string()),
+                    ("retention.ms", "-1".into()),
+                    ("segment.bytes", share_state.topic_segment_bytes.to_string()),
                 ]),
             },
         }

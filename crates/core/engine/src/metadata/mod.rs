@@ -25,7 +25,7 @@ pub(crate) use image::{NO_LEADER, PartitionEntry, node_ids_to_wire};
 pub(crate) use leader_hint::LeaderHint;
 pub(crate) use locate::{TopicIds, TopicRef, coordinator_log, locate};
 pub(crate) use names::is_internal;
-pub use names::{METADATA_TOPIC, OFFSETS_TOPIC, TRANSACTION_TOPIC};
+pub use names::{METADATA_TOPIC, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
 pub(crate) use ottla_protocol::log::LOST_DIRECTORY;
 pub use partition_changes::PartitionChanges;
 

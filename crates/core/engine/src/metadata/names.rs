@@ -16,7 +16,9 @@ pub(crate) const MAX_NAME_BYTES: usize = 249;
 pub const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The internal topic that stores the state of transactional ids.
 pub const TRANSACTION_TOPIC: &str = "__transaction_state";
-const INTERNAL: [&str; 3] = [OFFSETS_TOPIC, "__share_group_state", TRANSACTION_TOPIC];
+/// The internal topic that stores the delivery state of share groups.
+pub const SHARE_STATE_TOPIC: &str = "__share_group_state";
+const INTERNAL: [&str; 3] = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC];
 
 /// Returns whether this is one of Kafka's internal topics.
 #[must_use]

@@ -144,6 +144,10 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_verification_response(id, body.as_ref(), &mut cx);
             }
+            Link::ShareState => {
+                let (broker, mut cx) = self.broker(io);
+                broker.on_share_state_response(id, body.as_ref(), &mut cx);
+            }
             Link::Recovery => self.on_log_response(id, body.as_ref(), io),
             Link::Liveness => self.broker_connections.on_response(id, body.is_some(), io.now.mono),
         }
@@ -161,6 +165,7 @@ impl Node {
             | Link::Repair
             | Link::Recovery
             | Link::Markers
+            | Link::ShareState
             | Link::Verification => self.on_peer_response(id, None, io),
             Link::Liveness => {
                 if let (Some(broker), Some(controller)) =

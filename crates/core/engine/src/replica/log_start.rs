@@ -32,8 +32,9 @@ impl LogStartTarget {
 }
 
 impl Replica {
-    /// Records the log start offset of a fetch response.
-    pub(crate) fn on_leader_log_start(&mut self, offset: Offset) {
+    /// Sets the offset that [`Self::follow_log_start`] advances to: the log start offset of a fetch response, or the
+    /// offset to which the share coordinator prunes its log.
+    pub(crate) fn raise_log_start(&mut self, offset: Offset) {
         self.log_start_target.raise(offset.min(self.next_offset));
     }
 

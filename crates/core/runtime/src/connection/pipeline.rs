@@ -141,7 +141,7 @@ pub(super) fn api_of(frame: &[u8]) -> Option<ApiKey> {
 /// Returns `api` if its requests may be pipelined. That is safe for requests that only append to logs, because each log
 /// keeps its appends in order.
 pub(super) fn pipelined(api: ApiKey) -> Option<ApiKey> {
-    matches!(api, ApiKey::Produce | ApiKey::OffsetCommit).then_some(api)
+    matches!(api, ApiKey::Produce | ApiKey::OffsetCommit | ApiKey::WriteShareGroupState).then_some(api)
 }
 
 #[cfg(test)]

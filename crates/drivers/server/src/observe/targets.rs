@@ -83,6 +83,7 @@ impl Component {
             | EventKind::OffsetCommitted { .. }
             | EventKind::GroupMemoryExhausted { .. }
             | EventKind::GroupMemoryAvailable { .. }
+            | EventKind::ShareStateLoaded { .. }
             | EventKind::GroupsLoaded { .. } => Self::Group,
             EventKind::Transaction { .. } | EventKind::TransactionsLoaded { .. } => Self::Transaction,
             _ => Self::Other,

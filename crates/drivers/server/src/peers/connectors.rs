@@ -52,9 +52,13 @@ impl Connectors {
             Link::Quorum | Link::Elections | Link::Voters | Link::Lifecycle | Link::Partitions | Link::Forwarding => {
                 &self.controllers
             }
-            Link::Replicas(_) | Link::Repair | Link::Liveness | Link::Recovery | Link::Markers | Link::Verification => {
-                &self.brokers
-            }
+            Link::Replicas(_)
+            | Link::Repair
+            | Link::Liveness
+            | Link::Recovery
+            | Link::Markers
+            | Link::Verification
+            | Link::ShareState => &self.brokers,
         }
     }
 }

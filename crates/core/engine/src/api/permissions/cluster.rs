@@ -10,7 +10,9 @@ use super::{Authorize, Check, Verdict};
 on_cluster! {
     ClusterAction: AllocateProducerIdsRequest, AlterPartitionRequest, AssignReplicasToDirsRequest,
         BeginQuorumEpochRequest, BrokerHeartbeatRequest, BrokerRegistrationRequest, ControllerRegistrationRequest,
-        EndQuorumEpochRequest, EnvelopeRequest, FetchSnapshotRequest, UpdateRaftVoterRequest, VoteRequest;
+        EndQuorumEpochRequest, EnvelopeRequest, FetchSnapshotRequest, UpdateRaftVoterRequest, VoteRequest,
+        InitializeShareGroupStateRequest, ReadShareGroupStateRequest, WriteShareGroupStateRequest,
+        DeleteShareGroupStateRequest, ReadShareGroupStateSummaryRequest;
     Alter: AddRaftVoterRequest, AlterPartitionReassignmentsRequest, AlterReplicaLogDirsRequest,
         AlterUserScramCredentialsRequest, CreateAclsRequest, DeleteAclsRequest, ElectLeadersRequest,
         RemoveRaftVoterRequest, UnregisterBrokerRequest, UpdateFeaturesRequest;

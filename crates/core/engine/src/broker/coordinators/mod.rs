@@ -16,6 +16,7 @@ use crate::context::Context;
 use crate::group::coordinator::GroupCoordinator;
 use crate::input::{Request, RequestId};
 use crate::replica::{Acked, AppendError, Replicas};
+use crate::share_state::ShareCoordinator;
 use crate::time::Mono;
 use crate::transaction::TransactionCoordinator;
 
@@ -25,7 +26,7 @@ pub(super) use producer_ids::request_producer_ids;
 /// and a trait object would add dynamic dispatch to every step.
 macro_rules! each {
     ($coordinators:expr, |$it:ident| $body:expr) => {
-        each!([groups, transactions], $coordinators, $it, $body)
+        each!([groups, transactions, share_state], $coordinators, $it, $body)
     };
     ([$($field:ident),+], $coordinators:expr, $it:ident, $body:expr) => {
         [$({
@@ -39,6 +40,7 @@ macro_rules! each {
 pub(super) struct Coordinators {
     pub(super) groups: GroupCoordinator,
     pub(super) transactions: TransactionCoordinator,
+    pub(super) share_state: ShareCoordinator,
     /// The InitProducerId requests without a transactional id that wait for a block of ids.
     awaiting_producer_id: VecDeque<RequestId>,
 }
@@ -46,7 +48,7 @@ pub(super) struct Coordinators {
 impl Coordinators {
     pub(super) fn new(seed: u128) -> Self {
         let (groups, transactions) = (GroupCoordinator::new(seed), TransactionCoordinator::new());
-        Self { groups, transactions, awaiting_producer_id: VecDeque::new() }
+        Self { groups, transactions, share_state: ShareCoordinator::new(), awaiting_producer_id: VecDeque::new() }
     }
 
     pub(super) fn serve_transaction(
@@ -84,6 +86,12 @@ impl Coordinators {
         // Only for the order: flushing a coordinator again does nothing.
         self.transactions.flush(replicas, cx);
         each!(self, |it| it.flush(replicas, cx));
+        for (log, to) in self.share_state.take_prunable() {
+            if let Some(replica) = replicas.get_mut(log).filter(|replica| replica.is_leader()) {
+                replica.raise_log_start(to);
+                replica.follow_log_start(cx.effects);
+            }
+        }
     }
 
     pub(super) fn on_append_complete(

@@ -120,7 +120,7 @@ impl Fetchers {
             return None;
         }
         backoff.failures = 0;
-        replica.on_leader_log_start(log_start_offset);
+        replica.raise_log_start(log_start_offset);
         Some(LeaderProgress { high_watermark: Offset::from_wire(data.high_watermark)?, is_served: true })
     }
 
@@ -155,7 +155,7 @@ impl Fetchers {
             LogBound::Earliest if found > position.from => replica.truncate_fully_and_start_at(found, cx.effects),
             // The fetch offset is within the leader's log. Retry the fetch, if there was one.
             LogBound::Earliest => {
-                replica.on_leader_log_start(found);
+                replica.raise_log_start(found);
                 replica.follow_log_start(cx.effects);
                 self.back_off(log, cx.now.mono, cx.config.replication.fetch_backoff_ms);
             }

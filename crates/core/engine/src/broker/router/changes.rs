@@ -47,6 +47,7 @@ impl Broker {
                     self.delete(log, cx);
                 }
                 self.coordinators.groups.on_topic_deleted(&name, topic_id, cx);
+                self.coordinators.share_state.on_topic_deleted(cx);
             }
             Change::BrokerChanged(node) => self.on_broker_changed(node, cx),
             Change::TopicConfigChanged(topic_id) => self.configure(&[topic_id], cx),

@@ -41,6 +41,8 @@ use crate::config::{NodeConfig, ReplicationConfig};
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::fetch::Fetches;
+use crate::metadata::CoordinatorTopic;
+use crate::persister::{Persister, StateRequester};
 use crate::produce::Produces;
 use crate::query::Queries;
 use crate::replica::Replica;
@@ -64,6 +66,7 @@ pub(crate) struct Broker {
     auto_create: AutoTopicCreation,
     coordinators: Coordinators,
     verifier: Verifier,
+    persister: Persister,
     // Replication.
     fetchers: Fetchers,
     isr: IsrProposals,
@@ -95,6 +98,7 @@ impl Broker {
             auto_create: AutoTopicCreation::default(),
             coordinators: Coordinators::new(seed),
             verifier: Verifier::default(),
+            persister: Persister::default(),
             fetchers: Fetchers::default(),
             isr: IsrProposals::default(),
             withdrawals: Withdrawals::default(),
@@ -180,6 +184,7 @@ impl Broker {
                 Timer::WriteTxnMarkers(id) => self.markers.expire(id, cx),
                 Timer::Markers => self.coordinators.transactions.on_markers_timer(cx),
                 Timer::Verifications => self.verifier.on_timer(cx),
+                Timer::ShareState => self.persister.on_timer(cx),
                 Timer::Register => self.lifecycle.register(&self.log_dirs, &mut self.shared),
                 Timer::Heartbeat => self.maybe_send_heartbeat(cx),
                 Timer::ControlledShutdown => self.check_controlled_shutdown_timeout(cx),
@@ -206,12 +211,20 @@ impl Broker {
                 WriteRequest::TxnOffsetCommit(id) => coordinators.groups.on_verified(id, verdicts, replicas, cx),
             }
         }
+        while let Some(outcome) = self.persister.poll(cx) {
+            match outcome.requester {
+                StateRequester::Leader(_) => {}
+            }
+        }
         coordinators.flush(replicas, cx);
         for (slot, result) in coordinators.groups.take_marker_results() {
             self.markers.on_written(slot, result, cx);
         }
         if coordinators.transactions.shared.producer_ids.take_need() {
             request_producer_ids(&mut self.shared, cx);
+        }
+        if self.persister.take_need_for_topic() {
+            self.auto_create.create_internal(CoordinatorTopic::ShareState, &self.static_config, &mut self.shared, cx);
         }
     }
 

@@ -8,7 +8,7 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, RequestBody};
 
 use super::Broker;
-use crate::api::{GroupBody, ReplicaBody, Route, TransactionBody};
+use crate::api::{GroupBody, ReplicaBody, Route, ShareStateBody, TransactionBody};
 use crate::broker::channel::cause_of;
 use crate::context::Context;
 use crate::controller::{ControllerRequest, Requester};
@@ -39,6 +39,10 @@ impl Broker {
             Route::Transactions => {
                 let body = TransactionBody::of(take_body()).expect(SAME_ROUTE);
                 self.coordinators.serve_transaction(&request, body, &self.shared, cx);
+            }
+            Route::ShareState => {
+                let body = ShareStateBody::of(take_body()).expect(SAME_ROUTE);
+                self.coordinators.share_state.handle(request.id, body, cx);
             }
             Route::Metadata => self.look_up(request, cx),
             Route::Controller => {

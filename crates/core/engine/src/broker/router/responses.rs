@@ -156,6 +156,11 @@ impl Broker {
         self.verifier.on_response(call, body, cx);
     }
 
+    /// Handles a share coordinator's response to the persister, or the request's failure (`None`).
+    pub(crate) fn on_share_state_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
+        self.persister.on_response(call, body, cx);
+    }
+
     /// Handles a leader's response to markers, or the request's failure (`None`).
     pub(crate) fn on_markers_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         self.coordinators.transactions.on_markers_response(call, body, cx);

@@ -113,6 +113,7 @@ impl Broker {
             BrokerState::Stopping => {
                 self.fetchers.stop();
                 self.verifier.stop();
+                self.persister.stop();
                 self.coordinators.stop(cx);
                 self.fetches.wake_all(&self.shared.replicas, cx);
                 // Close the connections instead of waiting: these requests need a controller, which may be unavailable.

@@ -629,8 +629,8 @@ pub(super) const KEYS: &[Row] = &[
         Some("50"),
         AtLeast(1),
         ReadOnly,
-        NoEffect,
-        "Partition count of __share_group_state, the internal topic for share group state.",
+        Supported,
+        "Partition count of __share_group_state. It applies only when the topic is created.",
     ),
     key(
         "share.coordinator.state.topic.replication.factor",
@@ -638,8 +638,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("3"),
         AtLeast(1),
         ReadOnly,
-        NoEffect,
-        "Replication factor of __share_group_state, the internal topic for share group state.",
+        Supported,
+        "Replication factor of __share_group_state. With fewer brokers, Ottla creates the topic with one replica per \
+         broker; see ottla.share.coordinator.state.topic.auto.replication.enable.",
     ),
     key(
         "share.coordinator.state.topic.min.isr",
@@ -647,8 +648,8 @@ pub(super) const KEYS: &[Row] = &[
         Some("2"),
         AtLeast(1),
         ReadOnly,
-        NoEffect,
-        "min.insync.replicas of __share_group_state, the internal topic for share group state.",
+        Supported,
+        "min.insync.replicas of __share_group_state. It applies only when the topic is created.",
     ),
     key(
         "share.coordinator.state.topic.segment.bytes",
@@ -656,8 +657,8 @@ pub(super) const KEYS: &[Row] = &[
         Some("104857600"),
         AtLeast(1),
         ReadOnly,
-        NoEffect,
-        "Segment size of __share_group_state, the internal topic for share group state.",
+        Supported,
+        "Segment size of __share_group_state. It applies only when the topic is created.",
     ),
     key(
         "share.coordinator.threads",
@@ -674,8 +675,27 @@ pub(super) const KEYS: &[Row] = &[
         Some("500"),
         Between(0, 500),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Number of update records that the share coordinator writes between two snapshots of a share partition.",
+    ),
+    key(
+        "share.coordinator.state.topic.prune.interval.ms",
+        Int,
+        Some("300000"),
+        AtLeast(1),
+        ReadOnly,
+        Supported,
+        "Interval at which the share coordinator deletes the records of __share_group_state that snapshots replace.",
+    ),
+    key(
+        "share.coordinator.cold.partition.snapshot.interval.ms",
+        Int,
+        Some("300000"),
+        AtLeast(1),
+        ReadOnly,
+        Supported,
+        "Interval at which the share coordinator writes old snapshots again, so that idle share-partitions do not \
+         keep __share_group_state from being pruned.",
     ),
     key(
         "share.coordinator.load.buffer.size",
@@ -692,8 +712,8 @@ pub(super) const KEYS: &[Row] = &[
         Some("0"),
         Any,
         ReadOnly,
-        Unsupported,
-        "Numeric id of the compression codec for __share_group_state. 0 means no compression.",
+        Supported,
+        "Compression codec for __share_group_state: 0 (none), 1 (gzip), 2 (snappy), 3 (lz4) or 4 (zstd).",
     ),
     key(
         "share.coordinator.append.linger.ms",
@@ -710,7 +730,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("5000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "How long a write of share group state may wait to be replicated before it fails.",
     ),
     key(

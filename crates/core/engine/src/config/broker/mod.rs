@@ -115,8 +115,8 @@ pub fn is_not_applicable(name: &str) -> bool {
 }
 
 /// Returns whether DescribeConfigs lists this property even if it is not set. In Apache Kafka, the authorizer's
-/// properties belong to a plugin, and the throttles exist only as dynamic configs. `kafka-reassign-partitions` and
-/// other tools take a listed throttle for one that is set.
+/// properties belong to a plugin, the share coordinator's intervals are internal, and the throttles exist only as
+/// dynamic configs. `kafka-reassign-partitions` and other tools take a listed throttle for one that is set.
 pub(crate) fn is_always_described(name: &str) -> bool {
     !matches!(
         name,
@@ -125,5 +125,7 @@ pub(crate) fn is_always_described(name: &str) -> bool {
             | "leader.replication.throttled.rate"
             | "follower.replication.throttled.rate"
             | "replica.alter.log.dirs.io.max.bytes.per.second"
+            | "share.coordinator.state.topic.prune.interval.ms"
+            | "share.coordinator.cold.partition.snapshot.interval.ms"
     )
 }

@@ -152,6 +152,17 @@ pub(super) const KEYS: &[Row] = &[
          topic's replicas.",
     ),
     key(
+        "ottla.share.coordinator.state.topic.auto.replication.enable",
+        Boolean,
+        Some("true"),
+        Any,
+        ClusterWide,
+        Supported,
+        "Whether the controller adds replicas to __share_group_state as brokers join, up to \
+         share.coordinator.state.topic.replication.factor. The controller sets this to false when an operator assigns \
+         that topic's replicas.",
+    ),
+    key(
         "ottla.registry.compatibility.level",
         String,
         Some("backward"),

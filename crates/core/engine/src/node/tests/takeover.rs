@@ -71,16 +71,3 @@ fn share_and_streams_groups_keep_their_ids_and_offsets() {
         assert_eq!(committed(&mut m, "readers"), Ok(-1), "the offsets expire once Kafka has deleted the group");
     }
 }
-
-#[test]
-fn share_group_state_is_kept_and_cannot_be_written() {
-    let mut m = TestNode::new();
-    m.create_topic("__share_group_state", 1, &[("retention.ms", "-1")]);
-    m.plant_record("__share_group_state", b"key", Some(b"state"));
-    m.restart();
-    let response = m.request(9, produce(1, "__share_group_state", vec![(0, batch(&["a"], None))]));
-    assert_eq!(code(produced(response)[0].error_code), ErrorCode::InvalidTopicException);
-    m.advance(30 * DAY_MS);
-    let log = m.log("__share_group_state", 0);
-    assert_eq!((log.log_start.get(), log.end().get()), (0, 1));
-}
