@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use clap::Args;
 use ottla_client::transport::Connector;
-use ottla_client::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
+use ottla_client::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig, ShareConsumerConfig};
 use ottla_operations::registry::{self, Url};
 
 use crate::error::{Error, Result};
@@ -56,16 +56,18 @@ pub(crate) enum ClientKind {
     Admin,
     Producer,
     Consumer,
+    ShareConsumer,
 }
 
 impl ClientKind {
-    const ALL: [Self; 3] = [Self::Admin, Self::Producer, Self::Consumer];
+    const ALL: [Self; 4] = [Self::Admin, Self::Producer, Self::Consumer, Self::ShareConsumer];
 
     fn check(self, key: &str, value: &str) -> Result<(), ConfigError> {
         match self {
             Self::Admin => AdminConfig::default().set(key, value),
             Self::Producer => ProducerConfig::default().set(key, value),
             Self::Consumer => ConsumerConfig::default().set(key, value),
+            Self::ShareConsumer => ShareConsumerConfig::default().set(key, value),
         }
     }
 
@@ -166,7 +168,7 @@ impl Connection {
                 vec![("max.block.ms", timeout), ("delivery.timeout.ms", timeout), ("request.timeout.ms", timeout / 2)]
             }
             // Keep the default `request.timeout.ms`, because a consumer's requests include long polls.
-            ClientKind::Consumer => vec![("default.api.timeout.ms", timeout)],
+            ClientKind::Consumer | ClientKind::ShareConsumer => vec![("default.api.timeout.ms", timeout)],
         };
         let timeouts = timeouts.into_iter().map(|(key, value)| (key.to_owned(), value.as_millis().max(1).to_string()));
         timeouts.chain(self.properties.iter().cloned()).filter(|(key, _)| client.knows(key)).collect()

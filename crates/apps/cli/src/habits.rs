@@ -47,6 +47,7 @@ const HABITS: &[(&str, &[&str], &str)] = &[
     ("", &["--alter"], "ottla topic add-partitions TOPIC --total 12"),
     ("", &["--list", "-L", "kafka-topics"], "ottla topic list"),
     ("", &["-C", "--from-beginning", "kafka-console-consumer"], CONSUME),
+    ("", &["kafka-console-share-consumer"], "ottla consume TOPIC --share-group GROUP"),
     ("", &["-G"], "ottla consume TOPIC --group GROUP"),
     ("", &["-P", "kafka-console-producer"], PRODUCE),
 ];

@@ -1,4 +1,4 @@
-//! Sans-IO Kafka clients: a [`Producer`], a [`Consumer`] and an [`Admin`].
+//! Sans-IO Kafka clients: a [`Producer`], a [`Consumer`], a [`ShareConsumer`] and an [`Admin`].
 //!
 //! A driver owns the sockets and the clock, and runs each client through the [`Client`] trait. The application calls
 //! the client's own methods and reads its events. The same seed and the same calls produce the same bytes on every
@@ -28,6 +28,7 @@ mod network;
 mod producer;
 mod random;
 pub mod requests;
+mod share;
 mod topic;
 
 pub use admin::{Admin, AdminConfig, AdminEvent, Target, VersionedRequest};
@@ -45,5 +46,8 @@ pub use producer::{
     Acks, AppendError, Appended, BatchId, BatchInfo, PartitionedBy, Partitioner, ProduceError, Producer,
     ProducerConfig, ProducerEvent, ProducerRecord, Record, SendReason, Serialize, TransactionError, TransactionEvent,
     TransactionProtocol, TransactionState, crc32, murmur2,
+};
+pub use share::{
+    AcknowledgeType, AcknowledgementMode, AcquireMode, ShareConsumer, ShareConsumerConfig, ShareEvent, ShareRecord,
 };
 pub use topic::{Header, TopicPartition};

@@ -1,6 +1,6 @@
 //! The client's metadata cache: the brokers, and the partition leaders of the topics in use.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -92,6 +92,20 @@ impl Metadata {
     /// Returns the topic's status in the latest response, or `None` if no response has included the topic yet.
     pub(crate) fn status(&self, name: &str) -> Option<Result<(), ErrorCode>> {
         self.topics.get(name)?.status
+    }
+
+    /// Keeps requesting the `topics` that are unavailable. Replaces `errors` with their errors, and returns the new
+    /// ones.
+    pub(crate) fn watch(
+        &mut self,
+        topics: &BTreeSet<Arc<str>>,
+        errors: &mut BTreeMap<Arc<str>, ErrorCode>,
+    ) -> Vec<(Arc<str>, ErrorCode)> {
+        self.is_stale |= topics.iter().any(|topic| self.topic(topic).is_none());
+        let current = topics.iter().filter_map(|topic| Some((Arc::clone(topic), self.status(topic)?.err()?)));
+        let known = core::mem::replace(errors, current.collect());
+        let new = errors.iter().filter(|(topic, error)| known.get(*topic) != Some(error));
+        new.map(|(topic, error)| (Arc::clone(topic), *error)).collect()
     }
 
     /// Returns the topic if it exists and has partitions.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use ottla_client_core::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig};
+use ottla_client_core::{AdminConfig, ConfigError, ConsumerConfig, ProducerConfig, ShareConsumerConfig};
 
 use crate::error::Result;
 use crate::transport::Connector;
@@ -28,7 +28,7 @@ macro_rules! impl_settings {
     )*};
 }
 
-impl_settings!(AdminConfig, ConsumerConfig, ProducerConfig);
+impl_settings!(AdminConfig, ConsumerConfig, ProducerConfig, ShareConsumerConfig);
 
 /// Configures and creates a client. Later calls override earlier ones. The first invalid setting is reported when the
 /// client is created.

@@ -266,6 +266,15 @@ pub enum ConsumeError {
 }
 
 impl ConsumeError {
+    /// Returns the error for an unavailable topic. A cause that may resolve by itself is only logged.
+    pub(crate) fn of_topic(topic: Arc<str>, code: ErrorCode) -> Option<Self> {
+        if code.is_retriable() {
+            tracing::warn!(%topic, error = code.name(), "Waiting for the topic to become available");
+            return None;
+        }
+        Some(Self::Topic { topic, code })
+    }
+
     /// Returns the Kafka error code behind this error, if there is one.
     #[must_use]
     pub const fn code(&self) -> Option<ErrorCode> {

@@ -12,13 +12,15 @@ mod driver;
 mod error;
 mod producer;
 mod promise;
+mod share;
 pub mod transport;
 
 pub use ottla_access as access;
 pub use ottla_client_core::{
-    Acks, Address, AdminConfig, Assignor, AutoOffsetReset, Broker, ClientConfig, ConfigError, ConsumerConfig,
-    ConsumerRecord, GroupMember, GroupMetadata, GroupProtocol, Header, IsolationLevel, PartitionOffset, Partitioner,
-    ProduceError, ProducerConfig, Record, SeekTo, Target, TopicPartition, TransactionError, TransactionState, requests,
+    AcknowledgeType, AcknowledgementMode, Acks, AcquireMode, Address, AdminConfig, Assignor, AutoOffsetReset, Broker,
+    ClientConfig, ConfigError, ConsumerConfig, ConsumerRecord, GroupMember, GroupMetadata, GroupProtocol, Header,
+    IsolationLevel, PartitionOffset, Partitioner, ProduceError, ProducerConfig, Record, SeekTo, ShareConsumerConfig,
+    ShareRecord, Target, TopicPartition, TransactionError, TransactionState, requests,
 };
 pub use ottla_protocol as protocol;
 pub use ottla_protocol::ErrorCode;
@@ -30,4 +32,5 @@ pub use self::builder::{Builder, Settings};
 pub use self::consumer::{Commit, ConsumeError, Consumer, ConsumerBuilder, ConsumerEvent, Rebalance, TopicPattern};
 pub use self::error::{Error, Result};
 pub use self::producer::{Delivery, Producer, ProducerBuilder, RecordMetadata};
+pub use self::share::{CommitResults, ShareConsumer, ShareConsumerBuilder};
 pub use self::transport::{ConnectionError, ConnectionFailure, Connector, SecurityConfigError};

@@ -22,7 +22,7 @@ pub(super) struct DecodingArgs {
     /// ~ (contains) or !~. Combine conditions with and, or, not and parentheses. With --group, the offsets of the other
     /// records are committed too.
     #[arg(long, value_name = "FILTER", allow_hyphen_values = true)]
-    filter: Option<String>,
+    pub(super) filter: Option<String>,
     /// Ignore the case of text in --filter.
     #[arg(short, long, requires = "filter")]
     ignore_case: bool,

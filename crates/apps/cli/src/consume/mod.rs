@@ -4,6 +4,7 @@ mod decoder;
 mod end;
 mod printer;
 mod reader;
+mod share;
 mod start;
 mod template;
 
@@ -17,11 +18,13 @@ use self::decoder::{Decoder, DecodingArgs};
 use self::end::{Bounds, Ends};
 use self::printer::{Printer, RecordFormat};
 use self::reader::Reader;
+use self::share::ShareReader;
 use self::template::Template;
 use crate::connection::ClientKind;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
+use crate::output::shell_flag;
 use crate::terminal::Format;
 use crate::topic;
 use crate::units::{Position, parse_count, parse_position};
@@ -52,6 +55,12 @@ pub(crate) struct ConsumeArgs {
     /// Share the partitions with the members of this group, resume at its offsets, and commit what was printed.
     #[arg(short, long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     group: Option<String>,
+    /// Take records from this share group, as a worker of a queue does, and accept what was printed.
+    ///
+    /// No other member of the group gets an accepted record. A new group starts at the end of each partition, unless
+    /// its config share.auto.offset.reset says otherwise. -o json adds the field delivery_count.
+    #[arg(long, value_name = "GROUP", conflicts_with = "group", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    share_group: Option<String>,
     /// Where to start in each partition; by default, at @earliest.
     ///
     /// @earliest, @latest, an offset, the last records (-10), all but the first records (+10), or a time (-2h,
@@ -101,6 +110,15 @@ enum Isolation {
 pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
     let printer = Printer::new(args.record_format(cx.format())?);
     let decoder = Decoder::new(cx, &args.decoding, printer.text_fields())?;
+    let limit = args.limit.unwrap_or(u64::MAX);
+    if let Some(group) = &args.share_group {
+        args.check_share_flags(group)?;
+        let mut consumer =
+            cx.connect(share::builder(cx, group, args.limit.is_some(), FETCH_MAX_WAIT)?.connect()).await?;
+        args.find_partitions(cx).await?;
+        consumer.subscribe(&args.topics);
+        return ShareReader::new(cx, consumer, decoder, printer).run(limit).await;
+    }
     let bounds = args.bounds()?;
     let pattern = args.pattern()?;
     let mut consumer = cx.connect(args.builder(cx)?.connect()).await?;
@@ -116,7 +134,7 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
         let partitions = args.find_partitions(cx).await?;
         if partitions.is_empty() { consumer.subscribe(&args.topics) } else { consumer.assign(partitions) }?;
     }
-    Reader::new(cx, consumer, decoder, printer, Ends::new(bounds), from, args.limit.unwrap_or(u64::MAX)).run().await
+    Reader::new(cx, consumer, decoder, printer, Ends::new(bounds), from, limit).run().await
 }
 
 impl ConsumeArgs {
@@ -131,6 +149,31 @@ impl ConsumeArgs {
             Format::Tsv | Format::Name => Err(Error::usage("records are printed as text or as JSON")
                 .hint(r"choose the columns with a format, such as -f '%p\t%o\t%k\t%v\n'")),
         }
+    }
+
+    fn check_share_flags(&self, group: &str) -> Result<()> {
+        let start = format!("before a new group's first member joins, run `{}`", share::start_command(group));
+        let isolation = format!("ottla config set {} share.isolation.level=read_committed", shell_flag("group", group));
+        let (unordered, count) =
+            ("a share group delivers records in no fixed order, and reports no end", "use --limit");
+        let browse = "to look at records without taking them, leave out --share-group";
+        let rules = [
+            ("--from", self.from.is_some(), "the position belongs to the group, not to a member", start.as_str()),
+            ("--isolation", self.isolation.is_some(), "the isolation level is a config of the group", &isolation),
+            ("--to", self.to.is_some(), unordered, count),
+            ("--exit-at-end", self.exit_at_end, unordered, count),
+            ("--partition", !self.partitions.is_empty(), "the group assigns the partitions", browse),
+            (
+                "--filter",
+                self.decoding.filter.is_some(),
+                "the other records would be taken from the queue unseen",
+                browse,
+            ),
+            ("--regex", self.regex, "a share group subscribes to topics by name", "name each topic"),
+        ];
+        rules.into_iter().find(|(_, is_given, ..)| *is_given).map_or(Ok(()), |(flag, _, why, hint)| {
+            Err(Error::usage(format!("{flag} cannot be combined with --share-group")).why(why).hint(hint))
+        })
     }
 
     fn bounds(&self) -> Result<Bounds> {

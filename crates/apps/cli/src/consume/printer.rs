@@ -42,12 +42,22 @@ impl Printer {
     }
 
     /// Buffers a record. It counts as printed only after a successful flush.
-    pub(super) fn push(&mut self, record: &ConsumerRecord, decoded: &Decoded, headers: &HeaderFormats) -> Result<()> {
+    pub(super) fn push(
+        &mut self,
+        record: &ConsumerRecord,
+        delivery_count: Option<u16>,
+        decoded: &Decoded,
+        headers: &HeaderFormats,
+    ) -> Result<()> {
         match &self.format {
             RecordFormat::Template(template) => template.write(record, decoded, headers, &mut self.buffer),
-            RecordFormat::Json => json::write(record, decoded, &mut self.buffer),
+            RecordFormat::Json => json::write_delivery(record, delivery_count, decoded, &mut self.buffer),
         }
         if self.buffer.len() >= BUFFER_BYTES { self.flush() } else { Ok(()) }
+    }
+
+    pub(super) const fn is_flushed(&self) -> bool {
+        self.buffer.is_empty()
     }
 
     /// Succeeds only if all records so far have been written.

@@ -22,7 +22,7 @@ use crate::interrupt::Interrupt;
 use crate::units::{Position, format_duration, now_ms, plural};
 
 /// How often the idle loop checks whether the output pipe is closed, a commit is due, or the `--to` time has passed.
-const IDLE_INTERVAL: Duration = Duration::from_millis(250);
+pub(super) const IDLE_INTERVAL: Duration = Duration::from_millis(250);
 /// The number of partitions that a note lists by name.
 const LISTED_PARTITIONS_MAX: usize = 8;
 
@@ -160,7 +160,7 @@ impl<'a> Reader<'a> {
             let decoded = self.decoder.decode(record).await?;
             self.unprinted = None;
             if let Some(decoded) = decoded {
-                self.printer.push(record, &decoded, self.decoder.header_formats())?;
+                self.printer.push(record, None, &decoded, self.decoder.header_formats())?;
                 self.count += 1;
             }
         }
@@ -282,7 +282,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-fn describe_assignment(partitions: &[TopicPartition]) -> String {
+pub(super) fn describe_assignment(partitions: &[TopicPartition]) -> String {
     match partitions.len() {
         0 => "The group has assigned no partitions to this member.".to_owned(),
         1..=LISTED_PARTITIONS_MAX => {

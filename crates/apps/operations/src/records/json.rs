@@ -59,11 +59,17 @@ pub fn parse(line: &[u8]) -> Result<JsonRecord, serde_json::Error> {
 
 /// Appends the record as one line.
 pub fn write(record: &ConsumerRecord, decoded: &Decoded, out: &mut Vec<u8>) {
+    write_delivery(record, None, decoded, out);
+}
+
+/// Like [`write()`], with the field `delivery_count` for a record from a share group. The parser ignores that field.
+pub fn write_delivery(record: &ConsumerRecord, delivery_count: Option<u16>, decoded: &Decoded, out: &mut Vec<u8>) {
     let header = |it: &Header| LineHeader { key: Data(it.key.clone()), value: it.value.clone().map(Data) };
     let line = Line {
         topic: Some(&*record.partition.topic),
         partition: Some(record.partition.partition.get()),
         offset: Some(record.offset.get()),
+        delivery_count,
         // A producer can leave the timestamp out, which the protocol represents as -1.
         timestamp: Some(record.timestamp.get()).filter(|ms| *ms >= 0),
         key: record.key.clone().map(Data),
@@ -89,6 +95,8 @@ struct Line<Name> {
     topic: Option<Name>,
     partition: Option<i32>,
     offset: Option<i64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    delivery_count: Option<u16>,
     timestamp: Option<i64>,
     key: Option<Data>,
     value: Option<Data>,

@@ -45,7 +45,7 @@ fn number(record: &ConsumerRecord) -> i32 {
     str::from_utf8(record.value.as_ref().unwrap()).unwrap().parse().unwrap()
 }
 
-async fn in_time<T>(future: impl Future<Output = T>) -> T {
+pub(crate) async fn in_time<T>(future: impl Future<Output = T>) -> T {
     tokio::time::timeout(TEST_TIMEOUT, future).await.expect("the test timed out")
 }
 

@@ -32,4 +32,5 @@ mod profile;
 mod scan;
 mod schema;
 mod security;
+mod share;
 mod terminal;

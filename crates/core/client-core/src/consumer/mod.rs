@@ -38,6 +38,7 @@ pub use self::partition::SeekTo;
 use self::partitions::Partitions;
 use self::poll::ApplicationState;
 pub use self::record::ConsumerRecord;
+pub(crate) use self::record::{decode_batch, end_offset};
 use self::session::FetchSession;
 use self::subscription::Selection;
 use crate::config::ConfigError;

@@ -120,7 +120,7 @@ impl CompletedFetch {
         if self.records.len() == 0
             && let Some(batch) = self.batches.pop_front()
         {
-            self.records = decode(&batch, partition, from, self.broker).ok_or(CorruptBatch)?.into_iter();
+            self.records = decode_batch(&batch, partition, from, self.broker).ok_or(CorruptBatch)?.into_iter();
         }
         Ok(&mut self.records)
     }
@@ -148,7 +148,12 @@ impl CompletedFetch {
 }
 
 /// Decodes the records of a batch, starting at offset `from`. Returns `None` if the batch is corrupt.
-fn decode(bytes: &Bytes, partition: &TopicPartition, from: Offset, broker: NodeId) -> Option<Vec<ConsumerRecord>> {
+pub(crate) fn decode_batch(
+    bytes: &Bytes,
+    partition: &TopicPartition,
+    from: Offset,
+    broker: NodeId,
+) -> Option<Vec<ConsumerRecord>> {
     let batch = BatchView::parse(bytes).ok()?;
     let header = batch.header();
     let body = match batch.decompressed(DECOMPRESSED_BYTES_MAX).ok()? {
@@ -177,7 +182,7 @@ fn decode(bytes: &Bytes, partition: &TopicPartition, from: Offset, broker: NodeI
 }
 
 /// Returns the offset after the batch, or `None` if the header is invalid.
-fn end_offset(header: &BatchHeader) -> Option<Offset> {
+pub(crate) fn end_offset(header: &BatchHeader) -> Option<Offset> {
     header.base_offset.checked_add(u32::try_from(header.last_offset_delta).ok()? + 1)
 }
 

@@ -2,7 +2,7 @@
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
-use core::{fmt, mem};
+use core::fmt;
 
 use ottla_protocol::messages::{ApiKey, MetadataRequest, ResponseBody};
 
@@ -105,22 +105,12 @@ impl Consumer {
         }
     }
 
-    /// Keeps requesting metadata for the topics that are unavailable, and reports each new error once.
     pub(super) fn watch_topics(&mut self) {
-        let metadata = &mut self.network.metadata;
-        let reported = mem::take(&mut self.topic_errors);
-        for topic in &self.subscription {
-            if metadata.topic(topic).is_none() {
-                metadata.request_update();
-            }
-            let Some(Err(error)) = metadata.status(topic) else { continue };
-            self.topic_errors.insert(Arc::clone(topic), error);
-            if reported.get(topic) != Some(&error) {
-                self.events.push_back(ConsumerEvent::TopicUnavailable { topic: Arc::clone(topic), error });
-                // List the topics again at once, so that a deleted topic leaves the pattern subscription.
-                if let Selection::Pattern(Pattern { list_us: Some(list_us), .. }) = &mut self.selection {
-                    *list_us = 0;
-                }
+        for (topic, error) in self.network.metadata.watch(&self.subscription, &mut self.topic_errors) {
+            self.events.push_back(ConsumerEvent::TopicUnavailable { topic, error });
+            // List the topics again at once, so that a deleted topic leaves the pattern subscription.
+            if let Selection::Pattern(Pattern { list_us: Some(list_us), .. }) = &mut self.selection {
+                *list_us = 0;
             }
         }
     }

@@ -12,7 +12,7 @@ use crate::driver::ConnectionId;
 
 /// A broker counts as unresponsive once it has not responded to an in-flight request for this long. Requests that need
 /// no specific broker then avoid it. The value is twice the default `fetch.max.wait.ms`.
-pub(super) const UNRESPONSIVE_MS: u32 = 1_000;
+pub(crate) const UNRESPONSIVE_MS: u32 = 1_000;
 
 /// The component that handles a request's response.
 #[derive(Debug, Clone)]

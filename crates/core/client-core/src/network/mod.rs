@@ -23,6 +23,7 @@ use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiKey, ApiVersionsRequest, RequestBody, ResponseBody};
 
+pub(crate) use self::connection::UNRESPONSIVE_MS;
 use self::connection::{Connection, InFlight, Purpose};
 use self::discovery::Refresh;
 use crate::clock::Clock;
@@ -208,7 +209,7 @@ impl<T> Network<T> {
             self.connections.insert(peer, Connection::new(connection));
             self.effects.push_back(Effect::Connect { connection, host: address.host.clone(), port: address.port });
             self.send_api_versions(peer, i16::MAX);
-            self.clock.schedule_after(connection::UNRESPONSIVE_MS);
+            self.clock.schedule_after(UNRESPONSIVE_MS);
         }
         self.can_send(peer)
     }

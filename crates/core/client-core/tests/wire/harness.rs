@@ -75,6 +75,13 @@ impl<C: Client> Harness<C> {
         self.now.mono_us = until_us;
     }
 
+    /// Removes and returns the oldest request for the API, without letting time pass.
+    pub(crate) fn take(&mut self, api: ApiKey) -> Option<ReceivedRequest> {
+        self.advance(0);
+        let index = self.requests.iter().position(|(_, it)| it.header.api_key == api)?;
+        self.requests.remove(index)
+    }
+
     pub(crate) fn respond(&mut self, (connection, request): &ReceivedRequest, body: impl Into<ResponseBody>) {
         let frame = encode_response(request.header.correlation_id, request.header.version, &body.into()).unwrap();
         self.step(Input::Frame { connection: *connection, frame: frame.to_bytes().slice(4..) });
@@ -122,7 +129,7 @@ impl<C: Client> Harness<C> {
                     max_version_level: self.transaction_version,
                     ..Default::default()
                 }];
-                let api_keys = (0..30).map(version).collect();
+                let api_keys = (0..30).chain(76..80).map(version).collect();
                 self.respond(&received, ApiVersionsResponse { api_keys, finalized_features, ..Default::default() });
             }
             ApiKey::Metadata if !self.queues_metadata => {

@@ -8,4 +8,5 @@ mod connections;
 mod consumer;
 mod harness;
 mod producer;
+mod share;
 mod transactions;

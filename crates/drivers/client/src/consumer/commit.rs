@@ -13,20 +13,23 @@ use crate::error::{Error, Result};
 /// failed commit is only logged.
 ///
 /// # Errors
+/// A commit of offsets fails with:
 /// - [`Error::TimedOut`] after `default.api.timeout.ms`. The coordinator may still have stored the offsets.
 /// - `UNKNOWN_MEMBER_ID`, `ILLEGAL_GENERATION`, `FENCED_MEMBER_EPOCH` or `REBALANCE_IN_PROGRESS` if the group is
 ///   rebalancing or has rebalanced. Another member may then receive the records again. Keep receiving, and the consumer
 ///   rejoins.
 /// - [`Error::InvalidArgument`] without a `group.id`.
 #[derive(Debug)]
-pub struct Commit(oneshot::Receiver<Result<()>>);
+pub struct Commit<T = ()>(oneshot::Receiver<Result<T>>);
 
-impl Commit {
-    pub(super) fn pending() -> (oneshot::Sender<Result<()>>, Self) {
+impl<T> Commit<T> {
+    pub(crate) fn pending() -> (oneshot::Sender<Result<T>>, Self) {
         let (sender, receiver) = oneshot::channel();
         (sender, Self(receiver))
     }
+}
 
+impl Commit {
     fn failed(error: Error) -> Self {
         let (sender, commit) = Self::pending();
         sender.send(Err(error)).expect("the receiver is in scope");
@@ -34,10 +37,10 @@ impl Commit {
     }
 }
 
-impl Future for Commit {
-    type Output = Result<()>;
+impl<T> Future for Commit<T> {
+    type Output = Result<T>;
 
-    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Result<()>> {
+    fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Result<T>> {
         Pin::new(&mut self.0).poll(cx).map(|result| result.unwrap_or(Err(Error::Closed)))
     }
 }

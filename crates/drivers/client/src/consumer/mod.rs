@@ -10,7 +10,6 @@ mod state;
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::time::Duration;
 
 use ottla_client_core::{self as client_core, ConsumerConfig, GroupMetadata, Now, TopicPartition};
 
@@ -145,11 +144,7 @@ impl Consumer {
     /// consumer retries forever, so use this method to distinguish an outage from an idle topic.
     #[must_use]
     pub fn connection_error(&self) -> Option<ConnectionError> {
-        // Ignore old failures. The consumer never retries an address that it no longer needs, so no response would ever
-        // clear that address's failure.
-        let max_age = 3 * Duration::from_millis(self.config.client.reconnect_backoff_max_ms.into());
-        let failed_at = self.driver.with(|state, _| state.last_failure.1)?;
-        self.driver.connection_error().filter(|_| failed_at.elapsed() <= max_age)
+        self.driver.recent_connection_error(&self.config.client)
     }
 
     /// Returns the consumer's configuration.

@@ -7,7 +7,6 @@ use ottla_client_core::{
 };
 use ottla_protocol::ErrorCode;
 use tokio::sync::oneshot;
-use tokio::time::Instant;
 use tracing::{debug, info, warn};
 
 use super::commit::Commit;
@@ -26,19 +25,11 @@ pub(super) struct State {
     /// The partitions that were reported as assigned, and not yet as revoking or lost.
     reported: BTreeSet<TopicPartition>,
     commits: BTreeMap<CommitId, oneshot::Sender<Result<()>>>,
-    /// The number of connection failures, and the time of the last one.
-    pub(super) last_failure: (u64, Option<Instant>),
 }
 
 impl State {
     pub(super) const fn new(core: client_core::Consumer) -> Self {
-        Self {
-            core,
-            notices: VecDeque::new(),
-            reported: BTreeSet::new(),
-            commits: BTreeMap::new(),
-            last_failure: (0, None),
-        }
+        Self { core, notices: VecDeque::new(), reported: BTreeSet::new(), commits: BTreeMap::new() }
     }
 
     pub(super) fn await_commit(&mut self, id: CommitId) -> Commit {
@@ -102,11 +93,8 @@ impl State {
             CoreEvent::CommitFailed { commit, error } => {
                 self.complete_commit(commit, Err(self.commit_error(error, status)))
             }
-            CoreEvent::TopicUnavailable { topic, error } if error.is_retriable() => {
-                warn!(%topic, error = error.name(), "Waiting for the topic to become available");
-            }
             CoreEvent::TopicUnavailable { topic, error } => {
-                self.report_error(ConsumeError::Topic { topic, code: error })
+                ConsumeError::of_topic(topic, error).into_iter().for_each(|it| self.report_error(it));
             }
             CoreEvent::LogTruncated { partition, fetch_offset: position, divergent_offset } => {
                 self.report_error(ConsumeError::LogTruncated { partition, position, divergent_offset });
@@ -185,9 +173,6 @@ impl Machine for State {
     }
 
     fn dispatch(&mut self, status: &Status) -> bool {
-        if self.last_failure.0 != status.failure_count() {
-            self.last_failure = (status.failure_count(), Some(Instant::now()));
-        }
         let mut has_events = false;
         while let Some(event) = self.core.poll_event() {
             self.handle(event, status);

@@ -137,6 +137,14 @@ impl<M: Machine> Driver<M> {
         self.state.lock().status.connection_error()
     }
 
+    /// Like [`Self::connection_error`], but ignores old failures. A consumer never retries an address that it no longer
+    /// needs, so no response would ever clear that address's failure.
+    pub(crate) fn recent_connection_error(&self, config: &ClientConfig) -> Option<ConnectionError> {
+        let max_age = 3 * Duration::from_millis(config.reconnect_backoff_max_ms.into());
+        let status = &self.state.lock().status;
+        status.connection_error().filter(|_| status.last_failure_at.is_some_and(|at| at.elapsed() <= max_age))
+    }
+
     /// Returns the error for an operation that took too long.
     pub(crate) fn timed_out(&self, operation: &'static str) -> Error {
         Error::TimedOut { operation, connection: self.connection_error() }

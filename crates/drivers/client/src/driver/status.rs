@@ -1,6 +1,7 @@
 //! Records why a client's connections failed. Only the driver has this information; the sans-IO client does not.
 
 use ottla_client_core::Address;
+use tokio::time::Instant;
 
 use crate::transport::ConnectionError;
 
@@ -18,6 +19,7 @@ pub(crate) struct Status {
     /// the client is not configured for SASL.
     pub(super) is_admitted: bool,
     failure_count: u64,
+    pub(super) last_failure_at: Option<Instant>,
     /// The last failure of each address that has not responded since, oldest first. Each is paired with the number of
     /// failures that preceded it.
     failures: Vec<(u64, ConnectionError)>,
@@ -31,6 +33,7 @@ impl Status {
             bootstrap_servers,
             is_admitted: false,
             failure_count: 0,
+            last_failure_at: None,
             failures: Vec::new(),
         }
     }
@@ -97,5 +100,6 @@ impl Status {
         }
         self.failures.push((self.failure_count, error));
         self.failure_count += 1;
+        self.last_failure_at = Some(Instant::now());
     }
 }

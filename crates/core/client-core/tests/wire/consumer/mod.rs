@@ -13,7 +13,7 @@ use ottla_protocol::messages::fetch_response::{FetchableTopicResponse, Partition
 use ottla_protocol::messages::{ApiKey, FetchResponse};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 
-use crate::harness::{Harness, ReceivedRequest};
+use crate::harness::Harness;
 
 const SESSION_ID: i32 = 7;
 
@@ -40,7 +40,7 @@ fn assigned(settings: &str) -> Harness<Consumer> {
 }
 
 /// Returns a batch of `count` records.
-fn batch(base_offset: i64, count: usize) -> BatchBuilder {
+pub(crate) fn batch(base_offset: i64, count: usize) -> BatchBuilder {
     let mut batch = BatchBuilder::new().base_offset(Offset::new(base_offset));
     let record = NewRecord { timestamp: Timestamp::new(0), key: None, value: Some(b"v"), headers: &[] };
     (0..count).for_each(|_| batch.push(&record));
@@ -61,13 +61,6 @@ impl Harness<Consumer> {
         let targets: Vec<_> = (0..3).map(|index| (partition(index), SeekTo::Offset(Offset::ZERO))).collect();
         assert!(self.client.seek_all(self.now, &targets));
         self.advance(200);
-    }
-
-    /// Removes and returns the oldest request for the API, without letting time pass.
-    fn take(&mut self, api: ApiKey) -> Option<ReceivedRequest> {
-        self.advance(0);
-        let index = self.requests.iter().position(|(_, it)| it.header.api_key == api)?;
-        self.requests.remove(index)
     }
 
     /// Responds to the pending fetch. The partitions that are not in `listed` have no records.
