@@ -71,6 +71,8 @@ pub enum Link {
     Liveness,
     /// From the controller to a replica of a leaderless partition: OffsetForLeaderEpoch, for unclean recovery.
     Recovery,
+    /// From the leader of a share-partition to that of its dead-letter topic: Produce.
+    DeadLetters,
     /// From a transaction coordinator to the leaders of a transaction's partitions: WriteTxnMarkers.
     Markers,
     /// From a partition leader to a transaction coordinator: AddPartitionsToTxn.

@@ -22,7 +22,6 @@ use crate::share_state::StoredState;
 use crate::share_state::messages::{self, StateApi};
 use crate::time::Mono;
 
-#[allow(unused_imports, reason = "for the share-partition leader")]
 pub(crate) use crate::share_state::{DeliveryState, SharePartitionKey, ShareState, StateBatch, StateOperation};
 
 /// How long an operation is retried. This outlasts a coordinator's failover, but not a client's request timeout.

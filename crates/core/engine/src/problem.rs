@@ -26,6 +26,19 @@ pub enum Problem {
     ReplicaWithdrawn(ReplicaProblem),
     /// The replica cannot serve these records (ADR 0019).
     Damage(DamageProblem),
+    /// A share group's dead letters cannot be written, so its window in this partition cannot advance.
+    DeadLettersFailing(DeadLetterProblem),
+}
+
+/// A share-partition whose dead letters cannot be written.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DeadLetterProblem {
+    /// The share group.
+    pub group: Arc<str>,
+    /// The partition that the group consumes.
+    pub name: PartitionName,
+    /// The cause, in words.
+    pub reason: Arc<str>,
 }
 
 /// Records that a replica cannot serve.
@@ -69,7 +82,9 @@ impl Problem {
     pub const fn fails_requests(&self) -> bool {
         match self {
             Self::NoController | Self::LogDirFull(_) | Self::CoordinatorFailed(_) => true,
-            Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) => false,
+            Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) | Self::DeadLettersFailing(_) => {
+                false
+            }
             Self::ReplicaOffline(replica) => replica.is_leader,
             Self::Damage(damage) => damage.is_leader || !matches!(damage.outlook, Outlook::Repairing),
         }

@@ -168,6 +168,8 @@ apis! {
         DescribeLogDirs(DescribeLogDirsRequest -> DescribeLogDirsResponse) on Broker;
         AlterReplicaLogDirs(AlterReplicaLogDirsRequest -> AlterReplicaLogDirsResponse) on Broker;
         WriteTxnMarkers(WriteTxnMarkersRequest -> WriteTxnMarkersResponse) on Broker;
+        ShareFetch(ShareFetchRequest -> ShareFetchResponse) on Broker;
+        ShareAcknowledge(ShareAcknowledgeRequest -> ShareAcknowledgeResponse) on Broker;
     }
     /// Served from the committed metadata image.
     Metadata(borrowed MetadataBody) {

@@ -17,6 +17,7 @@ use super::shared::{BrokerState, Shared};
 use super::warning_limiter::WarningLimiter;
 use crate::api::is_invalid_metadata_request;
 use crate::config::NodeConfig;
+use crate::config::share_partition::DEAD_LETTERS_ALLOWED;
 use crate::context::Context;
 use crate::describe;
 use crate::input::{Request, RequestId};
@@ -79,6 +80,22 @@ impl AutoTopicCreation {
     ) {
         if shared.state == BrokerState::Serving {
             self.create(&[topic.name().into()], || MetadataCause::Node, static_config, shared, cx);
+        }
+    }
+
+    /// Starts creating a share group's dead-letter topic (KIP-1191).
+    pub(super) fn create_dead_letter_topic(
+        &mut self,
+        name: &str,
+        static_config: &NodeConfig,
+        shared: &mut Shared,
+        cx: &Context<'_>,
+    ) {
+        if shared.state == BrokerState::Serving && self.being_created.insert(name.into()) {
+            let configs = [(DEAD_LETTERS_ALLOWED, "true".into()), ("message.timestamp.type", "CreateTime".into())];
+            let topic = CreatableTopic { configs: configs.map(to_config).into(), ..to_create(name, static_config, cx) };
+            let body = CreateTopicsRequest { topics: [topic].into(), ..Default::default() };
+            shared.channel.send(Purpose::Topics([name.into()].into()), MetadataCause::Node, body);
         }
     }
 
@@ -163,18 +180,17 @@ fn to_create(name: &str, static_config: &NodeConfig, cx: &Context<'_>) -> Creata
         return CreatableTopic { name, num_partitions, replication_factor, ..Default::default() };
     };
     let brokers = cx.image.brokers.values().filter(|broker| broker.is_active()).count();
-    let configs = definition.configs.into_iter().map(|(name, value)| CreatableTopicConfig {
-        name: name.to_string(),
-        value: Some(value),
-        ..Default::default()
-    });
     CreatableTopic {
         name,
         num_partitions: definition.partitions,
         // Cap the replication factor at the number of active brokers. The controller adds the missing replicas as
         // brokers join.
         replication_factor: definition.replication_factor.min(i16::try_from(brokers).unwrap_or(i16::MAX).max(1)),
-        configs: configs.collect(),
+        configs: definition.configs.into_iter().map(to_config).collect(),
         ..Default::default()
     }
+}
+
+fn to_config((name, value): (&str, String)) -> CreatableTopicConfig {
+    CreatableTopicConfig { name: name.to_string(), value: Some(value), ..Default::default() }
 }

@@ -11,6 +11,7 @@ use super::node::NodeConfig;
 use super::reader::Reader;
 use super::security::SecurityConfig;
 use super::security_keys;
+use super::share_partition::{DEAD_LETTER_AUTO_CREATE, DEAD_LETTER_PREFIX};
 
 /// The property that sets whether a node applies the dynamic overrides of its connection properties.
 pub const DYNAMIC_SECURITY: &str = "ottla.dynamic.security.enable";
@@ -28,6 +29,8 @@ pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.rep
 
 const RECONFIGURABLE: &[&str] = &[
     CORDONED_LOG_DIRS,
+    DEAD_LETTER_AUTO_CREATE,
+    DEAD_LETTER_PREFIX,
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
     "leader.replication.throttled.rate",
@@ -72,6 +75,7 @@ impl NodeConfig {
         changed.replication.follower_throttled_rate = reader.integer("follower.replication.throttled.rate");
         changed.replication.log_dir_move_rate =
             reader.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs();
+        changed.share_partitions = reader.share_partitions();
         changed.transactions.is_verification_enabled = reader.transactions().is_verification_enabled;
         changed
     }

@@ -1,10 +1,10 @@
 //! Group configs (KIP-848, KIP-932, KIP-1071) and the broker properties that supply their defaults.
 
 use super::ConfigType::{Boolean, Int, List, String};
-use super::Validator::{Any, AtLeast, Between, OneOf};
+use super::Validator::{Any, AtLeast, Between, NotInternal, OffsetReset, OneOf};
 use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
 
-/// All group configs, sorted by name. Only the `consumer.*` configs are supported.
+/// All group configs, sorted by name.
 pub const GROUP: &[ConfigKey] = &[
     key(
         "consumer.assignment.interval.ms",
@@ -43,7 +43,7 @@ pub const GROUP: &[ConfigKey] = &[
         "errors.deadletterqueue.topic.name",
         String,
         "",
-        Any,
+        NotInternal,
         &[],
         "Dead-letter topic for records that this share group fails to process. An empty value disables it.",
     ),
@@ -59,7 +59,7 @@ pub const GROUP: &[ConfigKey] = &[
         "share.auto.offset.reset",
         String,
         "latest",
-        Any,
+        OffsetReset,
         &[],
         "Where this share group starts in a partition that it has not consumed before: earliest, latest, or \
          by_duration:<ISO 8601 duration>.",
@@ -104,6 +104,32 @@ pub const GROUP: &[ConfigKey] = &[
         Between(1000, 3_600_000),
         &[same("group.share.record.lock.duration.ms")],
         "How long a member of this share group holds an acquired record before it can be redelivered.",
+    ),
+    key(
+        "share.release.backoff.max.ms",
+        Int,
+        "60000",
+        AtLeast(0),
+        &[same("group.share.max.release.backoff.ms")],
+        "Longest time that a record of this share group waits before it is delivered again.",
+    ),
+    key(
+        "share.release.backoff.mode",
+        String,
+        "off",
+        OneOf(&["off", "fixed", "exponential"]),
+        &[],
+        "Whether a record that is released, or whose lock expires, waits before it is delivered again, and whether \
+         each delivery doubles that wait.",
+    ),
+    key(
+        "share.release.backoff.ms",
+        Int,
+        "2000",
+        AtLeast(0),
+        &[],
+        "How long a record of this share group waits after its first delivery, unless share.release.backoff.mode is \
+         off. Each wait varies by up to 20%.",
     ),
     key(
         "share.renew.acknowledge.enable",
@@ -179,11 +205,6 @@ pub const GROUP: &[ConfigKey] = &[
     ),
 ];
 
-/// Returns whether the config applies to consumer groups. Share and streams groups are not supported yet.
-const fn is_consumer_config(name: &str) -> bool {
-    matches!(name.as_bytes(), [b'c', b'o', b'n', b's', b'u', b'm', b'e', b'r', b'.', ..])
-}
-
 const fn key(
     name: &'static str,
     kind: ConfigType,
@@ -198,7 +219,7 @@ const fn key(
         default: Some(default),
         validator,
         update: UpdateMode::ClusterWide,
-        status: if is_consumer_config(name) { Status::Supported } else { Status::Unsupported },
+        status: Status::Supported,
         doc,
         synonyms,
     }

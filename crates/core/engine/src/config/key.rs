@@ -47,6 +47,10 @@ pub enum Validator {
     NonEmpty,
     /// `*`, or `partition:broker` pairs.
     ThrottledReplicas,
+    /// `earliest`, `latest`, or `by_duration:` followed by an ISO 8601 duration (KIP-1106).
+    OffsetReset,
+    /// A name that is not reserved for internal topics.
+    NotInternal,
     /// `name=pattern` pairs that select the clients of a metrics subscription (KIP-714).
     ClientMatch,
 }

@@ -23,6 +23,7 @@ use super::reader::Reader;
 use super::registry::RegistryConfig;
 use super::security::SecurityConfig;
 use super::security_keys::{self, is_security_property};
+use super::share_partition::SharePartitionConfig;
 use super::share_state::ShareStateConfig;
 use super::transactions::TransactionsConfig;
 use super::{GROUP, broker, names, topic};
@@ -193,6 +194,8 @@ pub struct NodeConfig {
     pub log_cleaner_dedupe_buffer_size: u64,
     /// Group coordinator settings.
     pub groups: GroupsConfig,
+    /// The settings with which the broker delivers records to share groups.
+    pub share_partitions: SharePartitionConfig,
     /// Transaction settings.
     pub transactions: TransactionsConfig,
     /// Share coordinator settings.
@@ -306,6 +309,7 @@ impl NodeConfig {
             log_cleaner_backoff_ms: reader.integer("log.cleaner.backoff.ms"),
             log_cleaner_dedupe_buffer_size: reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs(),
             groups: reader.groups(),
+            share_partitions: reader.share_partitions(),
             transactions: reader.transactions(),
             share_state: reader.share_state(),
             registry,

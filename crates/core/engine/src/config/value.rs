@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use regex_automata::util::syntax;
 
 use super::key::{ConfigKey, ConfigType, Status, Validator};
+use super::offset_reset::OffsetReset;
 
 /// The only `replica.selector.class` that Ottla implements.
 pub(super) const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -134,6 +135,12 @@ impl ConfigKey {
             }
             (Validator::ListOf(names), ConfigValue::List(items)) => check_items(names, items),
             (Validator::NonEmpty, ConfigValue::Text(text)) if text.is_empty() => Err("non-empty".to_owned()),
+            (Validator::OffsetReset, ConfigValue::Text(text)) if OffsetReset::parse(text).is_none() => {
+                Err("earliest, latest, or by_duration: followed by an ISO 8601 duration such as PT1H".to_owned())
+            }
+            (Validator::NotInternal, ConfigValue::Text(text)) if text.starts_with("__") => {
+                Err("a name that does not start with __".to_owned())
+            }
             (Validator::ThrottledReplicas, ConfigValue::List(items)) => check_throttled(items),
             (Validator::ClientMatch, ConfigValue::List(items)) => check_client_match(items),
             _ => Ok(()),

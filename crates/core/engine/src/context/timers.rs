@@ -45,6 +45,8 @@ pub(crate) enum Timer {
     DirAssignmentRetry,
     /// Wake a replica fetcher after a backoff or grace period.
     Fetcher(FetcherId),
+    /// Reroute the writes to dead-letter topics.
+    DeadLetters,
     /// Time out a Produce request.
     Produce(RequestId),
     /// Complete a Fetch request whose `max_wait_ms` has elapsed.

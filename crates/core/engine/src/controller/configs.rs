@@ -394,13 +394,13 @@ impl Editor<'_> {
 
     /// Checks that a group override is within this node's configured minimum and maximum (KIP-848).
     fn check_group_bounds(&self, name: &str, value: &str) -> Outcome {
-        let bounds = self.config.groups.bounds(name);
+        let bounds = self.config.groups.bounds(name).or_else(|| self.config.share_partitions.bounds(name));
         let (relation, limit) = match bounds.zip(value.trim().parse::<i32>().ok()) {
             Some((bounds, requested)) if requested < *bounds.start() => ("greater", "min"),
             Some((bounds, requested)) if requested > *bounds.end() => ("less", "max"),
             Some(_) | None => return Ok(()),
         };
-        let property = format!("group.{}", name.replacen('.', &format!(".{limit}."), 1));
+        let property = format!("group.{}", name.replace(".max.ms", ".ms").replacen('.', &format!(".{limit}."), 1));
         Err(ApiError::new(ErrorCode::InvalidConfig, format!("{name} must be {relation} than or equal to {property}")))
     }
 }

@@ -93,6 +93,7 @@ impl EventKind {
             Self::UnderMinIsr { .. } => "isr.insufficient",
             Self::FetchedRecordsRejected { .. } => "fetch.rejected",
             Self::ReplicaMove { change, .. } => change.name(),
+            Self::Share { change, .. } => change.name(),
             Self::LogAppended { .. } => "log.appended",
             Self::LogRolled { .. } => "log.rolled",
             Self::LogTruncated { .. } => "log.truncated",
@@ -158,6 +159,7 @@ impl EventKind {
             )
             | Self::ControlledShutdownFailed { .. }
             | Self::UnderMinIsr { .. }
+            | Self::Share { .. }
             | Self::PartitionOffline { .. }
             | Self::LogTruncated { bytes: 1.., .. }
             | Self::FetchedRecordsRejected { .. }
@@ -244,7 +246,7 @@ impl EventKind {
             | Self::UnderMinIsr { part, .. }
             | Self::FetchedRecordsRejected { part, .. }
             | Self::FetchCompleted { part, .. } => format!("part:{part}"),
-            Self::Group { group, .. } | Self::OffsetCommitted { group, .. } => {
+            Self::Group { group, .. } | Self::OffsetCommitted { group, .. } | Self::Share { group, .. } => {
                 format!("group:{group}")
             }
             Self::GroupsLoaded { partition, .. } => format!("part:__consumer_offsets/{partition}"),
@@ -341,6 +343,11 @@ impl EventKind {
             Self::FetchedRecordsRejected { leader, reason, .. } => {
                 visit("leader", Integer(leader.get().into()));
                 visit("reason", Text(reason));
+            }
+            Self::Share { part, change, .. } => {
+                visit("topic", Text(&part.topic));
+                visit("partition", Integer(part.partition.get().into()));
+                change.fields(visit);
             }
             Self::ReplicaMove { log_dir, change, .. } => {
                 visit("log_dir", Text(log_dir));

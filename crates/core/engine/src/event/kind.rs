@@ -120,6 +120,15 @@ pub enum EventKind {
         /// An explanation for the operator.
         reason: String,
     },
+    /// Something keeps records of a partition from reaching a share group.
+    Share {
+        /// The group id.
+        group: Arc<str>,
+        /// The partition.
+        part: PartitionName,
+        /// What has happened.
+        change: super::share::ShareChange,
+    },
     /// A replica's move to another log directory has started or ended.
     ReplicaMove {
         /// The partition.

@@ -14,6 +14,7 @@ mod loggers;
 pub(crate) mod metadata;
 pub mod modern_group;
 mod moves;
+mod share;
 mod transaction;
 
 use alloc::format;
@@ -37,6 +38,7 @@ pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation, PartitionName};
 pub use level::Level;
 pub use loggers::{LogLevel, Logger, Loggers};
 pub use moves::MoveChange;
+pub use share::ShareChange;
 pub use transaction::TransactionChange;
 
 /// One state change.

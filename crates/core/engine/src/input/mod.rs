@@ -68,8 +68,8 @@ pub enum Input {
     Request(Box<Request>),
     /// A client has disconnected, so these requests no longer need a response.
     Disconnected(Vec<RequestId>),
-    /// A connection to the controller listener has closed.
-    PeerDisconnected(ConnectionId),
+    /// A connection has closed, and has no further requests.
+    ConnectionClosed(ConnectionId),
     /// The result of [`Effect::CheckRecords`](crate::Effect::CheckRecords): one entry per job, in order.
     RecordsChecked(Ticket, Vec<Result<CheckedBatch, ValidationError>>),
     /// The result of [`Effect::CheckConfigs`](crate::Effect::CheckConfigs). An error is a message for the client.

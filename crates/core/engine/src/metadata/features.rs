@@ -23,6 +23,8 @@ pub(crate) const GROUP_VERSION: &str = "group.version";
 pub(crate) const KRAFT_VERSION: &str = "kraft.version";
 /// The feature that enables eligible leader replicas (KIP-966).
 pub(crate) const ELR_VERSION: &str = "eligible.leader.replicas.version";
+/// The feature that enables share groups (KIP-932) at level 1, and their dead-letter topics (KIP-1191) at level 2.
+const SHARE_VERSION: &str = "share.version";
 /// The feature that selects the transaction protocol and record format (KIP-890).
 pub(crate) const TRANSACTION_VERSION: &str = "transaction.version";
 
@@ -38,7 +40,7 @@ pub(crate) const FEATURES: [Feature; 7] = [
     feature(ELR_VERSION, 0, 1),
     feature(GROUP_VERSION, 0, 1),
     feature(KRAFT_VERSION, 0, 1),
-    feature("share.version", 0, 2),
+    feature(SHARE_VERSION, 0, 2),
     feature("streams.version", 0, 1),
     feature(TRANSACTION_VERSION, 0, 2),
 ];
@@ -48,6 +50,14 @@ const fn feature(name: &'static str, min: i16, max: i16) -> Feature {
 }
 
 impl Image {
+    pub(crate) fn has_share_groups(&self) -> bool {
+        self.feature_level(SHARE_VERSION) >= 1
+    }
+
+    pub(crate) fn has_dead_letter_topics(&self) -> bool {
+        self.feature_level(SHARE_VERSION) >= 2
+    }
+
     /// Returns whether the cluster's `metadata.version` has cordoned log directories.
     pub(crate) fn has_cordoning(&self) -> bool {
         self.feature_level(METADATA.name) >= METADATA_WITH_CORDONED_LOG_DIRS

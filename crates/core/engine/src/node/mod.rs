@@ -53,6 +53,7 @@ use crate::group::GroupReport;
 use crate::input::{ConnectionId, Input, Origin, RequestId, VerifiedResponse};
 use crate::metadata::Image;
 use crate::raft::{Fatal, Raft, RaftSetup};
+use crate::share::SharePartitionStatus;
 use crate::time::{Mono, Now};
 
 use crate::publisher::Publisher;
@@ -228,7 +229,9 @@ impl Node {
             Input::PeerResponse(id, body) => self.on_peer_response(id, body.map(VerifiedResponse::into_body), io)?,
             Input::SnapshotEncoded(id, batches) => Raft::write_snapshot(id, batches, io.effects)?,
             Input::ConnectionRefused(id) => self.on_connection_refused(id, io)?,
-            Input::PeerDisconnected(connection) => {
+            Input::ConnectionClosed(connection) => {
+                let (broker, cx) = self.broker(io);
+                broker.on_connection_closed(connection, &cx);
                 for broker in self.broker_connections.on_connection_closed(connection, io.now.mono) {
                     if let Some(controller) = &mut self.controller {
                         controller.broker_disconnected(broker);
@@ -336,6 +339,12 @@ impl Node {
     #[must_use]
     pub fn group(&self, id: &str) -> Option<GroupReport> {
         self.broker.group(id, self.metadata.image())
+    }
+
+    /// Describes the share-partitions that this node leads and has loaded.
+    #[must_use]
+    pub fn share_partitions(&self, now: Mono) -> Vec<SharePartitionStatus> {
+        self.broker.share_partitions(&self.config, self.metadata.image(), now)
     }
 
     /// Returns whether a group member's client has recently received records of a partition from this node.

@@ -36,7 +36,7 @@ impl Node {
             Input::Disk(report) => !Raft::owns(report),
             Input::PeerResponse(call, _) => matches!(call.link, Link::Replicas(_)),
             Input::Start(_)
-            | Input::PeerDisconnected(_)
+            | Input::ConnectionClosed(_)
             | Input::SnapshotEncoded(..)
             | Input::ConfigsChecked(..)
             | Input::ConnectionRefused(_)
@@ -136,6 +136,10 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_repair_response(id, body, &mut cx);
             }
+            Link::DeadLetters => {
+                let (broker, cx) = self.broker(io);
+                broker.on_dead_letters_response(id, body.as_ref(), &cx);
+            }
             Link::Markers => {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_markers_response(id, body.as_ref(), &mut cx);
@@ -164,6 +168,7 @@ impl Node {
             | Link::Replicas(_)
             | Link::Repair
             | Link::Recovery
+            | Link::DeadLetters
             | Link::Markers
             | Link::ShareState
             | Link::Verification => self.on_peer_response(id, None, io),

@@ -28,6 +28,8 @@ pub enum DiskJob {
     /// Read from logs in order, and skip the remaining reads once the results exceed the given number of bytes. Each
     /// result counts only up to its read's `max_bytes`. Reported by [`DiskReport::Read`].
     Read(Ticket, Vec<LogRead>, u64),
+    /// Like [`Self::Read`], but the results are in memory, so that the core can inspect the batches.
+    Load(Ticket, Vec<LogRead>, u64),
     /// Read a log's batches into memory, so that the core can replay an internal log. Reported by
     /// [`DiskReport::RecordsLoaded`].
     LoadRecords {
@@ -168,6 +170,7 @@ impl DiskJob {
             | Self::SetAsideQuorumState
             | Self::TrimMetadata(_) => Some(LogId::METADATA),
             Self::Read(..)
+            | Self::Load(..)
             | Self::FindOffset { .. }
             | Self::Clean(_)
             | Self::Scrub(_)
@@ -196,7 +199,7 @@ pub enum DiskReport {
     Appended(LogId, Result<AppendReport, StorageError>),
     /// Completes [`DiskJob::Flush`]. One report may cover several flushes.
     Flushed(LogId, Result<FlushReport, StorageError>),
-    /// Completes [`DiskJob::Read`], with one result per read that was not skipped, in order.
+    /// Completes [`DiskJob::Read`] or [`DiskJob::Load`], with one result per read that was not skipped, in order.
     Read(Ticket, Vec<Result<ReadSlice, StorageError>>),
     /// Completes [`DiskJob::LoadRecords`] with whole batches. Empty at the end of the log.
     RecordsLoaded(LogId, Result<Bytes, StorageError>),

@@ -75,7 +75,7 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
             (is_fast && bytes <= MAX_INLINE_APPEND_BYTES).then_some(bytes)
         }
         // Do not read inline on a congested disk, because a blocked append may be holding the index's lock.
-        DiskJob::Read(_, reads, _) => {
+        DiskJob::Read(_, reads, _) | DiskJob::Load(_, reads, _) => {
             (is_fast && reads.len() <= MAX_INLINE_READS && reads.iter().all(|read| read.is_recent)).then_some(0)
         }
         DiskJob::Open(_)

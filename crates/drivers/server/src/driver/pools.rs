@@ -59,7 +59,11 @@ impl Pools {
         let is_traffic = |job: &DiskJob| {
             matches!(
                 job,
-                DiskJob::Append(_) | DiskJob::Read(..) | DiskJob::Flush(..) | DiskJob::UpdateHighWatermark(..)
+                DiskJob::Append(_)
+                    | DiskJob::Read(..)
+                    | DiskJob::Load(..)
+                    | DiskJob::Flush(..)
+                    | DiskJob::UpdateHighWatermark(..)
             )
         };
         match jobs.into_iter().find(|job| is_metadata(job) || !is_traffic(job)) {

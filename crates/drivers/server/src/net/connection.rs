@@ -18,7 +18,6 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ottla_engine::api::ListenerType;
 use ottla_engine::effect::Response;
 use ottla_engine::input::Origin;
 use ottla_engine::{Input, Mono};
@@ -109,10 +108,7 @@ impl Connection {
         }
         let in_flight = self.registration.peer.outbox.clear();
         self.net.driver.disconnected(in_flight);
-        let peer = &self.registration.peer;
-        if peer.listener_type == ListenerType::Controller {
-            self.net.driver.step([Input::PeerDisconnected(peer.origin.connection)]);
-        }
+        self.net.driver.step([Input::ConnectionClosed(self.registration.peer.origin.connection)]);
     }
 
     async fn run(&mut self) -> CloseReason {

@@ -83,6 +83,9 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
         Problem::CoordinatorFailed(it) => of_replica("coordinator_failed", it),
         Problem::ReplicaOffline(it) => of_replica("offline_replica", it),
         Problem::ReplicaWithdrawn(it) => of_replica("withdrawn_replica", it),
+        Problem::DeadLettersFailing(it) => {
+            ("dead_letters_failing", Some(it.name.clone()), Some(format!("group {}: {}", it.group, it.reason)))
+        }
         Problem::Damage(DamageProblem { name, offsets, outlook, .. }) => {
             let kind = match outlook {
                 Outlook::Repairing => "damaged_records",

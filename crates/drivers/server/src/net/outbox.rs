@@ -156,7 +156,9 @@ impl State {
         for (head, outcome) in self.pipeline.due() {
             match outcome {
                 Outcome::Response(Response::Silent) => {}
-                Outcome::Response(Response::Body(body)) if !matches!(**body, ResponseBody::Fetch(_)) => {
+                Outcome::Response(Response::Body(body))
+                    if !matches!(**body, ResponseBody::Fetch(_) | ResponseBody::ShareFetch(_)) =>
+                {
                     let Ok(frame) = encode_response(head.correlation_id, head.version, body) else { return false };
                     for chunk in frame.chunks {
                         let Chunk::Memory(chunk) = chunk else { return false };

@@ -81,6 +81,7 @@ impl Component {
             EventKind::LogCompacted { .. } | EventKind::LogUncleanable { .. } => Self::Cleaner,
             EventKind::Group { .. }
             | EventKind::OffsetCommitted { .. }
+            | EventKind::Share { .. }
             | EventKind::GroupMemoryExhausted { .. }
             | EventKind::GroupMemoryAvailable { .. }
             | EventKind::ShareStateLoaded { .. }

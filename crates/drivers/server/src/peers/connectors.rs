@@ -56,6 +56,7 @@ impl Connectors {
             | Link::Repair
             | Link::Liveness
             | Link::Recovery
+            | Link::DeadLetters
             | Link::Markers
             | Link::Verification
             | Link::ShareState => &self.brokers,

@@ -181,13 +181,13 @@ impl Simulation {
             Packet::Response { api, version, frame } => self.on_response(id, api, version, frame),
             Packet::Reset => self.on_reset(id),
             Packet::Close => {
-                let Some(Connection { machine, incarnation, listener, .. }) = self.connections.remove(id) else {
+                let Some(Connection { machine, incarnation, .. }) = self.connections.remove(id) else {
                     return;
                 };
                 if let Some(machine) =
                     self.machines.get_mut(machine).filter(|machine| machine.incarnation() == incarnation)
                 {
-                    machine.disconnected(self.now, self.epoch_ms, id, listener);
+                    machine.disconnected(self.now, self.epoch_ms, id);
                 }
             }
         }
@@ -238,8 +238,8 @@ impl Simulation {
     /// connection.
     fn on_reset(&mut self, id: ConnectionId) {
         let Some(connection) = self.connections.remove(id) else { return };
-        let Connection { caller, machine, incarnation, listener, in_flight, .. } = connection;
-        let task = Task::Disconnected(id, listener);
+        let Connection { caller, machine, incarnation, in_flight, .. } = connection;
+        let task = Task::Disconnected(id);
         self.queue.push(self.now, ScheduledEvent::Machine { machine, incarnation, task });
         self.notify_disconnected(id, caller, in_flight);
     }

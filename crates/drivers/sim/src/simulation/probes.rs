@@ -55,7 +55,7 @@ impl Simulation {
     /// Returns false if `id` is not the connection of a probe.
     pub(super) fn on_probe_response(&mut self, id: ConnectionId, body: Option<&ResponseBody>) -> bool {
         let Some((at, purpose)) = self.probes.pending.remove(&id) else { return false };
-        self.machines[at].disconnected(self.now, self.epoch_ms, id, CLIENTS);
+        self.machines[at].disconnected(self.now, self.epoch_ms, id);
         match (purpose, body) {
             (_, None) => {}
             (Purpose::Setup, Some(body)) => self.on_setup_response(body),

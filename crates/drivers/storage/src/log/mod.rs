@@ -44,6 +44,7 @@ use crate::segment::{Segment, Shared};
 pub(crate) use damage::LogScrubber;
 pub(crate) use future::FutureLog;
 pub(crate) use open::OpenedLog;
+pub(crate) use read::Destination;
 pub(crate) use recover::Checkpointed;
 use retention::SaveStart;
 pub(crate) use truncate::SaveEnd;

@@ -30,6 +30,14 @@ use crate::segment::{BatchCursor, BatchInfo, Boundary, Segment, Verifier};
 /// Maximum number of offsets that one batch can span.
 const MAX_BATCH_OFFSETS: u32 = i32::MAX.unsigned_abs();
 
+/// Where the batches of a read go.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Destination {
+    /// The result may refer to a range of a file.
+    Socket,
+    Memory,
+}
+
 /// The result of locating an offset.
 enum Located {
     /// Whole batches of one segment.
@@ -59,11 +67,11 @@ impl Range {
 }
 
 impl Log {
-    pub(crate) fn read(&self, read: &LogRead) -> Result<ReadSlice, StorageError> {
-        self.with_segments(|| self.read_once(read))
+    pub(crate) fn read(&self, read: &LogRead, to: Destination) -> Result<ReadSlice, StorageError> {
+        self.with_segments(|| self.read_once(read, to))
     }
 
-    fn read_once(&self, read: &LogRead) -> Result<ReadSlice, StorageError> {
+    fn read_once(&self, read: &LogRead, to: Destination) -> Result<ReadSlice, StorageError> {
         // Take the batches and the aborted transactions from the same segments. Once retention or compaction has
         // removed aborted records, the log's current segments no longer list their transaction.
         let changes = self.changes();
@@ -94,8 +102,11 @@ impl Log {
             let later = segments.get(segments.partition_point(|it| it.base < segment.base)..).unwrap_or_default();
             transactions.look_ahead(self, later, end, offsets.end)?;
         }
-        let records =
-            segment.check_read(slice(&segment, &range)?.into_records(&self.shared.open_files), segment.path())?;
+        let records = match to {
+            Destination::Socket => slice(&segment, &range)?.into_records(&self.shared.open_files),
+            Destination::Memory => slice(&segment, &range)?.read_into_memory().map(Records::Memory),
+        };
+        let records = segment.check_read(records, segment.path())?;
         let aborted =
             if read.with_aborted { aborted_in(&segments, read.from, range.next_offset) } else { Ok(Vec::new()) };
         // The result of a read that overlaps a truncation or a removal is not evidence of damage.

@@ -3,6 +3,7 @@
 use ottla_protocol::log::{DiskJob, DiskReport, LogRead, ReadSlice, StorageError};
 
 use super::LogManager;
+use crate::log::Destination;
 
 impl LogManager {
     /// Executes a job on the calling thread. Returns its report, or `None` if the job has none.
@@ -14,7 +15,12 @@ impl LogManager {
             DiskJob::Open(open) => DiskReport::Opened(open.log, self.open(&open)),
             DiskJob::Append(write) => DiskReport::Appended(write.log, self.append(&write)),
             DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, self.flush(log, up_to)),
-            DiskJob::Read(ticket, reads, max_bytes) => DiskReport::Read(ticket, self.read_up_to(&reads, max_bytes)),
+            DiskJob::Read(ticket, reads, max_bytes) => {
+                DiskReport::Read(ticket, self.read_up_to(&reads, max_bytes, Destination::Socket))
+            }
+            DiskJob::Load(ticket, reads, max_bytes) => {
+                DiskReport::Read(ticket, self.read_up_to(&reads, max_bytes, Destination::Memory))
+            }
             DiskJob::LoadRecords { log, from, max_bytes } => {
                 DiskReport::RecordsLoaded(log, self.load_records(log, from, max_bytes))
             }
@@ -59,10 +65,10 @@ impl LogManager {
         })
     }
 
-    fn read_up_to(&self, reads: &[LogRead], max_bytes: u64) -> Vec<Result<ReadSlice, StorageError>> {
+    fn read_up_to(&self, reads: &[LogRead], max_bytes: u64, to: Destination) -> Vec<Result<ReadSlice, StorageError>> {
         let mut total_bytes = 0;
         let results = reads.iter().map_while(|read| {
-            let result = (total_bytes <= max_bytes).then(|| self.read(read))?;
+            let result = (total_bytes <= max_bytes).then(|| self.with_log(read.log, |_, log| log.read(read, to)))?;
             let size_bytes = result.as_ref().map_or(0, |slice| slice.records.size_bytes() as u64);
             total_bytes += size_bytes.min(read.max_bytes.into());
             Some(result)

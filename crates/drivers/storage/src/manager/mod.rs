@@ -41,7 +41,7 @@ use self::stray::NewName;
 use crate::error::{IoResultExt, into_fatal, missing};
 use crate::files::names;
 use crate::journal::JournalConfig;
-use crate::log::{FutureLog, Log};
+use crate::log::{Destination, FutureLog, Log};
 use crate::segment::Shared;
 use crate::{Disk, FileLimits, OpenFiles};
 
@@ -308,7 +308,7 @@ impl LogManager {
     /// # Errors
     /// Fails if the log is not open, its log directory is offline, or the data is unreadable or corrupt.
     pub fn read(&self, read: &LogRead) -> Result<ReadSlice, StorageError> {
-        self.with_log(read.log, |_, log| log.read(read))
+        self.with_log(read.log, |_, log| log.read(read, Destination::Socket))
     }
 
     /// Reads whole batches into memory. Returns no bytes at the end of the log.

@@ -23,6 +23,7 @@ mod offsets;
 mod partitions;
 mod produce;
 mod security;
+mod share_fetch;
 mod share_state;
 mod topics;
 mod transactions;

@@ -4,7 +4,7 @@ use ottla_access::acl::Operation::{ClusterAction, Delete, Describe, Read, Write}
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
     DeleteRecordsRequest, DescribeProducersRequest, FetchRequest, ListOffsetsRequest, OffsetForLeaderEpochRequest,
-    ProduceRequest,
+    ProduceRequest, ShareAcknowledgeRequest, ShareFetchRequest,
 };
 use ottla_protocol::records::parse_header;
 
@@ -42,6 +42,23 @@ impl Authorize for FetchRequest {
         if check.listener == ListenerType::Controller {
             check.guard.on_cluster(ClusterAction)?;
         }
+        Ok(None)
+    }
+}
+
+/// The handler checks READ on each topic, because a request lists only some of its session's topics. It also rejects a
+/// null group id.
+impl Authorize for ShareFetchRequest {
+    fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        self.group_id.iter().try_for_each(|id| check.guard.on_group(Read, id))?;
+        Ok(None)
+    }
+}
+
+/// Like ShareFetch.
+impl Authorize for ShareAcknowledgeRequest {
+    fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        self.group_id.iter().try_for_each(|id| check.guard.on_group(Read, id))?;
         Ok(None)
     }
 }

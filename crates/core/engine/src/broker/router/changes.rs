@@ -123,6 +123,7 @@ impl Broker {
             self.complete(done, cx);
         }
         self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
+        self.shares.on_partition_changed(log, &self.shared.replicas);
         self.fetches.on_log_deleted(log);
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
         self.queries.fail_deletions(log, cx.image.deleted_replica_error(log), cx);

@@ -46,6 +46,7 @@ use crate::persister::{Persister, StateRequester};
 use crate::produce::Produces;
 use crate::query::Queries;
 use crate::replica::Replica;
+use crate::share::Shares;
 use crate::time::Mono;
 use crate::verifier::{Verifier, WriteRequest};
 
@@ -61,6 +62,7 @@ pub(crate) struct Broker {
     // Requests.
     produces: Produces,
     fetches: Fetches,
+    shares: Shares,
     queries: Queries,
     markers: MarkerRequests,
     auto_create: AutoTopicCreation,
@@ -93,6 +95,7 @@ impl Broker {
             warning_limiter: WarningLimiter::default(),
             produces: Produces::default(),
             fetches: Fetches::new(static_config.max_incremental_fetch_session_cache_slots, seed),
+            shares: Shares::new(seed),
             queries: Queries::default(),
             markers: MarkerRequests::default(),
             auto_create: AutoTopicCreation::default(),
@@ -126,10 +129,10 @@ impl Broker {
         self.shared.epoch
     }
 
-    /// Returns when a coordinator next needs [`Self::tick`]. All other broker deadlines are in the node's
-    /// timers.
+    /// Returns when a coordinator or a share-partition next needs [`Self::tick`]. All other broker deadlines are in
+    /// the node's timers.
     pub(crate) fn next_deadline(&self) -> Option<Mono> {
-        self.coordinators.next_deadline()
+        self.coordinators.next_deadline().into_iter().chain(self.shares.next_deadline()).min()
     }
 
     /// Returns the log directories that have failed since the last call.
@@ -146,6 +149,7 @@ impl Broker {
     /// Runs all expired timers.
     pub(crate) fn tick(&mut self, cx: &mut Context<'_>) {
         self.coordinators.tick(cx);
+        self.shares.tick(cx);
         while let Some(timer) = cx.timers.take_due(cx.now.mono) {
             match timer {
                 Timer::Retention => {
@@ -178,6 +182,7 @@ impl Broker {
                         cx.effects.push(Effect::Disk(DiskJob::Open(replica.to_open())));
                     }
                 }
+                Timer::DeadLetters => self.shares.on_dead_letters_timer(cx),
                 Timer::Produce(id) => self.produces.expire(id, cx),
                 Timer::Fetch(id) => self.fetches.wake(id, &self.shared.replicas, cx),
                 Timer::DeleteRecords(id) => self.queries.on_delete_records_timeout(id, cx),
@@ -211,9 +216,11 @@ impl Broker {
                 WriteRequest::TxnOffsetCommit(id) => coordinators.groups.on_verified(id, verdicts, replicas, cx),
             }
         }
-        while let Some(outcome) = self.persister.poll(cx) {
+        loop {
+            self.shares.flush(replicas, &mut self.persister, cx);
+            let Some(outcome) = self.persister.poll(cx) else { break };
             match outcome.requester {
-                StateRequester::Leader(_) => {}
+                StateRequester::Leader(number) => self.shares.on_state_result(number, outcome.result, replicas, cx),
             }
         }
         coordinators.flush(replicas, cx);
@@ -225,6 +232,9 @@ impl Broker {
         }
         if self.persister.take_need_for_topic() {
             self.auto_create.create_internal(CoordinatorTopic::ShareState, &self.static_config, &mut self.shared, cx);
+        }
+        while let Some(name) = self.shares.pop_topic_to_create() {
+            self.auto_create.create_dead_letter_topic(&name, &self.static_config, &mut self.shared, cx);
         }
     }
 

@@ -59,11 +59,19 @@ impl Broker {
             DiskReport::Flushed(log, result) => self.on_flushed(log, result, cx),
             DiskReport::Read(ticket, results) => {
                 errors = results.iter().filter_map(|result| result.as_ref().err().cloned()).collect();
-                self.fetches.on_read_done(ticket, results, &self.shared.replicas, cx);
+                if self.shares.is_reading(ticket) {
+                    self.shares.on_read_done(ticket, results, &self.shared.replicas, cx);
+                } else {
+                    self.fetches.on_read_done(ticket, results, &self.shared.replicas, cx);
+                }
             }
             DiskReport::OffsetFound(ticket, result) => {
                 errors.extend(result.as_ref().err().cloned());
-                self.queries.on_offset_found(ticket, result, cx);
+                if self.shares.is_searching(ticket) {
+                    self.shares.on_offset_found(ticket, &result, &self.shared.replicas, cx);
+                } else {
+                    self.queries.on_offset_found(ticket, result, cx);
+                }
             }
             DiskReport::LogStartAdvanced(log, result) => self.on_log_start_advanced(log, result, cx),
             DiskReport::RetentionApplied(log, result) => self.on_retention_applied(log, result, cx),

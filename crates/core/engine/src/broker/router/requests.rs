@@ -15,7 +15,7 @@ use crate::controller::{ControllerRequest, Requester};
 use crate::describe;
 use crate::describe::View;
 use crate::event::Cause;
-use crate::input::{Request, RequestId};
+use crate::input::{ConnectionId, Request, RequestId};
 use crate::metadata::{Image, OFFSETS_TOPIC};
 use crate::query::{self, LogDirsRequest};
 use crate::replica::{Acks, Marker, MarkerSlot, Replica, Waiter};
@@ -60,9 +60,15 @@ impl Broker {
     pub(crate) fn forget(&mut self, id: RequestId, cx: &mut Context<'_>) {
         self.coordinators.forget_request(id, cx);
         self.fetches.forget(id, cx);
+        self.shares.forget(id);
         self.queries.forget(id, cx);
         self.auto_create.forget(id);
         self.logs.forget_request(id);
+    }
+
+    /// Ends the share sessions of a connection.
+    pub(crate) fn on_connection_closed(&mut self, connection: ConnectionId, cx: &Context<'_>) {
+        self.shares.on_connection_closed(connection, cx);
     }
 
     fn serve_from_replicas(&mut self, request: &Request, body: ReplicaBody, cx: &mut Context<'_>) {
@@ -70,6 +76,10 @@ impl Broker {
         match body {
             ReplicaBody::Produce(body) => self.produces.begin(request, body, &self.shared.replicas, cx),
             ReplicaBody::Fetch(body) => self.fetch(request, body, cx),
+            ReplicaBody::ShareFetch(body) => self.shares.share_fetch(request, &body, &self.shared.replicas, cx),
+            ReplicaBody::ShareAcknowledge(body) => {
+                self.shares.share_acknowledge(request, &body, &self.shared.replicas, cx)
+            }
             ReplicaBody::ListOffsets(body) => {
                 self.queries.list_offsets(id, request.version, body, &self.shared.replicas, cx)
             }

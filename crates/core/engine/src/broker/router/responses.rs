@@ -161,6 +161,11 @@ impl Broker {
         self.persister.on_response(call, body, cx);
     }
 
+    /// Handles a leader's response to dead letters, or the request's failure (`None`).
+    pub(crate) fn on_dead_letters_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &Context<'_>) {
+        self.shares.on_dead_letters_response(call, body, cx);
+    }
+
     /// Handles a leader's response to markers, or the request's failure (`None`).
     pub(crate) fn on_markers_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         self.coordinators.transactions.on_markers_response(call, body, cx);

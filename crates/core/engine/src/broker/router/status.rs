@@ -16,6 +16,7 @@ use crate::group::GroupReport;
 use crate::metadata::Image;
 use crate::problem::{Outlook, Problem, ReplicaProblem};
 use crate::replica::{LeaderReport, Replica, ReplicaReport};
+use crate::share::SharePartitionStatus;
 use crate::time::Mono;
 use crate::transaction::TransactionReport;
 
@@ -63,6 +64,10 @@ impl Broker {
         self.coordinators.groups.report(id, image)
     }
 
+    pub(crate) fn share_partitions(&self, config: &NodeConfig, image: &Image, now: Mono) -> Vec<SharePartitionStatus> {
+        self.shares.status(&self.shared.replicas, config, image, now)
+    }
+
     /// Returns whether a member's client has recently received records from a partition.
     pub(crate) fn fetch_activity(&self, log: LogId, client_id: &str, host: &str, now: Mono) -> Fetching {
         let last = self.fetches.last_delivery(log, client_id, host);
@@ -97,6 +102,7 @@ impl Broker {
             .chain(self.describe(offline).map(Problem::ReplicaOffline))
             .chain(self.describe(self.withdrawals.reasons()).map(Problem::ReplicaWithdrawn))
             .chain(iter::once_with(|| self.worst_damage()).flatten())
+            .chain(self.shares.problems().take(MAX_PER_KIND).map(Problem::DeadLettersFailing))
     }
 
     fn worst_damage(&self) -> impl Iterator<Item = Problem> {

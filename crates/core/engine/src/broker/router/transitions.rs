@@ -115,6 +115,7 @@ impl Broker {
                 self.verifier.stop();
                 self.persister.stop();
                 self.coordinators.stop(cx);
+                self.shares.stop();
                 self.fetches.wake_all(&self.shared.replicas, cx);
                 // Close the connections instead of waiting: these requests need a controller, which may be unavailable.
                 for waiting in self.auto_create.take_waiting().chain(self.coordinators.take_awaiting_producer_id()) {

@@ -78,11 +78,15 @@ impl Broker {
         self.complete(done, cx);
         self.propagate_replica_changes();
         self.fetches.on_log_advanced(log, advance, &self.shared.replicas, cx);
+        if advance != Advance::default() {
+            self.shares.on_log_advanced(log);
+        }
         if advance.visible_bytes > 0 {
             self.coordinators.continue_loading(log, &self.shared.replicas, cx);
         }
         if went_offline {
             self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
+            self.shares.on_partition_changed(log, &self.shared.replicas);
             self.follow_leader(log);
             self.queries.fail_deletions(log, ErrorCode::KafkaStorageError, cx);
             self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
@@ -143,6 +147,7 @@ impl Broker {
         }
         self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
+        self.shares.on_partition_changed(log, &self.shared.replicas);
         self.serve_early_followers(log, cx);
         self.follow_leader(log);
     }

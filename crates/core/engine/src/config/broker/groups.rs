@@ -386,7 +386,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("5"),
         Between(2, 10),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default maximum number of times that a share group delivers a record.",
     ),
     key(
@@ -395,7 +395,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("10"),
         Between(5, 25),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config share.delivery.count.limit.",
     ),
     key(
@@ -404,7 +404,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("2"),
         Between(2, 5),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config share.delivery.count.limit.",
     ),
     key(
@@ -413,7 +413,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("30000"),
         Between(1_000, 3_600_000),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default time that a share group member holds an acquired record before it can be redelivered.",
     ),
     key(
@@ -422,7 +422,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("15000"),
         Between(1_000, 30_000),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config share.record.lock.duration.ms.",
     ),
     key(
@@ -431,7 +431,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("60000"),
         Between(30_000, 3_600_000),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config share.record.lock.duration.ms.",
     ),
     key(
@@ -440,7 +440,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("2000"),
         Between(100, 10_000),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default maximum number of records per partition that a share group can have acquired at once.",
     ),
     key(
@@ -449,7 +449,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("4000"),
         Between(2_000, 10_000),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config share.partition.max.record.locks.",
     ),
     key(
@@ -458,8 +458,17 @@ pub(super) const KEYS: &[Row] = &[
         Some("100"),
         Between(100, 2_000),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config share.partition.max.record.locks.",
+    ),
+    key(
+        "group.share.max.release.backoff.ms",
+        Int,
+        Some("60000"),
+        AtLeast(0),
+        ReadOnly,
+        Supported,
+        "Highest value allowed for the group configs share.release.backoff.ms and share.release.backoff.max.ms.",
     ),
     key(
         "group.share.max.share.sessions",
@@ -467,7 +476,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("2000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Maximum number of share sessions that the broker caches.",
     ),
     key(
@@ -476,7 +485,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("false"),
         Any,
         ClusterWide,
-        Unsupported,
+        Supported,
         "Whether the broker creates a share group's dead-letter topic if it does not exist.",
     ),
     key(
@@ -485,7 +494,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("dlq."),
         Any,
         ClusterWide,
-        Unsupported,
+        Supported,
         "Required name prefix for the dead-letter topics of share groups.",
     ),
     key(

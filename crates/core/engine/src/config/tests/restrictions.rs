@@ -10,7 +10,6 @@ const HARMLESS: [(&str, &[&str]); 4] = [
         &[
             "delegation.token.expiry.",
             "delegation.token.max.lifetime.ms",
-            "errors.deadletterqueue.",
             "follower.fetch.last.tiered.offset.enable",
             "group.share.",
             "group.streams.",

@@ -85,7 +85,7 @@ pub const KEYS: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
-        Unsupported,
+        Supported,
         &[],
         "Whether share groups may use this topic as a dead-letter topic.",
     ),

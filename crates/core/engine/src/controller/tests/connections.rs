@@ -44,7 +44,7 @@ fn heartbeat_over(cluster: &mut Cluster, connection: u64) {
 }
 
 fn close(cluster: &mut Cluster, connection: u64) {
-    cluster.node.step(Input::PeerDisconnected(ConnectionId(connection)));
+    cluster.node.step(Input::ConnectionClosed(ConnectionId(connection)));
 }
 
 /// Returns the liveness probe sent to broker 2 since the last call, if any.

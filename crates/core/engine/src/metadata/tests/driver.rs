@@ -345,6 +345,7 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
         | DiskJob::MarkStray(_)
         | DiskJob::AdvanceLogStart(..)
         | DiskJob::Read(..)
+        | DiskJob::Load(..)
         | DiskJob::FindOffset { .. }
         | DiskJob::DescribeLogDirs(_)
         | DiskJob::Flush(..)

@@ -32,7 +32,7 @@ fn node() -> TestNode {
 }
 
 /// Grants a permission to the client, which then sends the next requests.
-fn allow(m: &mut TestNode, operation: Operation, resource_type: ResourceType, name: &str) {
+pub(super) fn allow(m: &mut TestNode, operation: Operation, resource_type: ResourceType, name: &str) {
     let acl = AclCreation {
         resource_type: resource_type.code(),
         resource_name: name.into(),

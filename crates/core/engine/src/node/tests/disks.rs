@@ -43,7 +43,7 @@ impl Disks {
             DiskJob::Open(open) => DiskReport::Opened(open.log, self.open(&open)),
             DiskJob::Append(write) => DiskReport::Appended(write.log, self.append(write)),
             DiskJob::Flush(log, up_to) => DiskReport::Flushed(log, self.log(log).map(|log| log.flush(up_to))),
-            DiskJob::Read(ticket, reads, _) => {
+            DiskJob::Read(ticket, reads, _) | DiskJob::Load(ticket, reads, _) => {
                 DiskReport::Read(ticket, reads.iter().map(|read| Ok(self.log(read.log)?.read(read))).collect())
             }
             DiskJob::LoadRecords { log, from, max_bytes } => {

@@ -45,7 +45,7 @@ impl LogAliases {
             | DiskJob::UpdateHighWatermark(log, _)
             | DiskJob::Configure(log, _)
             | DiskJob::ApplyRetention { log, .. } => log,
-            DiskJob::Read(_, reads, _) => {
+            DiskJob::Read(_, reads, _) | DiskJob::Load(_, reads, _) => {
                 reads.iter_mut().for_each(|read| read.log = self.resolve(read.log));
                 return None;
             }

@@ -81,7 +81,7 @@ pub(crate) enum Task {
     /// Fire the node's timer that was set for this time.
     Tick(u64),
     /// Notify the node that a connection has closed.
-    Disconnected(ConnectionId, Listener),
+    Disconnected(ConnectionId),
     /// Run storage housekeeping.
     Housekeeping,
 }
@@ -496,7 +496,7 @@ impl Machine {
             Task::FailCall(sender, number, _) => self.on_call_response(now, epoch_ms, (sender, number), None),
             Task::Report(input) => self.step(now, epoch_ms, [*input]),
             Task::Step => self.step_inbox(now, epoch_ms),
-            Task::Disconnected(connection, listener) => self.disconnected(now, epoch_ms, connection, listener),
+            Task::Disconnected(connection) => self.disconnected(now, epoch_ms, connection),
             Task::Tick(set) => {
                 if self.process.as_mut().is_some_and(|process| process.tick_at.take_if(|at| *at == set).is_some()) {
                     self.step(now, epoch_ms, [Input::Tick]);

@@ -117,14 +117,13 @@ impl Machine {
         self.unblocked.extend(process.sessions.iter().filter(|(_, it)| it.throttle.reset()).map(|(id, _)| *id));
     }
 
-    /// Notifies the node that a connection to `listener` has closed, and drops its pending requests.
-    pub(crate) fn disconnected(&mut self, now: u64, epoch_ms: i64, connection: ConnectionId, listener: Listener) {
+    /// Notifies the node that a connection has closed, and drops its pending requests.
+    pub(crate) fn disconnected(&mut self, now: u64, epoch_ms: i64, connection: ConnectionId) {
         let Some(process) = &mut self.process else { return };
         let in_flight = process.sessions.remove(&connection).unwrap_or_default().pipeline.into_pending();
         in_flight.iter().for_each(|id| _ = process.requests.remove(id));
         let cancelled = (!in_flight.is_empty()).then_some(Input::Disconnected(in_flight));
-        let closed = (listener == CONTROLLER).then_some(Input::PeerDisconnected(connection));
-        self.step(now, epoch_ms, cancelled.into_iter().chain(closed));
+        self.step(now, epoch_ms, cancelled.into_iter().chain([Input::ConnectionClosed(connection)]));
     }
 
     /// Schedules an input for the node after a short delay.

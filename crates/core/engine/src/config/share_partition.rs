@@ -1,0 +1,121 @@
+//! The settings with which a partition leader delivers records to share groups (KIP-932, KIP-1191, KIP-1395).
+
+use alloc::string::String;
+use core::ops::RangeInclusive;
+
+use super::layers::ConfigMap;
+use super::offset_reset::OffsetReset;
+use super::reader::Reader;
+
+/// The group config that names the dead-letter topic.
+pub(crate) const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+/// The topic config that lets share groups use a topic as their dead-letter topic.
+pub(crate) const DEAD_LETTERS_ALLOWED: &str = "errors.deadletterqueue.group.enable";
+/// The broker property with the prefix that the name of a dead-letter topic must have.
+pub(crate) const DEAD_LETTER_PREFIX: &str = "errors.deadletterqueue.topic.name.prefix";
+/// The broker property that lets the broker create a missing dead-letter topic.
+pub(crate) const DEAD_LETTER_AUTO_CREATE: &str = "errors.deadletterqueue.auto.create.topics.enable";
+
+/// The broker's defaults and limits for share-partitions.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SharePartitionConfig {
+    lock_duration_ms: Bounded,
+    delivery_count_limit: Bounded,
+    max_record_locks: Bounded,
+    backoff_ms: Bounded,
+    /// `group.share.max.share.sessions`.
+    pub(crate) max_sessions: usize,
+    /// [`DEAD_LETTER_PREFIX`].
+    pub(crate) dead_letter_prefix: String,
+    /// [`DEAD_LETTER_AUTO_CREATE`].
+    pub(crate) creates_dead_letter_topics: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Bounded {
+    default: i32,
+    bounds: RangeInclusive<i32>,
+}
+
+/// The effective settings of one share group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Settings<'a> {
+    /// `share.record.lock.duration.ms`.
+    pub(crate) lock_duration_ms: i32,
+    /// `share.delivery.count.limit`.
+    pub(crate) delivery_count_limit: i16,
+    /// `share.partition.max.record.locks`: the size of the window, in offsets.
+    pub(crate) max_record_locks: u64,
+    /// `share.isolation.level`.
+    pub(crate) is_read_committed: bool,
+    /// `share.renew.acknowledge.enable`.
+    pub(crate) allows_renewal: bool,
+    /// `share.auto.offset.reset`.
+    pub(crate) offset_reset: OffsetReset,
+    /// The backoff after a record's first delivery and the longest backoff, in ms. Each delivery doubles the backoff.
+    pub(crate) backoff_ms: (i32, i32),
+    /// [`DEAD_LETTER_TOPIC`], unless it is empty.
+    pub(crate) dead_letter_topic: Option<&'a str>,
+    /// `errors.deadletterqueue.copy.record.enable`.
+    pub(crate) copies_dead_letters: bool,
+}
+
+impl Reader<'_> {
+    pub(super) fn share_partitions(&self) -> SharePartitionConfig {
+        let int = |name: &str| i32::try_from(self.integer(name)).unwrap_or(i32::MAX);
+        let bounded = |name: &str| {
+            let of = |infix: &str| int(&["group.share.", infix, name].concat());
+            Bounded { default: of(""), bounds: of("min.")..=of("max.") }
+        };
+        SharePartitionConfig {
+            lock_duration_ms: bounded("record.lock.duration.ms"),
+            delivery_count_limit: bounded("delivery.count.limit"),
+            max_record_locks: bounded("partition.max.record.locks"),
+            backoff_ms: Bounded { default: 2000, bounds: 0..=int("group.share.max.release.backoff.ms") },
+            max_sessions: self.unsigned("group.share.max.share.sessions") as usize,
+            dead_letter_prefix: self.text(DEAD_LETTER_PREFIX).unwrap_or_default(),
+            creates_dead_letter_topics: self.boolean(DEAD_LETTER_AUTO_CREATE),
+        }
+    }
+}
+
+impl SharePartitionConfig {
+    /// Returns the range that the broker allows for a group config, if it is one of a share-partition's.
+    pub(crate) fn bounds(&self, name: &str) -> Option<&RangeInclusive<i32>> {
+        match name {
+            "share.record.lock.duration.ms" => Some(&self.lock_duration_ms.bounds),
+            "share.delivery.count.limit" => Some(&self.delivery_count_limit.bounds),
+            "share.partition.max.record.locks" => Some(&self.max_record_locks.bounds),
+            "share.release.backoff.ms" | "share.release.backoff.max.ms" => Some(&self.backoff_ms.bounds),
+            _ => None,
+        }
+    }
+
+    /// Applies a group's overrides, clamped to the broker's current bounds.
+    pub(crate) fn settings<'a>(&self, overrides: &'a ConfigMap) -> Settings<'a> {
+        let text = |name: &str| overrides.get(name).map(|text| text.trim());
+        let flag = |name, default| text(name).map_or(default, |text| text.eq_ignore_ascii_case("true"));
+        let own = |name, Bounded { bounds, .. }: &Bounded| {
+            Some(text(name)?.parse::<i32>().ok()?.min(*bounds.end()).max(*bounds.start()))
+        };
+        let number = |name, setting: &Bounded| own(name, setting).unwrap_or(setting.default);
+        let max_ms = own("share.release.backoff.max.ms", &self.backoff_ms).unwrap_or(*self.backoff_ms.bounds.end());
+        let first_ms = number("share.release.backoff.ms", &self.backoff_ms).min(max_ms);
+        let limit = number("share.delivery.count.limit", &self.delivery_count_limit);
+        Settings {
+            lock_duration_ms: number("share.record.lock.duration.ms", &self.lock_duration_ms),
+            delivery_count_limit: i16::try_from(limit).unwrap_or(i16::MAX),
+            max_record_locks: number("share.partition.max.record.locks", &self.max_record_locks).unsigned_abs().into(),
+            is_read_committed: text("share.isolation.level") == Some("read_committed"),
+            allows_renewal: flag("share.renew.acknowledge.enable", true),
+            offset_reset: text("share.auto.offset.reset").and_then(OffsetReset::parse).unwrap_or(OffsetReset::Latest),
+            backoff_ms: match text("share.release.backoff.mode") {
+                Some("fixed") => (first_ms, first_ms),
+                Some("exponential") => (first_ms, max_ms),
+                Some(_) | None => (0, 0),
+            },
+            dead_letter_topic: text(DEAD_LETTER_TOPIC).filter(|name| !name.is_empty()),
+            copies_dead_letters: flag("errors.deadletterqueue.copy.record.enable", false),
+        }
+    }
+}
