@@ -79,6 +79,8 @@ pub enum Link {
     Verification,
     /// To a share coordinator: WriteShareGroupState and the other persister APIs.
     ShareState,
+    /// From a group coordinator to the leaders of the partitions that a share group consumes: ListOffsets.
+    ShareLag,
 }
 
 /// Identifies a replica fetcher.

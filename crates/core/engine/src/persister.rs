@@ -15,6 +15,7 @@ use ottla_protocol::messages::{RequestBody, ResponseBody};
 use crate::api::ENTRIES_PER_STEP;
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
+use crate::input::RequestId;
 use crate::leader_calls::{CallItem, LeaderCalls};
 use crate::metadata::{Image, SHARE_STATE_TOPIC, coordinator_log};
 use crate::peer::{CallId, Link};
@@ -26,12 +27,26 @@ pub(crate) use crate::share_state::{DeliveryState, SharePartitionKey, ShareState
 
 /// How long an operation is retried. This outlasts a coordinator's failover, but not a client's request timeout.
 const RETRY_TIMEOUT_MS: i64 = 20_000;
+/// The same for a summary. Monitoring tools read summaries, and should not wait for a failover.
+const SUMMARY_RETRY_TIMEOUT_MS: i64 = 1_500;
 
 /// The component that waits for the result of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StateRequester {
     /// The share-partition leader, with a number of its choice.
     Leader(u64),
+    /// The group coordinator, with the number of a share group's change.
+    Group(u64),
+    /// The group coordinator, for a DescribeShareGroupOffsets request.
+    Offsets(OffsetsEntry),
+}
+
+/// A partition in a DescribeShareGroupOffsets response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct OffsetsEntry {
+    pub(crate) request: RequestId,
+    /// The indexes of the group, the topic and the partition.
+    pub(crate) position: [usize; 3],
 }
 
 /// An operation that has ended.
@@ -69,6 +84,12 @@ impl Persister {
         self.submitted.push((requester, key, operation));
     }
 
+    /// Stops sending a requester's operations. Their results may not be reported.
+    pub(crate) fn cancel(&mut self, requester: StateRequester) {
+        self.submitted.retain(|submitted| submitted.0 != requester);
+        self.calls.remove_where(|pending| pending.requester == requester);
+    }
+
     /// Returns the next operation that has ended, if any. If none has, sends the queued operations first.
     pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Option<StateOutcome> {
         if self.finished.is_empty() && (!self.submitted.is_empty() || self.calls.has_unsent()) {
@@ -78,8 +99,9 @@ impl Persister {
     }
 
     fn send(&mut self, cx: &mut Context<'_>) {
-        let deadline = cx.now.mono.plus_ms(RETRY_TIMEOUT_MS);
         for (requester, key, operation) in self.submitted.drain(..) {
+            let is_summary = operation == StateOperation::ReadSummary;
+            let deadline = cx.now.mono.plus_ms(if is_summary { SUMMARY_RETRY_TIMEOUT_MS } else { RETRY_TIMEOUT_MS });
             self.calls.push(PendingOperation { requester, key, operation, deadline });
         }
         if self.is_stopping {

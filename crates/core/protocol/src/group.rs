@@ -16,8 +16,12 @@ use crate::messages::{
     ConsumerGroupRegularExpressionValue, ConsumerGroupTargetAssignmentMemberKey,
     ConsumerGroupTargetAssignmentMemberValue, ConsumerGroupTargetAssignmentMetadataKey,
     ConsumerGroupTargetAssignmentMetadataValue, GroupMetadataKey, GroupMetadataValue, LegacyOffsetCommitKey,
-    LegacyOffsetCommitValue, OffsetCommitKey, OffsetCommitValue, ShareGroupMetadataKey, ShareGroupMetadataValue,
-    StreamsGroupMetadataKey, StreamsGroupMetadataValue,
+    LegacyOffsetCommitValue, OffsetCommitKey, OffsetCommitValue, ShareGroupCurrentMemberAssignmentKey,
+    ShareGroupCurrentMemberAssignmentValue, ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue,
+    ShareGroupMetadataKey, ShareGroupMetadataValue, ShareGroupStatePartitionMetadataKey,
+    ShareGroupStatePartitionMetadataValue, ShareGroupTargetAssignmentMemberKey, ShareGroupTargetAssignmentMemberValue,
+    ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue, StreamsGroupMetadataKey,
+    StreamsGroupMetadataValue,
 };
 use crate::wire::{DecodeError, EncodeError, Message, Reader, Writer};
 
@@ -65,6 +69,8 @@ macro_rules! first_versions {
 first_versions! {
     LegacyOffsetCommitValue ConsumerGroupMetadataValue ConsumerGroupPartitionMetadataValue ConsumerGroupMemberMetadataValue
     ConsumerGroupTargetAssignmentMetadataValue ConsumerGroupTargetAssignmentMemberValue ConsumerGroupCurrentMemberAssignmentValue
+    ShareGroupMemberMetadataValue ShareGroupTargetAssignmentMetadataValue ShareGroupTargetAssignmentMemberValue
+    ShareGroupCurrentMemberAssignmentValue ShareGroupStatePartitionMetadataValue
     ConsumerGroupRegularExpressionValue ShareGroupMetadataValue StreamsGroupMetadataValue
 }
 
@@ -85,6 +91,8 @@ macro_rules! keys {
 
 keys! {
     group: LegacyOffsetCommitKey OffsetCommitKey GroupMetadataKey;
+    group_id: ShareGroupMemberMetadataKey ShareGroupTargetAssignmentMetadataKey ShareGroupTargetAssignmentMemberKey
+        ShareGroupCurrentMemberAssignmentKey ShareGroupStatePartitionMetadataKey;
     group_id: ConsumerGroupMetadataKey ConsumerGroupPartitionMetadataKey ConsumerGroupMemberMetadataKey
         ConsumerGroupTargetAssignmentMetadataKey ConsumerGroupTargetAssignmentMemberKey
         ConsumerGroupCurrentMemberAssignmentKey ConsumerGroupRegularExpressionKey ShareGroupMetadataKey
@@ -158,8 +166,18 @@ records! {
     TargetAssignmentMember = 7: ConsumerGroupTargetAssignmentMemberKey => ConsumerGroupTargetAssignmentMemberValue,
     /// A member's current assignment.
     CurrentAssignment = 8: ConsumerGroupCurrentMemberAssignmentKey => ConsumerGroupCurrentMemberAssignmentValue,
-    /// A share group's epoch (KIP-932). The group's other record types are not decoded.
+    /// A member of a share group (KIP-932).
+    ShareGroupMember = 10: ShareGroupMemberMetadataKey => ShareGroupMemberMetadataValue,
+    /// A share group's epoch.
     ShareGroupMetadata = 11: ShareGroupMetadataKey => ShareGroupMetadataValue,
+    /// The group epoch for which a share group's target assignment was computed.
+    ShareTargetAssignment = 12: ShareGroupTargetAssignmentMetadataKey => ShareGroupTargetAssignmentMetadataValue,
+    /// The target assignment of a share group's member.
+    ShareTargetAssignmentMember = 13: ShareGroupTargetAssignmentMemberKey => ShareGroupTargetAssignmentMemberValue,
+    /// The current assignment of a share group's member.
+    ShareCurrentAssignment = 14: ShareGroupCurrentMemberAssignmentKey => ShareGroupCurrentMemberAssignmentValue,
+    /// The partitions for which a share group has state in `__share_group_state`.
+    SharePartitions = 15: ShareGroupStatePartitionMetadataKey => ShareGroupStatePartitionMetadataValue,
     /// The topics that a subscription's regular expression resolves to.
     RegularExpression = 16: ConsumerGroupRegularExpressionKey => ConsumerGroupRegularExpressionValue,
     /// A streams group's epoch (KIP-1071). The group's other record types are not decoded.

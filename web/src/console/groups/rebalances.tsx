@@ -16,6 +16,8 @@ const TRIGGERS: Record<string, [text: string, scenario?: string]> = {
   subscription_changed: ["A subscription changed"],
   pattern_resolved: ["A topic pattern was resolved"],
   topics_changed: ["The subscribed topics changed"],
+  partitions_initialized: ["New partitions became ready"],
+  offsets_reset: ["The offsets were reset"],
   assignor_changed: ["The assignor changed"],
   rack_changed: ["A member's rack changed"],
   leader_rejoined: ["The group leader rejoined"],

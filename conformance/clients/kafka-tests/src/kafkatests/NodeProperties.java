@@ -59,8 +59,10 @@ final class NodeProperties {
             "ottla.registry.enable", "false"));
         if (CurrentTest.isRequestTest()) {
             // Ottla rebalances faster by default. These tests expect Kafka's intervals in the responses.
-            String assignmentInterval = "group.consumer.assignment.interval.ms";
-            properties.put(assignmentInterval, config.getInt(assignmentInterval).toString());
+            for (String type : new String[] {"consumer", "share", "streams"}) {
+                String assignmentInterval = "group." + type + ".assignment.interval.ms";
+                properties.put(assignmentInterval, config.getInt(assignmentInterval).toString());
+            }
             properties.put("ottla.group.rebalance.heartbeat.interval.ms", "60000");
         }
     }

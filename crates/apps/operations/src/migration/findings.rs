@@ -69,7 +69,7 @@ pub(super) fn find(snapshot: &Snapshot, support: &dyn NodeSupport, properties: O
         found.check_broker(&format!("broker {id}"), configs, support);
     }
     snapshot.topics.iter().for_each(|topic| found.check_topic(topic, support));
-    for group in snapshot.groups.iter().filter(|it| matches!(&*it.group_type.to_lowercase(), "share" | "streams")) {
+    for group in snapshot.groups.iter().filter(|it| matches!(&*it.group_type.to_lowercase(), "streams")) {
         let kind = group.group_type.to_lowercase();
         let problem = format!("Ottla does not implement {kind} groups. Stop their applications, and delete the groups");
         found.add("groups", (Severity::Blocker, problem), &group.id);

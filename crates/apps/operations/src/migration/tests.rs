@@ -129,7 +129,7 @@ fn each_obstacle_is_reported_with_its_subjects() {
         (topic(1, &[]), Some((Difference, "availability", "t"))),
         (topic(2, &[("min.insync.replicas", "2")]), Some((Difference, "availability", "t"))),
         (topic(3, &[("min.insync.replicas", "2")]), None),
-        (group("Share"), Some((Blocker, "groups", "g"))),
+        (group("Share"), None),
         (group("streams"), Some((Blocker, "groups", "g"))),
         (group("consumer"), None),
         (health("replication", Status::Degraded), Some((Blocker, "health", "t-0"))),

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::{self as m, ConsumerProtocolAssignment, ConsumerProtocolSubscription};
+use ottla_protocol::share_state::ShareStateRecord;
 use ottla_protocol::transaction::{self, TransactionState};
 use ottla_protocol::wire::{Message, Reader};
 use ottla_schema::json::Json;
@@ -16,6 +17,7 @@ use crate::registry::Field;
 pub(super) enum InternalTopic {
     ConsumerOffsets,
     TransactionState,
+    ShareGroupState,
 }
 
 impl InternalTopic {
@@ -23,6 +25,7 @@ impl InternalTopic {
         match topic {
             "__consumer_offsets" => Some(Self::ConsumerOffsets),
             "__transaction_state" => Some(Self::TransactionState),
+            "__share_group_state" => Some(Self::ShareGroupState),
             _ => None,
         }
     }
@@ -35,6 +38,13 @@ impl InternalTopic {
             Self::ConsumerOffsets => {
                 GroupRecord::from_key_value(key, value).map_err(|error| error.to_string())?.and_then(group_record)
             }
+            Self::ShareGroupState => {
+                match ShareStateRecord::from_key_value(key, value).map_err(|error| error.to_string())? {
+                    Some(ShareStateRecord::Snapshot(key, value)) => typed(&key, &value),
+                    Some(ShareStateRecord::Update(key, value)) => typed(&key, &value),
+                    None => None,
+                }
+            }
             Self::TransactionState => {
                 let decoded = transaction::decode_record(key, value).map_err(|error| error.to_string())?;
                 decoded.map(|(id, value)| (object([("transactional_id", id.json())]), value.json()))
@@ -45,13 +55,15 @@ impl InternalTopic {
     }
 }
 
+/// Adds the record type to the key.
+fn typed<K: Message + ToJson>(key: &K, value: &impl ToJson) -> Option<(Json, Json)> {
+    let Json::Object(mut members) = key.json() else { return None };
+    members.insert(0, ("type".to_owned(), Json::String(K::NAME.trim_end_matches("Key").to_owned())));
+    Some((Json::Object(members), value.json()))
+}
+
 #[allow(clippy::wildcard_enum_match_arm, reason = "the enum is non-exhaustive")]
 fn group_record(record: GroupRecord) -> Option<(Json, Json)> {
-    fn typed<K: Message + ToJson>(key: &K, value: &impl ToJson) -> Option<(Json, Json)> {
-        let Json::Object(mut members) = key.json() else { return None };
-        members.insert(0, ("type".to_owned(), Json::String(K::NAME.trim_end_matches("Key").to_owned())));
-        Some((Json::Object(members), value.json()))
-    }
     match &record {
         GroupRecord::LegacyOffsetCommit(key, value) => typed(key, value),
         GroupRecord::OffsetCommit(key, value) => typed(key, value),
@@ -63,6 +75,11 @@ fn group_record(record: GroupRecord) -> Option<(Json, Json)> {
         GroupRecord::TargetAssignmentMember(key, value) => typed(key, value),
         GroupRecord::CurrentAssignment(key, value) => typed(key, value),
         GroupRecord::ShareGroupMetadata(key, value) => typed(key, value),
+        GroupRecord::ShareGroupMember(key, value) => typed(key, value),
+        GroupRecord::ShareTargetAssignment(key, value) => typed(key, value),
+        GroupRecord::ShareTargetAssignmentMember(key, value) => typed(key, value),
+        GroupRecord::ShareCurrentAssignment(key, value) => typed(key, value),
+        GroupRecord::SharePartitions(key, value) => typed(key, value),
         GroupRecord::RegularExpression(key, value) => typed(key, value),
         GroupRecord::StreamsGroupMetadata(key, value) => typed(key, value),
         _ => None,
@@ -167,6 +184,29 @@ objects! {
     m::consumer_group_current_member_assignment_value::TopicPartitions { topic_id, partitions, assignment_epochs }
     m::ShareGroupMetadataKey { group_id }
     m::ShareGroupMetadataValue { epoch, metadata_hash }
+    m::ShareGroupMemberMetadataKey { group_id, member_id }
+    m::ShareGroupMemberMetadataValue { rack_id, client_id, client_host, subscribed_topic_names }
+    m::ShareGroupTargetAssignmentMetadataKey { group_id }
+    m::ShareGroupTargetAssignmentMetadataValue { assignment_epoch, assignment_timestamp }
+    m::ShareGroupTargetAssignmentMemberKey { group_id, member_id }
+    m::ShareGroupTargetAssignmentMemberValue { topic_partitions }
+    m::share_group_target_assignment_member_value::TopicPartition { topic_id, partitions }
+    m::ShareGroupCurrentMemberAssignmentKey { group_id, member_id }
+    m::ShareGroupCurrentMemberAssignmentValue { member_epoch, previous_member_epoch, state, assigned_partitions }
+    m::share_group_current_member_assignment_value::TopicPartitions { topic_id, partitions }
+    m::ShareGroupStatePartitionMetadataKey { group_id }
+    m::ShareGroupStatePartitionMetadataValue { initializing_topics, initialized_topics, deleting_topics }
+    m::share_group_state_partition_metadata_value::TopicPartitionsInfo { topic_id, topic_name, partitions }
+    m::share_group_state_partition_metadata_value::TopicInfo { topic_id, topic_name }
+    m::ShareSnapshotKey { group_id, topic_id, partition }
+    m::ShareSnapshotValue {
+        snapshot_epoch, state_epoch, leader_epoch, start_offset, delivery_complete_count, create_timestamp,
+        write_timestamp, state_batches
+    }
+    m::share_snapshot_value::StateBatch { first_offset, last_offset, delivery_state, delivery_count }
+    m::ShareUpdateKey { group_id, topic_id, partition }
+    m::ShareUpdateValue { snapshot_epoch, leader_epoch, start_offset, delivery_complete_count, state_batches }
+    m::share_update_value::StateBatch { first_offset, last_offset, delivery_state, delivery_count }
     m::ConsumerGroupRegularExpressionKey { group_id, regular_expression }
     m::ConsumerGroupRegularExpressionValue { topics, version, timestamp }
     m::StreamsGroupMetadataKey { group_id }

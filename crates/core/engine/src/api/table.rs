@@ -200,6 +200,11 @@ apis! {
         ConsumerGroupDescribe(ConsumerGroupDescribeRequest -> ConsumerGroupDescribeResponse) on Broker;
         ListGroups(ListGroupsRequest -> ListGroupsResponse) on Broker;
         DeleteGroups(DeleteGroupsRequest -> DeleteGroupsResponse) on Broker;
+        ShareGroupHeartbeat(ShareGroupHeartbeatRequest -> ShareGroupHeartbeatResponse) on Broker;
+        ShareGroupDescribe(ShareGroupDescribeRequest -> ShareGroupDescribeResponse) on Broker;
+        DescribeShareGroupOffsets(DescribeShareGroupOffsetsRequest -> DescribeShareGroupOffsetsResponse) on Broker;
+        AlterShareGroupOffsets(AlterShareGroupOffsetsRequest -> AlterShareGroupOffsetsResponse) on Broker;
+        DeleteShareGroupOffsets(DeleteShareGroupOffsetsRequest -> DeleteShareGroupOffsetsResponse) on Broker;
     }
     /// Served by the transaction coordinator.
     Transactions(owned TransactionBody) {

@@ -33,6 +33,7 @@ const RECONFIGURABLE: &[&str] = &[
     DEAD_LETTER_PREFIX,
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
+    "group.share.assignment.interval.ms",
     "leader.replication.throttled.rate",
     "log.cleaner.backoff.ms",
     "log.cleaner.dedupe.buffer.size",
@@ -62,6 +63,7 @@ impl NodeConfig {
         let reader = Reader { layers };
         let mut changed = self.clone();
         changed.cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
+        changed.groups.share.assignment_interval_ms = reader.assignment_interval_ms("share");
         changed.groups.consumer.common.assignment_interval_ms = reader.assignment_interval_ms("consumer");
         changed.log_cleaner_backoff_ms = reader.integer("log.cleaner.backoff.ms");
         changed.log_cleaner_dedupe_buffer_size = reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs();

@@ -4,7 +4,7 @@ use core::ops::RangeInclusive;
 
 use ottla_protocol::records::Compression;
 
-use super::{classic_group, consumer_group};
+use super::{ModernGroupSettings, classic_group, consumer_group};
 
 /// Maps a codec id from the record batch format. As in Kafka, an unknown id means no compression.
 pub(super) const fn codec(number: i64) -> Compression {
@@ -23,6 +23,7 @@ impl GroupsConfig {
     pub fn bounds(&self, name: &str) -> Option<&RangeInclusive<i32>> {
         match name.split_once('.')? {
             ("consumer", name) => self.consumer.common.bounds(name),
+            ("share", name) => self.share.bounds(name),
             _ => None,
         }
     }
@@ -37,6 +38,8 @@ pub struct GroupsConfig {
     pub classic: classic_group::Settings,
     /// Settings for consumer groups (KIP-848).
     pub consumer: consumer_group::Settings,
+    /// Settings for the membership of share groups (KIP-932).
+    pub share: ModernGroupSettings,
     /// `ottla.group.memory.max.bytes`.
     pub memory_max_bytes: usize,
     /// `ottla.group.lag.interval.ms`.

@@ -33,6 +33,12 @@ pub struct ModernGroupSettings {
     pub assignment_intervals_ms: RangeInclusive<i32>,
 }
 
+impl AsRef<Self> for ModernGroupSettings {
+    fn as_ref(&self) -> &Self {
+        self
+    }
+}
+
 impl ModernGroupSettings {
     /// Returns the allowed range of a group config, given its name without the `TYPE.` prefix.
     pub(super) fn bounds(&self, name: &str) -> Option<&RangeInclusive<i32>> {

@@ -402,6 +402,7 @@ impl Reader<'_> {
         GroupsConfig {
             classic,
             is_consumer_protocol_enabled: protocols.iter().any(|protocol| protocol == "consumer"),
+            share: self.modern_group("share"),
             consumer: consumer_group::Settings {
                 common: self.modern_group("consumer"),
                 assignors: self.list("group.consumer.assignors").iter().filter_map(|it| Assignor::parse(it)).collect(),

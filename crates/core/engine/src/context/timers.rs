@@ -61,6 +61,8 @@ pub(crate) enum Timer {
     Verifications,
     /// Retry, reroute or time out the persister's operations.
     ShareState,
+    /// Retry or reroute the group coordinator's queries for the lag of share groups.
+    ShareLag,
 }
 
 /// The pending timers, ordered by deadline.

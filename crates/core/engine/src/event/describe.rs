@@ -168,6 +168,7 @@ impl EventKind {
             | Self::LogDirFull { .. }
             | Self::ReplicaWithdrawn { .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::PatternFailed { .. }), .. }
+            | Self::Group { change: GroupChange::Modern(modern_group::Change::InitializationFailed { .. }), .. }
             | Self::GroupMemoryExhausted { .. }
             | Self::CoordinatorLoadFailed { .. }
             | Self::InvariantViolated { .. } => Level::Alarm,

@@ -31,6 +31,7 @@ const fn modern_name(change: &modern_group::Change) -> &'static str {
         Change::EpochBumped { .. } => "rebalance.started",
         Change::Assigned { .. } | Change::Emptied { .. } => "group.state",
         Change::PatternFailed { .. } => "pattern.failed",
+        Change::InitializationFailed { .. } => "share.init.failed",
         Change::Stable { .. } => "rebalance.finished",
     }
 }
@@ -62,7 +63,7 @@ fn modern_fields(change: &modern_group::Change, visit: &mut dyn FnMut(&'static s
             visit("state", Text("Empty"));
             visit("gen", Integer((*epoch).into()));
         }
-        Change::PatternFailed { reason } => visit("reason", Text(reason)),
+        Change::PatternFailed { reason } | Change::InitializationFailed { reason } => visit("reason", Text(reason)),
         Change::Stable { epoch } => visit("gen", Integer((*epoch).into())),
     }
 }
@@ -92,6 +93,8 @@ pub(crate) const fn epoch_trigger(trigger: modern_group::Trigger) -> &'static st
         Trigger::AssignorChanged => "assignor_changed",
         Trigger::RackChanged => "rack_changed",
         Trigger::TopicsChanged => "topics_changed",
+        Trigger::PartitionsInitialized => "partitions_initialized",
+        Trigger::OffsetsReset => "offsets_reset",
         Trigger::Loaded => "loaded",
     }
 }

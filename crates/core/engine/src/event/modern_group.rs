@@ -41,6 +41,10 @@ pub enum Trigger {
     RackChanged,
     /// A topic was created, deleted or expanded, or the racks of its replicas changed.
     TopicsChanged,
+    /// The state of a share group's new partitions is ready, so that they can be assigned.
+    PartitionsInitialized,
+    /// The offsets of a share group are being reset.
+    OffsetsReset,
     /// The group was loaded at an epoch that had no assignment yet.
     Loaded,
 }
@@ -86,6 +90,11 @@ pub enum Change {
     /// A pattern could not be matched against the current topics. Its subscribers keep the previous matches.
     PatternFailed {
         /// The error message, which includes the pattern.
+        reason: String,
+    },
+    /// The state of a share group's new partitions could not be created, so they are not assigned yet.
+    InitializationFailed {
+        /// The error message.
         reason: String,
     },
     /// Every member has reached its target assignment.

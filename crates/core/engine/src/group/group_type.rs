@@ -38,6 +38,12 @@ impl GroupType {
             | GroupRecord::TargetAssignmentMember(..)
             | GroupRecord::CurrentAssignment(..)
             | GroupRecord::RegularExpression(..) => Some(Self::Consumer),
+            GroupRecord::ShareGroupMetadata(..)
+            | GroupRecord::ShareGroupMember(..)
+            | GroupRecord::ShareTargetAssignment(..)
+            | GroupRecord::ShareTargetAssignmentMember(..)
+            | GroupRecord::ShareCurrentAssignment(..)
+            | GroupRecord::SharePartitions(..) => Some(Self::Share),
             _ => None,
         }
     }

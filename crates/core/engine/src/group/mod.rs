@@ -9,6 +9,7 @@ mod group_type;
 mod history;
 mod modern;
 pub mod offsets;
+mod share;
 
 pub use coordinator::report::GroupReport;
 pub use group_type::GroupType;

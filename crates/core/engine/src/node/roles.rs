@@ -152,6 +152,10 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_share_state_response(id, body.as_ref(), &mut cx);
             }
+            Link::ShareLag => {
+                let (broker, mut cx) = self.broker(io);
+                broker.on_share_lag_response(id, body.as_ref(), &mut cx);
+            }
             Link::Recovery => self.on_log_response(id, body.as_ref(), io),
             Link::Liveness => self.broker_connections.on_response(id, body.is_some(), io.now.mono),
         }
@@ -171,6 +175,7 @@ impl Node {
             | Link::DeadLetters
             | Link::Markers
             | Link::ShareState
+            | Link::ShareLag
             | Link::Verification => self.on_peer_response(id, None, io),
             Link::Liveness => {
                 if let (Some(broker), Some(controller)) =

@@ -59,7 +59,8 @@ impl Connectors {
             | Link::DeadLetters
             | Link::Markers
             | Link::Verification
-            | Link::ShareState => &self.brokers,
+            | Link::ShareState
+            | Link::ShareLag => &self.brokers,
         }
     }
 }

@@ -24,6 +24,10 @@ fn can_succeed(listener: ListenerType, api: ApiKey, version: i16) -> bool {
     match api {
         // These need a group member from an earlier request. The `hostile::groups` tests cover them.
         ApiKey::SyncGroup | ApiKey::Heartbeat | ApiKey::LeaveGroup | ApiKey::ConsumerGroupDescribe => false,
+        // These need a share group, or an initialized share-partition. The engine's tests cover them.
+        ApiKey::ShareGroupDescribe | ApiKey::AlterShareGroupOffsets | ApiKey::DeleteShareGroupOffsets => false,
+        ApiKey::InitializeShareGroupState | ApiKey::ReadShareGroupState | ApiKey::WriteShareGroupState => false,
+        ApiKey::DeleteShareGroupState | ApiKey::ReadShareGroupStateSummary => false,
         // From v4, a join without a member id succeeds only with a group instance id, which needs v5 (KIP-394).
         ApiKey::JoinGroup => version != 4,
         // These need the epoch of a registered broker.

@@ -175,7 +175,9 @@ impl Sample {
         let text = match (field, self.api) {
             ("Name", _) if parent.ends_with("Config") => "retention.ms",
             ("Value", _) => "86400000",
-            ("Name", ApiKey::CreateTopics) | (_, ApiKey::ConsumerGroupHeartbeat) => &fresh,
+            ("Name", ApiKey::CreateTopics) | (_, ApiKey::ConsumerGroupHeartbeat | ApiKey::ShareGroupHeartbeat) => {
+                &fresh
+            }
             ("GroupId", ApiKey::JoinGroup) => &fresh,
             ("MemberId", _) => "",
             ("GroupId" | "Groups" | "GroupsNames", _) => group,

@@ -7,9 +7,8 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::delete_groups_response::DeletableGroupResult;
 use ottla_protocol::messages::leave_group_response::MemberResponse;
 use ottla_protocol::messages::{
-    ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest, JoinGroupRequest, JoinGroupResponse,
-    LeaveGroupRequest, ListGroupsRequest, SyncGroupRequest, SyncGroupResponse, consumer_group_describe_response,
-    describe_groups_response,
+    DeleteGroupsRequest, DescribeGroupsRequest, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest,
+    ListGroupsRequest, SyncGroupRequest, SyncGroupResponse, describe_groups_response,
 };
 
 use crate::api::lists::{by_item, limit_occurrences};
@@ -23,7 +22,7 @@ pub(crate) const MAX_PROTOCOLS: usize = 1000;
 const MAX_DESCRIPTIONS_PER_GROUP: usize = 2;
 
 /// The group states and types that ListGroups can filter by.
-const GROUP_FILTERS: [&str; 9] = [
+const GROUP_FILTERS: &[&str] = &[
     "Empty",
     "PreparingRebalance",
     "CompletingRebalance",
@@ -33,11 +32,13 @@ const GROUP_FILTERS: [&str; 9] = [
     "Reconciling",
     "classic",
     "consumer",
+    "share",
 ];
 
 small_apis! {
     ConsumerGroupHeartbeatRequest with error_message,
     HeartbeatRequest,
+    ShareGroupHeartbeatRequest with error_message,
 }
 
 impl Api for JoinGroupRequest {
@@ -130,28 +131,38 @@ impl Api for DescribeGroupsRequest {
     }
 }
 
-impl Api for ConsumerGroupDescribeRequest {
-    const SIZE: Size<Self> = Size::Splittable {
-        cost: |request| request.group_ids.len(),
-        split: |request, _| {
-            let parts = by_item(request, |it| &mut it.group_ids, |_| 1);
-            Plan::serve(parts, |whole, part, _| whole.groups.extend(part.groups))
-        },
+/// Declares the APIs that describe the groups of one modern type.
+macro_rules! describe_apis {
+    ($($request:ident -> $response:ident,)*) => {
+        $(impl Api for ottla_protocol::messages::$request {
+            const SIZE: Size<Self> = Size::Splittable {
+                cost: |request| request.group_ids.len(),
+                split: |request, _| {
+                    let parts = by_item(request, |it| &mut it.group_ids, |_| 1);
+                    Plan::serve(parts, |whole, part, _| whole.groups.extend(part.groups))
+                },
+            };
+
+            fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
+                let groups = self.group_ids.iter().map(|id| ottla_protocol::messages::$response::DescribedGroup {
+                    group_id: id.clone(),
+                    error_code: error.code.code(),
+                    error_message: error.to_message(),
+                    ..Default::default()
+                });
+                Self::Response { groups: groups.collect(), ..Default::default() }
+            }
+
+            fn normalize(&mut self) {
+                limit_occurrences(MAX_DESCRIPTIONS_PER_GROUP, &mut self.group_ids);
+            }
+        })*
     };
+}
 
-    fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
-        let groups = self.group_ids.iter().map(|id| consumer_group_describe_response::DescribedGroup {
-            group_id: id.clone(),
-            error_code: error.code.code(),
-            error_message: error.to_message(),
-            ..Default::default()
-        });
-        Self::Response { groups: groups.collect(), ..Default::default() }
-    }
-
-    fn normalize(&mut self) {
-        limit_occurrences(MAX_DESCRIPTIONS_PER_GROUP, &mut self.group_ids);
-    }
+describe_apis! {
+    ConsumerGroupDescribeRequest -> consumer_group_describe_response,
+    ShareGroupDescribeRequest -> share_group_describe_response,
 }
 
 impl Api for ListGroupsRequest {

@@ -24,6 +24,7 @@ mod partitions;
 mod produce;
 mod security;
 mod share_fetch;
+mod share_offsets;
 mod share_state;
 mod topics;
 mod transactions;

@@ -25,6 +25,7 @@ mod lists;
 mod metadata;
 mod offsets;
 mod partitions;
+mod share_groups;
 mod topics;
 mod transactions;
 

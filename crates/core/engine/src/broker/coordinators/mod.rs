@@ -83,6 +83,7 @@ impl Coordinators {
     /// Sends the queued markers and appends the queued records, starting with the transaction coordinator's.
     pub(super) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
         self.transactions.send_queued_markers(cx);
+        self.groups.send_lag_queries(cx);
         // Only for the order: flushing a coordinator again does nothing.
         self.transactions.flush(replicas, cx);
         each!(self, |it| it.flush(replicas, cx));

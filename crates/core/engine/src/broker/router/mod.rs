@@ -190,6 +190,7 @@ impl Broker {
                 Timer::Markers => self.coordinators.transactions.on_markers_timer(cx),
                 Timer::Verifications => self.verifier.on_timer(cx),
                 Timer::ShareState => self.persister.on_timer(cx),
+                Timer::ShareLag => self.coordinators.groups.on_lag_timer(cx),
                 Timer::Register => self.lifecycle.register(&self.log_dirs, &mut self.shared),
                 Timer::Heartbeat => self.maybe_send_heartbeat(cx),
                 Timer::ControlledShutdown => self.check_controlled_shutdown_timeout(cx),
@@ -216,11 +217,16 @@ impl Broker {
                 WriteRequest::TxnOffsetCommit(id) => coordinators.groups.on_verified(id, verdicts, replicas, cx),
             }
         }
+        coordinators.groups.submit_to(&mut self.persister);
         loop {
             self.shares.flush(replicas, &mut self.persister, cx);
             let Some(outcome) = self.persister.poll(cx) else { break };
             match outcome.requester {
                 StateRequester::Leader(number) => self.shares.on_state_result(number, outcome.result, replicas, cx),
+                StateRequester::Group(number) => {
+                    coordinators.groups.on_state_changed(number, outcome.key.log, outcome.result.map(drop), cx)
+                }
+                StateRequester::Offsets(entry) => coordinators.groups.on_state_summary(entry, outcome, cx),
             }
         }
         coordinators.flush(replicas, cx);

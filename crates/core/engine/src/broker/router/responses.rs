@@ -166,6 +166,11 @@ impl Broker {
         self.shares.on_dead_letters_response(call, body, cx);
     }
 
+    /// Handles a leader's response to a query for the lag of share groups, or the request's failure (`None`).
+    pub(crate) fn on_share_lag_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
+        self.coordinators.groups.on_end_offsets(call, body, cx);
+    }
+
     /// Handles a leader's response to markers, or the request's failure (`None`).
     pub(crate) fn on_markers_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         self.coordinators.transactions.on_markers_response(call, body, cx);

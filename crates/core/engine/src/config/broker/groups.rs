@@ -287,7 +287,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("45000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default time without a heartbeat after which a member is removed from a share group.",
     ),
     key(
@@ -296,7 +296,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("45000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config share.session.timeout.ms.",
     ),
     key(
@@ -305,7 +305,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("60000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config share.session.timeout.ms.",
     ),
     key(
@@ -314,7 +314,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("5000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default heartbeat interval for members of share groups.",
     ),
     key(
@@ -323,7 +323,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("5000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config share.heartbeat.interval.ms.",
     ),
     key(
@@ -332,7 +332,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("15000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config share.heartbeat.interval.ms.",
     ),
     key(
@@ -341,16 +341,16 @@ pub(super) const KEYS: &[Row] = &[
         Some("200"),
         Between(1, 1_000),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Maximum number of members in a share group.",
     ),
     key(
         "group.share.assignors",
         List,
         Some("simple"),
-        Any,
+        ListOf(&["simple", "org.apache.kafka.coordinator.group.assignor.SimpleAssignor"]),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Server-side assignors available to share groups.",
     ),
     key(
@@ -359,8 +359,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("1000"),
         AtLeast(0),
         ClusterWide,
-        Unsupported,
-        "Default minimum time between two assignment computations for a share group.",
+        Supported,
+        "Default minimum time between two assignment computations for a share group. Unless this is set explicitly, \
+         Ottla uses 1 ms plus 0.1 ms per group member.",
     ),
     key(
         "group.share.min.assignment.interval.ms",
@@ -368,7 +369,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("0"),
         AtLeast(0),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config share.assignment.interval.ms.",
     ),
     key(
@@ -377,7 +378,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("15000"),
         AtLeast(0),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config share.assignment.interval.ms.",
     ),
     key(

@@ -1,10 +1,11 @@
-//! The server-side assignors (KIP-848).
+//! The server-side assignors of consumer groups (KIP-848) and share groups (KIP-932).
 //!
-//! Both assignors are pure functions: the same members and partitions give the same assignment on every node.
+//! All assignors are pure functions: the same members and partitions give the same assignment on every node.
 
 mod exchange;
 mod racks;
 mod range;
+mod simple;
 #[cfg(test)]
 mod tests;
 mod uniform;
@@ -17,6 +18,7 @@ use ottla_protocol::ids::{PartitionId, TopicId};
 
 pub use racks::Racks;
 pub use range::range;
+pub use simple::simple;
 pub use uniform::uniform;
 
 /// Partition sets by topic id.

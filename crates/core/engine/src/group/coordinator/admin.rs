@@ -103,7 +103,13 @@ fn describe(id: &str, group: Option<&Group>, version: i16) -> DescribedGroup {
 }
 
 impl Groups<'_> {
-    fn delete_group(&mut self, request: RequestId, index: usize, id: &str, cx: &Context<'_>) -> Result<(), ErrorCode> {
+    pub(super) fn delete_group(
+        &mut self,
+        request: RequestId,
+        index: usize,
+        id: &str,
+        cx: &mut Context<'_>,
+    ) -> Result<(), ErrorCode> {
         if self.state.unsupported.contains(id) {
             return Err(ErrorCode::NonEmptyGroup);
         }
@@ -115,6 +121,11 @@ impl Groups<'_> {
             self.after_pending_writes(Completion::DeleteGroup(request, index, ErrorCode::NonEmptyGroup), cx);
             return Ok(());
         }
+        // A share group is deleted only after its state, which could otherwise not be found again.
+        if self.delete_share_state(request, index, id, cx)? {
+            return Ok(());
+        }
+        let group = self.state.groups.get_mut(id).expect("the group was just found");
         let mut records = group.offsets.tombstones(id);
         if group.pending_commits > 0 {
             // Also delete the offsets whose commits are still being written.

@@ -5,7 +5,10 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::{OffsetCommitResponse, OffsetDeleteResponse, ResponseBody};
+use ottla_protocol::messages::{
+    AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponse, OffsetCommitResponse, OffsetDeleteResponse,
+    ResponseBody,
+};
 
 use crate::group::classic::WriteToken;
 use crate::input::RequestId;
@@ -28,4 +31,28 @@ pub(crate) enum Completion {
     Responses(Vec<(RequestId, ResponseBody)>),
     /// A classic group that waits for its record to be committed.
     Classic(Arc<str>, WriteToken),
+    /// The number of a share group's [change](super::share_changes) that waits for the record of its intent.
+    ShareChange(u64),
+}
+
+/// The request for which a share group changes its state at the share coordinators.
+#[derive(Debug)]
+pub(super) enum Purpose {
+    /// A heartbeat, which does not wait for the change.
+    Subscription(RequestId),
+    /// The response holds the results as they are if the change succeeds.
+    AlterOffsets(RequestId, Box<AlterShareGroupOffsetsResponse>),
+    DeleteOffsets(RequestId, Box<DeleteShareGroupOffsetsResponse>),
+    /// A DeleteGroups request, and the group's index in it.
+    DeleteGroup(RequestId, usize),
+}
+
+impl Purpose {
+    pub(super) const fn request(&self) -> RequestId {
+        let (Self::Subscription(id)
+        | Self::AlterOffsets(id, _)
+        | Self::DeleteOffsets(id, _)
+        | Self::DeleteGroup(id, _)) = self;
+        *id
+    }
 }

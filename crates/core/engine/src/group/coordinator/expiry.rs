@@ -10,6 +10,7 @@ use super::shard::Timer;
 use super::{GroupCoordinator, Groups};
 use crate::context::Context;
 use crate::event::Cause;
+use crate::group::share::Share;
 
 impl GroupCoordinator {
     /// Removes the committed offsets of a deleted topic.
@@ -32,6 +33,7 @@ impl Groups<'_> {
         });
         let uncommitted: Vec<_> = uncommitted.collect();
         self.write_tombstones(|id, group| group.offsets.topic_tombstones(id, topic, topic_id), cx);
+        self.remove_orphaned_share_topics(cx);
         for key in uncommitted {
             let id = key.group.clone();
             self.write(&id, [GroupRecord::OffsetCommit(key, None)].into(), None, Cause::Node, cx);
@@ -46,6 +48,14 @@ impl Groups<'_> {
     pub(super) fn remove_orphaned_offsets(&mut self, cx: &Context<'_>) {
         let exists = |topic_id| cx.image.topics.by_id(topic_id).is_some();
         self.write_tombstones(|id, group| group.offsets.orphan_tombstones(id, exists), cx);
+        self.remove_orphaned_share_topics(cx);
+    }
+
+    fn remove_orphaned_share_topics(&mut self, cx: &Context<'_>) {
+        let forget = |_: &str, group: &mut Group| {
+            group.members.get_mut::<Share>().map(|it| it.forget_deleted_topics(&cx.image.topics)).unwrap_or_default()
+        };
+        self.write_tombstones(forget, cx);
     }
 
     pub(super) fn schedule_expiry(&mut self, cx: &Context<'_>) {
@@ -72,6 +82,10 @@ impl Groups<'_> {
 /// Returns tombstones for a group's expired offsets, and also for the group itself if no members or offsets remain. A
 /// group at generation 0 has no record of its own, so it needs no tombstone.
 fn expired(id: &str, group: &mut Group, retention_ms: i64, now: Timestamp) -> Vec<GroupRecord> {
+    // As in Apache Kafka, a share group keeps its offsets until it is deleted.
+    if group.members.get::<Share>().is_some() {
+        return Vec::new();
+    }
     // A pending commit may refresh an offset that looks expired, so skip the group until the next check.
     if group.pending_commits > 0 || group.offsets.has_open_transaction() {
         return Vec::new();

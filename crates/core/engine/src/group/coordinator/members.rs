@@ -19,6 +19,7 @@ use crate::group::consumer::ConsumerGroup;
 use crate::group::history::Owners;
 use crate::group::modern::{self, AnyGroup, Environment, ModernGroup, Protocol};
 use crate::group::offsets::Retention;
+use crate::group::share::ShareGroup;
 use crate::input::Request;
 use crate::time::{Mono, Now};
 
@@ -259,7 +260,8 @@ impl ReplayedMembers {
         let mut group: Box<dyn AnyGroup> = match (known, group_type) {
             (Some(index), _) => self.modern.remove(index),
             (None, GroupType::Consumer) => Box::new(ConsumerGroup::new(id())),
-            (None, GroupType::Classic | GroupType::Share | GroupType::Streams) => return,
+            (None, GroupType::Share) => Box::new(ShareGroup::new(id())),
+            (None, GroupType::Classic | GroupType::Streams) => return,
         };
         group.load(record);
         if group.has_durable_state() {

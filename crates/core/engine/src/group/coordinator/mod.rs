@@ -21,6 +21,9 @@ mod registries;
 mod replay;
 pub(super) mod report;
 mod shard;
+mod share;
+mod share_changes;
+mod share_lag;
 mod transactions;
 mod writes;
 
@@ -43,6 +46,8 @@ use crate::verifier::Verifier;
 use memory::MemoryBudget;
 use reads::DeferredRead;
 use shard::GroupShard;
+use share_changes::ShareChanges;
+use share_lag::LagQueries;
 use transactions::UnverifiedCommit;
 
 /// The state of all groups that this node coordinates.
@@ -64,6 +69,8 @@ pub(crate) struct Shared {
     /// The results of transaction marker writes, kept until the broker collects them.
     marker_results: Vec<(MarkerSlot, Result<(), ErrorCode>)>,
     memory: MemoryBudget,
+    share_changes: ShareChanges,
+    lag: LagQueries,
 }
 
 impl Shared {
@@ -83,6 +90,8 @@ impl GroupCoordinator {
             unverified: BTreeMap::new(),
             marker_results: Vec::new(),
             memory: MemoryBudget::default(),
+            share_changes: ShareChanges::default(),
+            lag: LagQueries::default(),
         })
     }
 
@@ -111,6 +120,15 @@ impl GroupCoordinator {
             GroupBody::ConsumerGroupDescribe(body) => self.describe_consumer_groups(request, &body, cx),
             GroupBody::ListGroups(body) => self.list_groups(request, &body, cx),
             GroupBody::DeleteGroups(body) => self.delete_groups(request, &body, cx),
+            GroupBody::ShareGroupHeartbeat(body) => self.share_heartbeat(request, &body, cx),
+            GroupBody::ShareGroupDescribe(body) => self.describe_share_groups(request, &body, cx),
+            GroupBody::DescribeShareGroupOffsets(body) => self.describe_share_offsets(request, &body, cx),
+            GroupBody::AlterShareGroupOffsets(body) => {
+                self.change_share_offsets(request, &body, &body.group_id, share::alter_offsets, cx)
+            }
+            GroupBody::DeleteShareGroupOffsets(body) => {
+                self.change_share_offsets(request, &body, &body.group_id, share::delete_offsets, cx)
+            }
         }
     }
 

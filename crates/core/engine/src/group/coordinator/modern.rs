@@ -8,7 +8,8 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
-    ConsumerGroupHeartbeatResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse, ResponseBody,
+    AlterShareGroupOffsetsResponse, ConsumerGroupHeartbeatResponse, DeleteShareGroupOffsetsResponse, HeartbeatResponse,
+    JoinGroupResponse, LeaveGroupResponse, ResponseBody, ShareGroupHeartbeatResponse,
 };
 
 use super::completion::Completion;
@@ -146,7 +147,7 @@ impl Groups<'_> {
         self.apply_modern_outcome(&id, out, Cause::Request(request.id), cx);
     }
 
-    fn check_heartbeat(
+    pub(super) fn check_heartbeat(
         &mut self,
         id: &str,
         sent: &MemberRequest<'_>,
@@ -217,6 +218,13 @@ pub(super) fn error_response(body: &ResponseBody, code: ErrorCode) -> Option<Res
         ResponseBody::SyncGroup(_) => crate::api::sync_error_response(code).into(),
         ResponseBody::Heartbeat(_) => HeartbeatResponse { error_code, ..Default::default() }.into(),
         ResponseBody::LeaveGroup(_) => LeaveGroupResponse { error_code, ..Default::default() }.into(),
+        ResponseBody::ShareGroupHeartbeat(_) => ShareGroupHeartbeatResponse { error_code, ..Default::default() }.into(),
+        ResponseBody::AlterShareGroupOffsets(_) => {
+            AlterShareGroupOffsetsResponse { error_code, ..Default::default() }.into()
+        }
+        ResponseBody::DeleteShareGroupOffsets(_) => {
+            DeleteShareGroupOffsetsResponse { error_code, ..Default::default() }.into()
+        }
         _ => return None,
     })
 }

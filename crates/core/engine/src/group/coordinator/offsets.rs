@@ -18,6 +18,7 @@ use super::{GroupCoordinator, Groups};
 use crate::context::Context;
 use crate::event::Cause;
 use crate::group::offsets::{self, Admission, Offsets};
+use crate::group::share::Share;
 use crate::input::Request;
 use crate::metadata::{Image, TopicRef, locate};
 
@@ -94,6 +95,9 @@ pub(super) fn delete(
     cx: &mut Context<'_>,
 ) -> Result<(), ErrorCode> {
     let group = groups.state.groups.get(body.group_id.as_str()).ok_or(ErrorCode::GroupIdNotFound)?;
+    if group.members.get::<Share>().is_some() {
+        return Err(ErrorCode::GroupIdNotFound);
+    }
     if !group.members.is_empty() && group.members.protocol_type() != "consumer" {
         return Err(ErrorCode::NonEmptyGroup);
     }

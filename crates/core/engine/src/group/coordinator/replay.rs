@@ -37,9 +37,6 @@ impl GroupShard {
                     self.remove_if_unused(&key.group);
                 }
             }
-            LogEntry::Record { record: GroupRecord::ShareGroupMetadata(key, value), .. } => {
-                self.replay_unsupported(key.group_id, value);
-            }
             LogEntry::Record { record: GroupRecord::StreamsGroupMetadata(key, value), .. } => {
                 self.replay_unsupported(key.group_id, value);
             }

@@ -103,6 +103,7 @@ impl Shard for GroupShard {
     }
 
     fn on_unloaded(groups: &mut Groups<'_>, cx: &mut Context<'_>) {
+        groups.cancel_changes(cx);
         let mut out = classic::Outcome::default();
         for mut group in core::mem::take(groups.state).groups.into_values() {
             groups.shared.memory.update(&mut group.held_bytes, 0);

@@ -139,6 +139,7 @@ impl Groups<'_> {
             Completion::DeleteGroup(request, index, code) => {
                 self.shared.on_group_deleted(request, index, result.err().unwrap_or(code), cx);
             }
+            Completion::ShareChange(number) => self.on_intent_written(number, result, cx),
             Completion::Read(request) => self.shared.on_read_confirmed(request, result, cx),
             Completion::Responses(responses) => {
                 for (request, body) in responses {

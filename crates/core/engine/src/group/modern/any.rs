@@ -111,7 +111,16 @@ impl<P: Protocol> AnyGroup for ModernGroup<P> {
     }
 
     fn state(&self) -> State {
-        self.durable.state()
+        match self.durable.state() {
+            // The members of a share group keep consuming while they reconcile, so it has no states for that.
+            State::Assigning | State::Reconciling if P::TYPE == GroupType::Share => State::Stable,
+            state @ (State::Empty
+            | State::NotReady
+            | State::Assigning
+            | State::Reconciling
+            | State::Stable
+            | State::Dead) => state,
+        }
     }
 
     fn epoch(&self) -> i32 {
@@ -159,6 +168,9 @@ impl<P: Protocol> AnyGroup for ModernGroup<P> {
     }
 
     fn check_commit_request(&self, version: i16, body: &OffsetCommitRequest, image: &Image) -> Result<(), ErrorCode> {
+        if P::TYPE == GroupType::Share {
+            return Err(ErrorCode::GroupIdNotFound);
+        }
         let partitions = body.topics.iter().flat_map(|topic| {
             // Depending on its version, the request has either the name or the id.
             let known = image.topics.by_name(&topic.name).or_else(|| image.topics.by_id(topic.topic_id));

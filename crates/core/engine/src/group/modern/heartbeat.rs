@@ -12,6 +12,7 @@ use super::{
 };
 use crate::api::Api as _;
 use crate::config::ModernGroupSettings;
+use crate::group::GroupType;
 
 impl<P: Protocol> ModernGroup<P> {
     /// Handles a heartbeat, and returns whether it was accepted. `new_uuid` generates unique ids.
@@ -81,9 +82,13 @@ impl<P: Protocol> ModernGroup<P> {
         if !self.durable.epochs.exists {
             self.create(out);
         }
+        let epoch = self.durable.epochs.group;
         self.maybe_bump_epoch(trigger, cx, out);
+        // As in Apache Kafka, a share group's member loses a deleted topic without waiting for the next assignment.
+        let has_resubscribed = trigger == Some(Trigger::SubscriptionChanged)
+            || (P::TYPE == GroupType::Share && self.durable.epochs.group != epoch);
         self.maybe_update_target_assignment(cx, out);
-        self.reconcile(member_id, owned, trigger == Some(Trigger::SubscriptionChanged), cx, out);
+        self.reconcile(member_id, owned, has_resubscribed, cx, out);
         self.restart_session_timer(member_id, cx);
     }
 

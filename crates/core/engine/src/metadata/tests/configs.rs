@@ -140,6 +140,7 @@ fn incremental_alter_rejects_invalid_requests_like_kafka() {
         (GROUP, "g", vec![(SET, "share.record.lock.duration.ms", Some("70000"))], 40),
         (GROUP, "g", vec![(SET, "share.auto.offset.reset", Some("by_duration:1h"))], 40),
         (GROUP, "g", vec![(SET, "errors.deadletterqueue.topic.name", Some("__jobs"))], 40),
+        (GROUP, "g", vec![(SET, "share.session.timeout.ms", Some("70000"))], 40),
         (GROUP, "g", vec![(SET, "no.such.key", Some("1"))], 40),
         (99, "t", vec![], 42),
     ];

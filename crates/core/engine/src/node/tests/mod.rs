@@ -17,6 +17,7 @@ mod many_partitions;
 mod model;
 mod producing;
 mod queries;
+mod share_groups;
 mod share_partitions;
 mod share_state;
 mod splitting;

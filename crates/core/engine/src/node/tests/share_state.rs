@@ -19,6 +19,7 @@ use crate::share_state::DeliveryState::{Acknowledged, Archived, Available};
 use crate::share_state::messages::{StateApi, parse_response};
 use crate::share_state::{DeliveryState, ShareState, StateBatch, StateOperation};
 
+pub(super) const GROUP: &str = "readers";
 const INTERVAL_MS: u64 = 300_000;
 
 fn start(properties: &[(&str, &str)]) -> (TestNode, LogId) {
@@ -36,7 +37,7 @@ fn find(m: &mut TestNode, version: i16, key: &str) -> ErrorCode {
 
 fn send(m: &mut TestNode, log: LogId, operations: &[StateOperation]) -> RequestId {
     let operations: Vec<_> = operations.iter().map(|operation| (log, operation)).collect();
-    let request = StateApi::of(operations[0].1).request("workers", &operations);
+    let request = StateApi::of(operations[0].1).request(GROUP, &operations);
     m.send(*request.api_key().stable_versions().end(), request)
 }
 

@@ -5,7 +5,7 @@ use alloc::vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::messages::{ConfigRecord, FindCoordinatorRequest, ShareGroupMetadataKey, StreamsGroupMetadataKey};
+use ottla_protocol::messages::{ConfigRecord, FindCoordinatorRequest, StreamsGroupMetadataKey};
 
 use super::consumer_groups::join_heartbeat_request;
 use super::driver::{TestNode, batch};
@@ -34,14 +34,10 @@ fn replica_goes_offline_when_its_topic_becomes_tiered() {
 }
 
 #[test]
-fn share_and_streams_groups_keep_their_ids_and_offsets() {
+fn streams_groups_keep_their_ids_and_offsets() {
     let records = |exists: bool| {
-        let share = ShareGroupMetadataKey { group_id: "readers".into(), ..Default::default() };
         let streams = StreamsGroupMetadataKey { group_id: "readers".into(), ..Default::default() };
-        [
-            GroupRecord::ShareGroupMetadata(share, exists.then(Default::default)),
-            GroupRecord::StreamsGroupMetadata(streams, exists.then(Default::default)),
-        ]
+        [GroupRecord::StreamsGroupMetadata(streams, exists.then(Default::default))]
     };
     let restart_with = |m: &mut TestNode, record: GroupRecord| {
         let (key, value) = record.to_key_value().unwrap();
