@@ -3,6 +3,7 @@
 mod describe;
 mod exemptions;
 mod incarnation;
+mod share;
 mod transaction;
 
 use std::cell::RefCell;
@@ -14,6 +15,7 @@ use ottla_protocol::log::LogId;
 
 pub use self::exemptions::{Exemptions, Tally};
 pub use self::incarnation::TopicIncarnation;
+pub use self::share::{DeadLetter, SHARE_GROUP, ShareOp, ShareRules, Verdict};
 pub use self::transaction::{
     LateRequest, Marker, ProducerIdentity, Transaction, TransactionInput, TransactionLog, TransactionalBatch,
 };
@@ -238,6 +240,8 @@ pub enum OpKind {
     },
     /// Run a transaction from its beginning to its end.
     Transaction(Box<Transaction>),
+    /// An operation of the share group.
+    Share(Box<ShareOp>),
 }
 
 /// One incarnation of a machine's node.
@@ -273,7 +277,7 @@ pub struct Operation {
     pub outcome: Outcome,
     /// The name of the protocol error, if any.
     pub error: Option<&'static str>,
-    /// The replica that responded; `None` without replication.
+    /// The replica that responded; `None` without replication, except for a share request.
     pub server: Option<Server>,
     /// The request and its result.
     pub kind: OpKind,
@@ -306,6 +310,10 @@ pub struct History {
     pub late_requests: Vec<LateRequest>,
     /// The contents of each partition at the end, read directly from storage.
     pub final_logs: Vec<(Tp, FinalLog)>,
+    /// The configs of the share group, if there is one.
+    pub share_rules: Option<ShareRules>,
+    /// The records of the share group's dead-letter topic at the end.
+    pub dead_letters: Vec<DeadLetter>,
     /// What the checkers have exempted so far. See [`Self::exempts`].
     pub exemptions: RefCell<Exemptions>,
 }
@@ -362,6 +370,8 @@ pub enum MachineFault {
     DeposedLeader(LogId),
     /// The same for a partition of `__consumer_offsets`.
     DeposedCoordinator,
+    /// The same for a partition of `__share_group_state`.
+    DeposedShareCoordinator,
     /// The node restarted before its full disk had let it create this log, and waited for a leader to copy it from.
     MissingLog(LogId),
 }
@@ -458,8 +468,8 @@ impl History {
         self.final_logs.iter().find(|(at, _)| at == tp).map(|(_, final_log)| final_log)
     }
 
-    /// Returns all polled records, followed by the records of the final logs. A polled record is omitted if a dropped
-    /// fsync invalidated it, unless its value could not be decoded.
+    /// Returns all records that readers and share consumers received, followed by those of the final logs. A received
+    /// record is omitted if a dropped fsync invalidated it, unless its value could not be decoded.
     pub fn observed_records(&self) -> impl Iterator<Item = (&Tp, &ReadRecord)> {
         let polled = self.polls().flat_map(|(op, tp, _, response)| {
             let valid = response
@@ -468,7 +478,13 @@ impl History {
                 .filter(|r| r.value.is_err() || !self.is_invalidated(tp, r.offset, op.completed));
             valid.map(move |r| (tp, r))
         });
-        polled.chain(self.final_logs.iter().flat_map(|(tp, final_log)| final_log.records.iter().map(move |r| (tp, r))))
+        let received = self.share_operations().filter_map(|(_, kind)| match kind {
+            ShareOp::Receive { tp, record, .. } if !self.is_invalidated(tp, record.offset, 0) => Some((tp, record)),
+            _ => None,
+        });
+        polled
+            .chain(received)
+            .chain(self.final_logs.iter().flat_map(|(tp, final_log)| final_log.records.iter().map(move |r| (tp, r))))
     }
 
     /// Returns whether the responding machine was isolated or catching up after isolation during the operation, or was

@@ -98,13 +98,20 @@ const fn expected_codes(bug: InjectedBug) -> &'static [&'static str] {
         InjectedBug::MovedCoordinatorDropsMarkers => &["A23"],
         InjectedBug::VerificationIsSkipped => &["A22", "A23", "I24"],
         InjectedBug::LastStableOffsetIsHighWatermark => &["A7"],
-        InjectedBug::AbortedIndexIsLost => &["A5"],
+        InjectedBug::AbortedIndexIsLost | InjectedBug::ShareIsolationIsIgnored => &["A5"],
         InjectedBug::CompactionIgnoresTransactions => &["A28"],
         InjectedBug::CompactionDropsMarkers => &["A9"],
         InjectedBug::ZombieOffsetsAreAccepted | InjectedBug::PendingOffsetsAreIgnored => &["A34"],
         InjectedBug::PrincipalIsMixedUp => &["A37"],
         InjectedBug::RegistryAppendsUnconditionally => &["A38"],
         InjectedBug::SchemasAreNotValidated => &["A39"],
+        InjectedBug::RenewalReleases => &["A31"],
+        InjectedBug::AcceptanceIsForgotten => &["A40"],
+        InjectedBug::DeliveryCountIsStuck => &["A41"],
+        InjectedBug::ReleaseArchives => &["A42"],
+        InjectedBug::DeadLetterIsDropped => &["A43"],
+        InjectedBug::ExpiredLockIsHonored => &["A44"],
+        InjectedBug::StartOffsetRegresses => &["A45"],
     }
 }
 
@@ -176,6 +183,20 @@ fn every_injected_access_or_schema_bug_is_detected_by_expected_check() {
     for &bug in InjectedBug::WITH_PROBES {
         let plan = |seed| Plan { bug, has_acls: true, validates_schemas: true, ..Plan::of_cluster(seed, 3) };
         let mut anomalies = (0..10).flat_map(|seed| Simulation::new(seed, plan(seed)).run().anomalies);
+        assert!(anomalies.any(|it| expected_codes(bug).contains(&it.code)), "{bug:?} was not detected in 10 seeds");
+    }
+}
+
+#[test]
+fn every_injected_share_group_bug_is_detected_by_expected_check() {
+    let has_every_feature = |plan: &Plan| {
+        plan.transactions.is_some()
+            && plan.share_group.is_some_and(|it| it.rules.is_read_committed && it.rules.has_dead_letters)
+    };
+    for &bug in InjectedBug::WITH_SHARE_GROUP {
+        let plans =
+            (0..).map(|seed| (seed, Plan { bug, ..Plan::of(seed) })).filter(|(_, plan)| has_every_feature(plan));
+        let mut anomalies = plans.take(10).flat_map(|(seed, plan)| Simulation::new(seed, plan).run().anomalies);
         assert!(anomalies.any(|it| expected_codes(bug).contains(&it.code)), "{bug:?} was not detected in 10 seeds");
     }
 }

@@ -38,6 +38,9 @@ enum SimCommand {
         /// Without FILE: add transactional clients even if the seed has none.
         #[arg(long, conflicts_with = "file")]
         transactions: bool,
+        /// Without FILE: add a share group even if the seed has none.
+        #[arg(long, conflicts_with = "file")]
+        share_group: bool,
         /// Print every event as one JSON object per line; other output goes to standard error.
         #[arg(long)]
         events: bool,
@@ -78,6 +81,9 @@ enum SimCommand {
         /// Add transactional clients to every seed, instead of about half of them.
         #[arg(long)]
         transactions: bool,
+        /// Add a share group to every seed, instead of a third of them.
+        #[arg(long)]
+        share_group: bool,
         /// The number of parallel simulations [default: the number of cores].
         #[arg(long)]
         jobs: Option<usize>,
@@ -103,14 +109,17 @@ fn execute(command: &SimCommand) -> Result<bool> {
         SimCommand::Run { file: Some(file), variant, seed, events, .. } => {
             scenarios::play(scenarios::load(file, variant.as_ref(), *seed)?, *events)
         }
-        SimCommand::Run { file: None, seed, replicas, transactions, events, history, .. } => {
-            let options = PlanOptions { replicas: *replicas, transactions: *transactions };
+        SimCommand::Run { file: None, seed, replicas, transactions, share_group, events, history, .. } => {
+            let options = PlanOptions { replicas: *replicas, transactions: *transactions, share_group: *share_group };
             seeds::run_seed(seed.expect("clap requires a file or a seed"), options, *events, *history)
         }
         SimCommand::Replay { file, events } => scenarios::replay(scenarios::load(file, None, None)?, *events),
         SimCommand::Check { file, variant, seed } => scenarios::check(file.as_deref(), variant.as_ref(), *seed),
-        SimCommand::Sweep { seeds, from, replicas, transactions, jobs } => {
-            seeds::sweep(*from, *seeds, PlanOptions { replicas: *replicas, transactions: *transactions }, *jobs)
-        }
+        SimCommand::Sweep { seeds, from, replicas, transactions, share_group, jobs } => seeds::sweep(
+            *from,
+            *seeds,
+            PlanOptions { replicas: *replicas, transactions: *transactions, share_group: *share_group },
+            *jobs,
+        ),
     }
 }

@@ -18,11 +18,13 @@ const MIN_SEEDS_FOR_LIMITS: u64 = 400;
 pub(super) struct PlanOptions {
     pub(super) replicas: Option<i16>,
     pub(super) transactions: bool,
+    pub(super) share_group: bool,
 }
 
 impl PlanOptions {
     fn plan(self, seed: u64) -> Plan {
         let plan = self.replicas.map_or_else(|| Plan::of(seed), |replicas| Plan::of_cluster(seed, replicas));
+        let plan = if self.share_group { plan.with_share_group(seed) } else { plan };
         if self.transactions { plan.with_transactions(PlannedTransactions::of(seed)) } else { plan }
     }
 }
@@ -98,9 +100,10 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
     if failed_seeds > 0 {
         let replicas = options.replicas.map_or_else(String::new, |replicas| format!(" --replicas {replicas}"));
         let transactions = if options.transactions { " --transactions" } else { "" };
+        let share_group = if options.share_group { " --share-group" } else { "" };
         writeln!(
             io::stderr(),
-            "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{transactions} --events"
+            "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{transactions}{share_group} --events"
         )?;
     }
     let exemptions = exemptions.into_inner().unwrap_or_else(PoisonError::into_inner);

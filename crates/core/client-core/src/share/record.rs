@@ -23,7 +23,8 @@ pub struct ShareRecord {
     pub delivery_count: u16,
     /// How long the lock lasts after the broker has acquired or renewed it.
     pub lock_duration_ms: u32,
-    pub(super) topic_id: TopicId,
+    /// The id of the record's topic.
+    pub topic_id: TopicId,
     /// Identifies the response that delivered the record. An acknowledgement applies to this delivery only.
     pub(super) acquisition: Uuid,
 }

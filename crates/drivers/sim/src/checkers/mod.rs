@@ -6,14 +6,20 @@ mod aborted_read;
 mod acknowledged;
 mod circular_read;
 mod compaction_loss;
+mod consumer_misreport;
 mod corrupted_record;
+mod deliveries;
+mod delivery_count;
 mod delivery_skip;
+mod double_acquire;
 mod double_owner;
 mod duplicate;
 mod epoch_regress;
 mod inconsistent_offset;
 mod inherited_offsets;
+mod lost_acknowledgement;
 mod lost_commit;
+mod lost_record;
 mod lost_write;
 mod nonmonotonic_poll;
 mod nonmonotonic_send;
@@ -27,14 +33,17 @@ mod realtime_inversion;
 mod resurrected;
 mod retention_overreach;
 mod stale_end;
+mod start_offset_regress;
 #[cfg(test)]
 mod tests;
 mod timestamp_lookup;
 mod torn_transaction;
 mod transactions;
+mod unlocked_acknowledgement;
 mod unseen;
 mod unstable_offset;
 mod watermark_regress;
+mod wrong_dead_letter;
 mod wrong_response;
 mod zombie_write;
 
@@ -89,9 +98,17 @@ pub const CHECKERS: &[(&str, &str, Checker)] = &[
     ("A28", "compaction-loss", compaction_loss::check),
     ("A29", "retention-overreach", retention_overreach::check),
     ("A30", "unseen", unseen::check),
+    ("A31", "double-acquire", double_acquire::check),
     ("A32", "timestamp-lookup", timestamp_lookup::check),
     ("A33", "wrong-response", wrong_response::check),
     ("A34", "not-exactly-once", not_exactly_once::check),
+    ("A40", "lost-acknowledgement", lost_acknowledgement::check),
+    ("A41", "delivery-count", delivery_count::check),
+    ("A42", "lost-record", lost_record::check),
+    ("A43", "wrong-dead-letter", wrong_dead_letter::check),
+    ("A44", "unlocked-acknowledgement", unlocked_acknowledgement::check),
+    ("A45", "start-offset-regress", start_offset_regress::check),
+    ("A46", "consumer-misreport", consumer_misreport::check),
     ("I29", "unstable-offset", unstable_offset::check),
     ("I32", "epoch-regress", epoch_regress::check),
     ("I38", "inherited-offsets", inherited_offsets::check),

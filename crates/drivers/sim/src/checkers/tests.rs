@@ -3,6 +3,7 @@
 
 mod groups;
 mod order;
+mod share;
 mod transactions;
 
 use std::sync::Arc;

@@ -70,7 +70,7 @@ fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
 /// batches can fail with a storage error.
 fn may_be_offline(op: &Operation, history: &History) -> bool {
     let mut losses = op.kind.tp().into_iter().flat_map(|tp| history.losses_of(tp));
-    (history.is_replicated || matches!(op.kind, OpKind::Poll { .. } | OpKind::OffsetForTime { .. }))
+    (history.is_replicated || matches!(op.kind, OpKind::Poll { .. } | OpKind::OffsetForTime { .. } | OpKind::Share(_)))
         && losses.any(|loss| loss.observed_until <= op.completed)
 }
 
@@ -78,7 +78,11 @@ fn may_be_offline(op: &Operation, history: &History) -> bool {
 fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
     let reads = matches!(
         op.kind,
-        OpKind::Poll { .. } | OpKind::EndOffset { .. } | OpKind::StartOffset { .. } | OpKind::OffsetForTime { .. }
+        OpKind::Poll { .. }
+            | OpKind::EndOffset { .. }
+            | OpKind::StartOffset { .. }
+            | OpKind::OffsetForTime { .. }
+            | OpKind::Share(_)
     );
     // A full disk still serves reads, except for logs that could not be created on it.
     let is_new = || {
@@ -96,7 +100,8 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
             | MachineFault::FlushesStalled
             | MachineFault::Isolated
             | MachineFault::DeposedLeader(_)
-            | MachineFault::DeposedCoordinator => false,
+            | MachineFault::DeposedCoordinator
+            | MachineFault::DeposedShareCoordinator => false,
         }
 }
 
@@ -125,6 +130,10 @@ const EXPECTED_GROUP_ERRORS: &[&str] = &[
     "UNKNOWN_MEMBER_ID",
     "UNRELEASED_INSTANCE_ID",
 ];
+
+/// Additional errors that share requests may get.
+const EXPECTED_SHARE_ERRORS: &[&str] =
+    &["COORDINATOR_NOT_AVAILABLE", "INVALID_RECORD_STATE", "INVALID_SHARE_SESSION_EPOCH", "SHARE_SESSION_NOT_FOUND"];
 
 /// The errors that tell a transactional producer that it was fenced or that its transaction was aborted.
 const EXPECTED_TRANSACTION_ERRORS: &[&str] =
@@ -166,6 +175,7 @@ fn unexpected_errors(history: &History) -> Vec<Anomaly> {
             (OpKind::DeleteRecords { .. }, "REQUEST_TIMED_OUT") => {
                 !history.is_replicated || !history.fault_windows.iter().any(|window| window.overlaps(op))
             }
+            (OpKind::Share(_), _) if EXPECTED_SHARE_ERRORS.contains(&error) => false,
             (OpKind::Send { .. }, "CORRUPT_MESSAGE") => true,
             _ => !EXPECTED_ERRORS.contains(&error),
         })

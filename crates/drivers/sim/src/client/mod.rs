@@ -1,7 +1,8 @@
 //! The simulated clients. They use the wire protocol and record their operations in the history.
 //!
-//! Producers, group members, transactional writers and copiers (which consume, transform and produce) are applications
-//! built on `client-core`. The others are raw protocol clients, which send requests that a normal client would not.
+//! Producers, group members, workers (the members of a share group), transactional writers and copiers (which consume,
+//! transform and produce) are applications built on `client-core`. The others are raw protocol clients, which send
+//! requests that a normal client would not.
 
 mod admin;
 mod auditor;
@@ -16,6 +17,7 @@ mod routes;
 mod sends;
 mod transactional;
 pub mod value;
+mod worker;
 
 use std::sync::Arc;
 
@@ -36,6 +38,7 @@ pub(crate) use reader::Reader;
 pub(crate) use recreator::Recreator;
 pub(crate) use routes::{Route, Routes};
 pub(crate) use transactional::{Copier, Role, SessionSetup, TRANSACTION_TIMEOUT_MS_MAX, Writer};
+pub(crate) use worker::Worker;
 
 /// Added to an application's process id on every restart.
 const PROCESS_ID_STEP: u32 = 100;

@@ -156,7 +156,7 @@ fn is_leader_epoch_error(sent: &SentRequest, code: i16) -> bool {
         }
 }
 
-fn read(record: &ConsumerRecord) -> ReadRecord {
+pub(super) fn read(record: &ConsumerRecord) -> ReadRecord {
     let value = value::decode(record.value.as_deref().unwrap_or_default());
     ReadRecord { offset: record.offset.get(), timestamp: record.timestamp.get(), value }
 }

@@ -77,6 +77,7 @@ impl fmt::Display for OpKind {
                 producer.map_or(Ok(()), |producer| write!(f, ", got {producer}"))
             }
             Self::Transaction(transaction) => transaction.fmt(f),
+            Self::Share(op) => op.fmt(f),
         }
     }
 }

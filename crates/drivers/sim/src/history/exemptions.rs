@@ -4,8 +4,18 @@ use std::collections::BTreeMap;
 
 /// The highest share of its operations that each checker may exempt in a sweep, in percent. Each limit is about a
 /// quarter above the share in clusters with three replicas. A checker that is not listed may exempt nothing.
-const LIMITS: [(&str, f64); 7] =
-    [("A14", 34.0), ("A18", 32.0), ("A19", 30.0), ("A21", 0.2), ("A27", 28.0), ("A32", 23.0), ("I32", 27.0)];
+const LIMITS: [(&str, f64); 10] = [
+    ("A14", 34.0),
+    ("A18", 32.0),
+    ("A19", 30.0),
+    ("A21", 0.2),
+    ("A27", 28.0),
+    ("A31", 2.0),
+    ("A32", 23.0),
+    ("A40", 0.1),
+    ("A45", 0.1),
+    ("I32", 27.0),
+];
 
 /// The operations of one checker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

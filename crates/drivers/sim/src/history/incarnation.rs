@@ -84,6 +84,7 @@ impl OpKind {
             | Self::DeleteRecords { tp, .. }
             | Self::Commit { tp, .. }
             | Self::Committed { tp, .. } => Some(tp),
+            Self::Share(op) => op.tp(),
             Self::CreateTopic { .. }
             | Self::DeleteTopic { .. }
             | Self::DescribeTopic { .. }
@@ -114,7 +115,8 @@ impl OpKind {
             | Self::DescribeGroup { .. }
             | Self::Seek { .. }
             | Self::InitTransactions { .. }
-            | Self::Transaction(_) => None,
+            | Self::Transaction(_)
+            | Self::Share(_) => None,
         }
     }
 }

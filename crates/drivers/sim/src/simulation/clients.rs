@@ -20,7 +20,7 @@ use super::machine::{CLIENTS, Listener, host};
 use super::{GroupProtocol, Plan, PlannedTransactions, ScheduledEvent, Simulation};
 use crate::client::{
     Admin, Auditor, Client, ClientEvent, Copier, Member, MemberSetup, Producer, Reader, Recreator, Role, Route, Routes,
-    SessionSetup, Writer,
+    SessionSetup, Worker, Writer,
 };
 use crate::history::Server;
 use crate::random::Random;
@@ -65,6 +65,9 @@ pub(super) fn build_clients(seed: u64, plan: &Plan) -> Vec<SimClient> {
     }
     clients.extend(build_group(plan));
     clients.extend(plan.transactions.into_iter().flat_map(|planned| build_transactional_clients(plan, planned)));
+    for at in 0..plan.share_group.map_or(0, |planned| planned.members) {
+        clients.push(Box::new(Worker::new(70 + at, bootstrap(plan))));
+    }
     let connected = |(at, client)| SimClient {
         client,
         random: Random::stream(seed, &format!("client {at}")),

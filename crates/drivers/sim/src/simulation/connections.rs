@@ -171,6 +171,9 @@ impl Connection {
 impl Simulation {
     pub(super) fn on_packet(&mut self, id: ConnectionId, packet: Packet) {
         let Some(packet) = self.hold_back(id, packet) else { return };
+        if matches!(packet, Packet::Reset | Packet::Close) && self.plan.has_workload() {
+            self.record_share_disconnect(id);
+        }
         match packet {
             Packet::Request(frame) => {
                 if let Some(connection) = self.connections.get_mut(id).filter(|connection| !connection.drops_requests) {

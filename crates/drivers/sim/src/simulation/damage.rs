@@ -18,7 +18,7 @@ use ottla_protocol::records::BatchHeader;
 use ottla_storage::{Disk as _, FileMode, MemDisk};
 
 use super::raw::{self, StoredBatch};
-use super::{Anomaly, Machine, PlannedTopic, ScheduledEvent, Simulation};
+use super::{Anomaly, Machine, ScheduledEvent, Simulation};
 use crate::history::MachineFault;
 use crate::random::Random;
 
@@ -173,7 +173,7 @@ impl Simulation {
             let (machine, offset) = (&self.machines[machine], header.base_offset);
             let others = self.machines.iter().filter(|other| other.node_id() != machine.node_id());
             let (_, topic, _) = self.metadata.partitions().find(|(other, ..)| *other == log)?;
-            let is_compacted = self.plan.topic(topic).is_none_or(PlannedTopic::is_compacted);
+            let is_compacted = self.plan.is_compacted(topic);
             let is_stored = || {
                 let files = machine.files_of(log);
                 files.is_some_and(|(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header))

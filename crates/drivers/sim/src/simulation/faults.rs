@@ -1,8 +1,9 @@
 //! Injects random faults and tracks their fault windows.
 
+use ottla_engine::metadata::SHARE_STATE_TOPIC;
 use ottla_storage::{CrashKind, Operation};
 
-use super::plan::IsolationFaults;
+use super::plan::{DEAD_LETTER_TOPIC, IsolationFaults};
 use super::{CLOSED_WITHIN_US, Machine, SPACE_SEEN_WITHIN_US, ScheduledEvent, Simulation};
 use crate::client::ClientEvent;
 use crate::history::{FaultWindow, MachineFault};
@@ -143,8 +144,10 @@ impl Simulation {
 
     fn break_disk(&mut self, at: usize) {
         let operation = *self.faults.pick(&[Operation::Write, Operation::Sync, Operation::Read]);
-        let logs = ["topic-", "topic-", "__consumer_offsets-", "__transaction_state-"];
-        let log = *self.faults.pick(&logs[..if self.plan.transactions.is_some() { 4 } else { 3 }]);
+        let mut logs = vec!["topic-", "topic-", "__consumer_offsets-"];
+        logs.extend(self.plan.transactions.map(|_| "__transaction_state-"));
+        logs.extend(self.plan.share_group.into_iter().flat_map(|_| [SHARE_STATE_TOPIC, DEAD_LETTER_TOPIC]));
+        let log = *self.faults.pick(&logs);
         let path = match self.plan.log_dirs {
             [_, others @ ..] if !others.is_empty() && self.faults.chance(3, 4) => {
                 format!("{}/{log}", self.faults.pick(others))

@@ -14,6 +14,8 @@ impl Simulation {
         for client in 0..self.clients.len() {
             self.with_client(client, |client, io| client.end(io));
         }
+        self.record_unanswered_share_requests();
+        self.history.dead_letters = self.read_dead_letters();
         // Restore completion order, because some operations are recorded after their completion time.
         self.history.operations.sort_by_key(|op| op.completed);
         if self.plan.replication_factor() > 1 {

@@ -119,6 +119,22 @@ pub enum InjectedBug {
     RegistryAppendsUnconditionally,
     /// Records are accepted whatever their schema id.
     SchemasAreNotValidated,
+    /// Renewing a lock releases its record.
+    RenewalReleases,
+    /// Some acceptances are confirmed, but their records are released.
+    AcceptanceIsForgotten,
+    /// Every delivery has the count 1.
+    DeliveryCountIsStuck,
+    /// Some released records are archived.
+    ReleaseArchives,
+    /// Some rejected records are archived without a dead letter.
+    DeadLetterIsDropped,
+    /// An acknowledgement succeeds although its member no longer holds the record.
+    ExpiredLockIsHonored,
+    /// Some DescribeShareGroupOffsets responses have start offsets that are too low.
+    StartOffsetRegresses,
+    /// A `read_committed` share group gets the records of aborted transactions.
+    ShareIsolationIsIgnored,
 }
 
 impl InjectedBug {
@@ -186,6 +202,18 @@ impl InjectedBug {
         Self::PendingOffsetsAreIgnored,
     ];
 
+    /// The bugs that are detectable only with a share group.
+    pub const WITH_SHARE_GROUP: &'static [Self] = &[
+        Self::RenewalReleases,
+        Self::AcceptanceIsForgotten,
+        Self::DeliveryCountIsStuck,
+        Self::ReleaseArchives,
+        Self::DeadLetterIsDropped,
+        Self::ExpiredLockIsHonored,
+        Self::StartOffsetRegresses,
+        Self::ShareIsolationIsIgnored,
+    ];
+
     /// Applies the bug to the configs of the topics being created.
     pub(super) fn tamper_with_topics(self, topics: &mut [CreatableTopic]) {
         for topic in topics.iter_mut().filter(|_| self == Self::ElectionsAreUnclean) {
@@ -200,6 +228,7 @@ impl InjectedBug {
     /// Applies the bug to a client's request.
     pub(super) fn tamper_with_request(self, body: &mut RequestBody, random: &mut Random) {
         self.tamper_with_transactional_request(body, random);
+        self.tamper_with_share_request(body);
         if let (Self::FollowersAreNotAwaited, RequestBody::Produce(request)) = (self, body) {
             request.acks = request.acks.abs();
         }

@@ -128,7 +128,7 @@ impl Simulation {
 
     /// Returns whether any replica of this log lost data to a dropped fsync. The leader may then lack committed
     /// records.
-    fn has_fsync_loss(&self, log: LogId) -> bool {
+    pub(super) fn has_fsync_loss(&self, log: LogId) -> bool {
         self.machines.iter().any(|machine| machine.has_fsync_loss(log))
     }
 

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ottla_engine::metadata::{Image, OFFSETS_TOPIC, Partition};
+use ottla_engine::metadata::{Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC};
 use ottla_protocol::ids::{Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 
@@ -147,6 +147,7 @@ impl MetadataTracker {
                 .filter(move |log| self.partition(*log).is_some_and(|newest| newest.leader != leader))
                 .map(|log| match &*topic.name {
                     OFFSETS_TOPIC => MachineFault::DeposedCoordinator,
+                    SHARE_STATE_TOPIC => MachineFault::DeposedShareCoordinator,
                     _ => MachineFault::DeposedLeader(log),
                 })
         })
@@ -185,7 +186,8 @@ impl Simulation {
             for at in 0..self.machines.len() {
                 let current: Vec<_> = self.metadata.depositions(&self.machines[at]).collect();
                 for window in self.history.fault_windows.iter_mut().filter(|window| window.machine == at) {
-                    if matches!(window.kind, MachineFault::DeposedLeader(_) | MachineFault::DeposedCoordinator) {
+                    use MachineFault::{DeposedCoordinator, DeposedLeader, DeposedShareCoordinator};
+                    if matches!(window.kind, DeposedLeader(_) | DeposedCoordinator | DeposedShareCoordinator) {
                         window.until = window.until.min(self.now);
                     }
                 }

@@ -41,6 +41,9 @@ mod reassignments;
 mod replicas;
 mod schemas;
 mod setup;
+mod share_bugs;
+mod share_group;
+mod share_requests;
 #[cfg(test)]
 mod tests;
 mod traffic;
@@ -48,7 +51,7 @@ mod transaction_bugs;
 mod wire;
 
 use ottla_engine::input::ConnectionId;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{Offset, TopicId};
 use ottla_protocol::log::LogId;
 
 use self::clients::SimClient;
@@ -70,12 +73,13 @@ use self::metadata::MetadataTracker;
 use self::network::Network;
 pub use self::observation::Observation;
 use self::pauses::Pauses;
-pub use self::plan::{GroupProtocol, IsolationFaults, Plan, PlannedGroup, PlannedTransactions};
+pub use self::plan::{GroupProtocol, IsolationFaults, Plan, PlannedGroup, PlannedShareGroup, PlannedTransactions};
 use self::probes::Probes;
 use self::propagation::Propagation;
 use self::queue::Queue;
 use self::reassignments::Move;
 use self::schemas::Schemas;
+use self::share_requests::ShareRequests;
 pub use self::traffic::SentFrame;
 use crate::checkers::Anomaly;
 use crate::client::{ClientEvent, Topic};
@@ -132,6 +136,8 @@ enum ScheduledEvent {
     Damage,
     /// The simulation sends its own requests.
     Probe,
+    /// The simulation asks for the share group's offsets.
+    DescribeShareGroup,
     /// A delayed transactional request reaches its machine.
     LateRequest(Box<DelayedRequest>),
     /// The operator looks at a partition whose logs have diverged.
@@ -181,6 +187,9 @@ pub struct Simulation {
     probes: Probes,
     probe_random: Random,
     schemas: Schemas,
+    share_requests: ShareRequests,
+    /// The topics, if the share group had finished them all at the latest check after the last write.
+    drained_share_topics: Vec<TopicId>,
     undone_move: Option<Move>,
     history: History,
     propagation: Propagation,
@@ -215,7 +224,8 @@ impl Simulation {
             queue.push(0, ScheduledEvent::Damage);
         }
         let (is_cluster, is_replicated) = (plan.machines > 1, plan.replication_factor() > 1);
-        let history = History { is_cluster, is_replicated, ..History::default() };
+        let share_rules = plan.share_group.map(|planned| planned.rules);
+        let history = History { is_cluster, is_replicated, share_rules, ..History::default() };
         Self {
             machines: (0..plan.machines).map(|at| Machine::new(seed, &plan, at)).collect(),
             connections: Connections::default(),
@@ -237,6 +247,8 @@ impl Simulation {
             probes: Probes::default(),
             probe_random: Random::stream(seed, "probes"),
             schemas: Schemas::default(),
+            share_requests: ShareRequests::default(),
+            drained_share_topics: Vec::new(),
             undone_move: None,
             history,
             propagation: Propagation::default(),
@@ -310,6 +322,7 @@ impl Simulation {
         self.machines.iter().all(Machine::is_serving)
             && self.clients.iter().all(|entry| entry.client.is_done())
             && !self.ledger.has_open_transaction()
+            && self.is_share_group_drained()
     }
 
     fn report_stuck(&mut self) {
@@ -320,9 +333,10 @@ impl Simulation {
         let leaderless = self.metadata.partitions().filter(|(.., partition)| partition.leader.is_none());
         let leaderless: Vec<String> = leaderless.map(|(log, _, partition)| format!("{log}: {partition:?}")).collect();
         let detail = format!(
-            "{} s after the last fault, clients {pending:?} are not done (machines serving: {serving:?} of {}; \
+            "{} s after the last fault, clients {pending:?} are not done{} (machines serving: {serving:?} of {}; \
              leaderless partitions: {leaderless:?})",
             DRAIN_MAX_US / 1_000_000,
+            if self.is_share_group_drained() { "" } else { ", and the share group has lag" },
             self.machines.len()
         );
         self.anomalies.push(Anomaly { code: "L1", name: "no-progress", detail });
@@ -360,6 +374,7 @@ impl Simulation {
             ScheduledEvent::Fault => self.inject_fault(),
             ScheduledEvent::Damage => self.on_damage_timer(),
             ScheduledEvent::Probe => self.on_probe_timer(),
+            ScheduledEvent::DescribeShareGroup => self.describe_share_group(),
             ScheduledEvent::LateRequest(request) => self.deliver_late_request(*request),
             ScheduledEvent::Dispute(dispute) => self.settle(dispute),
             ScheduledEvent::SpaceFreed { machine, incarnation } => self.free_disk(machine, incarnation),

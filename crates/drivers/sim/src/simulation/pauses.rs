@@ -81,6 +81,7 @@ impl Simulation {
             | ScheduledEvent::Dispute(_)
             | ScheduledEvent::Damage
             | ScheduledEvent::Probe
+            | ScheduledEvent::DescribeShareGroup
             | ScheduledEvent::LateRequest(_)
             | ScheduledEvent::SpaceFreed { .. }
             | ScheduledEvent::Drain => None,

@@ -1,15 +1,20 @@
-//! The parameters of a simulation: its topics, consumer group, transactions and faults.
+//! The parameters of a simulation: its topics, groups, transactions and faults.
 
 use std::sync::Arc;
 
 use ottla_client_core::{Assignor, IsolationLevel, TransactionProtocol};
+use ottla_engine::metadata::SHARE_STATE_TOPIC;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ApiKey;
 use ottla_storage::{CrashKind, JournalConfig};
 
 use super::InjectedBug;
+use crate::history::ShareRules;
 use crate::planned_topic::PlannedTopic;
 use crate::random::Random;
+
+/// The share group's dead-letter topic. Its name does not contain `topic-`, so its fsyncs are never dropped.
+pub(super) const DEAD_LETTER_TOPIC: &str = "dlq.queue";
 
 /// Picks either no journal or a small one that fills up often.
 fn journal_of(seed: u64) -> JournalConfig {
@@ -84,6 +89,38 @@ impl PlannedGroup {
             GroupProtocol::Classic => false,
             GroupProtocol::Consumer => true,
             GroupProtocol::Both => member.is_multiple_of(2),
+        }
+    }
+}
+
+/// A share group that subscribes to all topics.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct PlannedShareGroup {
+    /// The number of members.
+    pub members: u32,
+    /// The configs that the checkers depend on.
+    pub rules: ShareRules,
+    /// `share.partition.max.record.locks`.
+    pub max_record_locks: u32,
+    /// `share.release.backoff.mode`.
+    pub backoff_mode: &'static str,
+}
+
+impl PlannedShareGroup {
+    fn of(seed: u64) -> Self {
+        let mut random = Random::stream(seed, "share group");
+        let rules = ShareRules {
+            lock_ms: *random.pick(&[1_000, 1_000, 2_000]),
+            delivery_limit: *random.pick(&[2, 3, 5]),
+            is_read_committed: random.chance(1, 2),
+            has_dead_letters: random.chance(2, 3),
+            copies_records: random.chance(1, 2),
+        };
+        Self {
+            members: *random.pick(&[2, 3, 4]),
+            rules,
+            max_record_locks: *random.pick(&[100, 100, 2_000]),
+            backoff_mode: random.pick::<&str>(&["off", "fixed", "exponential"]),
         }
     }
 }
@@ -224,6 +261,8 @@ pub struct Plan {
     pub validates_schemas: bool,
     /// The consumer group.
     pub group: PlannedGroup,
+    /// The share group, if any.
+    pub share_group: Option<PlannedShareGroup>,
     /// The transactional clients, if any. They cannot be combined with `drops_fsyncs` or `recreates_topics`.
     pub transactions: Option<PlannedTransactions>,
     /// The injected bug, if any.
@@ -305,6 +344,7 @@ impl Plan {
             quota_bytes_per_second: *access.pick(&[None, None, None, None, Some(30_000), Some(100_000)]),
             validates_schemas: access.chance(1, 4),
             group: PlannedGroup::of(seed),
+            share_group: None,
             transactions: None,
             bug: InjectedBug::None,
             keeps_events: false,
@@ -320,7 +360,7 @@ impl Plan {
         if !plan.drops_fsyncs && !plan.recreates_topics && Random::stream(seed, "transactional").chance(15, 16) {
             plan.transactions = Some(PlannedTransactions::of(seed));
         }
-        plan
+        if Random::stream(seed, "queue").chance(1, 3) { plan.with_share_group(seed) } else { plan }
     }
 
     /// Returns the seed's plan on three machines, with the given replication factor.
@@ -373,6 +413,16 @@ impl Plan {
         Self { transactions: Some(transactions), drops_fsyncs: false, recreates_topics: false, ..self }
     }
 
+    /// Returns this plan with the seed's share group, unless it already has one. The work phase is then shorter, which
+    /// keeps the cost of a simulation about the same.
+    #[must_use]
+    pub fn with_share_group(self, seed: u64) -> Self {
+        if self.share_group.is_some() {
+            return self;
+        }
+        Self { share_group: Some(PlannedShareGroup::of(seed)), work_us: self.work_us * 3 / 5, ..self }
+    }
+
     /// Returns the plan of a manual simulation, which starts without machines.
     pub(super) fn manual(voters: usize) -> Self {
         Self {
@@ -384,6 +434,7 @@ impl Plan {
             journal: JournalConfig { areas: 0, ..journal_of(0) },
             max_step_us: 0,
             has_acls: false,
+            share_group: None,
             transactions: None,
             is_manual: true,
             ..Self::of(0)
@@ -421,6 +472,11 @@ impl Plan {
     /// Returns the planned topic with this name, if any.
     pub(super) fn topic(&self, name: &str) -> Option<&PlannedTopic> {
         self.topics.iter().find(|planned| &*planned.name == name)
+    }
+
+    /// Returns whether a planned or internal topic is compacted.
+    pub(super) fn is_compacted(&self, name: &str) -> bool {
+        self.topic(name).map_or(![SHARE_STATE_TOPIC, DEAD_LETTER_TOPIC].contains(&name), PlannedTopic::is_compacted)
     }
 
     /// Returns the highest replication factor of any topic.

@@ -25,6 +25,8 @@ pub(super) enum Purpose {
     Intrusion,
     /// A record was produced at this time, with a schema that is registered or not.
     Validation { sent_at: u64, is_registered: bool },
+    /// The share group's offsets were requested at this time, after the last write or not.
+    ShareOffsets { sent_at: u64, is_final: bool },
 }
 
 /// The probes that have no response yet.
@@ -63,6 +65,7 @@ impl Simulation {
             (Purpose::Validation { sent_at, is_registered }, Some(body)) => {
                 self.check_validation(at, sent_at, is_registered, body);
             }
+            (Purpose::ShareOffsets { sent_at, is_final }, Some(body)) => self.on_share_offsets(sent_at, is_final, body),
         }
         true
     }

@@ -16,7 +16,7 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::records::{BatchView, batches};
 
 use super::machine::Machine;
-use super::{Anomaly, PlannedTopic, Simulation, compaction};
+use super::{Anomaly, Simulation, compaction};
 
 /// Time allowed for followers to catch up, in µs.
 const IN_SYNC_WITHIN_US: u64 = 20_000_000;
@@ -38,10 +38,7 @@ impl Simulation {
     }
 
     fn find_difference(&self) -> Option<Anomaly> {
-        let mut logs = self
-            .metadata
-            .partitions()
-            .map(|(log, topic, _)| (log, self.plan.topic(topic).is_none_or(PlannedTopic::is_compacted)));
+        let mut logs = self.metadata.partitions().map(|(log, topic, _)| (log, self.plan.is_compacted(topic)));
         self.find_unrepaired()
             .or_else(|| logs.find_map(|(log, is_compacted)| self.compare_replicas(log, is_compacted)))
             .or_else(|| self.compare_metadata())

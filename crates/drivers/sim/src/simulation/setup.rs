@@ -1,8 +1,9 @@
 //! The setup phase, which creates the topics before clients and faults start.
 //!
-//! 1. FindCoordinator makes the node create `__consumer_offsets` and, if the plan needs it, `__transaction_state`.
+//! 1. FindCoordinator makes the node create `__consumer_offsets`, and the other internal topics that the plan needs.
 //! 2. IncrementalAlterConfigs makes those topics compact frequently. It also sets `flush.messages=1` if crashes are
-//!    power failures, and `min.insync.replicas=2` if the first planned topic sets it.
+//!    power failures, and `min.insync.replicas=2` if the first planned topic sets it. The same request configures the
+//!    share group.
 //! 3. The requests that the plan calls for disable ELR, and create ACLs and quotas.
 //! 4. CreateTopics creates the planned topics.
 
@@ -18,28 +19,37 @@ use ottla_protocol::messages::{
 use ottla_storage::CrashKind;
 
 use super::connections::APPLICATION;
-use super::{PlannedTopic, ScheduledEvent, Simulation, access, schemas};
+use super::{PlannedTopic, ScheduledEvent, Simulation, access, schemas, share_group};
 use crate::checkers::Anomaly;
 use crate::client::Topic;
-use crate::history::TopicIncarnation;
+use crate::history::{SHARE_GROUP, TopicIncarnation};
 
 /// Backoff before FindCoordinator is retried, in µs.
 const SETUP_RETRY_US: u64 = 100_000;
-/// The config resource type of topics.
-const TOPIC: i8 = 2;
+/// The config resource types of topics and of groups.
+const TOPIC_RESOURCE: i8 = 2;
+const GROUP_RESOURCE: i8 = 32;
 /// The FindCoordinator lookups, as (key type, key, internal topic that the lookup creates).
 const GROUP: (i8, &str, &str) = (0, "group", "__consumer_offsets");
 const TRANSACTION: (i8, &str, &str) = (1, "transaction", "__transaction_state");
+const SHARE: (i8, &str, &str) = (2, "queue:AAAAAAAAAAAAAAAAAAAAAg:0", "__share_group_state");
 
 impl Simulation {
     pub(super) fn set_up(&mut self) {
         self.find_coordinator(GROUP);
     }
 
+    fn lookups(&self) -> impl Iterator<Item = (i8, &'static str, &'static str)> + use<> {
+        [GROUP]
+            .into_iter()
+            .chain(self.plan.transactions.map(|_| TRANSACTION))
+            .chain(self.plan.share_group.map(|_| SHARE))
+    }
+
     fn find_coordinator(&mut self, (key_type, key, _): (i8, &str, &str)) {
         let coordinator_keys = vec![key.to_owned()];
         self.send_setup_request(
-            4,
+            6,
             RequestBody::FindCoordinator(FindCoordinatorRequest { key_type, coordinator_keys, ..Default::default() }),
         );
     }
@@ -47,10 +57,12 @@ impl Simulation {
     pub(super) fn on_setup_response(&mut self, body: &ResponseBody) {
         match body {
             ResponseBody::FindCoordinator(response) => match response.coordinators.first() {
-                Some(found) if found.error_code == 0 && found.key == GROUP.1 && self.plan.transactions.is_some() => {
-                    self.find_coordinator(TRANSACTION);
+                Some(found) if found.error_code == 0 => {
+                    match self.lookups().skip_while(|it| it.1 != found.key).nth(1) {
+                        Some(next) => self.find_coordinator(next),
+                        None => self.configure_internal_topics(),
+                    }
                 }
-                Some(found) if found.error_code == 0 => self.configure_internal_topics(),
                 // Not all nodes have registered yet, or there is no active controller.
                 Some(found) if found.error_code == ErrorCode::CoordinatorNotAvailable.code() => {
                     self.queue.push(self.now + SETUP_RETRY_US, ScheduledEvent::SetUp);
@@ -89,12 +101,21 @@ impl Simulation {
             ..Default::default()
         };
         let resource = |(.., topic): (i8, &str, &str)| AlterConfigsResource {
-            resource_type: TOPIC,
+            resource_type: TOPIC_RESOURCE,
             resource_name: topic.to_owned(),
             configs: settings.iter().copied().map(setting).collect(),
             ..Default::default()
         };
-        let resources = [GROUP].into_iter().chain(self.plan.transactions.map(|_| TRANSACTION)).map(resource).collect();
+        let group = self.plan.share_group.map(|planned| AlterConfigsResource {
+            resource_type: GROUP_RESOURCE,
+            resource_name: SHARE_GROUP.to_owned(),
+            configs: share_group::configs(planned, self.plan.bug)
+                .iter()
+                .map(|(name, it)| setting((name, it)))
+                .collect(),
+            ..Default::default()
+        });
+        let resources = self.lookups().map(resource).chain(group).collect();
         let body = IncrementalAlterConfigsRequest { resources, ..Default::default() };
         self.send_setup_request(1, RequestBody::IncrementalAlterConfigs(body));
     }
@@ -130,6 +151,7 @@ impl Simulation {
         topics.extend(
             self.plan.validates_schemas.then(|| schemas::validated_topic(self.plan.replication_factor()).to_wire()),
         );
+        topics.extend(share_group::dead_letter_topic(&self.plan).map(|topic| topic.to_wire()));
         let body = CreateTopicsRequest { topics, timeout_ms: 30_000, ..Default::default() };
         self.send_setup_request(7, RequestBody::CreateTopics(body));
     }
@@ -164,5 +186,8 @@ impl Simulation {
         self.schedule_fault(end);
         self.connect_all();
         self.on_probe_timer();
+        if self.plan.share_group.is_some() {
+            self.describe_share_group();
+        }
     }
 }

@@ -32,6 +32,8 @@ impl Simulation {
         if self.maybe_delay(machine, &received.request) {
             return;
         }
+        let (id, server) = (received.request.origin.connection, Server { machine, incarnation });
+        self.record_share_request(client, id, server, &received.request.body);
         self.plan.bug.tamper_with_request(&mut received.request.body, &mut self.faults);
         if let Some(body) = self.plan.bug.early_response(&received.request.body) {
             self.send_response(incarnation, OutgoingResponse::fake(&received, body));
@@ -56,6 +58,10 @@ impl Simulation {
             return;
         }
         let Some(mut body) = body else { return self.reset(id) };
+        if self.plan.has_workload() {
+            self.plan.bug.tamper_with_share_response(&mut body, &mut self.faults);
+            self.record_share_response(id, &body);
+        }
         let Some(connection) = self.connections.get_mut(id) else { return };
         let (is_client, has_exited) =
             (!matches!(connection.caller, Caller::Node(_)), connection.incarnation != incarnation);
@@ -114,13 +120,16 @@ impl Simulation {
         self.with_client(client, |client, io| client.on_event(event, io));
     }
 
-    pub(super) fn with_client(&mut self, client: usize, action: impl FnOnce(&mut dyn Client, &mut ClientIo<'_>)) {
-        let (now, wall) = (self.now, self.wall());
-        // Writing does not count as done while a deposed leader remains. That leader would report a stale end offset,
-        // and readers would stop early.
-        let is_written = self.is_draining
+    /// Returns whether the end offsets are final. They are not while a deposed leader remains. That leader would report
+    /// a stale end offset, and readers would stop early.
+    pub(super) fn is_writing_done(&self) -> bool {
+        self.is_draining
             && !self.clients.iter().any(|entry| entry.client.is_writing())
-            && !self.machines.iter().any(|machine| self.metadata.depositions(machine).next().is_some());
+            && !self.machines.iter().any(|machine| self.metadata.depositions(machine).next().is_some())
+    }
+
+    pub(super) fn with_client(&mut self, client: usize, action: impl FnOnce(&mut dyn Client, &mut ClientIo<'_>)) {
+        let (now, wall, is_writing_done) = (self.now, self.wall(), self.is_writing_done());
         let Some(entry) = self.clients.get_mut(client) else { return };
         let mut io = ClientIo {
             now,
@@ -130,7 +139,7 @@ impl Simulation {
             incarnations: &mut self.history.incarnations,
             server: entry.server.take(),
             is_draining: self.is_draining,
-            is_writing_done: is_written,
+            is_writing_done,
             next_value: &mut self.next_value,
             next_correlation: &mut self.next_correlation,
             sends: Vec::new(),

@@ -29,7 +29,7 @@ pub(crate) struct Member {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Activity {
+pub(super) enum Activity {
     Working,
     Stuck,
     Paused,

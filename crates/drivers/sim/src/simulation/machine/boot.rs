@@ -128,6 +128,20 @@ impl Machine {
             set("transaction.state.log.replication.factor", &self.plan.replication_factor().to_string());
             set("transaction.state.log.min.isr", "1");
         }
+        if self.plan.share_group.is_some() {
+            set("group.share.min.session.timeout.ms", "100");
+            set("group.share.session.timeout.ms", &SESSION_MS.to_string());
+            set("group.share.min.heartbeat.interval.ms", "100");
+            set("group.share.heartbeat.interval.ms", "300");
+            set("group.share.assignment.interval.ms", "100");
+            set("group.share.min.record.lock.duration.ms", "1000");
+            set("share.coordinator.state.topic.num.partitions", "2");
+            set("share.coordinator.state.topic.replication.factor", &self.plan.replication_factor().to_string());
+            set("share.coordinator.state.topic.min.isr", "1");
+            set("share.coordinator.snapshot.update.records.per.snapshot", &(self.seed % 5 * 8).to_string());
+            set("share.coordinator.state.topic.prune.interval.ms", "2000");
+            set("share.coordinator.cold.partition.snapshot.interval.ms", "3000");
+        }
         if self.plan.bug == InjectedBug::VerificationIsSkipped {
             set("transaction.partition.verification.enable", "false");
         }

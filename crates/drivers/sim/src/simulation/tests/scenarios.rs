@@ -40,6 +40,7 @@ impl Simulation {
             crash: CrashKind::Process,
             has_faults: false,
             drops_fsyncs: false,
+            share_group: None,
             deletes_records: false,
             recreates_topics: false,
             log_move_rate: None,

@@ -35,6 +35,7 @@ impl Simulation {
             topics: vec![topic],
             crash: CrashKind::Process,
             has_faults: false,
+            share_group: None,
             deletes_records: false,
             work_us: 600 * SECOND_US,
             ..Plan::of(0).with_transactions(transactions)

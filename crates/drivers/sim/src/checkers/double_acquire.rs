@@ -1,0 +1,41 @@
+//! Detects anomaly A31: a record was locked while a member still held it.
+//!
+//! A member holds a record until its acknowledgement arrives, its session ends, or its lock expires. As in Apache Kafka,
+//! locks are not persisted, so a lock from another leader epoch or another incarnation of the node is exempt.
+
+use std::collections::BTreeMap;
+
+use super::Anomaly;
+use super::deliveries::{Deliveries, Delivery};
+use crate::history::{History, ShareOp, Verdict};
+
+pub(super) fn check(history: &History) -> Vec<Anomaly> {
+    let Some(rules) = history.share_rules else { return Vec::new() };
+    let mut session_ends: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+    for (op, kind) in history.share_operations() {
+        if let ShareOp::EndSession { member } = kind {
+            session_ends.entry((&**member, op.server)).or_default().push(op.completed);
+        }
+    }
+    let held_until = |it: &Delivery<'_>| {
+        let renewals = it.confirmed().filter(|(_, verdict)| *verdict == Verdict::Renew).map(|(op, _)| op.invoked);
+        let expiry = renewals.fold(it.op.completed, u64::max) + rules.lock_ms * 1000;
+        let acknowledged = it.acknowledgements.iter().filter(|(_, it)| *it != Verdict::Renew).map(|(op, _)| op.invoked);
+        let ends = session_ends.get(&(it.member, it.op.server)).into_iter().flatten().copied();
+        acknowledged.chain(ends.filter(|at| *at >= it.op.completed)).fold(expiry, u64::min)
+    };
+    let mut found = Vec::new();
+    for (tp, offset, deliveries) in Deliveries::of(history).iter() {
+        for (index, delivery) in deliveries.iter().enumerate() {
+            let held: Vec<_> = deliveries[..index].iter().filter(|it| delivery.op.completed < held_until(it)).collect();
+            let conflict = held.iter().find(|it| it.has_same_leader(delivery));
+            if !history.exempts("A31", conflict.is_none() && !held.is_empty())
+                && let Some(held) = conflict
+            {
+                let detail = format!("{tp}@{offset} had {delivery}, while it was locked by {held}");
+                found.push(Anomaly { code: "A31", name: "double-acquire", detail });
+            }
+        }
+    }
+    found
+}

@@ -1,0 +1,50 @@
+//! Detects anomaly A42: the share group skipped a record. Each record below a reported start offset was accepted,
+//! rejected or delivered up to the limit by then. So was each acknowledged record once the group reports no lag at the
+//! end.
+
+use std::collections::BTreeMap;
+
+use super::Anomaly;
+use super::acknowledged::by_partition;
+use super::deliveries::{Deliveries, Delivery};
+use super::polls::retained_offsets;
+use crate::history::{History, ShareOp, Verdict};
+
+pub(super) fn check(history: &History) -> Vec<Anomaly> {
+    let Some(rules) = history.share_rules else { return Vec::new() };
+    // For each partition, the times by which the offsets below a bound must be finished.
+    let mut bounds: BTreeMap<_, Vec<(u64, i64)>> = BTreeMap::new();
+    for (op, kind) in history.share_operations() {
+        if let ShareOp::Describe { tp, start_offset, .. } = kind {
+            bounds.entry(tp).or_default().push((op.completed, *start_offset));
+        }
+    }
+    for (tp, batches) in by_partition(history).iter().filter(|_| history.is_drained) {
+        // A share group cannot skip a corrupt batch.
+        let end = batches.end_before(u64::MAX).filter(|_| history.losses_of(tp).next().is_none());
+        bounds.entry(*tp).or_default().extend(end.map(|end| (u64::MAX, end)));
+    }
+    let finished_at = |delivery: &Delivery<'_>| {
+        let is_last = delivery.count >= rules.delivery_limit;
+        let outcome = delivery.acknowledgements.iter().find(|(_, it)| matches!(it, Verdict::Accept | Verdict::Reject));
+        if is_last { Some(delivery.op.completed) } else { outcome.map(|(op, _)| op.invoked) }
+    };
+    let (deliveries, mut found) = (Deliveries::of(history), Vec::new());
+    for (tp, offsets) in retained_offsets(history, rules.is_read_committed) {
+        let mut bounds = bounds.get(tp).into_iter().flatten().peekable();
+        for offset in offsets {
+            while bounds.next_if(|(_, bound)| *bound <= offset).is_some() {}
+            let (Some((due, bound)), deliveries) = (bounds.peek(), deliveries.get(tp, offset)) else { break };
+            if !deliveries.iter().filter_map(finished_at).any(|at| at <= *due) {
+                let when = if *due == u64::MAX { "the end".to_owned() } else { format!("{due} us") };
+                let count = deliveries.len();
+                let detail = format!(
+                    "the share group was at {tp}@{bound} at {when}, but offset {offset} was unfinished after {count} deliveries"
+                );
+                found.push(Anomaly { code: "A42", name: "lost-record", detail });
+                break;
+            }
+        }
+    }
+    found
+}

@@ -1,0 +1,173 @@
+//! The checkers of the share group. Locks last 1000 us, and a record is delivered at most twice.
+
+use super::*;
+use crate::history::Verdict::{Accept, Reject, Release, Renew};
+use crate::history::{DeadLetter, ShareOp, ShareRules, Verdict};
+
+fn share(at: u64, outcome: Outcome, kind: ShareOp) -> Operation {
+    op(at, outcome, OpKind::Share(Box::new(kind)))
+}
+
+/// Delivers offset 0.
+fn acquire(at: u64, member: &str, count: i16, leader_epoch: i32) -> Operation {
+    share(
+        at,
+        Outcome::Ok,
+        ShareOp::Acquire { member: member.into(), tp: tp(0), leader_epoch, ranges: vec![(0..1, count)] },
+    )
+}
+
+fn acknowledge(at: u64, member: &str, verdict: Verdict, outcome: Outcome) -> Operation {
+    share(at, outcome, ShareOp::Acknowledge { member: member.into(), tp: tp(0), ranges: vec![(0..1, verdict)] })
+}
+
+fn describe(at: u64, start_offset: i64) -> Operation {
+    share(at, Outcome::Ok, ShareOp::Describe { tp: tp(0), start_offset, lag: 1 - start_offset })
+}
+
+/// Returns a history in which member "a" has acquired the only record at 15 us, followed by `operations`.
+fn queue(operations: &[Operation]) -> History {
+    let records = vec![record(0, 1)];
+    let first = [send(0, Outcome::Ok, &[1], Some(0)), poll(5, 0, records.clone(), 1), acquire(10, "a", 1, 0)];
+    let rules = ShareRules {
+        lock_ms: 1,
+        delivery_limit: 2,
+        is_read_committed: false,
+        has_dead_letters: false,
+        copies_records: true,
+    };
+    let topic = TopicIncarnation {
+        topic: "t".into(),
+        id: TOPIC,
+        create_requested_at: 0,
+        create_confirmed_at: 0,
+        delete_requested_at: None,
+        delete_confirmed_at: None,
+    };
+    History { share_rules: Some(rules), incarnations: vec![topic], ..history([&first, operations].concat(), records) }
+}
+
+#[track_caller]
+fn assert_codes(cases: &[(&[Operation], &[&str])]) {
+    for (index, (operations, expected)) in cases.iter().enumerate() {
+        assert_eq!(codes(&queue(operations)), *expected, "case {index}");
+    }
+}
+
+#[test]
+fn a31_a_locked_record_is_acquired() {
+    let end = share(20, Outcome::Ok, ShareOp::EndSession { member: "a".into() });
+    assert_codes(&[
+        (&[acquire(100, "b", 2, 0)], &["A31"]),
+        (&[acknowledge(900, "a", Renew, Outcome::Ok), acquire(1100, "b", 2, 0)], &["A31"]),
+        (&[acquire(1100, "b", 2, 0)], &[]),
+        (&[acquire(100, "b", 1, 1)], &[]),
+        (&[end, acquire(100, "b", 2, 0)], &[]),
+    ]);
+}
+
+#[test]
+fn a40_a_finished_record_is_delivered_or_finished_again() {
+    let accept = |at, member, outcome| acknowledge(at, member, Accept, outcome);
+    let elsewhere = |op| Operation { server: Some(Server { machine: 1, incarnation: 1 }), ..op };
+    let successor = [acquire(20, "b", 1, 1), accept(30, "b", Outcome::Ok)].map(elsewhere);
+    assert_codes(&[
+        (&[accept(20, "a", Outcome::Ok), acquire(100, "b", 1, 1)], &["A40"]),
+        (&[accept(20, "a", Outcome::Unknown), acquire(100, "b", 1, 1)], &[]),
+        (&[&successor[..], &[acquire(1100, "c", 2, 0)]].concat(), &[]),
+        (&[&successor[..], &[accept(100, "a", Outcome::Ok)]].concat(), &["A40"]),
+    ]);
+}
+
+#[test]
+fn a41_a_delivery_count_repeats_or_exceeds_the_limit() {
+    assert_codes(&[
+        (&[acquire(1100, "b", 1, 0)], &["A41"]),
+        (&[acquire(1100, "b", 2, 0), acquire(2200, "b", 3, 0)], &["A41"]),
+        (&[acknowledge(20, "a", Release, Outcome::Ok), acquire(100, "b", 1, 1)], &["A41"]),
+        (&[acknowledge(20, "a", Release, Outcome::Unknown), acquire(100, "b", 1, 1)], &[]),
+    ]);
+}
+
+#[test]
+fn a42_the_group_passes_an_unfinished_record() {
+    assert_codes(&[
+        (&[acknowledge(20, "a", Release, Outcome::Ok), describe(100, 1)], &["A42"]),
+        (&[describe(20, 1), acknowledge(100, "a", Accept, Outcome::Ok)], &["A42"]),
+        (&[acknowledge(20, "a", Accept, Outcome::Unknown), describe(100, 1)], &[]),
+        (&[acquire(1100, "b", 2, 0), describe(2200, 1)], &[]),
+    ]);
+    assert_eq!(codes(&History { is_drained: true, ..queue(&[]) }), ["A42"]);
+}
+
+#[test]
+fn a43_a_dead_letter_is_missing_unjustified_or_wrong() {
+    let letter = |count: &str, id| {
+        let message = "Offset rejected by client.";
+        let headers = [
+            ("topic", "t"),
+            ("partition", "0"),
+            ("offset", "0"),
+            ("group", "queue"),
+            ("delivery.count", count),
+            ("message", message),
+        ];
+        DeadLetter {
+            headers: headers.map(|(key, value)| (key.into(), value.into())).into(),
+            value: Some(record(0, id).value),
+        }
+    };
+    for (verdict, dead_letters, expected) in [
+        (Reject, vec![letter("1", 1), letter("1", 1)], &[][..]),
+        (Reject, vec![], &["A43"]),
+        (Reject, vec![letter("2", 1)], &["A43"]),
+        (Reject, vec![letter("1", 2)], &["A43"]),
+        (Accept, vec![letter("1", 1)], &["A43"]),
+    ] {
+        let mut history =
+            History { is_drained: true, dead_letters, ..queue(&[acknowledge(20, "a", verdict, Outcome::Ok)]) };
+        history.share_rules.as_mut().unwrap().has_dead_letters = true;
+        assert_eq!(codes(&history), expected, "{:?}", history.dead_letters);
+    }
+}
+
+#[test]
+fn a44_an_acknowledgement_without_a_lock_succeeds() {
+    assert_codes(&[
+        (&[acknowledge(20, "b", Accept, Outcome::Ok)], &["A44"]),
+        (&[acknowledge(100_000, "a", Accept, Outcome::Ok)], &["A44"]),
+        (&[acknowledge(20, "a", Release, Outcome::Ok), acknowledge(30, "a", Accept, Outcome::Ok)], &["A44"]),
+        (&[acknowledge(20, "b", Accept, Outcome::Fail)], &[]),
+    ]);
+}
+
+#[test]
+fn a45_the_start_offset_decreases() {
+    let mut history = queue(&[acknowledge(20, "a", Accept, Outcome::Ok), describe(100, 1), describe(200, 0)]);
+    assert_eq!(codes(&history), ["A45"]);
+    history.fault_windows.push(FaultWindow {
+        machine: 0,
+        kind: MachineFault::DeposedShareCoordinator,
+        from: 150,
+        until: 250,
+    });
+    assert!(codes(&history).is_empty());
+}
+
+#[test]
+fn a46_the_consumer_reports_what_no_leader_has_done() {
+    let receive = |member: &str| {
+        share(
+            20,
+            Outcome::Ok,
+            ShareOp::Receive { member: member.into(), tp: tp(0), record: record(0, 1), delivery_count: 1 },
+        )
+    };
+    let confirm =
+        || share(100, Outcome::Ok, ShareOp::Confirm { member: "a".into(), tp: tp(0), offsets: vec![(0, Accept)] });
+    assert_codes(&[
+        (&[receive("b")], &["A46"]),
+        (&[receive("a"), acknowledge(30, "a", Accept, Outcome::Unknown), confirm()], &["A46"]),
+        (&[receive("a"), acknowledge(30, "a", Accept, Outcome::Ok), confirm()], &[]),
+    ]);
+}

@@ -1,0 +1,68 @@
+//! Detects anomaly A43: a record that was rejected or has used up its deliveries has no dead letter, another record has
+//! one, or a dead letter misreports its record. A record may have several, because their writes are not idempotent.
+
+use std::collections::BTreeSet;
+
+use super::Anomaly;
+use super::deliveries::{Deliveries, Delivery};
+use super::polls::{first_lost_offset, retained_offsets};
+use crate::history::{DeadLetter, History, SHARE_GROUP, ShareRules, Tp, Verdict};
+
+const REJECTED: &str = "Offset rejected by client.";
+const EXHAUSTED: &str = "Offset delivery count exceeded the threshold.";
+
+pub(super) fn check(history: &History) -> Vec<Anomaly> {
+    let Some(rules) = history.share_rules.filter(|rules| rules.has_dead_letters) else { return Vec::new() };
+    let (deliveries, retained) = (Deliveries::of(history), retained_offsets(history, false));
+    let is_retained = |tp: &Tp, offset| retained.get(tp).is_some_and(|offsets| offsets.contains(&offset));
+    let (mut details, mut covered) = (Vec::new(), BTreeSet::new());
+    for letter in &history.dead_letters {
+        let (partition, offset) = (letter.header("partition").parse(), letter.header("offset").parse().unwrap_or(-1));
+        // A dead letter has only the name of its topic, which may have been re-created.
+        let named = Tp { topic: letter.header("topic").into(), partition: partition.unwrap_or(-1), id: None };
+        let sources = history.incarnations_of(&named).map(|it| Tp { id: Some(it.id), ..named.clone() });
+        let matches = |tp: &Tp| {
+            let records = history.final_log(tp).map_or(&[][..], |log| &log.records);
+            let original =
+                records.binary_search_by_key(&offset, |it| it.offset).ok().map(|index| &records[index].value);
+            let has_content = match &letter.value {
+                None => !rules.copies_records || !is_retained(tp, offset),
+                Some(_) if offset >= first_lost_offset(history, tp) => true,
+                Some(value) => rules.copies_records && original.map_or(value.is_ok(), |original| original == value),
+            };
+            has_content && is_justified(letter, deliveries.get(tp, offset), rules)
+        };
+        let sources: Vec<Tp> = sources.filter(matches).collect();
+        details.extend(sources.is_empty().then(|| format!("nothing justifies {letter:?}")));
+        covered.extend(sources.into_iter().map(|tp| (tp, offset)));
+    }
+    // The group has finished the partitions that still exist, unless it is stuck at a corrupt batch.
+    let is_finished =
+        |tp| history.is_drained && history.final_log(tp).is_some() && history.losses_of(tp).next().is_none();
+    for (tp, offset, deliveries) in deliveries.iter().filter(|(tp, ..)| is_finished(tp)) {
+        let is_given_up = |it: &Delivery<'_>| {
+            let is_last = it.count >= rules.delivery_limit;
+            it.confirmed().any(|(_, verdict)| verdict == Verdict::Reject || (verdict == Verdict::Release && is_last))
+        };
+        let is_unaccepted = is_retained(tp, offset) && !deliveries.iter().any(|it| it.may_have(Verdict::Accept));
+        if (is_unaccepted || deliveries.iter().any(is_given_up)) && !covered.contains(&(tp.clone(), offset)) {
+            details.push(format!(
+                "{tp}@{offset} was not accepted in {} deliveries, but has no dead letter",
+                deliveries.len()
+            ));
+        }
+    }
+    details.into_iter().map(|detail| Anomaly { code: "A43", name: "wrong-dead-letter", detail }).collect()
+}
+
+/// Returns whether the deliveries of a record explain the letter's headers.
+fn is_justified(letter: &DeadLetter, deliveries: &[Delivery<'_>], rules: ShareRules) -> bool {
+    let is_accepted = deliveries.iter().flat_map(Delivery::confirmed).any(|(_, verdict)| verdict == Verdict::Accept);
+    let mut last = deliveries.iter().filter(|it| letter.header("delivery.count").parse() == Ok(it.count));
+    let has_cause = last.any(|it| match letter.header("message") {
+        REJECTED => it.may_have(Verdict::Reject),
+        EXHAUSTED => it.count == rules.delivery_limit,
+        _ => false,
+    });
+    has_cause && !is_accepted && letter.header("group") == SHARE_GROUP
+}
