@@ -82,7 +82,7 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(&[CC, GO, JAVA, MAVEN, NODE, PYTHON]),
         Step::new("security", "TLS, SASL and ACLs with all clients, and secured clusters under load", soak_security)
             .needs(&[CC, GO, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
-        Step::new("pipeline", "examples/pipeline, with Kafka Streams and with Flink", pipeline)
+        Step::new("pipeline", "examples/pipeline, with both protocols of Kafka Streams, and Flink", pipeline)
             .needs(&[CC, JAVA, MAVEN, POSTGRES, PYTHON]),
         Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
             .needs(JAVA_TOOLS),
@@ -258,8 +258,8 @@ fn exactly_once(workspace: &Workspace) -> Result<()> {
 
 fn pipeline(workspace: &Workspace) -> Result<()> {
     let ottla = workspace.test_binary()?;
-    for job in ["streams", "flink"] {
-        workspace.command(workspace.root.join("examples/pipeline/run"), &[job]).env("OTTLA_BINARY", &ottla).run()?;
+    for args in [&["streams"][..], &["streams", "--group-protocol", "streams"], &["flink"]] {
+        workspace.command(workspace.root.join("examples/pipeline/run"), args).env("OTTLA_BINARY", &ottla).run()?;
     }
     Ok(())
 }

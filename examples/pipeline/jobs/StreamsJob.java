@@ -7,7 +7,10 @@ import org.apache.kafka.streams.StreamsConfig;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
 
-/** Sums orders by customer with Kafka Streams. The arguments are the bootstrap servers and a directory for state. */
+/**
+ * Sums orders by customer with Kafka Streams. The arguments are the bootstrap servers, a directory for state, and the
+ * group protocol.
+ */
 public final class StreamsJob {
     public static void main(String[] args) {
         Serde<Total> totals =
@@ -25,6 +28,7 @@ public final class StreamsJob {
             "application.id", "customer-totals",
             "bootstrap.servers", args[0],
             "state.dir", args[1],
+            "group.protocol", args[2],
             // Commit the output, the state's changelog and the input offsets in one transaction.
             "processing.guarantee", "exactly_once_v2"));
         new KafkaStreams(builder.build(), config).start();

@@ -20,8 +20,12 @@ use crate::messages::{
     ShareGroupCurrentMemberAssignmentValue, ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue,
     ShareGroupMetadataKey, ShareGroupMetadataValue, ShareGroupStatePartitionMetadataKey,
     ShareGroupStatePartitionMetadataValue, ShareGroupTargetAssignmentMemberKey, ShareGroupTargetAssignmentMemberValue,
-    ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue, StreamsGroupMetadataKey,
-    StreamsGroupMetadataValue,
+    ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue,
+    StreamsGroupCurrentMemberAssignmentKey, StreamsGroupCurrentMemberAssignmentValue, StreamsGroupMemberMetadataKey,
+    StreamsGroupMemberMetadataValue, StreamsGroupMetadataKey, StreamsGroupMetadataValue,
+    StreamsGroupTargetAssignmentMemberKey, StreamsGroupTargetAssignmentMemberValue,
+    StreamsGroupTargetAssignmentMetadataKey, StreamsGroupTargetAssignmentMetadataValue, StreamsGroupTopologyKey,
+    StreamsGroupTopologyValue,
 };
 use crate::wire::{DecodeError, EncodeError, Message, Reader, Writer};
 
@@ -71,7 +75,9 @@ first_versions! {
     ConsumerGroupTargetAssignmentMetadataValue ConsumerGroupTargetAssignmentMemberValue ConsumerGroupCurrentMemberAssignmentValue
     ShareGroupMemberMetadataValue ShareGroupTargetAssignmentMetadataValue ShareGroupTargetAssignmentMemberValue
     ShareGroupCurrentMemberAssignmentValue ShareGroupStatePartitionMetadataValue
-    ConsumerGroupRegularExpressionValue ShareGroupMetadataValue StreamsGroupMetadataValue
+    ConsumerGroupRegularExpressionValue ShareGroupMetadataValue
+    StreamsGroupMetadataValue StreamsGroupMemberMetadataValue StreamsGroupTargetAssignmentMetadataValue
+    StreamsGroupTargetAssignmentMemberValue StreamsGroupCurrentMemberAssignmentValue StreamsGroupTopologyValue
 }
 
 /// A record key that contains a group id.
@@ -96,7 +102,9 @@ keys! {
     group_id: ConsumerGroupMetadataKey ConsumerGroupPartitionMetadataKey ConsumerGroupMemberMetadataKey
         ConsumerGroupTargetAssignmentMetadataKey ConsumerGroupTargetAssignmentMemberKey
         ConsumerGroupCurrentMemberAssignmentKey ConsumerGroupRegularExpressionKey ShareGroupMetadataKey
-        StreamsGroupMetadataKey;
+        StreamsGroupMetadataKey
+        StreamsGroupMemberMetadataKey StreamsGroupTargetAssignmentMetadataKey StreamsGroupTargetAssignmentMemberKey
+        StreamsGroupCurrentMemberAssignmentKey StreamsGroupTopologyKey;
 }
 
 macro_rules! records {
@@ -180,8 +188,18 @@ records! {
     SharePartitions = 15: ShareGroupStatePartitionMetadataKey => ShareGroupStatePartitionMetadataValue,
     /// The topics that a subscription's regular expression resolves to.
     RegularExpression = 16: ConsumerGroupRegularExpressionKey => ConsumerGroupRegularExpressionValue,
-    /// A streams group's epoch (KIP-1071). The group's other record types are not decoded.
+    /// A streams group's epoch (KIP-1071).
     StreamsGroupMetadata = 17: StreamsGroupMetadataKey => StreamsGroupMetadataValue,
+    /// A member of a streams group.
+    StreamsGroupMember = 19: StreamsGroupMemberMetadataKey => StreamsGroupMemberMetadataValue,
+    /// The epoch of a streams group for which the target assignment was computed.
+    StreamsTargetAssignment = 20: StreamsGroupTargetAssignmentMetadataKey => StreamsGroupTargetAssignmentMetadataValue,
+    /// The target tasks of a streams group's member.
+    StreamsTargetAssignmentMember = 21: StreamsGroupTargetAssignmentMemberKey => StreamsGroupTargetAssignmentMemberValue,
+    /// The current tasks of a streams group's member.
+    StreamsCurrentAssignment = 22: StreamsGroupCurrentMemberAssignmentKey => StreamsGroupCurrentMemberAssignmentValue,
+    /// The topology of a streams group.
+    StreamsTopology = 23: StreamsGroupTopologyKey => StreamsGroupTopologyValue,
 }
 
 /// Returns the `__consumer_offsets` partition that stores a group. That partition's leader is the group's coordinator.
@@ -190,9 +208,14 @@ records! {
 /// exist.
 #[must_use]
 pub fn coordinator_partition(group: &str, partitions: i32) -> PartitionId {
-    let hash = group.encode_utf16().fold(0_i32, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)));
     // Kafka maps `i32::MIN`, which has no absolute value, to 0.
-    PartitionId::new(hash.checked_abs().unwrap_or(0) % partitions.max(1))
+    PartitionId::new(java_hash(group).checked_abs().unwrap_or(0) % partitions.max(1))
+}
+
+/// Returns Java's `String.hashCode` of `text`.
+#[must_use]
+pub fn java_hash(text: &str) -> i32 {
+    text.encode_utf16().fold(0, |hash, unit| hash.wrapping_mul(31).wrapping_add(i32::from(unit)))
 }
 
 /// Encodes `prefix`, followed by `message`. `prefix` is the record type for a key, or the version for a value.

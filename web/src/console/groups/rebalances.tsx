@@ -20,6 +20,8 @@ const TRIGGERS: Record<string, [text: string, scenario?: string]> = {
   offsets_reset: ["The offsets were reset"],
   assignor_changed: ["The assignor changed"],
   rack_changed: ["A member's rack changed"],
+  member_changed: ["A member's process or tags changed"],
+  config_changed: ["A group config changed"],
   leader_rejoined: ["The group leader rejoined"],
   static_member_replaced: ["A static member was replaced"],
   group_too_large: ["The group is too large"],

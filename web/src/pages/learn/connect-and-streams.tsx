@@ -167,8 +167,7 @@ export function ConnectAndStreams() {
       <InOttla>
         The connectors and the processor in the explorer are stand-ins: small, stateless applications built on Ottla’s
         client library. Ottla has no connector runtime or stream processor of its own. Kafka Connect, Kafka Streams and
-        Flink run against it unchanged, as <Link to={EXAMPLE}>examples/pipeline</Link> shows. Streams groups (KIP-1071)
-        are not implemented.
+        Flink run against it unchanged, as <Link to={EXAMPLE}>examples/pipeline</Link> shows.
       </InOttla>
       <h2>State stores and changelogs</h2>
       <CommonBelief>

@@ -49,7 +49,7 @@ pub struct Finding {
     pub check: &'static str,
     /// What is wrong, and what to do.
     pub problem: String,
-    /// The brokers, topics, partitions or groups that have the problem. Empty if it concerns the whole cluster.
+    /// The brokers, topics or partitions that have the problem. Empty if it concerns the whole cluster.
     pub subjects: Vec<String>,
 }
 
@@ -69,11 +69,6 @@ pub(super) fn find(snapshot: &Snapshot, support: &dyn NodeSupport, properties: O
         found.check_broker(&format!("broker {id}"), configs, support);
     }
     snapshot.topics.iter().for_each(|topic| found.check_topic(topic, support));
-    for group in snapshot.groups.iter().filter(|it| matches!(&*it.group_type.to_lowercase(), "streams")) {
-        let kind = group.group_type.to_lowercase();
-        let problem = format!("Ottla does not implement {kind} groups. Stop their applications, and delete the groups");
-        found.add("groups", (Severity::Blocker, problem), &group.id);
-    }
     if let Some(path) = properties {
         support.properties_file(path).into_iter().for_each(|it| found.add_for_cluster("properties_file", it));
     }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join4;
-use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, GroupListing, Metadata, Quorum};
+use futures_util::future::join3;
+use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource, Metadata, Quorum};
 use ottla_client::{Admin, ErrorCode, NodeId, Result};
 
 use crate::health::{self, Check};
@@ -16,7 +16,6 @@ pub(super) struct Snapshot {
     /// The configs of each live broker. They are empty if they could not be read.
     pub(super) brokers: BTreeMap<NodeId, Vec<ConfigEntry>>,
     pub(super) topics: Vec<Topic>,
-    pub(super) groups: Vec<GroupListing>,
     pub(super) health: Vec<Check>,
     /// What could not be read, and why.
     pub(super) unread: Vec<String>,
@@ -35,10 +34,9 @@ impl Snapshot {
         let Metadata { brokers, topics, .. } = admin.metadata().await?;
         let resources = brokers.iter().map(|it| ConfigResource::Broker(it.id));
         let resources = resources.chain(topics.iter().map(|it| ConfigResource::Topic(it.name.to_string())));
-        let (features, mut configs, groups, health) = join4(
+        let (features, mut configs, health) = join3(
             admin.describe_features(),
             admin.describe_configs(Vec::from_iter(resources)),
-            admin.list_groups(),
             health::check(admin, forwarder),
         )
         .await;
@@ -48,10 +46,6 @@ impl Snapshot {
         match forwarder.describe_quorum().await {
             Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {}
             quorum => snapshot.quorum = snapshot.keep("the quorum", quorum.map(Some)),
-        }
-        for (broker, groups) in groups? {
-            let groups = snapshot.keep(&format!("the groups of broker {broker}"), groups);
-            snapshot.groups.extend(groups);
         }
         let mut take = |resource| configs.remove(&resource).unwrap_or_else(|| Ok(Vec::new()));
         for broker in brokers {

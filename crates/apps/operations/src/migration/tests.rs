@@ -1,5 +1,5 @@
 use ottla_client::NodeId;
-use ottla_client::admin::{ConfigEntry, ConfigSource, GroupListing, Quorum, QuorumReplica};
+use ottla_client::admin::{ConfigEntry, ConfigSource, Quorum, QuorumReplica};
 use ottla_protocol::ids::LeaderEpoch;
 
 use super::snapshot::Topic;
@@ -105,10 +105,6 @@ fn each_obstacle_is_reported_with_its_subjects() {
     let topic = |replicas, pairs: &[(&str, &str)]| {
         found(|it| it.topics.push(Topic { name: "t".into(), replicas, configs: configs(ConfigSource::Topic, pairs) }))
     };
-    let group = |kind: &str| {
-        let (id, group_type) = ("g".into(), kind.into());
-        found(|it| it.groups.push(GroupListing { id, group_type, protocol_type: String::new(), state: None }))
-    };
     let health = |check, status| {
         let check = Check { check, status, problem: None, subjects: vec!["t-0".into()], next_step: None };
         found(|it| it.health.push(check))
@@ -129,9 +125,6 @@ fn each_obstacle_is_reported_with_its_subjects() {
         (topic(1, &[]), Some((Difference, "availability", "t"))),
         (topic(2, &[("min.insync.replicas", "2")]), Some((Difference, "availability", "t"))),
         (topic(3, &[("min.insync.replicas", "2")]), None),
-        (group("Share"), None),
-        (group("streams"), Some((Blocker, "groups", "g"))),
-        (group("consumer"), None),
         (health("replication", Status::Degraded), Some((Blocker, "health", "t-0"))),
         (health("reassignments", Status::Notice), Some((Blocker, "health", "t-0"))),
         (health("preferred_leaders", Status::Notice), None),

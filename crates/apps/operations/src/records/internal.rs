@@ -82,6 +82,11 @@ fn group_record(record: GroupRecord) -> Option<(Json, Json)> {
         GroupRecord::SharePartitions(key, value) => typed(key, value),
         GroupRecord::RegularExpression(key, value) => typed(key, value),
         GroupRecord::StreamsGroupMetadata(key, value) => typed(key, value),
+        GroupRecord::StreamsGroupMember(key, value) => typed(key, value),
+        GroupRecord::StreamsTargetAssignment(key, value) => typed(key, value),
+        GroupRecord::StreamsTargetAssignmentMember(key, value) => typed(key, value),
+        GroupRecord::StreamsCurrentAssignment(key, value) => typed(key, value),
+        GroupRecord::StreamsTopology(key, value) => typed(key, value),
         _ => None,
     }
 }
@@ -105,7 +110,7 @@ macro_rules! scalars {
 }
 
 scalars! {
-    Number: i8 i16 i32 i64;
+    Number: i8 i16 u16 i32 i64;
     String: String Uuid;
 }
 
@@ -215,6 +220,33 @@ objects! {
         failed_description_topology_epoch
     }
     m::streams_group_metadata_value::LastAssignmentConfig { key, value }
+    m::StreamsGroupMemberMetadataKey { group_id, member_id }
+    m::StreamsGroupMemberMetadataValue {
+        instance_id, rack_id, client_id, client_host, rebalance_timeout_ms, topology_epoch, process_id, user_endpoint,
+        client_tags
+    }
+    m::streams_group_member_metadata_value::Endpoint { host, port }
+    m::streams_group_member_metadata_value::KeyValue { key, value }
+    m::StreamsGroupTargetAssignmentMetadataKey { group_id }
+    m::StreamsGroupTargetAssignmentMetadataValue { assignment_epoch, assignment_timestamp }
+    m::StreamsGroupTargetAssignmentMemberKey { group_id, member_id }
+    m::StreamsGroupTargetAssignmentMemberValue { active_tasks, standby_tasks, warmup_tasks }
+    m::streams_group_target_assignment_member_value::TaskIds { subtopology_id, partitions }
+    m::StreamsGroupCurrentMemberAssignmentKey { group_id, member_id }
+    m::StreamsGroupCurrentMemberAssignmentValue {
+        member_epoch, previous_member_epoch, state, active_tasks, standby_tasks, warmup_tasks,
+        active_tasks_pending_revocation, standby_tasks_pending_revocation, warmup_tasks_pending_revocation
+    }
+    m::streams_group_current_member_assignment_value::TaskIds { subtopology_id, partitions, assignment_epochs }
+    m::StreamsGroupTopologyKey { group_id }
+    m::StreamsGroupTopologyValue { epoch, subtopologies }
+    m::streams_group_topology_value::Subtopology {
+        subtopology_id, source_topics, source_topic_regex, state_changelog_topics, repartition_sink_topics,
+        repartition_source_topics, copartition_groups
+    }
+    m::streams_group_topology_value::CopartitionGroup { source_topics, source_topic_regex, repartition_source_topics }
+    m::streams_group_topology_value::TopicInfo { name, partitions, replication_factor, topic_configs }
+    m::streams_group_topology_value::TopicConfig { key, value }
     m::TransactionLogValue {
         producer_id, previous_producer_id, next_producer_id, producer_epoch, next_producer_epoch,
         transaction_timeout_ms, transaction_status = transaction_status, transaction_partitions,

@@ -22,13 +22,14 @@ use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 pub(crate) use descriptors::{
     FIRST_BATCHED_ADD_PARTITIONS, MAX_DESCRIBED_CONFIGS, MAX_OFFSET_FETCH_BYTES, MAX_PARTITIONS_PER_FETCH,
-    MAX_PROTOCOLS, MAX_RECORDS_PER_OPERATION, add_partitions_results, has_invalid_cursor, init_producer_id_response,
-    is_invalid_metadata_request, join_error_response, map_replica_moves, offset_entry_bytes, single_group_offsets,
-    sync_error_response, to_batched_group, too_many_configs, too_many_partitions, txn_offset_commit_error,
+    MAX_PROTOCOLS, MAX_RECORDS_PER_OPERATION, add_partitions_results, creation_cost, has_invalid_cursor,
+    init_producer_id_response, is_invalid_metadata_request, join_error_response, map_replica_moves, offset_entry_bytes,
+    single_group_offsets, sync_error_response, to_batched_group, too_many_configs, too_many_partitions,
+    txn_offset_commit_error,
 };
 pub use inter_node::{is_inter_broker_request, is_inter_node_denial, is_node_request};
 pub(crate) use lists::push_unique;
-pub(crate) use permissions::{Amendment, Check};
+pub(crate) use permissions::{Amendment, Check, topology_topics};
 pub use split::{ENTRIES_PER_STEP, RequestParts, Split, exceeds_step, split_request};
 pub use table::{ListenerType, byte_quota, consumed_bytes};
 

@@ -198,6 +198,11 @@ apis! {
         OffsetDelete(OffsetDeleteRequest -> OffsetDeleteResponse) on Broker;
         DescribeGroups(DescribeGroupsRequest -> DescribeGroupsResponse) on Broker;
         ConsumerGroupDescribe(ConsumerGroupDescribeRequest -> ConsumerGroupDescribeResponse) on Broker;
+        StreamsGroupHeartbeat(StreamsGroupHeartbeatRequest -> StreamsGroupHeartbeatResponse) on Broker;
+        StreamsGroupDescribe(StreamsGroupDescribeRequest -> StreamsGroupDescribeResponse) on Broker;
+        StreamsGroupTopologyDescriptionUpdate(
+            StreamsGroupTopologyDescriptionUpdateRequest -> StreamsGroupTopologyDescriptionUpdateResponse
+        ) on Broker;
         ListGroups(ListGroupsRequest -> ListGroupsResponse) on Broker;
         DeleteGroups(DeleteGroupsRequest -> DeleteGroupsResponse) on Broker;
         ShareGroupHeartbeat(ShareGroupHeartbeatRequest -> ShareGroupHeartbeatResponse) on Broker;

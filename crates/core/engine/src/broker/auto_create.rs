@@ -117,8 +117,7 @@ impl AutoTopicCreation {
         }
     }
 
-    /// Handles the CreateTopics response and returns the requests whose wait is over, with their topics. A failure
-    /// is logged with its reason, because the client only sees that the topic is missing.
+    /// Handles the CreateTopics response and returns the requests whose wait is over, with their topics.
     pub(super) fn on_response(
         &mut self,
         names: &[String],
@@ -126,6 +125,22 @@ impl AutoTopicCreation {
         limiter: &mut WarningLimiter,
         cx: &mut Context<'_>,
     ) -> Vec<(Box<Request>, Vec<String>)> {
+        self.report_failures(response, limiter, cx);
+        for name in names {
+            self.being_created.remove(name);
+        }
+        let being_created = &self.being_created;
+        let is_due = |(_, needed): &mut (Box<Request>, Vec<String>)| !needed.iter().any(|n| being_created.contains(n));
+        self.waiting.extract_if(.., is_due).collect()
+    }
+
+    /// Logs each failure with its reason, because a client may only see that the topic is missing.
+    pub(super) fn report_failures(
+        &self,
+        response: CreateTopicsResponse,
+        limiter: &mut WarningLimiter,
+        cx: &mut Context<'_>,
+    ) {
         for topic in response.topics {
             let code = ErrorCode::from_code(topic.error_code).unwrap_or(ErrorCode::UnknownServerError);
             let is_failure = !matches!(code, ErrorCode::None | ErrorCode::TopicAlreadyExists);
@@ -137,12 +152,6 @@ impl AutoTopicCreation {
                 cx.events.report_metadata(MetadataEvent { cause, kind });
             }
         }
-        for name in names {
-            self.being_created.remove(name);
-        }
-        let being_created = &self.being_created;
-        let is_due = |(_, needed): &mut (Box<Request>, Vec<String>)| !needed.iter().any(|n| being_created.contains(n));
-        self.waiting.extract_if(.., is_due).collect()
     }
 }
 

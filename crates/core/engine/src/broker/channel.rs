@@ -27,6 +27,8 @@ pub(super) enum Purpose {
     Directories,
     /// CreateTopics, to auto-create the named topics.
     Topics(Vec<String>),
+    /// CreateTopics, for the internal topics of this streams group.
+    StreamsTopics(Arc<str>),
 }
 
 /// The outgoing controller requests, and the purpose of each in-flight request that the broker itself issued.

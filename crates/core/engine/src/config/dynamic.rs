@@ -34,6 +34,7 @@ const RECONFIGURABLE: &[&str] = &[
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
     "group.share.assignment.interval.ms",
+    "group.streams.assignment.interval.ms",
     "leader.replication.throttled.rate",
     "log.cleaner.backoff.ms",
     "log.cleaner.dedupe.buffer.size",
@@ -65,6 +66,7 @@ impl NodeConfig {
         changed.cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
         changed.groups.share.assignment_interval_ms = reader.assignment_interval_ms("share");
         changed.groups.consumer.common.assignment_interval_ms = reader.assignment_interval_ms("consumer");
+        changed.groups.streams.common.assignment_interval_ms = reader.assignment_interval_ms("streams");
         changed.log_cleaner_backoff_ms = reader.integer("log.cleaner.backoff.ms");
         changed.log_cleaner_dedupe_buffer_size = reader.integer("log.cleaner.dedupe.buffer.size").unsigned_abs();
         changed.log_cleaner_io_max_bytes_per_second = reader.double("log.cleaner.io.max.bytes.per.second");

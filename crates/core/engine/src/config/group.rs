@@ -159,7 +159,7 @@ pub const GROUP: &[ConfigKey] = &[
         "streams.assignor.name",
         String,
         "sticky",
-        Any,
+        OneOf(&["sticky"]),
         &[same("group.streams.assignors")],
         "Server-side task assignor that this streams group uses.",
     ),

@@ -4,7 +4,7 @@ use core::ops::RangeInclusive;
 
 use ottla_protocol::records::Compression;
 
-use super::{ModernGroupSettings, classic_group, consumer_group};
+use super::{ModernGroupSettings, classic_group, consumer_group, streams_group};
 
 /// Maps a codec id from the record batch format. As in Kafka, an unknown id means no compression.
 pub(super) const fn codec(number: i64) -> Compression {
@@ -24,6 +24,8 @@ impl GroupsConfig {
         match name.split_once('.')? {
             ("consumer", name) => self.consumer.common.bounds(name),
             ("share", name) => self.share.bounds(name),
+            ("streams", "num.standby.replicas") => Some(&self.streams.standby_replica_counts),
+            ("streams", name) => self.streams.common.bounds(name),
             _ => None,
         }
     }
@@ -34,12 +36,16 @@ impl GroupsConfig {
 pub struct GroupsConfig {
     /// Whether `group.coordinator.rebalance.protocols` includes `consumer`.
     pub is_consumer_protocol_enabled: bool,
+    /// Whether `group.coordinator.rebalance.protocols` includes `streams`.
+    pub is_streams_protocol_enabled: bool,
     /// Settings for classic groups.
     pub classic: classic_group::Settings,
     /// Settings for consumer groups (KIP-848).
     pub consumer: consumer_group::Settings,
     /// Settings for the membership of share groups (KIP-932).
     pub share: ModernGroupSettings,
+    /// Settings for streams groups (KIP-1071).
+    pub streams: streams_group::Settings,
     /// `ottla.group.memory.max.bytes`.
     pub memory_max_bytes: usize,
     /// `ottla.group.lag.interval.ms`.

@@ -29,6 +29,7 @@ mod security;
 mod security_keys;
 pub(crate) mod share_partition;
 mod share_state;
+pub mod streams_group;
 mod throttled_replicas;
 pub mod topic;
 mod topic_config;

@@ -403,6 +403,8 @@ impl Reader<'_> {
             classic,
             is_consumer_protocol_enabled: protocols.iter().any(|protocol| protocol == "consumer"),
             share: self.modern_group("share"),
+            is_streams_protocol_enabled: protocols.iter().any(|protocol| protocol == "streams"),
+            streams: self.streams_group(),
             consumer: consumer_group::Settings {
                 common: self.modern_group("consumer"),
                 assignors: self.list("group.consumer.assignors").iter().filter_map(|it| Assignor::parse(it)).collect(),

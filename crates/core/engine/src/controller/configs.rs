@@ -400,7 +400,10 @@ impl Editor<'_> {
             Some((bounds, requested)) if requested > *bounds.end() => ("less", "max"),
             Some(_) | None => return Ok(()),
         };
-        let property = format!("group.{}", name.replace(".max.ms", ".ms").replacen('.', &format!(".{limit}."), 1));
+        let property = format!(
+            "group.{}",
+            name.replace(".max.ms", ".ms").replacen('.', &format!(".{limit}."), 1).replace(".num.", ".")
+        );
         Err(ApiError::new(ErrorCode::InvalidConfig, format!("{name} must be {relation} than or equal to {property}")))
     }
 }

@@ -169,6 +169,7 @@ impl EventKind {
             | Self::ReplicaWithdrawn { .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::PatternFailed { .. }), .. }
             | Self::Group { change: GroupChange::Modern(modern_group::Change::InitializationFailed { .. }), .. }
+            | Self::Group { change: GroupChange::Modern(modern_group::Change::ShutdownRequested { .. }), .. }
             | Self::GroupMemoryExhausted { .. }
             | Self::CoordinatorLoadFailed { .. }
             | Self::InvariantViolated { .. } => Level::Alarm,

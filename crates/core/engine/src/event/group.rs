@@ -30,6 +30,8 @@ const fn modern_name(change: &modern_group::Change) -> &'static str {
         Change::Left { .. } => "member.expired",
         Change::EpochBumped { .. } => "rebalance.started",
         Change::Assigned { .. } | Change::Emptied { .. } => "group.state",
+        Change::NotReady { .. } => "group.state",
+        Change::ShutdownRequested { .. } => "group.shutdown",
         Change::PatternFailed { .. } => "pattern.failed",
         Change::InitializationFailed { .. } => "share.init.failed",
         Change::Stable { .. } => "rebalance.finished",
@@ -64,6 +66,11 @@ fn modern_fields(change: &modern_group::Change, visit: &mut dyn FnMut(&'static s
             visit("gen", Integer((*epoch).into()));
         }
         Change::PatternFailed { reason } | Change::InitializationFailed { reason } => visit("reason", Text(reason)),
+        Change::NotReady { reason } => {
+            visit("state", Text("NotReady"));
+            visit("reason", Text(reason));
+        }
+        Change::ShutdownRequested { member_id } => visit("member", Text(member_id)),
         Change::Stable { epoch } => visit("gen", Integer((*epoch).into())),
     }
 }
@@ -95,6 +102,8 @@ pub(crate) const fn epoch_trigger(trigger: modern_group::Trigger) -> &'static st
         Trigger::TopicsChanged => "topics_changed",
         Trigger::PartitionsInitialized => "partitions_initialized",
         Trigger::OffsetsReset => "offsets_reset",
+        Trigger::MemberChanged => "member_changed",
+        Trigger::ConfigChanged => "config_changed",
         Trigger::Loaded => "loaded",
     }
 }

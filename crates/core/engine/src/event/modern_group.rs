@@ -45,6 +45,10 @@ pub enum Trigger {
     PartitionsInitialized,
     /// The offsets of a share group are being reset.
     OffsetsReset,
+    /// The process, client tags or topology epoch of a streams group's member changed.
+    MemberChanged,
+    /// A config that affects the assignment changed.
+    ConfigChanged,
     /// The group was loaded at an epoch that had no assignment yet.
     Loaded,
 }
@@ -96,6 +100,16 @@ pub enum Change {
     InitializationFailed {
         /// The error message.
         reason: String,
+    },
+    /// A streams group cannot assign tasks.
+    NotReady {
+        /// Which topics are missing or incorrectly partitioned.
+        reason: String,
+    },
+    /// A member of a streams group asked all instances of its application to stop.
+    ShutdownRequested {
+        /// The member id.
+        member_id: Arc<str>,
     },
     /// Every member has reached its target assignment.
     Stable {

@@ -1,6 +1,11 @@
 //! The types of groups.
 
+use alloc::format;
+
+use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
+
+use crate::api::ApiError;
 
 /// The protocol that a group's members use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +32,11 @@ impl GroupType {
         }
     }
 
+    /// Returns the error for a request that expects this type, if group `id` has another one.
+    pub(super) fn mismatch(self, id: &str) -> ApiError {
+        ApiError::new(ErrorCode::GroupIdNotFound, format!("Group {id} is not a {} group.", self.name()))
+    }
+
     /// Returns the type of the modern group whose state a record belongs to. Returns `None` for the records of offsets
     /// and classic groups, and for obsolete records.
     #[expect(clippy::wildcard_enum_match_arm, reason = "the other records belong to no modern group")]
@@ -44,6 +54,12 @@ impl GroupType {
             | GroupRecord::ShareTargetAssignmentMember(..)
             | GroupRecord::ShareCurrentAssignment(..)
             | GroupRecord::SharePartitions(..) => Some(Self::Share),
+            GroupRecord::StreamsGroupMetadata(..)
+            | GroupRecord::StreamsGroupMember(..)
+            | GroupRecord::StreamsTargetAssignment(..)
+            | GroupRecord::StreamsTargetAssignmentMember(..)
+            | GroupRecord::StreamsCurrentAssignment(..)
+            | GroupRecord::StreamsTopology(..) => Some(Self::Streams),
             _ => None,
         }
     }

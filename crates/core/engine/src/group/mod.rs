@@ -10,6 +10,7 @@ mod history;
 mod modern;
 pub mod offsets;
 mod share;
+mod streams;
 
 pub use coordinator::report::GroupReport;
 pub use group_type::GroupType;

@@ -19,6 +19,8 @@ pub(crate) const METADATA_FORMAT_CHANGES: [i16; 3] = [30, 32, 33];
 const METADATA_WITH_CORDONED_LOG_DIRS: i16 = 30;
 /// The feature that enables the consumer group protocol (KIP-848).
 pub(crate) const GROUP_VERSION: &str = "group.version";
+/// The feature that enables streams groups (KIP-1071).
+pub(crate) const STREAMS_VERSION: &str = "streams.version";
 /// The KRaft protocol feature. Its level is stored in control records.
 pub(crate) const KRAFT_VERSION: &str = "kraft.version";
 /// The feature that enables eligible leader replicas (KIP-966).
@@ -30,9 +32,6 @@ pub(crate) const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// All features of Apache Kafka 4.4. A new cluster starts at the highest level of each, as with `kafka-storage format`.
 ///
-/// That includes the features whose APIs Ottla does not implement, so that Apache Kafka serves those APIs if it takes
-/// over the log directories.
-///
 /// Clients discover supported APIs from the ApiVersions key list. The only feature level that clients read is
 /// `transaction.version`, which selects their transaction protocol.
 pub(crate) const FEATURES: [Feature; 7] = [
@@ -41,7 +40,7 @@ pub(crate) const FEATURES: [Feature; 7] = [
     feature(GROUP_VERSION, 0, 1),
     feature(KRAFT_VERSION, 0, 1),
     feature(SHARE_VERSION, 0, 2),
-    feature("streams.version", 0, 1),
+    feature(STREAMS_VERSION, 0, 1),
     feature(TRANSACTION_VERSION, 0, 2),
 ];
 

@@ -17,7 +17,7 @@ pub(crate) use coordinator_topics::CoordinatorTopic;
 pub use effective::topic_config;
 pub(crate) use effective::{TopicConfigs, layers};
 pub(crate) use features::{
-    ELR_VERSION, FEATURES, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES,
+    ELR_VERSION, FEATURES, Feature, GROUP_VERSION, KRAFT_VERSION, METADATA, METADATA_FORMAT_CHANGES, STREAMS_VERSION,
     TRANSACTION_VERSION,
 };
 pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, ReplayError, ResourceType, Topic};

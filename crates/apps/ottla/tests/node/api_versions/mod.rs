@@ -28,6 +28,10 @@ fn can_succeed(listener: ListenerType, api: ApiKey, version: i16) -> bool {
         ApiKey::ShareGroupDescribe | ApiKey::AlterShareGroupOffsets | ApiKey::DeleteShareGroupOffsets => false,
         ApiKey::InitializeShareGroupState | ApiKey::ReadShareGroupState | ApiKey::WriteShareGroupState => false,
         ApiKey::DeleteShareGroupState | ApiKey::ReadShareGroupStateSummary => false,
+        // These need a consistent topology. The engine's tests cover them.
+        ApiKey::StreamsGroupHeartbeat | ApiKey::StreamsGroupDescribe => false,
+        // As in Kafka without a plugin, topology descriptions are rejected.
+        ApiKey::StreamsGroupTopologyDescriptionUpdate => false,
         // From v4, a join without a member id succeeds only with a group instance id, which needs v5 (KIP-394).
         ApiKey::JoinGroup => version != 4,
         // These need the epoch of a registered broker.

@@ -28,17 +28,21 @@ const GROUP_FILTERS: &[&str] = &[
     "CompletingRebalance",
     "Stable",
     "Dead",
+    "NotReady",
     "Assigning",
     "Reconciling",
     "classic",
     "consumer",
     "share",
+    "streams",
 ];
 
 small_apis! {
     ConsumerGroupHeartbeatRequest with error_message,
     HeartbeatRequest,
     ShareGroupHeartbeatRequest with error_message,
+    StreamsGroupHeartbeatRequest with error_message,
+    StreamsGroupTopologyDescriptionUpdateRequest with error_message,
 }
 
 impl Api for JoinGroupRequest {
@@ -163,6 +167,7 @@ macro_rules! describe_apis {
 describe_apis! {
     ConsumerGroupDescribeRequest -> consumer_group_describe_response,
     ShareGroupDescribeRequest -> share_group_describe_response,
+    StreamsGroupDescribeRequest -> streams_group_describe_response,
 }
 
 impl Api for ListGroupsRequest {

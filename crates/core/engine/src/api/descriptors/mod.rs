@@ -41,6 +41,7 @@ pub(crate) use groups::{MAX_PROTOCOLS, join_error_response, sync_error_response}
 pub(crate) use log_dirs::map_replica_moves;
 pub(crate) use metadata::{has_invalid_cursor, is_invalid_metadata_request};
 pub(crate) use offsets::{MAX_OFFSET_FETCH_BYTES, offset_entry_bytes, single_group_offsets, to_batched_group};
+pub(crate) use topics::creation_cost;
 pub(crate) use transactions::{
     FIRST_BATCHED_ADD_PARTITIONS, add_partitions_results, init_producer_id_response, txn_offset_commit_error,
 };

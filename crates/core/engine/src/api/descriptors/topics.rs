@@ -41,7 +41,8 @@ impl Api for CreateTopicsRequest {
     }
 }
 
-fn creation_cost(topic: &CreatableTopic) -> usize {
+/// Returns the cost of creating a topic, in entries.
+pub(crate) fn creation_cost(topic: &CreatableTopic) -> usize {
     ENTRIES_PER_NEW_TOPIC + listed_changes(topic) + usize::try_from(topic.num_partitions).unwrap_or(0).max(1)
 }
 

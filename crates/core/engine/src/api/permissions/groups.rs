@@ -6,7 +6,8 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::consumer_group_describe_response::DescribedGroup;
 use ottla_protocol::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest, DescribeGroupsRequest,
-    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, SyncGroupRequest,
+    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest,
+    StreamsGroupTopologyDescriptionUpdateRequest, SyncGroupRequest,
 };
 
 use super::lists::{each, remove_denied};
@@ -25,7 +26,7 @@ macro_rules! member_apis {
     };
 }
 
-member_apis!(HeartbeatRequest, LeaveGroupRequest, SyncGroupRequest);
+member_apis!(HeartbeatRequest, LeaveGroupRequest, StreamsGroupTopologyDescriptionUpdateRequest, SyncGroupRequest);
 
 impl Authorize for JoinGroupRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {

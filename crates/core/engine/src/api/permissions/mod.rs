@@ -26,6 +26,7 @@ mod metadata;
 mod offsets;
 mod partitions;
 mod share_groups;
+mod streams_groups;
 mod topics;
 mod transactions;
 
@@ -34,6 +35,8 @@ use core::fmt;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ResponseBody;
+
+pub(crate) use streams_groups::topology_topics;
 
 use super::{Api, ListenerType, Request};
 use crate::authorization::{Access, Guard};

@@ -5,11 +5,13 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::LogId;
-use ottla_protocol::messages::{FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, RequestBody};
+use ottla_protocol::messages::{
+    CreateTopicsRequest, FetchRequest, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse, RequestBody,
+};
 
 use super::Broker;
 use crate::api::{GroupBody, ReplicaBody, Route, ShareStateBody, TransactionBody};
-use crate::broker::channel::cause_of;
+use crate::broker::channel::{Purpose, cause_of};
 use crate::context::Context;
 use crate::controller::{ControllerRequest, Requester};
 use crate::describe;
@@ -35,6 +37,10 @@ impl Broker {
             Route::Groups => {
                 let body = GroupBody::of(take_body()).expect(SAME_ROUTE);
                 self.coordinators.groups.handle(&request, body, &mut self.shared.replicas, &mut self.verifier, cx);
+                if let Some((group, topics)) = self.coordinators.groups.take_topics_to_create() {
+                    let body = CreateTopicsRequest { topics, ..Default::default() };
+                    self.shared.channel.send(Purpose::StreamsTopics(group), cause_of(&request), body);
+                }
             }
             Route::Transactions => {
                 let body = TransactionBody::of(take_body()).expect(SAME_ROUTE);

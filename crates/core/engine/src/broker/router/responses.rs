@@ -72,6 +72,10 @@ impl Broker {
                     self.respond_from_image(&request, self.logs.opening_logs_of(&topics, cx), cx);
                 }
             }
+            (Some(Purpose::StreamsTopics(group)), ResponseBody::CreateTopics(response)) => {
+                self.coordinators.groups.on_topics_created(&group, &response, cx);
+                self.auto_create.report_failures(response, &mut self.warning_limiter, cx);
+            }
             (purpose, body) => unreachable!("the controller responded to {purpose:?} with {body:?}"),
         }
     }

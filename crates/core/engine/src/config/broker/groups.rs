@@ -14,8 +14,8 @@ pub(super) const KEYS: &[Row] = &[
         ListOf(&["consumer", "classic", "share", "streams"]),
         ReadOnly,
         Supported,
-        "Rebalance protocols that the group coordinator enables. The classic protocol is always enabled, and share and \
-         streams have no effect.",
+        "Rebalance protocols that the group coordinator enables. The classic protocol is always enabled, and share \
+         has no effect.",
     ),
     key(
         "group.coordinator.threads",
@@ -504,7 +504,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("45000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default time without a heartbeat after which a member is removed from a streams group.",
     ),
     key(
@@ -513,7 +513,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("45000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config streams.session.timeout.ms.",
     ),
     key(
@@ -522,7 +522,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("60000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config streams.session.timeout.ms.",
     ),
     key(
@@ -531,7 +531,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("5000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default heartbeat interval for members of streams groups.",
     ),
     key(
@@ -540,7 +540,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("5000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config streams.heartbeat.interval.ms.",
     ),
     key(
@@ -549,7 +549,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("15000"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config streams.heartbeat.interval.ms.",
     ),
     key(
@@ -558,7 +558,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("2147483647"),
         AtLeast(1),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Maximum number of members in a streams group.",
     ),
     key(
@@ -567,7 +567,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("0"),
         AtLeast(0),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default number of standby replicas per task in a streams group.",
     ),
     key(
@@ -576,7 +576,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("2"),
         AtLeast(0),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config streams.num.standby.replicas.",
     ),
     key(
@@ -585,7 +585,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("3000"),
         AtLeast(0),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default time that the first rebalance of a streams group waits for more members to join.",
     ),
     key(
@@ -594,8 +594,9 @@ pub(super) const KEYS: &[Row] = &[
         Some("1000"),
         AtLeast(0),
         ClusterWide,
-        Unsupported,
-        "Default minimum time between two assignment computations for a streams group.",
+        Supported,
+        "Default minimum time between two assignment computations for a streams group. Unless this is set \
+         explicitly, Ottla uses 1 ms plus 0.1 ms per group member.",
     ),
     key(
         "group.streams.min.assignment.interval.ms",
@@ -603,7 +604,7 @@ pub(super) const KEYS: &[Row] = &[
         Some("0"),
         AtLeast(0),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Lowest value allowed for the group config streams.assignment.interval.ms.",
     ),
     key(
@@ -612,16 +613,16 @@ pub(super) const KEYS: &[Row] = &[
         Some("15000"),
         AtLeast(0),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Highest value allowed for the group config streams.assignment.interval.ms.",
     ),
     key(
         "group.streams.assignors",
         List,
         Some("sticky"),
-        Any,
+        ListOf(&["sticky"]),
         ReadOnly,
-        Unsupported,
+        Supported,
         "Server-side task assignors available to streams groups. The first one is the default.",
     ),
     key(
@@ -630,7 +631,7 @@ pub(super) const KEYS: &[Row] = &[
         Some(""),
         Any,
         ReadOnly,
-        Unsupported,
+        Supported,
         "Default client tags used to spread a streams group's standby tasks across racks or zones.",
     ),
     key(

@@ -66,8 +66,8 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(1),
         ReadOnly,
         Supported,
-        "Heartbeat interval for members of a consumer group (KIP-848) during a rebalance, so that partitions move \
-         sooner. The regular heartbeat interval applies if it is shorter.",
+        "Heartbeat interval for members of a consumer, share or streams group during a rebalance, so that partitions \
+         move sooner. The regular heartbeat interval applies if it is shorter.",
     ),
     key(
         "ottla.http.allowed.hosts",

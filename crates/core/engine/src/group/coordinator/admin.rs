@@ -110,9 +110,6 @@ impl Groups<'_> {
         id: &str,
         cx: &mut Context<'_>,
     ) -> Result<(), ErrorCode> {
-        if self.state.unsupported.contains(id) {
-            return Err(ErrorCode::NonEmptyGroup);
-        }
         let group = self.state.groups.get_mut(id).ok_or(ErrorCode::GroupIdNotFound)?;
         if !group.members.is_empty() {
             if group.uncommitted_changes == 0 {

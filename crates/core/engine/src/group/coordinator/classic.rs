@@ -29,9 +29,6 @@ pub(super) fn join(
     if !settings.allows_session_timeout(body.session_timeout_ms) {
         return Err(ErrorCode::InvalidSessionTimeout);
     }
-    if groups.state.unsupported.contains(&body.group_id) {
-        return Err(ErrorCode::InconsistentGroupProtocol);
-    }
     if !is_known && !body.member_id.is_empty() {
         return Err(ErrorCode::UnknownMemberId);
     }

@@ -68,10 +68,9 @@ impl Groups<'_> {
         self.write_tombstones(|id, group| expired(id, group, cx.config.groups.offsets_retention_ms, cx.now.wall), cx);
     }
 
-    /// Writes the records that `tombstones` returns for each group of a supported type.
+    /// Writes the records that `tombstones` returns for each group.
     fn write_tombstones(&mut self, tombstones: impl Fn(&str, &mut Group) -> Vec<GroupRecord>, cx: &Context<'_>) {
-        let supported = self.state.groups.iter_mut().filter(|(id, _)| !self.state.unsupported.contains(&***id));
-        let all = supported.map(|(id, group)| (id, tombstones(id, group)));
+        let all = self.state.groups.iter_mut().map(|(id, group)| (id, tombstones(id, group)));
         let due: Vec<_> = all.filter(|(_, it)| !it.is_empty()).map(|(id, records)| (id.clone(), records)).collect();
         for (id, records) in due {
             self.write(&id, records, None, Cause::Node, cx);

@@ -20,6 +20,7 @@ use crate::group::history::Owners;
 use crate::group::modern::{self, AnyGroup, Environment, ModernGroup, Protocol};
 use crate::group::offsets::Retention;
 use crate::group::share::ShareGroup;
+use crate::group::streams::StreamsGroup;
 use crate::input::Request;
 use crate::time::{Mono, Now};
 
@@ -261,7 +262,8 @@ impl ReplayedMembers {
             (Some(index), _) => self.modern.remove(index),
             (None, GroupType::Consumer) => Box::new(ConsumerGroup::new(id())),
             (None, GroupType::Share) => Box::new(ShareGroup::new(id())),
-            (None, GroupType::Classic | GroupType::Streams) => return,
+            (None, GroupType::Streams) => Box::new(StreamsGroup::new(id())),
+            (None, GroupType::Classic) => unreachable!("a classic group is not a modern group"),
         };
         group.load(record);
         if group.has_durable_state() {

@@ -24,6 +24,7 @@ mod shard;
 mod share;
 mod share_changes;
 mod share_lag;
+mod streams;
 mod transactions;
 mod writes;
 
@@ -34,6 +35,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::DeleteGroupsResponse;
+use ottla_protocol::messages::create_topics_request::CreatableTopic;
 
 use crate::api::{Api, GroupBody};
 use crate::context::{Context, PartialResponses};
@@ -69,6 +71,8 @@ pub(crate) struct Shared {
     /// The results of transaction marker writes, kept until the broker collects them.
     marker_results: Vec<(MarkerSlot, Result<(), ErrorCode>)>,
     memory: MemoryBudget,
+    /// A streams group and the internal topics that it needs, kept until the broker collects them.
+    topics_to_create: Option<(Arc<str>, Vec<CreatableTopic>)>,
     share_changes: ShareChanges,
     lag: LagQueries,
 }
@@ -90,6 +94,7 @@ impl GroupCoordinator {
             unverified: BTreeMap::new(),
             marker_results: Vec::new(),
             memory: MemoryBudget::default(),
+            topics_to_create: None,
             share_changes: ShareChanges::default(),
             lag: LagQueries::default(),
         })
@@ -118,6 +123,9 @@ impl GroupCoordinator {
             GroupBody::OffsetDelete(body) => self.serve(request, &body, &body.group_id, offsets::delete, cx),
             GroupBody::DescribeGroups(body) => self.describe_groups(request, &body, cx),
             GroupBody::ConsumerGroupDescribe(body) => self.describe_consumer_groups(request, &body, cx),
+            GroupBody::StreamsGroupHeartbeat(body) => self.streams_heartbeat(request, &body, cx),
+            GroupBody::StreamsGroupDescribe(body) => self.describe_streams_groups(request, &body, cx),
+            GroupBody::StreamsGroupTopologyDescriptionUpdate(body) => streams::update_description(request, &body, cx),
             GroupBody::ListGroups(body) => self.list_groups(request, &body, cx),
             GroupBody::DeleteGroups(body) => self.delete_groups(request, &body, cx),
             GroupBody::ShareGroupHeartbeat(body) => self.share_heartbeat(request, &body, cx),

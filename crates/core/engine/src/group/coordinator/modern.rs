@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
     AlterShareGroupOffsetsResponse, ConsumerGroupHeartbeatResponse, DeleteShareGroupOffsetsResponse, HeartbeatResponse,
-    JoinGroupResponse, LeaveGroupResponse, ResponseBody, ShareGroupHeartbeatResponse,
+    JoinGroupResponse, LeaveGroupResponse, ResponseBody, ShareGroupHeartbeatResponse, StreamsGroupHeartbeatResponse,
 };
 
 use super::completion::Completion;
@@ -22,7 +22,6 @@ use crate::api::{Api as _, ApiError};
 use crate::authorization::Access;
 use crate::context::Context;
 use crate::event::{Cause, EventKind, GroupChange};
-use crate::group::GroupType;
 use crate::group::classic::{self, ClassicGroup};
 use crate::group::consumer::Consumer;
 use crate::group::modern::{self, Environment, ModernGroup, Outcome, Protocol, VisibleTopics};
@@ -37,11 +36,6 @@ pub(super) type Convert<P> = fn(
     &modern::Context<'_, P>,
     &mut Outcome,
 ) -> Result<ModernGroup<P>, ApiError>;
-
-/// Returns the error for a request whose group exists, but is not of the `expected` type.
-pub(super) fn wrong_type(id: &str, expected: GroupType) -> ApiError {
-    ApiError::new(ErrorCode::GroupIdNotFound, format!("Group {id} is not a {} group.", expected.name()))
-}
 
 impl GroupCoordinator {
     /// Handles the heartbeat of a modern group. `convert` is called if the group is a classic group that has members,
@@ -80,7 +74,7 @@ impl GroupCoordinator {
         let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
             let described = ids.iter().map(|id| {
                 let found = coordinator.existing_members(id, visibility, cx);
-                let found = found.and_then(|members| members.get().ok_or_else(|| wrong_type(id, P::TYPE)));
+                let found = found.and_then(|members| members.get().ok_or_else(|| P::TYPE.mismatch(id)));
                 Environment::of(cx).enter(id, |group_cx| describe(id, found, group_cx))
             });
             respond(described.collect())
@@ -109,7 +103,7 @@ impl Groups<'_> {
             Some(P::replaced_bytes(group, group.durable.find_member(header.member_id, header.instance_id)?, body))
         };
         let sent = MemberRequest::Heartbeat { header, bytes: P::request_bytes(body), replaced_bytes: &replaced_bytes };
-        if let Err(error) = self.check_heartbeat(header.group_id, &sent, request, cx) {
+        if let Err(error) = self.check_heartbeat(&sent, request, cx) {
             return cx.respond(request.id, body.error_response(request.version, &error).into());
         }
         let mut environment = Environment::of(cx);
@@ -129,7 +123,7 @@ impl Groups<'_> {
                 // Make the client retry: the classic group cannot be converted until its pending write has completed.
                 Members::Classic(classic) if classic.is_writing() => Err(ErrorCode::CoordinatorLoadInProgress.into()),
                 Members::Classic(classic) => convert(&id, classic, body, group_cx, &mut out),
-                Members::Modern(_) => Err(wrong_type(&id, P::TYPE)),
+                Members::Modern(_) => Err(P::TYPE.mismatch(&id)),
             });
             match created {
                 Err(error) => out.reply(request.id, body.error_response(request.version, &error)),
@@ -149,15 +143,10 @@ impl Groups<'_> {
 
     pub(super) fn check_heartbeat(
         &mut self,
-        id: &str,
         sent: &MemberRequest<'_>,
         request: &Request,
         cx: &mut Context<'_>,
     ) -> Result<(), ApiError> {
-        if self.state.unsupported.contains(id) {
-            let message = "This id belongs to a share group or streams group of Apache Kafka. Use another group id.";
-            return Err(ApiError::new(ErrorCode::GroupIdNotFound, message));
-        }
         if !self.has_memory_for(sent, request, cx) {
             let message = "The coordinator has reached its group memory limit (ottla.group.memory.max.bytes). Retry \
                  later, or raise the limit.";
@@ -172,7 +161,10 @@ impl Groups<'_> {
         let group = self.state.groups.get_mut(id).expect("the group has just produced the outcome");
         let consumer = group.members.get_mut::<Consumer>().filter(|_| !out.records.is_empty());
         let downgraded = consumer.and_then(|it| Environment::of(cx).enter(id, |cx| it.downgrade(cx, &mut out)));
-        let Outcome { replies, records, changes } = out;
+        let Outcome { replies, records, changes, topics_to_create } = out;
+        if !topics_to_create.is_empty() {
+            self.shared.topics_to_create = Some((id.clone(), topics_to_create));
+        }
         group.record_modern_history(&changes, cx.now);
         for change in changes {
             cx.events.report(cause, || EventKind::Group { group: id.clone(), change: GroupChange::Modern(change) });
@@ -208,6 +200,9 @@ pub(super) fn error_response(body: &ResponseBody, code: ErrorCode) -> Option<Res
     Some(match body {
         ResponseBody::ConsumerGroupHeartbeat(_) => {
             ConsumerGroupHeartbeatResponse { error_code, ..Default::default() }.into()
+        }
+        ResponseBody::StreamsGroupHeartbeat(_) => {
+            StreamsGroupHeartbeatResponse { error_code, ..Default::default() }.into()
         }
         ResponseBody::JoinGroup(it) => ResponseBody::JoinGroup(JoinGroupResponse {
             error_code,

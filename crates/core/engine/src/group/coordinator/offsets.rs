@@ -98,7 +98,7 @@ pub(super) fn delete(
     if group.members.get::<Share>().is_some() {
         return Err(ErrorCode::GroupIdNotFound);
     }
-    if !group.members.is_empty() && group.members.protocol_type() != "consumer" {
+    if group.members.classic().is_some() && !group.members.is_empty() && group.members.protocol_type() != "consumer" {
         return Err(ErrorCode::NonEmptyGroup);
     }
     let mut response = OffsetDeleteResponse::default();

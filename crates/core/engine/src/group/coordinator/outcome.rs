@@ -119,8 +119,11 @@ impl Group {
                 Change::Joined { member_id } | Change::Left { member_id, .. } => member = Some(member_id.to_string()),
                 Change::EpochBumped { trigger, .. } => self.history.begin(epoch_trigger(*trigger), member.take(), now),
                 Change::Assigned { moved: count_moved, .. } => self.history.moved(*count_moved),
-                Change::LeftTemporarily { .. } | Change::PatternFailed { .. } | Change::InitializationFailed { .. } => {
-                }
+                Change::LeftTemporarily { .. }
+                | Change::NotReady { .. }
+                | Change::ShutdownRequested { .. }
+                | Change::PatternFailed { .. }
+                | Change::InitializationFailed { .. } => {}
                 Change::Stable { epoch } | Change::Emptied { epoch } => {
                     self.history.end(*epoch, self.members.count(), now);
                 }

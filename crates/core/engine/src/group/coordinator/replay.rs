@@ -37,9 +37,6 @@ impl GroupShard {
                     self.remove_if_unused(&key.group);
                 }
             }
-            LogEntry::Record { record: GroupRecord::StreamsGroupMetadata(key, value), .. } => {
-                self.replay_unsupported(key.group_id, value);
-            }
             LogEntry::Record { record: GroupRecord::GroupMetadata(key, value), .. } => {
                 self.replay_members(key.group, |members| members.classic = value);
             }
@@ -50,13 +47,6 @@ impl GroupShard {
                 }
             }
         }
-    }
-
-    fn replay_unsupported<V>(&mut self, id: String, value: Option<V>) {
-        match value {
-            Some(_) => self.unsupported.insert(id),
-            None => self.unsupported.remove(&id),
-        };
     }
 
     fn replay_members(&mut self, id: String, apply: impl FnOnce(&mut ReplayedMembers)) {

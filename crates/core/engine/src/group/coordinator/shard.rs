@@ -28,9 +28,6 @@ pub(crate) struct GroupShard {
     pub(super) groups: BTreeMap<Arc<str>, Group>,
     /// The groups that have pending offsets in each producer's open transaction.
     pub(super) transactions: BTreeMap<ProducerId, BTreeSet<Arc<str>>>,
-    /// The share groups and streams groups that Apache Kafka has left. Their offsets do not expire, and no other type
-    /// of group can take their ids, so that Kafka finds them intact.
-    pub(super) unsupported: BTreeSet<String>,
     /// The members of each group according to the records replayed so far. Empty once the shard is loaded.
     pub(super) replayed: BTreeMap<String, ReplayedMembers>,
 }

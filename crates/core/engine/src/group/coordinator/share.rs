@@ -24,7 +24,7 @@ use super::admin::authorized_operations;
 use super::completion::{Completion, Purpose};
 use super::members::Members;
 use super::memory::MemberRequest;
-use super::modern::{Convert, wrong_type};
+use super::modern::Convert;
 use super::{GroupCoordinator, Groups};
 use crate::api::{Api, ApiError};
 use crate::context::Context;
@@ -54,7 +54,7 @@ impl GroupCoordinator {
         if !check_enabled(request, body, cx) {
             return;
         }
-        let convert: Convert<Share> = |id, _, _, _, _| Err(wrong_type(id, GroupType::Share));
+        let convert: Convert<Share> = |id, _, _, _, _| Err(GroupType::Share.mismatch(id));
         self.modern_heartbeat::<Share>(request, body, convert, cx);
         // Ignore the error, with which the heartbeat has failed too.
         let _ = self.execute(&body.group_id, cx, |groups, cx| {
@@ -140,7 +140,7 @@ pub(super) fn alter_offsets(
         let header = Header { group_id: &body.group_id, member_id: "", instance_id: None, member_epoch: 0 };
         let bytes = body.topics.iter().map(|topic| text_bytes(&topic.topic_name)).sum();
         let sent = MemberRequest::Heartbeat { header, bytes, replaced_bytes: &|_| None };
-        groups.check_heartbeat(&body.group_id, &sent, request, cx)?;
+        groups.check_heartbeat(&sent, request, cx)?;
     }
     let mut out = Outcome::default();
     let group = created.as_deref_mut().or_else(|| groups.share_group_mut(&body.group_id).map(|(_, group)| group));
@@ -202,7 +202,7 @@ impl Groups<'_> {
         if self.state.groups.get(id).is_none_or(|group| group.is_unused() || group.members.is_dead()) {
             return Ok(None);
         }
-        let (id, group) = self.share_group_mut(id).ok_or_else(|| wrong_type(id, GroupType::Share))?;
+        let (id, group) = self.share_group_mut(id).ok_or_else(|| GroupType::Share.mismatch(id))?;
         if !group.is_empty() {
             return Err(ErrorCode::NonEmptyGroup.into());
         }

@@ -136,7 +136,7 @@ impl<P: Protocol> AnyGroup for ModernGroup<P> {
     }
 
     fn held_bytes(&self) -> usize {
-        self.durable.held_bytes
+        self.durable.held_bytes + P::other_bytes(self)
     }
 
     fn held_bytes_of(&self, member_id: &str, instance_id: Option<&str>) -> Option<usize> {

@@ -132,9 +132,10 @@ pub(in crate::group) fn metadata_hash(topics: &[&Arc<Topic>], racks: &Racks) -> 
     let bytes = topics.iter().flat_map(|topic| {
         topic.id.to_bytes().into_iter().chain(u64::try_from(topic.partitions.len()).unwrap_or(u64::MAX).to_le_bytes())
     });
-    // FNV-1a.
-    let hash = bytes
-        .chain(racks)
-        .fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3));
-    hash.cast_signed()
+    hash_bytes(bytes.chain(racks)).cast_signed()
+}
+
+/// Returns the FNV-1a hash of `bytes`.
+pub(in crate::group) fn hash_bytes(bytes: impl Iterator<Item = u8>) -> u64 {
+    bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3))
 }

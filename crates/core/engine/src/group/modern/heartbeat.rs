@@ -113,6 +113,7 @@ impl<P: Protocol> ModernGroup<P> {
             owned,
             has_resubscribed,
             subscription: subscription.as_ref(),
+            standby_key: P::standby_key,
             is_unreleased: &|key, partition| P::is_unreleased(self, member_id, key, partition),
         };
         let next = reconciliation.next(&member.current);

@@ -44,6 +44,7 @@ use core::fmt::Debug;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{NodeId, PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::messages::create_topics_request::CreatableTopic;
 
 use super::GroupType;
 pub(super) use super::classic::Caller;
@@ -59,7 +60,7 @@ pub(super) use admit::{Header, Sender, invalid};
 pub(super) use any::{AnyGroup, Environment};
 pub(super) use durable::{DurableState, count, set_owner};
 use epochs::AssignmentSchedule;
-pub(super) use epochs::{State, metadata_hash};
+pub(super) use epochs::{State, hash_bytes, metadata_hash};
 pub(super) use member::{
     Assignment, AssignmentWithEpochs, CurrentAssignment, LEAVE_GROUP_STATIC_MEMBER_EPOCH, Member, MemberMetadata,
     MemberState, partitions, with_epochs,
@@ -143,6 +144,17 @@ pub(super) trait Protocol: Debug + Clone + PartialEq + Default + Send + 'static 
     /// Returns whether the members consume `topic`. Offsets of such topics do not expire.
     fn is_subscribed(&self, topic: &str) -> bool;
 
+    /// Returns the key under which a member keeps a standby replica of a partition that it could own under `key`. A
+    /// member switches between the two in one step, so that it keeps its local state.
+    fn standby_key(_key: &Self::Key) -> Option<Self::Key> {
+        None
+    }
+
+    /// Returns the memory that [`DurableState::held_bytes`] does not include, in bytes.
+    fn other_bytes(_group: &ModernGroup<Self>) -> usize {
+        0
+    }
+
     /// Returns whether the group has everything that it needs to compute an assignment.
     fn is_ready(&self) -> bool {
         true
@@ -208,6 +220,8 @@ pub(super) struct Outcome {
     pub(super) records: Vec<GroupRecord>,
     /// Changes to report as events.
     pub(super) changes: Vec<Change>,
+    /// Topics to create on behalf of the sender of a heartbeat.
+    pub(super) topics_to_create: Vec<CreatableTopic>,
 }
 
 impl Outcome {

@@ -1,6 +1,7 @@
 //! Reconciles a member's current assignment with its target, one step per heartbeat.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 
 use ottla_protocol::ids::PartitionId;
 
@@ -19,6 +20,8 @@ pub(super) struct Reconciliation<'a, K> {
     pub(super) has_resubscribed: bool,
     /// See [`Protocol::subscription`](super::Protocol::subscription).
     pub(super) subscription: Option<&'a BTreeSet<K>>,
+    /// See [`Protocol::standby_key`](super::Protocol::standby_key).
+    pub(super) standby_key: fn(&K) -> Option<K>,
     /// See [`Protocol::is_unreleased`](super::Protocol::is_unreleased).
     pub(super) is_unreleased: &'a dyn Fn(&K, PartitionId) -> bool,
 }
@@ -54,8 +57,9 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
 
     fn advance_to_target(&self, current: &CurrentAssignment<K>) -> CurrentAssignment<K> {
         let target = |key: &K| self.target.get(key).filter(|_| self.is_subscribed(key));
-        let (mut assigned, revoking) =
+        let (mut assigned, mut revoking) =
             split(&current.assigned, |key, partition| target(key).is_some_and(|ids| ids.contains(&partition)));
+        self.keep_standbys(current.epoch, &mut assigned, &mut revoking);
         if self.owns_any(&revoking) {
             return CurrentAssignment {
                 state: MemberState::UnrevokedPartitions,
@@ -72,11 +76,37 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
                 } else {
                     // A partition that the member already has keeps its assignment epoch.
                     assigned.entry(key.clone()).or_default().entry(partition).or_insert(self.epoch);
+                    if let Some(standby) = (self.standby_key)(key) {
+                        take(&mut assigned, &standby, partition);
+                    }
                 }
             }
         }
         let previous_epoch = if current.epoch == self.epoch { current.previous_epoch } else { current.epoch };
         CurrentAssignment { epoch: self.epoch, previous_epoch, state, assigned, revoking: BTreeMap::new() }
+    }
+
+    /// Keeps a standby replica that is to be promoted until the partition is free. Turns a partition that is to be
+    /// demoted into a standby replica at once, while its revocation is pending.
+    fn keep_standbys(
+        &self,
+        epoch: i32,
+        assigned: &mut AssignmentWithEpochs<K>,
+        revoking: &mut AssignmentWithEpochs<K>,
+    ) {
+        let mut kept = Vec::new();
+        for (key, partitions) in self.target {
+            let Some(standby) = (self.standby_key)(key) else { continue };
+            kept.extend(partitions.iter().filter(|it| take(revoking, &standby, **it)).map(|it| (standby.clone(), *it)));
+        }
+        let demoted = flatten(revoking).filter_map(|(key, partition)| Some(((self.standby_key)(key)?, partition)));
+        kept.extend(demoted.filter(|(standby, partition)| {
+            self.target.get(standby).is_some_and(|it| it.contains(partition))
+                && !(self.is_unreleased)(standby, *partition)
+        }));
+        for (standby, partition) in kept {
+            assigned.entry(standby).or_default().insert(partition, epoch);
+        }
     }
 
     fn is_subscribed(&self, key: &K) -> bool {
@@ -90,6 +120,16 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
         };
         flatten(held).any(is_owned)
     }
+}
+
+/// Removes a partition, and returns whether it was held.
+fn take<K: Ord>(held: &mut AssignmentWithEpochs<K>, key: &K, partition: PartitionId) -> bool {
+    let Some(partitions) = held.get_mut(key) else { return false };
+    let was_held = partitions.remove(&partition).is_some();
+    if partitions.is_empty() {
+        held.remove(key);
+    }
+    was_held
 }
 
 /// Splits `held` into the partitions that match `is_first` and the rest.

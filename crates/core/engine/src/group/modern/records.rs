@@ -1,6 +1,7 @@
 //! Writes the records that all modern groups have.
 
 use ottla_protocol::group::GroupRecord;
+use ottla_protocol::messages::GroupMetadataKey;
 
 use super::{ModernGroup, Outcome, Protocol, Update};
 
@@ -14,6 +15,12 @@ impl<P: Protocol> ModernGroup<P> {
     /// Like [`write`](Self::write), for the record that the protocol builds from `update`.
     pub(in crate::group) fn update(&mut self, update: Update<'_, P>, out: &mut Outcome) {
         self.write(P::record(self, update), out);
+    }
+
+    /// Writes the tombstone of classic group `id`, and returns a group without records that takes its place.
+    pub(in crate::group) fn replace_classic(id: &str, out: &mut Outcome) -> Self {
+        out.records.push(GroupRecord::GroupMetadata(GroupMetadataKey { group: id.into(), ..Default::default() }, None));
+        Self::new(id.into())
     }
 
     /// Creates the group, with epoch 1 as in Kafka.

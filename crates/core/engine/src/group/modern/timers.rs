@@ -18,7 +18,6 @@ pub(in crate::group) enum Timer {
     /// The rebalance timeout of a classic member that must send SyncGroup.
     Sync(Arc<str>),
     /// The timer that a protocol may set for a purpose of its own.
-    #[expect(dead_code, reason = "consumer groups do not need it")]
     Protocol,
 }
 

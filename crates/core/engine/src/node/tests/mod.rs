@@ -21,6 +21,7 @@ mod share_groups;
 mod share_partitions;
 mod share_state;
 mod splitting;
+mod streams_groups;
 mod takeover;
 mod transactions;
 

@@ -5,16 +5,14 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::consumer_group_member_metadata_value::{ClassicMemberMetadata, ClassicProtocol};
 use ottla_protocol::messages::group_metadata_value::MemberMetadata;
-use ottla_protocol::messages::{
-    ConsumerGroupHeartbeatRequest, ConsumerGroupMemberMetadataValue, GroupMetadataKey, GroupMetadataValue,
-};
+use ottla_protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupMemberMetadataValue, GroupMetadataValue};
 
 use super::super::validate::protocols_fit_record;
 use super::super::{Consumer, ConsumerGroup, Context, CurrentAssignment, Outcome};
 use crate::api::ApiError;
+use crate::group::GroupType;
 use crate::group::assign::Partitions;
 use crate::group::classic::{ClassicGroup, State as ClassicState};
 use crate::group::embedded;
@@ -49,8 +47,7 @@ impl ConsumerGroup {
             return Ok(Self::new(id.to_string()));
         }
         if request.member_epoch != 0 {
-            let message = format!("Group {id} is not a consumer group.");
-            return Err(ApiError::new(ErrorCode::GroupIdNotFound, message));
+            return Err(GroupType::Consumer.mismatch(id));
         }
         let record = classic.to_record();
         let converted = match classic.state() {
@@ -64,9 +61,7 @@ impl ConsumerGroup {
                 return Err(ApiError::new(ErrorCode::CoordinatorLoadInProgress, message));
             }
         };
-        let mut group = Self::new(id.to_string());
-        let key = GroupMetadataKey { group: id.to_string(), ..GroupMetadataKey::default() };
-        group.write(GroupRecord::GroupMetadata(key, None), out);
+        let mut group = Self::replace_classic(id, out);
         if !converted.is_empty() {
             group.adopt(record.generation, converted, cx, out);
         }

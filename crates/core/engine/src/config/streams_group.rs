@@ -1,0 +1,60 @@
+//! Settings of streams groups (KIP-1071).
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+use core::ops::RangeInclusive;
+
+use super::layers::ConfigMap;
+use super::modern_group::{ModernGroupSettings, clamped};
+use super::reader::Reader;
+
+/// The broker's settings for streams groups, or the effective settings of one group.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Settings {
+    /// The timeouts, intervals and limits.
+    pub common: ModernGroupSettings,
+    /// `streams.num.standby.replicas`: the number of standby replicas of each task that has state.
+    pub standby_replicas: i32,
+    /// The values to which a group may set `standby_replicas`.
+    pub standby_replica_counts: RangeInclusive<i32>,
+    /// `streams.initial.rebalance.delay.ms`: how long an empty group waits for more members before it assigns tasks.
+    pub initial_rebalance_delay_ms: i32,
+    /// `streams.rack.aware.assignment.tags`: the client tags in which the replicas of a task should differ.
+    pub rack_aware_tags: Vec<String>,
+}
+
+impl AsRef<ModernGroupSettings> for Settings {
+    fn as_ref(&self) -> &ModernGroupSettings {
+        &self.common
+    }
+}
+
+impl Settings {
+    /// Applies the configs of one group.
+    pub(crate) fn apply(&mut self, own: &ConfigMap) {
+        self.common.apply("streams", own);
+        if let Some(count) = clamped(own, "streams.num.standby.replicas", &self.standby_replica_counts) {
+            self.standby_replicas = count;
+        }
+        if let Some(ms) = clamped(own, "streams.initial.rebalance.delay.ms", &(0..=i32::MAX)) {
+            self.initial_rebalance_delay_ms = ms;
+        }
+        if let Some(tags) = own.get("streams.rack.aware.assignment.tags") {
+            let tags = tags.split(',').map(str::trim).filter(|tag| !tag.is_empty());
+            self.rack_aware_tags = tags.map(|tag| tag.to_string()).collect();
+        }
+    }
+}
+
+impl Reader<'_> {
+    /// Reads the `group.streams.*` properties.
+    pub(super) fn streams_group(&self) -> Settings {
+        Settings {
+            common: self.modern_group("streams"),
+            standby_replicas: self.int("group.streams.num.standby.replicas"),
+            standby_replica_counts: 0..=self.int("group.streams.max.standby.replicas"),
+            initial_rebalance_delay_ms: self.int("group.streams.initial.rebalance.delay.ms"),
+            rack_aware_tags: self.list("group.streams.rack.aware.assignment.tags"),
+        }
+    }
+}
