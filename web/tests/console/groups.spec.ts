@@ -56,3 +56,21 @@ test("the timeline names the member that left and the duration of the rebalance"
   await page.goto("groups/departing/rebalances");
   await expect(rowOf(page, "kafkajs-")).toHaveText([/A member left.*\d m?s/, /A member joined.*\d m?s/]);
 });
+
+test("a share group lists its dead letters, and sends each back once", async ({ page, cluster }) => {
+  const headers = Object.entries({ topic: "jobs", partition: "0", offset: "0", group: "workers" });
+  const letter = { headers: headers.map(([name, value]) => ({ key: `__dlq.errors.${name}`, value })) };
+  await cluster.ottla(["produce", "jobs", "--create", "--partition", "0", "resize <b>"]);
+  await cluster.ottla(["produce", "dlq.jobs", "--create", "--json"], JSON.stringify(letter));
+  await cluster.ottla(["config", "set", "--group", "workers", "errors.deadletterqueue.topic.name=dlq.jobs"]);
+  await cluster.ottla(["group", "seek", "workers", "--create", "--share", "--offsets", "jobs-0=1", "--yes"]);
+  await page.goto("groups/workers");
+  await follow(page, "Dead letters");
+  await expect(rowOf(page, "jobs-0@0")).toContainText("resize <b>");
+  await page.getByRole("button", { name: "Send back" }).click();
+  await expect(page.getByRole("dialog")).toContainText("This sends 1 record back to jobs.");
+  await applyChange(page, "Send", "workers");
+  await expect(page.getByText("No dead letters are waiting.")).toBeVisible();
+  await follow(page, "Lag");
+  await expect(page.getByText("The group is 1 record ")).toBeVisible();
+});

@@ -7,7 +7,7 @@ use ottla_client::ErrorCode;
 pub enum Error {
     /// A request has failed.
     Client(ottla_client::Error),
-    /// A precondition does not hold. Nothing was changed.
+    /// A precondition does not hold. Nothing was changed, unless the hint says what was.
     Rejected(Box<Rejection>),
 }
 

@@ -1,8 +1,9 @@
 //! The groups of a cluster.
 
-use futures_util::future::try_join;
-use ottla_client::admin::{GroupDescription, Results};
+use futures_util::future::{join, try_join};
+use ottla_client::admin::{GroupDescription, GroupType, Results};
 use ottla_client::{Admin, ErrorCode, Result};
+pub use ottla_lag::Offsets;
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};
@@ -28,11 +29,12 @@ pub struct GroupSummary {
 }
 
 impl GroupSummary {
-    /// Returns whether the group's lag can be measured. The group type must be `classic` or `consumer`, and any members
-    /// must be consumers.
+    /// Returns whether the group's lag can be measured. The group type must be known, and any members must consume
+    /// records.
     #[must_use]
     pub fn has_consumer_lag(&self) -> bool {
-        matches!(&*self.group_type, "classic" | "consumer") && matches!(&*self.protocol_type, "consumer" | "")
+        GroupType::ALL.iter().any(|it| it.name() == self.group_type)
+            && matches!(&*self.protocol_type, "consumer" | "share" | "streams" | "")
     }
 }
 
@@ -74,6 +76,28 @@ pub async fn describe_each(
     ids: impl IntoIterator<Item = String>,
 ) -> Result<Results<String, GroupDescription>, Error> {
     unless_offline(admin, |it| &*it.topic == OFFSETS_TOPIC, admin.describe_groups(ids)).await
+}
+
+/// Reads the offsets of a group.
+///
+/// # Errors
+/// Fails if the coordinator does not return them.
+pub async fn offsets(admin: &Admin, id: &str, group_type: GroupType) -> Result<Offsets> {
+    Ok(offsets_of_each(admin, vec![(id.to_owned(), group_type)]).await.remove(id).transpose()?.unwrap_or_default())
+}
+
+/// Like [`offsets`], with a result for each group.
+pub async fn offsets_of_each(admin: &Admin, groups: Vec<(String, GroupType)>) -> Results<String, Offsets> {
+    let ids = |is_share: bool| {
+        Vec::from_iter(groups.iter().filter(|(_, it)| (*it == GroupType::Share) == is_share).map(|(id, _)| id.clone()))
+    };
+    let (committed, share) =
+        join(admin.list_group_offsets(ids(false)), admin.list_share_group_offsets(ids(true))).await;
+    let committed =
+        committed.into_iter().map(|(id, it)| (id, it.map(|committed| Offsets { committed, ..Offsets::default() })));
+    committed
+        .chain(share.into_iter().map(|(id, it)| (id, it.map(|share| Offsets { share, ..Offsets::default() }))))
+        .collect()
 }
 
 /// Checks that a group can be deleted, or its offsets moved.

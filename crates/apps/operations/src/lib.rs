@@ -11,6 +11,7 @@ pub mod acls;
 pub mod brokers;
 pub mod configs;
 pub mod connect;
+pub mod dead_letters;
 pub mod diagnostics;
 pub mod elections;
 pub mod failure;

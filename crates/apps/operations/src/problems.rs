@@ -83,6 +83,12 @@ pub(crate) const KINDS: &[Kind] = &[
                     another replica with `ottla partition move`.",
     },
     Kind {
+        name: "dead_letters_failing",
+        check: "dead_letters",
+        problem: "cannot write the dead letters of a share group, so the group will stall",
+        next_step: "Create or repair the group's dead-letter topic. The broker retries, and loses no record.",
+    },
+    Kind {
         name: "offline_replica",
         check: "offline_replicas",
         problem: "offline",

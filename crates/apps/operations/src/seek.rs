@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ottla_client::admin::Results;
+use ottla_client::admin::{GroupType, Results};
 use ottla_client::{Admin, ErrorCode, Offset, TopicPartition};
 use serde::Serialize;
 
 use crate::failure::{Error, Failure, Rejection};
+use crate::groups::Offsets;
 use crate::offsets::Located;
 
-/// The change of one committed offset. Execute it with [`commit`].
+/// The change of one committed offset, or of a share group's start offset. Execute it with [`commit`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Seek {
     /// The topic name.
@@ -30,6 +31,10 @@ pub struct Seek {
     pub lag_records: u64,
     /// Whether the requested offset is outside the log, so that the nearest end is used instead.
     pub is_clamped: bool,
+    /// Whether the group is a share group. A seek then also discards the acknowledgements and the delivery counts, so
+    /// it is a change even if the offset stays the same.
+    #[serde(skip)]
+    pub is_share: bool,
 }
 
 impl Seek {
@@ -37,7 +42,8 @@ impl Seek {
     #[must_use]
     pub fn change(&self) -> Option<(TopicPartition, Offset)> {
         let partition = TopicPartition::new(Arc::clone(&self.topic), self.partition);
-        (self.committed_offset != Some(self.new_offset)).then_some((partition, Offset::new(self.new_offset)))
+        (self.is_share || self.committed_offset != Some(self.new_offset))
+            .then_some((partition, Offset::new(self.new_offset)))
     }
 
     /// Returns the offset that reverts [`Self::change`], or `None` if there is no change or no earlier offset.
@@ -47,23 +53,25 @@ impl Seek {
     }
 }
 
-/// Returns the partitions that a seek moves by default: those with a committed offset. It skips partitions that no
+/// Returns the partitions that a seek moves by default: those in which the group has offsets. It skips partitions that no
 /// longer exist, because committed offsets can outlive their topic.
 ///
 /// # Errors
 /// Fails if no broker returns the metadata.
-pub async fn default_partitions(
-    admin: &Admin,
-    committed: &BTreeMap<TopicPartition, Offset>,
-) -> ottla_client::Result<Vec<TopicPartition>> {
+pub async fn default_partitions(admin: &Admin, offsets: &Offsets) -> ottla_client::Result<Vec<TopicPartition>> {
     let metadata = admin.metadata().await?;
-    Ok(committed.keys().filter(|it| metadata.partition(it).is_some()).cloned().collect())
+    Ok(offsets.partitions().filter(|it| metadata.partition(it).is_some()).cloned().collect())
 }
 
 /// Commits the changes of a plan. Also returns the [formatted](format_offsets) previous offsets of the partitions that
 /// were changed, so that the user can undo even a partial change.
 pub async fn commit(admin: &Admin, group: &str, plan: &[Seek]) -> (Results<TopicPartition, ()>, String) {
-    let results = admin.alter_group_offsets(group, Vec::from_iter(plan.iter().filter_map(Seek::change))).await;
+    let changes = Vec::from_iter(plan.iter().filter_map(Seek::change));
+    let results = if plan.iter().any(|it| it.is_share) {
+        admin.alter_share_group_offsets(group, changes).await
+    } else {
+        admin.alter_group_offsets(group, changes).await
+    };
     let undo =
         plan.iter().filter_map(Seek::undo).filter(|(partition, _)| matches!(results.get(partition), Some(Ok(()))));
     let undo = format_offsets(undo);
@@ -140,14 +148,19 @@ pub enum PositionError {
 /// Fails if a partition needs a committed offset and has none.
 pub fn plan_seek(
     targets: &BTreeMap<TopicPartition, Located>,
-    committed: &BTreeMap<TopicPartition, Offset>,
+    group_type: GroupType,
+    offsets: &Offsets,
 ) -> Result<Vec<Seek>, PositionError> {
     let seek = |(partition, target): (&TopicPartition, &Located)| {
-        let committed = committed.get(partition).copied();
+        let committed = offsets.get(partition);
         let requested = target.offset(committed).ok_or_else(|| PositionError::NoCommittedOffset(partition.clone()))?;
         let new = target.clamp(requested);
         // Clamp the committed offset to the log, so that deleted records do not count as replayed or skipped.
-        let old = committed.map_or(new, |offset| target.clamp(offset));
+        // A share group has also finished records after its start offset, so count the change of its lag.
+        let share_lag = offsets.share.get(partition).and_then(|it| it.ok()?.lag);
+        let end = target.bounds.high_watermark.get();
+        let position = share_lag.map(|lag| Offset::new(end.saturating_sub_unsigned(lag))).or(committed);
+        let old = position.map_or(new, |offset| target.clamp(offset));
         Ok(Seek {
             topic: Arc::clone(&partition.topic),
             partition: partition.partition.get(),
@@ -157,6 +170,7 @@ pub fn plan_seek(
             skipped_records: new.distance_from(old),
             lag_records: target.bounds.high_watermark.distance_from(new),
             is_clamped: new != requested,
+            is_share: group_type == GroupType::Share,
         })
     };
     targets.iter().map(seek).collect()
@@ -187,6 +201,8 @@ pub fn plan_trim(targets: &BTreeMap<TopicPartition, Located>) -> Result<Vec<Trim
 
 #[cfg(test)]
 mod tests {
+    use ottla_client::admin::ShareOffset;
+
     use super::*;
     use crate::offsets::Position;
 
@@ -198,7 +214,8 @@ mod tests {
     /// Returns the new offset, the replayed and the skipped records, and whether the offset is clamped.
     fn seek(committed: Option<i64>, position: Position) -> Result<(i64, u64, u64, bool), PositionError> {
         let committed = committed.map(|offset| (TopicPartition::new("t", 0), Offset::new(offset)));
-        let seek = plan_seek(&target(position), &committed.into_iter().collect())?.remove(0);
+        let offsets = Offsets { committed: committed.into_iter().collect(), ..Offsets::default() };
+        let seek = plan_seek(&target(position), GroupType::Consumer, &offsets)?.remove(0);
         Ok((seek.new_offset, seek.replayed_records, seek.skipped_records, seek.is_clamped))
     }
 
@@ -215,6 +232,14 @@ mod tests {
     fn seek_counts_only_records_that_exist() {
         assert_eq!(seek(Some(2), Position::Offset(15)), Ok((15, 0, 5, false)));
         assert_eq!(seek(Some(500), Position::Offset(90)), Ok((90, 10, 0, false)));
+    }
+
+    #[test]
+    fn a_share_group_replays_its_finished_records_when_it_seeks_to_its_start_offset() {
+        let offset = ShareOffset { start_offset: Some(Offset::new(10)), lag: Some(5) };
+        let offsets = Offsets { share: [(TopicPartition::new("t", 0), Ok(offset))].into(), ..Offsets::default() };
+        let seek = plan_seek(&target(Position::Earliest), GroupType::Share, &offsets).unwrap().remove(0);
+        assert_eq!((seek.replayed_records, seek.change().is_some()), (85, true));
     }
 
     #[test]

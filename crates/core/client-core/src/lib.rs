@@ -20,6 +20,7 @@ mod config;
 mod consumer;
 mod coordinator;
 mod description;
+mod diagnostic;
 mod driver;
 mod error;
 mod group;
@@ -37,7 +38,8 @@ pub use consumer::{
     Assignor, AutoOffsetReset, CommitId, Consumer, ConsumerConfig, ConsumerEvent, ConsumerRecord, GroupProtocol,
     PositionReason, SeekTo, WantsPoll,
 };
-pub use description::{GroupDescription, GroupListing, MemberDescription};
+pub use description::{DescribedGroups, GroupDescription, GroupListing, GroupType, MemberDescription, Tasks};
+pub use diagnostic::Diagnostic;
 pub use driver::{Client, ConnectionId, Effect, Frame, Input, Now};
 pub use group::{GroupMember, GroupMetadata, PartitionOffset};
 pub use metadata::Broker;

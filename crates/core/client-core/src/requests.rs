@@ -11,12 +11,13 @@ use ottla_protocol::error_code::check;
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, IsolationLevel, OffsetSpec};
 use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
 use ottla_protocol::messages::describe_producers_request::TopicRequest;
+use ottla_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use ottla_protocol::messages::{
-    ApiKey, DescribeProducersRequest, FetchRequest, ListOffsetsRequest, ListOffsetsResponse, OffsetFetchRequest,
-    OffsetFetchResponse,
+    ApiKey, DescribeProducersRequest, DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse,
+    FetchRequest, ListOffsetsRequest, ListOffsetsResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
 
 use crate::admin::VersionedRequest;
@@ -33,6 +34,18 @@ const FETCH_MAX_BYTES: i32 = 1024 * 1024;
 
 /// The committed offsets of a group.
 pub type CommittedOffsets = BTreeMap<TopicPartition, Offset>;
+
+/// The position of a share group in each partition that it has state for.
+pub type ShareOffsets = BTreeMap<TopicPartition, Result<ShareOffset, ErrorCode>>;
+
+/// The position of a share group in one partition (KIP-932).
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ShareOffset {
+    /// The stored start offset, before which every record is finished. `None` until the group has stored one.
+    pub start_offset: Option<Offset>,
+    /// The number of offsets that are not finished (KIP-1226). `None` without a start offset, and before Kafka 4.2.
+    pub lag: Option<u64>,
+}
 
 /// Looks up an offset in each partition. A leader epoch stops a former leader from returning stale offsets (KIP-320).
 pub fn list_offsets<'a>(
@@ -111,6 +124,26 @@ pub fn committed_offsets(
         let topics = group.topics.into_iter().map(|it| (it.name, it.partitions));
         let partitions = flatten(topics, |it| (it.partition_index, (it.error_code, it.committed_offset)));
         (group.group_id, read(group.error_code, partitions))
+    });
+    groups.collect()
+}
+
+/// Describes the offsets of these share groups in all their partitions.
+#[must_use]
+pub fn describe_share_offsets(group_ids: Vec<String>) -> DescribeShareGroupOffsetsRequest {
+    let group = |group_id| DescribeShareGroupOffsetsRequestGroup { group_id, topics: None, ..Default::default() };
+    DescribeShareGroupOffsetsRequest { groups: group_ids.into_iter().map(group).collect(), ..Default::default() }
+}
+
+/// Reads the response to [`describe_share_offsets`].
+#[must_use]
+pub fn share_offsets(response: DescribeShareGroupOffsetsResponse) -> BTreeMap<String, Result<ShareOffsets, ErrorCode>> {
+    let groups = response.groups.into_iter().map(|group| {
+        let offsets = flatten(group.topics.into_iter().map(|it| (it.topic_name, it.partitions)), |it| {
+            let offset = ShareOffset { start_offset: Offset::from_wire(it.start_offset), lag: it.lag.try_into().ok() };
+            (it.partition_index, check(it.error_code).map(|()| offset))
+        });
+        (group.group_id, check(group.error_code).map(|()| offsets))
     });
     groups.collect()
 }

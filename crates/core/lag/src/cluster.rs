@@ -5,13 +5,13 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_client_core::requests::CommittedOffsets;
-use ottla_client_core::{GroupDescription, MemberDescription, TopicPartition};
+use ottla_client_core::{GroupDescription, GroupType, MemberDescription, TopicPartition};
 use ottla_protocol::activity::Fetching;
 use ottla_protocol::ids::NodeId;
 
-use crate::group::Group;
+use crate::group::{Group, Offsets};
 use crate::partition::PartitionLag;
+use crate::share::ShareLag;
 use crate::topic::Topic;
 
 /// The cluster's metadata, from a node's image or from a Metadata response.
@@ -42,32 +42,43 @@ impl Topics {
         &mut self,
         id: String,
         description: GroupDescription,
-        committed: CommittedOffsets,
+        offsets: Offsets,
         cluster: &dyn Cluster,
     ) -> Group {
-        let GroupDescription { state, epoch, assignor, mut members, .. } = description;
+        let GroupDescription { group_type, state, epoch, assignor, mut members, .. } = description;
         for MemberDescription { subscription, assignment, .. } in &mut members {
             *subscription = subscription.iter().filter_map(|it| Some(self.get(it, cluster)?.name.clone())).collect();
             if let Some(assigned) = assignment {
                 *assigned = assigned.iter().filter_map(|it| Some(self.partition(it, cluster)?.partition)).collect();
             }
         }
-        let existing = |(partition, offset)| Some((self.partition(&partition, cluster)?.partition, offset));
-        let committed = committed.into_iter().filter_map(existing).collect();
-        Group { id: id.into(), epoch, state, assignor, members: members.into_iter().map(Arc::new).collect(), committed }
+        let offsets = Offsets {
+            committed: self.existing(offsets.committed, cluster),
+            share: self.existing(offsets.share, cluster),
+        };
+        let members = members.into_iter().map(Arc::new).collect();
+        Group { id: id.into(), group_type, epoch, state, assignor, members, offsets }
     }
 
-    /// Returns every existing partition that is assigned or has a committed offset, with unknown lag.
+    /// Returns every existing partition that is assigned or has an offset, with unknown lag.
     pub(crate) fn partitions(&mut self, group: &Group, cluster: &dyn Cluster) -> Vec<PartitionLag> {
-        let mut owners: BTreeMap<_, _> = group.committed.keys().map(|partition| (partition, None)).collect();
+        let mut owners: BTreeMap<_, _> = group.offsets.partitions().map(|partition| (partition, (None, 0))).collect();
         for member in &group.members {
-            owners.extend(member.assignment.iter().flatten().map(|partition| (partition, Some(member))));
+            for partition in member.assignment.iter().flatten() {
+                let (owner, count) = owners.entry(partition).or_default();
+                (*owner, *count) = (Some(member), *count + 1);
+            }
         }
-        let partitions = owners.into_iter().filter_map(|(partition, owner)| {
-            let committed = group.committed.get(partition).copied();
-            Some(PartitionLag { committed, owner: owner.cloned(), ..self.partition(partition, cluster)? })
+        let partitions = owners.into_iter().filter_map(|(partition, (owner, members))| {
+            let share = (group.group_type == GroupType::Share).then_some(ShareLag { members, delivery: None });
+            let (committed, owner) = (group.offsets.get(partition), owner.filter(|_| share.is_none()).cloned());
+            Some(PartitionLag { committed, owner, share, ..self.partition(partition, cluster)? })
         });
         partitions.collect()
+    }
+
+    fn existing<V>(&mut self, all: BTreeMap<TopicPartition, V>, cluster: &dyn Cluster) -> BTreeMap<TopicPartition, V> {
+        all.into_iter().filter_map(|(it, value)| Some((self.partition(&it, cluster)?.partition, value))).collect()
     }
 
     fn partition(&mut self, partition: &TopicPartition, cluster: &dyn Cluster) -> Option<PartitionLag> {

@@ -2,8 +2,9 @@
 //!
 //! | step | brokers | requests |
 //! |---|---|---|
-//! | groups | coordinators | ListGroups, DescribeGroups, ConsumerGroupDescribe, OffsetFetch |
+//! | groups | coordinators | ListGroups, the describe API of each type, OffsetFetch or DescribeShareGroupOffsets |
 //! | bounds | leaders of the groups' partitions | ListOffsets |
+//! | deliveries, for share groups | the same leaders | DescribeCluster, with a tagged field that only Ottla knows |
 //! | markers | the same leaders | Fetch |
 //! | transactions, if one blocks a group | leaders, coordinators | DescribeProducers, ListTransactions, and so on |
 //! | timestamps, as a collection of its own | leaders | Fetch |
@@ -24,6 +25,7 @@ use crate::group::GroupLag;
 use crate::measurement::Measurement;
 use crate::query::{Call, Calls, Queries, Reply};
 use crate::steps::bounds::{self, BoundsQuery};
+use crate::steps::deliveries::{self, DeliveryQuery};
 use crate::steps::groups::GroupQuery;
 use crate::steps::markers::{Markers, ScanPolicy};
 use crate::steps::scan::ScanQuery;
@@ -64,6 +66,7 @@ pub enum Progress {
 enum Step {
     Groups(Queries<GroupQuery>),
     Bounds(Queries<BoundsQuery>),
+    Deliveries(Queries<DeliveryQuery>),
     Markers(Queries<ScanQuery>),
     UnstableMarkers(Queries<ScanQuery>),
     Producers(Queries<ProducerQuery>),
@@ -92,6 +95,7 @@ impl Collector {
             let calls = match &mut collection.step {
                 Step::Groups(queries) => collection.calls.advance(queries, now),
                 Step::Bounds(queries) => collection.calls.advance(queries, now),
+                Step::Deliveries(queries) => collection.calls.advance(queries, now),
                 Step::Markers(queries) | Step::UnstableMarkers(queries) | Step::Timestamps(queries) => {
                     collection.calls.advance(queries, now)
                 }
@@ -117,6 +121,10 @@ impl Collector {
             }
             Step::Bounds(queries) => {
                 bounds::apply(&queries, groups);
+                Step::Deliveries(deliveries::queries(groups))
+            }
+            Step::Deliveries(queries) => {
+                deliveries::apply(queries, groups);
                 Step::Markers(self.markers.queries(groups))
             }
             Step::Markers(queries) => Step::UnstableMarkers(self.markers.unstable_queries(queries, groups)),
@@ -184,8 +192,8 @@ impl Collection {
             measurement.listed.extend(query.has_listed.then_some(broker));
             for (id, result) in take(&mut query.results) {
                 match result {
-                    Ok((description, committed)) => {
-                        let group = Arc::new(topics.group(id, description, committed, cluster));
+                    Ok((description, offsets)) => {
+                        let group = Arc::new(topics.group(id, description, offsets, cluster));
                         let (partitions, coordinator) = (topics.partitions(&group, cluster), Some(broker));
                         measurement.groups.push(GroupLag { group, coordinator, is_current: true, partitions });
                     }

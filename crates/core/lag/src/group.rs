@@ -4,11 +4,12 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_client_core::MemberDescription;
-use ottla_client_core::requests::CommittedOffsets;
-use ottla_protocol::ids::NodeId;
+use ottla_client_core::requests::{CommittedOffsets, ShareOffsets};
+use ottla_client_core::{GroupType, MemberDescription, TopicPartition};
+use ottla_protocol::ids::{NodeId, Offset};
 
 use crate::partition::PartitionLag;
+use crate::share::Delivery;
 use crate::verdict::{Membership, Verdict};
 
 /// A group, as its coordinator described it. Topics that did not exist at that time are left out.
@@ -16,6 +17,8 @@ use crate::verdict::{Membership, Verdict};
 pub struct Group {
     /// The group id.
     pub id: Arc<str>,
+    /// The group type.
+    pub group_type: GroupType,
     /// The group epoch (KIP-848). `None` for a classic group, since no request returns its generation.
     pub epoch: Option<i32>,
     /// The state as Kafka names it, such as `Stable`.
@@ -24,8 +27,17 @@ pub struct Group {
     pub assignor: String,
     /// The members, sorted by id.
     pub members: Vec<Arc<MemberDescription>>,
-    /// The committed offsets.
+    /// The offsets that the group has stored.
+    pub offsets: Offsets,
+}
+
+/// The offsets that a group has stored. A group has only one of the two kinds.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Offsets {
+    /// The committed offsets of a classic, consumer or streams group.
     pub committed: CommittedOffsets,
+    /// The start offsets and the lag of a share group.
+    pub share: ShareOffsets,
 }
 
 /// A group and its lag.
@@ -42,10 +54,10 @@ pub struct GroupLag {
 }
 
 impl Group {
-    /// Returns the group type as reported by ListGroups: `classic` or `consumer`.
+    /// Returns the member with this id.
     #[must_use]
-    pub const fn group_type(&self) -> &'static str {
-        if self.epoch.is_some() { "consumer" } else { "classic" }
+    pub fn member(&self, id: &str) -> Option<&Arc<MemberDescription>> {
+        self.members.get(self.members.binary_search_by(|it| it.id.as_str().cmp(id)).ok()?)
     }
 
     pub(crate) fn membership(&self) -> Membership {
@@ -60,6 +72,19 @@ impl Group {
     /// group can rebalance with the same members, and a static member can be replaced without a rebalance.
     pub(crate) fn has_rebalanced_since(&self, earlier: &Self) -> bool {
         self.epoch != earlier.epoch || !self.members.iter().map(|it| &it.id).eq(earlier.members.iter().map(|it| &it.id))
+    }
+}
+
+impl Offsets {
+    /// Iterates over the partitions. A share group has state for a partition before it has a start offset there.
+    pub fn partitions(&self) -> impl Iterator<Item = &TopicPartition> {
+        self.committed.keys().chain(self.share.keys())
+    }
+
+    /// Returns the committed offset or the start offset in a partition, if it is known.
+    #[must_use]
+    pub fn get(&self, partition: &TopicPartition) -> Option<Offset> {
+        self.committed.get(partition).copied().or_else(|| self.share.get(partition)?.ok()?.start_offset)
     }
 }
 
@@ -105,6 +130,11 @@ impl GroupLag {
     #[must_use]
     pub fn is_conclusive(&self) -> bool {
         !self.partitions.iter().any(|lag| lag.is_provisional)
+    }
+
+    /// Returns the total of a count in the reports of the partition leaders, or `None` if one of them is missing.
+    pub fn total_deliveries(&self, count: impl Fn(&Delivery) -> Option<u64>) -> Option<u64> {
+        self.partitions.iter().map(|lag| count(lag.delivery()?)).reduce(|a, b| Some(a?.saturating_add(b?)))?
     }
 
     /// Splits the lag by topic.

@@ -27,24 +27,32 @@ pub struct Measurement {
 }
 
 impl Measurement {
-    /// Returns whether every coordinator listed its groups. If a coordinator did not, its previously measured groups
-    /// are kept with unknown lag, and its other groups are missing.
+    /// Returns whether every coordinator listed its groups, and each of them was read. Otherwise, the affected groups
+    /// that were measured before are kept with unknown lag, and the others are missing.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.offsets_topic.iter().flat_map(|topic| &*topic.leaders).all(|leader| self.has_listed(leader.node))
+            && !self.errors.keys().any(|id| self.is_unread(id))
     }
 
     /// Returns whether this measurement would include the group if it existed.
     #[must_use]
     pub fn covers(&self, group_id: &str) -> bool {
         self.offsets_topic.as_ref().is_none_or(|topic| self.has_listed(topic.coordinator(group_id)))
+            && !self.is_unread(group_id)
     }
 
-    /// Returns a copy with only the groups whose id passes `filter`, and without errors.
+    /// Returns a copy with only the groups whose id passes `filter`.
     #[must_use]
     pub fn select(&self, filter: impl Fn(&str) -> bool) -> Self {
         let groups = self.groups.iter().filter(|lag| filter(&lag.group.id)).cloned().collect();
-        Self { groups, errors: BTreeMap::new(), offsets_topic: self.offsets_topic.clone(), listed: self.listed.clone() }
+        let errors = self.errors.iter().filter(|(id, _)| filter(id)).map(|(id, error)| (id.clone(), *error)).collect();
+        Self { groups, errors, offsets_topic: self.offsets_topic.clone(), listed: self.listed.clone() }
+    }
+
+    /// A share group cannot be read while its share coordinator is unavailable, although its coordinator lists it.
+    fn is_unread(&self, group_id: &str) -> bool {
+        self.errors.get(group_id).is_some_and(|error| *error != ErrorCode::GroupIdNotFound)
     }
 
     fn has_listed(&self, broker: Option<NodeId>) -> bool {
@@ -62,7 +70,8 @@ pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &s
         partitions.retain(|lag| is_visible(&lag.partition.topic));
         if !topics_of(group).all(&mut is_visible) {
             let group = Arc::make_mut(group);
-            group.committed.retain(|partition, _| is_visible(&partition.topic));
+            group.offsets.committed.retain(|partition, _| is_visible(&partition.topic));
+            group.offsets.share.retain(|partition, _| is_visible(&partition.topic));
             for member in group.members.iter_mut().map(Arc::make_mut) {
                 member.subscription.retain(&mut is_visible);
                 member.assignment.iter_mut().for_each(|assigned| assigned.retain(|it| is_visible(&it.topic)));
@@ -70,8 +79,7 @@ pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &s
         }
         for lag in partitions {
             // Refer to the redacted member.
-            let owner = lag.owner.as_ref().and_then(|it| group.members.binary_search_by_key(&&it.id, |it| &it.id).ok());
-            lag.owner = owner.map(|index| Arc::clone(&group.members[index]));
+            lag.owner = lag.owner.as_ref().and_then(|it| group.member(&it.id)).cloned();
             lag.blocked_by.take_if(|transaction| {
                 transaction.status.transactional_id().is_some_and(|id| !may_describe(ResourceType::TransactionalId, id))
             });
@@ -83,5 +91,5 @@ pub fn redact(groups: &mut Vec<GroupLag>, may_describe: impl Fn(ResourceType, &s
 fn topics_of(group: &Group) -> impl Iterator<Item = &Arc<str>> {
     let assigned = group.members.iter().flat_map(|member| member.assignment.iter().flatten());
     let subscribed = group.members.iter().flat_map(|member| &member.subscription);
-    group.committed.keys().chain(assigned).map(|partition| &partition.topic).chain(subscribed)
+    group.offsets.partitions().chain(assigned).map(|partition| &partition.topic).chain(subscribed)
 }

@@ -6,6 +6,7 @@ use ottla_client_core::{MemberDescription, TopicPartition};
 use ottla_protocol::ids::{Offset, ProducerId, Timestamp, TopicId};
 
 use crate::commits::{Advance, Trend};
+use crate::share::{Delivery, ShareLag};
 use crate::topic::Leader;
 use crate::verdict::Verdict;
 
@@ -21,7 +22,7 @@ pub struct PartitionLag {
     pub topic_id: TopicId,
     /// The partition's leader.
     pub leader: Leader,
-    /// The committed offset, if there is one.
+    /// The committed offset or, for a share group, the start offset, if there is one.
     pub committed: Option<Offset>,
     /// The committed offset, advanced past deleted records and then past any known markers and aborted records. `None`
     /// if `committed` or `bounds` is `None`.
@@ -31,7 +32,8 @@ pub struct PartitionLag {
     pub bounds: Option<LogBounds>,
     /// The number of offsets from the committed offset to the high watermark, excluding deleted ones. It is 0 if only
     /// markers and aborted records are left, and `None` if unknown. For example, the lag is unknown if a partition has
-    /// records but no committed offset, because it then depends on the client's `auto.offset.reset`.
+    /// records but no committed offset, because it then depends on the client's `auto.offset.reset`. The lag of a
+    /// share group also excludes the records that are finished.
     pub records: Option<u64>,
     /// The time lag: the age in ms of the next record to consume. It is 0 if there is no such record, and `None` if
     /// unknown or not measured.
@@ -47,8 +49,10 @@ pub struct PartitionLag {
     pub is_provisional: bool,
     /// The cause of the verdict [`Verdict::OpenTransaction`], if it could be identified.
     pub blocked_by: Option<Arc<BlockingTransaction>>,
-    /// The member to which the partition is assigned.
+    /// The member to which the partition is assigned. `None` in a share group, whose members share partitions.
     pub owner: Option<Arc<MemberDescription>>,
+    /// `None` unless the group is a share group.
+    pub share: Option<ShareLag>,
 }
 
 /// The offsets of a partition's leader, from ListOffsets.
@@ -113,12 +117,19 @@ impl PartitionLag {
             is_provisional: false,
             blocked_by: None,
             owner: None,
+            share: None,
         }
     }
 
     /// Returns the total lag in records, or `None` if there are no partitions or any partition's lag is unknown.
     pub fn total<'a>(partitions: impl IntoIterator<Item = &'a Self>) -> Option<u64> {
         partitions.into_iter().map(|lag| lag.records).reduce(|a, b| Some(a?.saturating_add(b?)))?
+    }
+
+    /// Returns the leader's report on a share group's records, if there is one.
+    #[must_use]
+    pub fn delivery(&self) -> Option<&Delivery> {
+        self.share.as_ref()?.delivery.as_deref()
     }
 
     /// Returns the verdict, unless it is provisional.

@@ -1,12 +1,12 @@
 //! Runs one query per broker, concurrently.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use ottla_client_core::{Now, VersionedRequest};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::messages::{ApiKey, ResponseBody};
 
 /// The error of an item that a response omits.
 pub(crate) const OMITTED: ErrorCode = ErrorCode::UnknownServerError;
@@ -38,17 +38,22 @@ pub(crate) type Queries<Q> = BTreeMap<NodeId, Q>;
 /// The calls of one collection.
 #[derive(Debug, Default)]
 pub(crate) struct Calls {
-    in_flight: BTreeSet<NodeId>,
+    in_flight: BTreeMap<NodeId, ApiKey>,
     replies: BTreeMap<NodeId, Reply>,
     /// These brokers get no more requests, so an unresponsive broker delays the collection by at most one timeout.
     failed: BTreeMap<NodeId, ErrorCode>,
+    /// These coordinators get no more DescribeShareGroupOffsets. That request waits for other brokers, so its failure
+    /// says nothing about the coordinator's other groups and partitions.
+    failed_share_offsets: BTreeMap<NodeId, ErrorCode>,
 }
 
 impl Calls {
     pub(crate) fn on_reply(&mut self, broker: NodeId, reply: Reply) {
-        assert!(self.in_flight.remove(&broker), "broker {broker} has no call in flight");
+        let api = self.in_flight.remove(&broker).expect("the driver reports one reply per call");
         let error = reply.as_ref().err().filter(|error| **error != ErrorCode::UnsupportedVersion);
-        self.failed.extend(error.map(|error| (broker, *error)));
+        let failed =
+            if api == ApiKey::DescribeShareGroupOffsets { &mut self.failed_share_offsets } else { &mut self.failed };
+        failed.extend(error.map(|error| (broker, *error)));
         self.replies.insert(broker, reply);
     }
 
@@ -58,13 +63,15 @@ impl Calls {
         let mut calls = Vec::new();
         for (&to, query) in queries {
             self.replies.remove(&to).into_iter().for_each(|reply| query.on_reply(reply));
-            while !self.in_flight.contains(&to)
+            while !self.in_flight.contains_key(&to)
                 && let Some(request) = query.next_request(now)
             {
-                if let Some(error) = self.failed.get(&to) {
+                let of_api =
+                    self.failed_share_offsets.get(&to).filter(|_| request.api() == ApiKey::DescribeShareGroupOffsets);
+                if let Some(error) = self.failed.get(&to).or(of_api) {
                     query.on_reply(Err(*error));
                 } else {
-                    self.in_flight.insert(to);
+                    self.in_flight.insert(to, request.api());
                     calls.push(Call { to, request });
                 }
             }

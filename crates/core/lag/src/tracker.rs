@@ -13,7 +13,7 @@ use crate::commits::Trend;
 use crate::group::{Group, GroupLag};
 use crate::history::PartitionHistory;
 use crate::partition::PartitionLag;
-use crate::verdict::{Observation, Verdict, diagnose};
+use crate::verdict::{Observation, Verdict, diagnose, diagnose_share};
 
 /// The lag history of the groups of the last measurement.
 #[derive(Debug, Default)]
@@ -64,16 +64,21 @@ impl Tracked {
         // A consumer commits the offset after its last record, so it may never commit past a transaction marker that
         // follows. The lag is therefore 0 if only markers and aborted records are left.
         let next = lag.next_offset.unwrap_or(position);
-        let behind = if next < end { end.distance_from(position) } else { 0 };
+        let unread = if next < end { end.distance_from(position) } else { 0 };
+        // Only the coordinator of a share group counts the finished records after the start offset (KIP-1226). Its count
+        // includes deleted records.
+        let Ok(stored) = self.group.offsets.share.get(&lag.partition).copied().transpose() else { return };
+        let share_lag = stored.and_then(|it| it.lag);
+        let behind = share_lag.map_or(unread, |share_lag| share_lag.min(unread));
         let (ms_since_progress, rebalances_since) = history.record_commit(committed, behind, self.rebalances, now_ms);
         let is_stalled = ms_since_progress >= STALL_THRESHOLD_MS;
         history.commits.record(committed, end, now_ms);
         let (advance, trend) = history.commits.trend().filter(|_| !is_stalled).unzip();
         let trend = trend.unwrap_or(if is_stalled { Trend::Stuck } else { Trend::Steady });
         let stalled_owner = lag.owner.as_ref().filter(|_| is_stalled);
-        let verdict = diagnose(&Observation {
+        let observation = Observation {
             membership: self.group.membership(),
-            has_owner: lag.owner.is_some(),
+            has_owner: lag.owner.is_some() || lag.share.as_ref().is_some_and(|it| it.members > 0),
             committed,
             next_record: next,
             log_start: start,
@@ -83,12 +88,19 @@ impl Tracked {
             ms_since_progress,
             rebalances_since,
             is_growing: trend == Trend::Growing,
-        });
+        };
+        let verdict = match lag.share {
+            Some(_) => diagnose_share(&observation, share_lag, lag.delivery()),
+            None => diagnose(&observation),
+        };
         history.was_caught_up |= verdict == Verdict::CaughtUp;
         lag.is_provisional = verdict == Verdict::CatchingUp && advance.is_none() && !history.was_caught_up;
         // If the committed offset is missing or beyond the end, the position depends on the client's
         // `auto.offset.reset`. The lag is then unknown, unless the log is empty.
-        lag.records = (committed.is_some_and(|offset| offset <= end) || start >= end).then_some(behind);
+        let has_position = committed.is_some_and(|offset| offset <= end) || start >= end;
+        // Before Kafka 4.2, a coordinator reports a start offset but no lag.
+        let lacks_share_lag = stored.is_some_and(|it| it.start_offset.is_some() && it.lag.is_none()) && behind > 0;
+        lag.records = (has_position && !lacks_share_lag).then_some(behind);
         lag.age_ms = (lag.records == Some(0)).then_some(0);
         (lag.trend, lag.advance, lag.verdict) = (Some(trend), advance, verdict);
     }

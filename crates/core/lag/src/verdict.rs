@@ -21,9 +21,13 @@
 //! - `stalled`: the committed offset has not changed for 30 s, and this node cannot see whether the owner fetches.
 //! - `slower_than_producers`: commits have not stalled, but the lag is growing.
 //! - `catching_up`: commits have not stalled, and the lag is not growing.
+//!
+//! In a share group, the start offset takes the place of the committed offset. [`diagnose_share`] refines this list.
 
 use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::ids::Offset;
+
+use crate::share::Delivery;
 
 /// The diagnosis of a group's lag on one partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,6 +62,16 @@ pub enum Verdict {
     SlowerThanProducers,
     /// Commits have not stalled, and the lag is not growing.
     CatchingUp,
+    /// A share group has no start offset, so `share.auto.offset.reset` has yet to decide where it starts.
+    NoStartOffset,
+    /// The leader cannot write a share group's dead letters.
+    DeadLettersFailing,
+    /// A share group has received a record at least three times, or as often as its limit allows.
+    RecordFailing,
+    /// One record has held a share group's start offset for 30 s, and no further records can be delivered.
+    WindowFull,
+    /// One record has held a share group's start offset for 30 s, but further records can be delivered.
+    SlowRecord,
 }
 
 impl Verdict {
@@ -80,6 +94,11 @@ impl Verdict {
             Self::Stalled => "stalled",
             Self::SlowerThanProducers => "slower_than_producers",
             Self::CatchingUp => "catching_up",
+            Self::NoStartOffset => "no_start_offset",
+            Self::DeadLettersFailing => "dead_letters_failing",
+            Self::RecordFailing => "record_failing",
+            Self::WindowFull => "window_full",
+            Self::SlowRecord => "slow_record",
         }
     }
 }
@@ -145,6 +164,41 @@ pub(crate) fn diagnose(observation: &Observation) -> Verdict {
         Verdict::SlowerThanProducers
     } else {
         Verdict::CatchingUp
+    }
+}
+
+/// Returns the verdict for a share group. `lag` comes from its coordinator, and `delivery` from the partition's leader.
+pub(crate) fn diagnose_share(observation: &Observation, lag: Option<u64>, delivery: Option<&Delivery>) -> Verdict {
+    let Observation { committed, log_start, high_watermark, .. } = *observation;
+    if delivery.is_some_and(|it| it.dead_letter_error.is_some()) {
+        return Verdict::DeadLettersFailing;
+    } else if committed.is_none() && log_start < high_watermark {
+        return Verdict::NoStartOffset;
+    } else if lag == Some(0) && committed <= Some(high_watermark) {
+        return Verdict::CaughtUp;
+    }
+    // The stored start offset may trail the finished records, and deleting those loses nothing.
+    let has_lost_records = lag.is_none_or(|lag| lag > high_watermark.distance_from(log_start));
+    let committed = if has_lost_records { committed } else { committed.max(Some(log_start)) };
+    // Members join and leave without interrupting the others.
+    let verdict = diagnose(&Observation { committed, rebalances_since: 0, ..*observation });
+    let is_consuming = matches!(
+        verdict,
+        Verdict::OpenTransaction | Verdict::Stalled | Verdict::SlowerThanProducers | Verdict::CatchingUp
+    );
+    let Some(delivery) = delivery.filter(|_| is_consuming) else { return verdict };
+    // The window of a busy group is often full for a moment.
+    let is_stalled = observation.ms_since_progress >= STALL_THRESHOLD_MS;
+    if delivery.failing_record().is_some() {
+        Verdict::RecordFailing
+    } else if is_stalled && delivery.is_window_full && !delivery.is_idle() {
+        Verdict::WindowFull
+    } else if is_stalled && !delivery.is_idle() {
+        Verdict::SlowRecord
+    } else if verdict == Verdict::Stalled {
+        Verdict::NotFetching
+    } else {
+        verdict
     }
 }
 

@@ -4,7 +4,7 @@ import { listPartitions } from "../topics/partition-list";
 import { ChangeDialog } from "../ui/change";
 
 /** Deletes a group without members, and returns to the list. */
-export function DeleteGroup({ id }: { id: string }) {
+export function DeleteGroup({ id, isShare }: { id: string; isShare: boolean }) {
   return (
     <ChangeDialog<Record<string, number[]>>
       title="Delete the group"
@@ -13,8 +13,9 @@ export function DeleteGroup({ id }: { id: string }) {
       body={{ group: id } satisfies Body<"/groups/delete">}
       preview={(partitions) => (
         <p>
-          This deletes the committed offsets of {listPartitions(partitions) ?? "no partitions"}. A consumer that joins
-          later starts where its <code>auto.offset.reset</code> says. No records are deleted.
+          This deletes the {isShare ? "start offsets and acknowledgements" : "committed offsets"} of{" "}
+          {listPartitions(partitions) ?? "no partitions"}. A consumer that joins later starts where its{" "}
+          <code>{isShare && "share."}auto.offset.reset</code> says. No records are deleted.
         </p>
       )}
       done={() => `Deleted the group ${id}.`}

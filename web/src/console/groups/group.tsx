@@ -5,7 +5,9 @@ import { url } from "../router";
 import { ChangeButton } from "../ui/change";
 import { Loaded } from "../ui/loaded";
 import { NotFound, Page, Tabs } from "../ui/page";
+import { DeadLetters } from "./dead-letters";
 import { DeleteGroup } from "./delete";
+import { InFlight } from "./in-flight";
 import { Lag } from "./lag";
 import { Members } from "./members";
 import { Rebalances } from "./rebalances";
@@ -13,13 +15,16 @@ import { ResetButtons } from "./reset";
 import { GroupVerdict } from "./verdict";
 
 const TABS = { "": "Lag", members: "Members", rebalances: "Rebalances" };
+const SHARE_TABS = { ...TABS, "in-flight": "In flight", "dead-letters": "Dead letters" };
 const VIEWS = new Map<string, FunctionComponent<{ group: Group }>>([
   ["", Lag],
   ["members", Members],
   ["rebalances", Rebalances],
+  ["in-flight", InFlight],
+  ["dead-letters", DeadLetters],
 ]);
 
-/** One consumer group. */
+/** One group of any type. */
 export function GroupPage({ id, tab }: { id: string; tab: string }) {
   const resource = useApi<Group>(url`group?id=${id}`);
   const { data } = resource;
@@ -33,14 +38,14 @@ export function GroupPage({ id, tab }: { id: string; tab: string }) {
         data && (
           <>
             <ResetButtons group={data} />
-            <ChangeButton appearance="danger" dialog={<DeleteGroup id={id} />}>
+            <ChangeButton appearance="danger" dialog={<DeleteGroup id={id} isShare={data.group_type === "share"} />}>
               Delete group
             </ChangeButton>
           </>
         )
       }
     >
-      <Tabs base={url`groups/${id}`} tabs={TABS} current={tab} />
+      <Tabs base={url`groups/${id}`} tabs={data?.group_type === "share" ? SHARE_TABS : TABS} current={tab} />
       {View ? <Loaded resource={resource}>{(group) => <View group={group} />}</Loaded> : <NotFound />}
     </Page>
   );

@@ -11,6 +11,7 @@ import { GroupVerdict, byUrgency, describeVerdict, totalLag } from "./verdict";
 
 const COLUMNS: Column<GroupRow>[] = [
   { name: "Group", cell: ({ id }) => <Name name={id} href={url`groups/${id}`} />, sortBy: ({ id }) => id },
+  { name: "Type", width: 100, cell: (group) => group.group_type, sortBy: (group) => group.group_type },
   {
     name: "Lag",
     width: 125,
@@ -42,7 +43,7 @@ const COLUMNS: Column<GroupRow>[] = [
   },
   {
     name: "Topics",
-    width: 220,
+    width: 170,
     cell: ({ topics: [first, ...rest] }) =>
       first && rest.length === 0 ? (
         <Name name={first} href={url`topics/${first}`} />

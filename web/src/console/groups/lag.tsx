@@ -4,6 +4,7 @@ import { compact, integer, timeSpan } from "../format";
 import { recordLink } from "../records/link";
 import { url } from "../router";
 import { Chart } from "../ui/chart";
+import { numberColumn } from "../ui/columns";
 import { Name } from "../ui/name";
 import { Problem, WithCommands } from "../ui/status";
 import { Table, type Column } from "../ui/table";
@@ -11,35 +12,47 @@ import { Verdict, describeVerdict } from "./verdict";
 
 const nameOf = ({ topic, partition }: GroupPartition) => `${topic}-${partition}`;
 
+const PARTITION: Column<GroupPartition> = {
+  name: "Partition",
+  cell: (row) => <Name name={nameOf(row)} href={url`topics/${row.topic}/records?partition=${row.partition}`} />,
+  sortBy: nameOf,
+};
+const COMMITTED: Column<GroupPartition> = {
+  name: "Committed",
+  width: 130,
+  isNumeric: true,
+  cell: (row) => <NextRecord row={row} text={integer(row.committed_offset)} />,
+  hint: "The offset of the next record to consume",
+};
+const LAG: Column<GroupPartition>[] = [
+  numberColumn("Lag", 115, (row) => row.lag_records, integer),
+  numberColumn("Time lag", 95, (row) => row.lag_ms, timeSpan),
+];
+const STATUS: Column<GroupPartition> = {
+  name: "Status",
+  width: 200,
+  cell: ({ verdict }) => <Verdict verdict={verdict} />,
+  sortBy: ({ verdict }) => describeVerdict(verdict).join(),
+};
 const COLUMNS: Column<GroupPartition>[] = [
-  {
-    name: "Partition",
-    cell: (row) => <Name name={nameOf(row)} href={url`topics/${row.topic}/records?partition=${row.partition}`} />,
-    sortBy: nameOf,
-  },
+  PARTITION,
   { name: "Owner", cell: ({ owner }) => (owner === null ? "—" : <Name name={owner} />), sortBy: ({ owner }) => owner },
-  {
-    name: "Committed",
-    width: 130,
-    isNumeric: true,
-    cell: (row) => <NextRecord row={row} text={integer(row.committed_offset)} />,
-    hint: "The offset of the next record to consume",
-  },
+  COMMITTED,
   { name: "High watermark", width: 130, isNumeric: true, cell: (row) => integer(row.high_watermark) },
+  ...LAG,
+  STATUS,
+];
+const SHARE_COLUMNS: Column<GroupPartition>[] = [
+  PARTITION,
+  { ...COMMITTED, name: "Start offset", hint: "The offset of the oldest record that is not finished" },
+  ...LAG,
+  numberColumn("In flight", 95, (row) => row.delivery?.in_flight_records, integer),
+  numberColumn("In backoff", 105, (row) => row.delivery?.delayed_records, integer),
   {
-    name: "Lag",
-    width: 115,
-    isNumeric: true,
-    cell: (row) => integer(row.lag_records),
-    sortBy: (row) => row.lag_records,
+    ...numberColumn<GroupPartition>("Redeliveries", 120, (row) => row.delivery?.redeliveries, integer),
+    hint: "Since the leader loaded the partition for this group",
   },
-  { name: "Time lag", width: 95, isNumeric: true, cell: (row) => timeSpan(row.lag_ms), sortBy: (row) => row.lag_ms },
-  {
-    name: "Status",
-    width: 200,
-    cell: ({ verdict }) => <Verdict verdict={verdict} />,
-    sortBy: ({ verdict }) => describeVerdict(verdict).join(),
-  },
+  STATUS,
 ];
 
 /** How far a group is behind, why, and since when. */
@@ -72,7 +85,7 @@ export function Lag({ group }: { group: Group }) {
       <Table
         name="Partitions"
         rows={group.partitions}
-        columns={COLUMNS}
+        columns={group.group_type === "share" ? SHARE_COLUMNS : COLUMNS}
         rowKey={nameOf}
         sort="Partition"
         sortParam="sort"
@@ -99,6 +112,7 @@ function headline({ partitions, findings, lag_records, lag_records_at_least, lag
 function Finding({ finding, group }: { finding: LagFinding; group: Group }) {
   const { verdict, partitions, cause, advice, scenario, consumed_per_second, produced_per_second } = finding;
   const worst = group.partitions.find((row) => nameOf(row) === partitions[0]);
+  const failing = verdict === "record_failing" && worst?.delivery?.failing_offset;
   return (
     <Problem scenario={scenario}>
       <b>
@@ -108,7 +122,11 @@ function Finding({ finding, group }: { finding: LagFinding; group: Group }) {
       {verdict === "slower_than_producers" &&
         `Records per second: ${compact(produced_per_second)} produced, ${compact(consumed_per_second)} consumed. `}
       <WithCommands text={advice} />{" "}
-      {worst?.lag_records ? <NextRecord row={worst} text="Open the next record to consume" /> : null}
+      {worst && failing ? (
+        <NextRecord row={{ ...worst, committed_offset: failing }} text="Open the failing record" />
+      ) : worst?.lag_records ? (
+        <NextRecord row={worst} text="Open the next record to consume" />
+      ) : null}
     </Problem>
   );
 }

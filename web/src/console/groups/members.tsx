@@ -1,4 +1,4 @@
-import type { Group, GroupMember } from "../api/schema";
+import type { Group, GroupMember, StreamsTasks } from "../api/schema";
 import { Name } from "../ui/name";
 import { Stats } from "../ui/page";
 import { Table, type Column } from "../ui/table";
@@ -18,9 +18,22 @@ const COLUMNS: Column<GroupMember>[] = [
   },
   { name: "Host", width: 150, cell: (member) => member.client_host, sortBy: (member) => member.client_host },
   { name: "Member id", cell: (member) => <Name name={member.member_id} /> },
+];
+const PARTITION_COLUMNS: Column<GroupMember>[] = [
+  ...COLUMNS,
   { name: "Partitions", width: 105, isNumeric: true, cell: partitionCount, sortBy: partitionCount },
   { name: "Assignment", cell: (member) => <Name name={assignmentOf(member) || "None"} /> },
 ];
+const TASK_COLUMNS: Column<GroupMember>[] = [
+  ...COLUMNS,
+  taskColumn("Active tasks", "active"),
+  taskColumn("Standby tasks", "standby"),
+  taskColumn("Warm-up tasks", "warmup"),
+];
+
+function taskColumn(name: string, role: keyof StreamsTasks): Column<GroupMember> {
+  return { name, cell: ({ tasks }) => <Name name={tasks?.[role].join(", ") || "None"} /> };
+}
 
 /** A group's members and their assignments. */
 export function Members({ group }: { group: Group }) {
@@ -43,7 +56,7 @@ export function Members({ group }: { group: Group }) {
       <Table
         name="Members"
         rows={members}
-        columns={COLUMNS}
+        columns={group_type === "streams" ? TASK_COLUMNS : PARTITION_COLUMNS}
         rowKey={(member) => member.member_id}
         sort="Client id"
         empty="The group has no members."

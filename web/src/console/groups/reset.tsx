@@ -83,6 +83,11 @@ function ResetDialog({ group, onApplied }: { group: Group; onApplied(plan: Reset
   };
   return (
     <ChangeDialog {...DIALOG} title="Reset offsets" action="Reset offsets" body={body} onApplied={onApplied}>
+      {group.group_type === "share" && (
+        <p>
+          A share group also forgets its acknowledgements and delivery counts. Undo restores only its start offsets.
+        </p>
+      )}
       <div class="field-row">
         <SelectField<Kind> label="Reset to" options={KINDS} value={kind} onChange={setKind} />
         {kind === "time" && <TimeField value={text} onChange={setText} />}

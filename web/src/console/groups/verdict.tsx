@@ -18,6 +18,11 @@ const VERDICTS: Record<string, [Tone, string]> = {
   stuck_at_offset: ["bad", "Stuck at an offset"],
   stalled: ["bad", "Stalled"],
   slower_than_producers: ["bad", "Falling behind"],
+  no_start_offset: ["idle", "Not started"],
+  slow_record: ["busy", "Slow record"],
+  record_failing: ["bad", "Failing record"],
+  window_full: ["bad", "Window full"],
+  dead_letters_failing: ["bad", "Dead letters failing"],
 };
 
 /** Returns the tone and the name of a verdict. `verdict` is null until the group has been observed for long enough. */

@@ -29,7 +29,7 @@ pub(super) struct ExplainArgs {
 pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
     let mut client = LagClient::new(cx.admin().await?);
     let (mut lag, started) = (measure(cx, &mut client, &args.group).await?, Instant::now());
-    let progress = cx.progress(format!("Observing the commits of {}", args.group), None);
+    let progress = cx.progress(format!("Observing the progress of {}", args.group), None);
     while !lag.is_conclusive() && started.elapsed() < args.observe {
         progress.set_message(format!("{}s of at most {}", started.elapsed().as_secs(), format_duration(args.observe)));
         tokio::time::sleep(INTERVAL).await;

@@ -20,7 +20,7 @@ pub(super) fn group(lag: &GroupLag) -> impl Serialize {
     object! {
         group: &lag.group.id,
         state: lag.state(),
-        group_type: lag.group.group_type(),
+        group_type: lag.group.group_type.name(),
         coordinator: lag.coordinator.map(NodeId::get),
         assignor: &lag.group.assignor,
         lag_records: lag.records(),
@@ -39,6 +39,7 @@ fn member(member: &MemberDescription) -> impl Serialize {
         client_host: &member.host,
         instance_id: &member.instance_id,
         assignment: by_topic(member.assignment.iter().flatten().cloned()),
+        tasks: member.tasks.as_ref().map(|it| object! { active: &it.active, standby: &it.standby, warmup: &it.warmup }),
     }
 }
 
@@ -62,6 +63,7 @@ fn partition(lag: &PartitionLag) -> impl Serialize {
             client_id: &it.client_id,
             client_host: &it.host,
         }),
+        delivery: lag.delivery(),
         blocked_by: lag.blocked_by.as_ref().map(|it| object! {
             topic: topic,
             partition: partition,

@@ -1,9 +1,9 @@
 //! `ottla group lag` and `describe`.
 
 use clap::Args;
-use ottla_client::admin::MemberDescription;
+use ottla_client::admin::{GroupType, MemberDescription};
 use ottla_client::{NodeId, Offset};
-use ottla_operations::lag::{GroupLag, LagClient, PartitionLag, Trend, Verdict};
+use ottla_operations::lag::{Delivery, GroupLag, LagClient, PartitionLag, Trend, Verdict, holder_name};
 use ottla_operations::{Listing, by_topic};
 
 use super::{NO_GROUPS, explain_error, json, state};
@@ -121,12 +121,31 @@ fn details(lag: &GroupLag) -> Report {
     let fields = [
         ("Group", (*group.id).into()),
         ("State", state(lag.state())),
-        ("Type", group.group_type().into()),
+        ("Type", group.group_type.name().into()),
         ("Assignor", (&group.assignor).into()),
         ("Coordinator", lag.coordinator.map(NodeId::get).into()),
         ("Members", group.members.len().into()),
         ("Lag", lag.records().map(Cell::count).into()),
     ];
+    let report = Report::new("GroupLag", [json::group(lag)]).fields(fields);
+    let members = group.members.iter();
+    let report = match group.group_type {
+        GroupType::Share => with_share_partitions(report, lag),
+        GroupType::Classic | GroupType::Consumer | GroupType::Streams => report.table(partitions(lag)),
+    };
+    let report = report.table(match group.group_type {
+        GroupType::Streams => Table::new(
+            ["MEMBER", "CLIENT", "HOST", "INSTANCE", "ACTIVE-TASKS", "STANDBY-TASKS", "WARMUP-TASKS"],
+            members.map(|it| task_row(it)),
+        ),
+        GroupType::Classic | GroupType::Consumer | GroupType::Share => {
+            Table::new(["MEMBER", "CLIENT", "HOST", "INSTANCE", "PARTITIONS"], members.map(|it| member_row(it)))
+        }
+    });
+    with_pending_note(report, std::slice::from_ref(lag))
+}
+
+fn partitions(lag: &GroupLag) -> Table {
     let partitions = lag.partitions.iter().map(|it| {
         [
             (*it.partition.topic).into(),
@@ -139,14 +158,50 @@ fn details(lag: &GroupLag) -> Report {
             verdict(it.conclusive_verdict()),
         ]
     });
-    let report = Report::new("GroupLag", [json::group(lag)])
-        .fields(fields)
-        .table(Table::new(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "OWNER", "VERDICT"], partitions))
-        .table(Table::new(
-            ["MEMBER", "CLIENT", "HOST", "INSTANCE", "PARTITIONS"],
-            group.members.iter().map(|it| member_row(it)),
-        ));
-    with_pending_note(report, std::slice::from_ref(lag))
+    Table::new(["TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "BEHIND", "OWNER", "VERDICT"], partitions)
+}
+
+/// Adds the partitions of a share group, and the members that hold records.
+fn with_share_partitions(report: Report, lag: &GroupLag) -> Report {
+    let partitions = lag.partitions.iter().map(|it| {
+        let count = |count: fn(&Delivery) -> Option<u64>| it.delivery().and_then(count).map(Cell::count).into();
+        [
+            (*it.partition.topic).into(),
+            it.partition.partition.get().into(),
+            it.committed.map(Offset::get).into(),
+            it.bounds.map(|bounds| bounds.high_watermark.get()).into(),
+            it.records.map(Cell::count).into(),
+            it.age_ms.map(Cell::millis).into(),
+            count(|it| Some(it.in_flight_records)),
+            count(|it| Some(it.delayed_records)),
+            count(|it| it.redeliveries),
+            verdict(it.conclusive_verdict()),
+        ]
+    });
+    let header =
+        ["TOPIC", "PARTITION", "START", "END", "LAG", "BEHIND", "IN-FLIGHT", "DELAYED", "REDELIVERIES", "VERDICT"];
+    let holders = lag.partitions.iter().flat_map(|it| {
+        it.delivery().into_iter().flat_map(|delivery| &delivery.holders).map(|holder| {
+            [
+                holder_name(lag, holder).into(),
+                it.partition.to_string().into(),
+                Cell::count(holder.records),
+                holder.first_offset.into(),
+                Cell::millis(holder.lock_expires_in_ms),
+            ]
+        })
+    });
+    let is_unknown = lag.partitions.iter().any(|it| it.delivery().is_none());
+    let note = "Records in flight are unknown where the leader is unavailable or runs Apache Kafka.";
+    report
+        .table(Table::new(header, partitions))
+        .text(if is_unknown { note } else { "" })
+        .table(Table::new(["HOLDER", "PARTITION", "RECORDS", "FIRST-OFFSET", "LOCK-EXPIRES-IN"], holders))
+}
+
+fn task_row(member: &MemberDescription) -> [Cell; 7] {
+    let ([id, client, host, instance, _], tasks) = (member_row(member), member.tasks.clone().unwrap_or_default());
+    [id, client, host, instance, Cell::list(tasks.active), Cell::list(tasks.standby), Cell::list(tasks.warmup)]
 }
 
 fn member_row(member: &MemberDescription) -> [Cell; 5] {
@@ -168,9 +223,14 @@ pub(super) fn verdict(verdict: Option<Verdict>) -> Cell {
     match verdict {
         Some(Verdict::CaughtUp) => cell.good(),
         None | Some(Verdict::CatchingUp) => cell,
-        Some(Verdict::NoMembers | Verdict::Rebalancing | Verdict::OpenTransaction | Verdict::SlowerThanProducers) => {
-            cell.warn()
-        }
+        Some(
+            Verdict::NoMembers
+            | Verdict::Rebalancing
+            | Verdict::OpenTransaction
+            | Verdict::SlowerThanProducers
+            | Verdict::NoStartOffset
+            | Verdict::SlowRecord,
+        ) => cell.warn(),
         _ => cell.bad(),
     }
 }

@@ -1,5 +1,6 @@
 //! `ottla group`.
 
+mod dead_letters;
 mod explain;
 mod json;
 mod lag;
@@ -41,10 +42,13 @@ enum Command {
     Lag(lag::LagArgs),
     /// Find out why a group is behind.
     Explain(explain::ExplainArgs),
-    /// Move a group's committed offsets, to replay or skip records.
+    /// Move a group's offsets, to replay or skip records.
     Seek(seek::SeekArgs),
     /// Delete groups and their committed offsets.
     Delete(DeleteArgs),
+    /// Inspect the records that a share group has given up on, and send them back.
+    #[command(subcommand)]
+    DeadLetters(dead_letters::Command),
 }
 
 #[derive(Debug, Args)]
@@ -72,6 +76,7 @@ pub(crate) async fn run(args: GroupArgs, cx: &Context) -> Result<()> {
         Command::Explain(args) => explain::run(args, cx).await,
         Command::Seek(args) => seek::run(args, cx).await,
         Command::Delete(args) => delete(args, cx).await,
+        Command::DeadLetters(command) => dead_letters::run(command, cx).await,
     }
 }
 
@@ -87,15 +92,16 @@ async fn list(cx: &Context) -> Result<Report> {
 
 async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     let (admin, ids) = (cx.admin().await?, BTreeSet::from_iter(args.groups));
+    let mut types = Vec::new();
     for (id, group) in groups::describe_each(&admin, ids.clone()).await? {
         match group {
-            Ok(group) => require_empty(&id, &group)?,
+            Ok(group) => require_empty(&id, &group).map(|()| types.push((id, group.group_type)))?,
             Err(error) => return Err(explain_error(cx, &id, error).await),
         }
     }
-    let offsets = admin.list_group_offsets(ids.clone()).await;
+    let offsets = groups::offsets_of_each(&admin, types).await;
     let topics = offsets.iter().map(|(id, offsets)| {
-        (id, offsets.as_ref().ok().map(|offsets| BTreeSet::from_iter(offsets.keys().map(|it| &*it.topic))))
+        (id, offsets.as_ref().ok().map(|offsets| BTreeSet::from_iter(offsets.partitions().map(|it| &*it.topic))))
     });
     let items = topics.clone().map(|(id, topics)| json!({ "group": id, "topics": topics }));
     let table = Table::new(["GROUP", "TOPICS"], topics.map(|(id, topics)| [id.into(), topics.map(Cell::list).into()]));
@@ -127,7 +133,7 @@ pub(crate) async fn explain_error(cx: &Context, id: &str, error: ottla_client::E
         .unwrap_or_default();
     match groups.iter().find(|it| it.group == id && !it.has_consumer_lag()) {
         Some(other) => Error::new(Exit::Unsupported, format!("\"{id}\" is a {} group", other.group_type))
-            .why("this command supports only classic groups and consumer groups"),
+            .why("this command supports only classic, consumer, share and streams groups"),
         None => Error::not_found("group", id, groups.iter().map(|it| &it.group)).kafka(ErrorCode::GroupIdNotFound),
     }
 }

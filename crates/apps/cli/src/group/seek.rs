@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clap::{ArgGroup, Args};
-use ottla_client::admin::GroupDescription;
+use ottla_client::admin::{GroupDescription, GroupType};
 use ottla_client::{ErrorCode, Offset, TopicPartition};
-use ottla_operations::groups::describe_each;
+use ottla_operations::groups::{self, Offsets, describe_each};
 use ottla_operations::offsets::Located;
 use ottla_operations::seek::{Seek, commit, default_partitions, plan_seek};
 
@@ -25,6 +25,7 @@ use crate::units::{Position, parse_position, plural};
     "ottla group seek billing --to @earliest --yes",
     "ottla group seek billing --to +1 --topic orders --partition 0 --yes",
     "ottla group seek audit --create --to @latest --topic orders --yes",
+    "ottla group seek workers --create --share --to @earliest --topic orders --yes",
 ]))]
 pub(super) struct SeekArgs {
     /// The group, which must have no members.
@@ -46,6 +47,9 @@ pub(super) struct SeekArgs {
     /// Create the group if it does not exist.
     #[arg(long)]
     create: bool,
+    /// With --create, create a share group.
+    #[arg(long, requires = "create")]
+    share: bool,
     #[command(flatten)]
     confirm: Confirm,
 }
@@ -54,16 +58,22 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     let (admin, id) = (cx.admin().await?, &args.group);
     let group = match describe_each(&admin, [id.clone()]).await?.remove(id).transpose() {
         Ok(group) => group.unwrap_or_default(),
-        Err(error) if args.create && error.code() == Some(ErrorCode::GroupIdNotFound) => GroupDescription::default(),
+        Err(error) if args.create && error.code() == Some(ErrorCode::GroupIdNotFound) => {
+            let group_type = if args.share { GroupType::Share } else { GroupType::Classic };
+            GroupDescription { group_type, ..GroupDescription::default() }
+        }
         Err(error) => return Err(explain_error(cx, id, error).await),
     };
+    if args.share && group.group_type != GroupType::Share {
+        return Err(Error::new(Exit::Conflict, format!("\"{id}\" exists, and is a {} group", group.group_type.name())));
+    }
     // Allow a dry run on an active group, so that users can preview the seek before they stop the consumers.
     let active = require_empty(id, &group).err();
     if let Some(error) = active.clone().filter(|_| !args.confirm.dry_run.is_set()) {
         return Err(error);
     }
-    let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
-    let plan = plan_seek(&targets(&args, &committed, cx).await?, &committed)
+    let offsets = groups::offsets(&admin, id, group.group_type).await?;
+    let plan = plan_seek(&targets(&args, &offsets, cx).await?, group.group_type, &offsets)
         .map_err(|error| Error::new(Exit::Conflict, error.to_string()).hint("use an offset or a time for --to"))?;
     cx.print(
         &preview(&plan)
@@ -87,18 +97,14 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     result
 }
 
-async fn targets(
-    args: &SeekArgs,
-    committed: &BTreeMap<TopicPartition, Offset>,
-    cx: &Context,
-) -> Result<BTreeMap<TopicPartition, Located>> {
+async fn targets(args: &SeekArgs, offsets: &Offsets, cx: &Context) -> Result<BTreeMap<TopicPartition, Located>> {
     let Some(position) = args.to else { return exact_targets(&args.offsets.iter().cloned().collect(), cx).await };
     let mut partitions = Vec::new();
     for name in BTreeSet::from_iter(&args.topics) {
         partitions.extend(topic::select(&topic::find(cx, name).await?, &args.partitions)?);
     }
     if args.topics.is_empty() {
-        partitions = default_partitions(&cx.admin().await?, committed).await?;
+        partitions = default_partitions(&cx.admin().await?, offsets).await?;
     }
     if partitions.is_empty() {
         return Err(Error::usage(format!("group \"{}\" has no committed offsets", args.group))
@@ -139,6 +145,12 @@ fn preview(plan: &[Seek]) -> Report {
         true => format!("The group will consume {replayed} again, and skip {skipped}."),
         false => format!("The group will start {} behind.", total(|it| it.lag_records)),
     };
+    let summary = match plan.iter().any(|it| it.is_share && it.committed_offset.is_some()) {
+        true => {
+            format!("{summary} It forgets its acknowledgements and delivery counts, which an undo does not restore.")
+        }
+        false => summary,
+    };
     let clamped = plan.iter().filter(|it| it.is_clamped).count();
     let warning =
         format!("the position is outside the log in {}; the nearest offset is used", plural(clamped, "partition"));
@@ -150,7 +162,7 @@ fn preview(plan: &[Seek]) -> Report {
 
 fn explain(error: ottla_client::Error) -> Error {
     match error.code() {
-        Some(code @ (ErrorCode::UnknownMemberId | ErrorCode::RebalanceInProgress)) => {
+        Some(code @ (ErrorCode::UnknownMemberId | ErrorCode::RebalanceInProgress | ErrorCode::NonEmptyGroup)) => {
             Error::new(Exit::Conflict, "a consumer has joined the group").code("GROUP_ACTIVE").kafka(code)
         }
         _ => error.into(),

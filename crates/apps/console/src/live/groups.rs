@@ -43,9 +43,16 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
     let members: Vec<_> = group.members.iter().filter_map(|it| member(it, &group.state, &topic.topic.name)).collect();
     let of_topic = lag.partitions.iter().filter(|lag| lag.topic_id == topic.topic.id);
     let lags: BTreeMap<_, _> = of_topic.map(|lag| (lag.partition.partition, lag)).collect();
+    // The drawing has one owner per partition, so it shows only the first of the members that share one.
+    let owners = BTreeMap::from_iter(members.iter().rev().flat_map(|it| it.assigned.iter().map(|id| (*id, &it.id))));
+    let offsets = topic.partitions().map(|(id, _)| GroupOffset {
+        owner: owners.get(&id.get()).map(|owner| (*owner).clone()),
+        ..offset(id.get(), lags.get(&id).copied())
+    });
+    let offsets = offsets.collect();
     let coordinator = snapshot.metadata.coordinator(&group.id);
     let assignor_key = if group.epoch.is_some() { "group.remote.assignor" } else { "partition.assignment.strategy" };
-    let settings = [("group.protocol", group.group_type()), (assignor_key, &group.assignor)];
+    let settings = [("group.protocol", group.group_type.name()), (assignor_key, &group.assignor)];
     let known = settings.into_iter().filter(|(_, value)| !value.is_empty());
     Group {
         id: group.id.clone(),
@@ -59,7 +66,7 @@ fn group(lag: &GroupLag, topic: &ShownTopic, snapshot: &ClusterSnapshot) -> Grou
         lag: PartitionLag::total(lags.values().copied()).map(signed),
         idle: members.iter().filter(|member| member.state == MemberState::Idle).count(),
         members,
-        offsets: topic.partitions().map(|(id, _)| offset(id.get(), lags.get(&id).copied())).collect(),
+        offsets,
         ..Group::default()
     }
 }
@@ -83,7 +90,6 @@ fn offset(id: i32, lag: Option<&PartitionLag>) -> GroupOffset {
     let committed = lag.and_then(|lag| lag.committed).map(Offset::get);
     GroupOffset {
         id,
-        owner: lag.and_then(|lag| lag.owner.as_ref()).map(|owner| owner.id.as_str().into()),
         committed,
         delivered_to: committed.unwrap_or(0),
         lag: lag.and_then(|lag| lag.records).map(signed),

@@ -7,7 +7,6 @@ mod retention;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::future::join;
 use ottla_client::admin::{ConfigResource, GroupDescription, Metadata};
 use ottla_client::{Admin, Offset, Result, TopicPartition};
 use schemars::JsonSchema;
@@ -15,6 +14,7 @@ use serde::Serialize;
 
 use self::retention::{Sizes, deleted_bytes};
 use crate::configs::ConfigChange;
+use crate::groups::Offsets;
 use crate::offsets::{Position, locate};
 use crate::seek::{Trim, plan_trim};
 use crate::text::{abbreviate, format_count, plural};
@@ -112,6 +112,13 @@ impl Impact {
         Ok(Some(impact))
     }
 
+    /// Finds the groups that consume these partitions.
+    pub(crate) async fn consumers(admin: &Admin, partitions: &[TopicPartition]) -> Self {
+        let mut impact = Self::default();
+        impact.add_groups(&admin.limited_to(DETAIL_TIMEOUT), partitions, &[]).await;
+        impact
+    }
+
     /// Plans to trim the partitions at a position within their logs, and warns about those that it cannot read.
     async fn plan(
         &mut self,
@@ -166,14 +173,14 @@ impl Impact {
         };
         self.warnings.extend(listed.warnings.iter().map(|warning| format!("groups may be missing: {warning}")));
         let ids = Vec::from_iter(listed.items.into_iter().filter(|it| it.has_consumer_lag()).map(|it| it.group));
-        let (mut described, committed) = join(admin.describe_groups(ids.clone()), admin.list_group_offsets(ids)).await;
+        let described = admin.describe_groups(ids).await;
+        let types = described.iter().filter_map(|(id, group)| Some((id.clone(), group.as_ref().ok()?.group_type)));
+        let mut offsets = groups::offsets_of_each(admin, types.collect()).await;
         let mut trims = BTreeMap::from_iter(partitions.iter().map(|it| (it.clone(), None)));
         trims.extend(plan.iter().map(|it| (it.topic_partition(), Some(it))));
-        for (id, committed) in committed {
-            match committed.and_then(|committed| Ok((committed, described.remove(&id).transpose()?))) {
-                Ok((committed, group)) => {
-                    self.groups.extend(affected(id, &group.unwrap_or_default(), committed, &trims))
-                }
+        for (id, group) in described {
+            match group.and_then(|group| Ok((group, offsets.remove(&id).transpose()?.unwrap_or_default()))) {
+                Ok((group, offsets)) => self.groups.extend(affected(id, &group, &offsets, &trims)),
                 Err(error) => self.warnings.push(format!("cannot check group {id}: {error}")),
             }
         }
@@ -194,17 +201,17 @@ fn whole_log(trim: &Trim) -> Trim {
 fn affected(
     id: String,
     group: &GroupDescription,
-    committed: BTreeMap<TopicPartition, Offset>,
+    offsets: &Offsets,
     trims: &BTreeMap<TopicPartition, Option<&Trim>>,
 ) -> Option<AffectedGroup> {
     // The group may still be at the start of any partition of its topics for which it has no committed offset.
     let assigned = group.members.iter().flat_map(|member| member.assignment.iter().flatten());
-    let topics = BTreeSet::from_iter(assigned.chain(committed.keys()).map(|it| it.topic.clone()));
+    let topics = BTreeSet::from_iter(assigned.chain(offsets.partitions()).map(|it| it.topic.clone()));
     let consumed = trims.keys().filter(|it| topics.contains(&it.topic));
-    let positions = BTreeMap::from_iter(consumed.map(|it| (it.clone(), Offset::ZERO)).chain(committed));
+    let positions = BTreeMap::from_iter(consumed.map(|it| (it, offsets.get(it).unwrap_or(Offset::ZERO))));
     let unread = positions.iter().filter_map(|(partition, position)| {
         let unread = |it: &Trim| Offset::new(it.new_log_start_offset).distance_from(*position).min(it.deleted_records);
-        Some(trims.get(partition)?.map_or(0, unread))
+        Some(trims.get(*partition)?.map_or(0, unread))
     });
     let unread_records = unread.reduce(u64::saturating_add)?;
     Some(AffectedGroup { group: id, member_count: group.members.len(), unread_records })
@@ -234,7 +241,8 @@ mod tests {
         });
         let trims = plan.iter().map(|it| (it.topic_partition(), Some(it))).collect();
         let committed = [(TopicPartition::new(committed.0, 0), Offset::new(committed.1))].into();
-        affected("g".into(), &GroupDescription::default(), committed, &trims).map(|it| it.unread_records)
+        affected("g".into(), &GroupDescription::default(), &Offsets { committed, ..Offsets::default() }, &trims)
+            .map(|it| it.unread_records)
     }
 
     #[test]

@@ -181,8 +181,15 @@ impl LagClient {
 /// Waits long only for a group's coordinator, because there is no result without it.
 async fn send(admin: &Admin, call: Call, (long, short): (Duration, Duration)) -> (NodeId, Result<ResponseBody>) {
     let Call { to, request } = call;
-    let reads_group =
-        [ApiKey::ConsumerGroupDescribe, ApiKey::DescribeGroups, ApiKey::OffsetFetch].contains(&request.api());
+    let reads_group = matches!(
+        request.api(),
+        ApiKey::ConsumerGroupDescribe
+            | ApiKey::DescribeGroups
+            | ApiKey::ShareGroupDescribe
+            | ApiKey::StreamsGroupDescribe
+            | ApiKey::OffsetFetch
+            | ApiKey::DescribeShareGroupOffsets
+    );
     let result =
         timeout(if reads_group { long } else { short }, admin.call_versioned(Target::Broker(to), request)).await;
     (to, result.unwrap_or(Err(Error::TimedOut { operation: "describing groups", connection: None })))

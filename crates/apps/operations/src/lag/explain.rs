@@ -7,6 +7,7 @@ use ottla_lag::{Advance, GroupLag, PartitionLag, TransactionStatus, Trend, Verdi
 use ottla_protocol::activity::STALL_THRESHOLD_MS;
 use serde::{Serialize, Serializer};
 
+use super::share;
 use crate::shell::shell_word;
 
 /// Why a group is behind.
@@ -92,6 +93,8 @@ fn needs_action(lag: &PartitionLag) -> bool {
     match lag.verdict {
         // An unknown lag is a problem of a broker, and a rebalance normally ends soon.
         Verdict::CaughtUp | Verdict::CatchingUp | Verdict::NoMembers | Verdict::Rebalancing | Verdict::Unknown => false,
+        // A share group that has not started is not behind, and one slow record does not hold up the others.
+        Verdict::NoStartOffset | Verdict::SlowRecord => false,
         Verdict::OpenTransaction => {
             let is_hanging = lag.blocked_by.as_ref().is_some_and(|it| it.status == TransactionStatus::Hanging);
             is_hanging || lag.age_ms >= Some(STALL_THRESHOLD_MS.unsigned_abs())
@@ -104,7 +107,10 @@ fn needs_action(lag: &PartitionLag) -> bool {
         | Verdict::StuckAtOffset
         | Verdict::NotCommitting
         | Verdict::Stalled
-        | Verdict::SlowerThanProducers => true,
+        | Verdict::SlowerThanProducers
+        | Verdict::DeadLettersFailing
+        | Verdict::RecordFailing
+        | Verdict::WindowFull => true,
     }
 }
 
@@ -119,7 +125,7 @@ fn finding(lag: &GroupLag, partitions: &[&PartitionLag]) -> Finding {
             produced_per_second: total.produced_per_second + rates.produced_per_second,
         })
     });
-    let (cause, advice) = describe(lag, partitions[0]);
+    let (cause, advice) = share::describe(lag, partitions[0]).unwrap_or_else(|| describe(lag, partitions[0]));
     Finding {
         verdict: partitions[0].conclusive_verdict(),
         partitions: partitions.iter().map(|it| it.partition.to_string()).collect(),
@@ -138,7 +144,7 @@ fn catch_up_ms(lag: &PartitionLag) -> Option<u64> {
     std::time::Duration::try_from_secs_f64(seconds).ok()?.as_millis().try_into().ok()
 }
 
-/// Returns the cause and the advice for a partition.
+/// Returns the cause and the advice for a partition, unless [`share::describe`] has them.
 fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>) {
     let (group, name) = (shell_word(&lag.group.id), &partition.partition);
     let (start, end) = partition.bounds.map(|it| (it.log_start_offset, it.high_watermark)).unzip();
@@ -148,7 +154,14 @@ fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>
         Some(Verdict::CaughtUp) => return ("No records are left to consume.".into(), None),
         Some(Verdict::CatchingUp) => return ("The owner is committing, and the lag is not growing.".into(), None),
         Some(Verdict::OpenTransaction) => return describe_transaction(partition),
-        None => (
+        None
+        | Some(
+            Verdict::NoStartOffset
+            | Verdict::DeadLettersFailing
+            | Verdict::RecordFailing
+            | Verdict::WindowFull
+            | Verdict::SlowRecord,
+        ) => (
             "The owner may or may not be keeping up: fewer than two commits have been observed.".into(),
             "Observe the group for longer.".into(),
         ),

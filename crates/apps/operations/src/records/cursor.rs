@@ -22,6 +22,8 @@ const SLICE_OFFSETS: i64 = 1 << 16;
 const HEADERS_MAX: u32 = 100_000;
 /// A cursor stops examining a chunk once its matches occupy this much memory.
 const MATCHES_BYTES_MAX: usize = 1 << 20;
+/// Bounds the memory for the matches of all cursors, however many partitions there are.
+pub(super) const BUFFERED_BYTES_MAX: usize = 16 << 20;
 
 /// How far a scan has got in one partition.
 #[derive(Debug, Clone)]
@@ -103,6 +105,15 @@ impl Cursor {
 
     pub(super) fn pop(&mut self) -> Option<Match> {
         self.matches.pop_front().inspect(|it| self.matches_bytes -= it.size_bytes())
+    }
+
+    /// Gives up the offsets before `offset`, and returns the first one that is left. The order must be oldest first.
+    pub(super) fn skip_to(&mut self, offset: i64) -> i64 {
+        while self.matches.front().is_some_and(|it| it.record.offset.get() < offset) {
+            self.pop();
+        }
+        self.pass(0..offset);
+        self.remaining().start
     }
 
     pub(super) const fn matches_bytes(&self) -> usize {

@@ -11,6 +11,7 @@ mod filter;
 mod format;
 mod internal;
 pub mod json;
+mod lookup;
 mod matcher;
 mod pacer;
 mod parts;
@@ -25,6 +26,7 @@ pub use self::cursor::Coverage;
 pub use self::decoder::{Decoded, Outcome, RecordDecoder};
 pub use self::filter::{Case, Column, Doubts, Filter};
 pub use self::format::{DataFormat, Decoding, Formats, HeaderFormats, Syntax};
+pub(crate) use self::lookup::Lookup;
 pub use self::parts::Parts;
 pub use self::scan::{Origin, Query, Scan, Step};
 

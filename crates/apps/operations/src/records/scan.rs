@@ -7,16 +7,13 @@ use std::sync::Arc;
 use ottla_client::admin::Probe;
 use ottla_client::{Admin, ConsumerRecord, ErrorCode, IsolationLevel, Offset, PartitionId, Result, TopicPartition};
 
-use super::cursor::Cursor;
+use super::cursor::{BUFFERED_BYTES_MAX, Cursor};
 use super::matcher::Matcher;
 use super::reader::Reader;
 use super::{Coverage, Decoded, Doubts, Filter, Formats, Match, Order, ReadError, RecordDecoder};
 use crate::offsets::{Located, Position, locate};
 use crate::registry::{Decoder, Field};
 use crate::{DETAIL_TIMEOUT, responsive};
-
-/// Bounds the memory for matches that wait for their turn in the merge, however many partitions the topic has.
-const BUFFERED_BYTES_MAX: usize = 16 << 20;
 
 /// What to search for, and where.
 #[derive(Debug)]

@@ -69,6 +69,11 @@ struct Failures {
 }
 
 impl Decoder {
+    /// Creates a decoder for a caller that needs only the bytes of records.
+    pub(crate) fn without_registry() -> Self {
+        Self::new(Err(Error { kind: ErrorKind::Other, message: "no schema registry is used".into(), why: None }))
+    }
+
     /// Creates a decoder. If `registry` is an error, that error is deferred until a schema lookup, so that wrong
     /// registry settings do not affect a topic without schemas.
     #[must_use]

@@ -28,6 +28,14 @@ const FIXTURE: [&str; 4] = [
     "seq 21 30 | sed 's/.*/user-&:&/' | ottla produce orders --key-sep :",
 ];
 
+/// Further setup commands for the pages of `ottla group dead-letters`.
+const SHARE_GROUP_FIXTURE: [&str; 4] = [
+    "ottla topic create dlq.orders",
+    "ottla config set --group workers errors.deadletterqueue.topic.name=dlq.orders",
+    "ottla group seek workers --create --share --to @latest --topic orders --yes",
+    "ottla produce dlq.orders -H __dlq.errors.group=workers x",
+];
+
 /// The examples of these commands run on a single node with an authorizer, so each change is visible at once.
 const SECURITY_COMMANDS: [&str; 3] = ["ottla acl", "ottla quota", "ottla user"];
 const AUTHORIZER: [&str; 4] = [
@@ -59,7 +67,8 @@ fn run_page(page: &HelpPage) {
     let start = || if is_security { Cluster::own_process(1, &AUTHORIZER) } else { Cluster::own(3) };
     let (dir, cluster) = (TempDir::new("examples"), (!is_local).then(start));
     let fixture = FIXTURE.into_iter().filter(|_| !is_local && !is_security);
-    fixture.chain(examples).for_each(|example| run(example, &dir, cluster.as_ref()));
+    let share_group = SHARE_GROUP_FIXTURE.into_iter().filter(|_| page.command.starts_with("ottla group dead-letters"));
+    fixture.chain(share_group).chain(examples).for_each(|example| run(example, &dir, cluster.as_ref()));
 }
 
 #[test]
@@ -75,6 +84,11 @@ fn getting_started_examples_run() {
 #[test]
 fn command_line_guide_examples_run() {
     run_document("docs/cli.md");
+}
+
+#[test]
+fn queue_guide_examples_run() {
+    run_document("docs/queues.md");
 }
 
 /// Runs every line in the document's `sh` blocks that calls `ottla`. The cluster is initially one empty node. An

@@ -140,7 +140,12 @@ fn config_row(key: &ConfigKey) -> String {
         Validator::OneOf(values) | Validator::OneOfIgnoringCase(values) | Validator::ListOf(values) => {
             format!(": `{}`", values.join("`, `"))
         }
-        Validator::Any | Validator::NonEmpty | Validator::ThrottledReplicas | Validator::ClientMatch => String::new(),
+        Validator::Any
+        | Validator::NonEmpty
+        | Validator::ThrottledReplicas
+        | Validator::ClientMatch
+        | Validator::OffsetReset
+        | Validator::NotInternal => String::new(),
     };
     let kind = format!("{:?}", key.kind).to_lowercase();
     let default = key.default.filter(|default| !default.is_empty()).map(|default| format!("`{default}`"));

@@ -4,12 +4,12 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use ottla_client_core::requests::{self, CommittedOffsets};
-use ottla_client_core::{GroupDescription, GroupListing, Now, VersionedRequest};
+use ottla_client_core::{GroupDescription, GroupListing, GroupType, Now, VersionedRequest, requests};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::{ConsumerGroupDescribeRequest, DescribeGroupsRequest, ListGroupsRequest, ResponseBody};
+use ottla_protocol::messages::{ListGroupsRequest, ResponseBody};
 
+use crate::group::Offsets;
 use crate::query::{OMITTED, Query, Reply};
 use crate::topic::Topic;
 
@@ -27,7 +27,7 @@ pub(crate) struct GroupQuery {
     /// False if the broker has not responded to ListGroups, or is still loading its groups.
     pub(crate) has_listed: bool,
     /// The groups that are finished. Each named or listed group gets a result.
-    pub(crate) results: Results<(GroupDescription, CommittedOffsets)>,
+    pub(crate) results: Results<(GroupDescription, Offsets)>,
 }
 
 /// The work for one request.
@@ -35,14 +35,10 @@ pub(crate) struct GroupQuery {
 enum Task {
     /// Lists the groups that the broker coordinates according to this `__consumer_offsets`.
     List(Topic),
-    Describe(Protocol, Vec<String>),
+    /// Describes groups as the type at this index of [`GroupType::ALL`].
+    Describe(usize, Vec<String>),
     FetchOffsets(BTreeMap<String, GroupDescription>),
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Protocol {
-    Classic,
-    Consumer,
+    FetchShareOffsets(BTreeMap<String, GroupDescription>),
 }
 
 impl GroupQuery {
@@ -52,7 +48,7 @@ impl GroupQuery {
     }
 
     pub(crate) fn named(broker: NodeId, ids: &[String]) -> Self {
-        let tasks = describe(Protocol::Consumer, ids).collect();
+        let tasks = describe(0, ids).collect();
         Self { broker, tasks, has_listed: false, results: Results::new() }
     }
 
@@ -62,34 +58,30 @@ impl GroupQuery {
         let mut groups = Vec::from_iter(response.groups.into_iter().map(GroupListing::from));
         // Skip the groups that another broker coordinates now, because a former coordinator may still list them.
         groups.retain(|group| self.has_listed && offsets_topic.coordinator(&group.id) == Some(self.broker));
-        // Skip Apache Kafka's share and streams groups, which are described through other APIs.
-        for (group_type, protocol) in [("classic", Protocol::Classic), ("consumer", Protocol::Consumer)] {
-            let ids = groups.extract_if(.., |group| group.group_type == group_type).map(|group| group.id);
-            self.tasks.extend(describe(protocol, &Vec::from_iter(BTreeSet::from_iter(ids))));
+        for (index, group_type) in GroupType::ALL.into_iter().enumerate() {
+            let ids = groups.extract_if(.., |group| group.group_type == group_type.name()).map(|group| group.id);
+            self.tasks.extend(describe(index, &Vec::from_iter(BTreeSet::from_iter(ids))));
         }
     }
 
-    fn on_described(&mut self, protocol: Protocol, ids: Vec<String>, reply: Reply) {
-        let (mut described, missing) = (Results::new(), reply.as_ref().err().copied().unwrap_or(OMITTED));
-        if let Ok(ResponseBody::ConsumerGroupDescribe(response)) = reply {
-            let groups = response.groups.into_iter();
-            described.extend(groups.map(|it| (it.group_id.clone(), GroupDescription::consumer(it, self.broker))));
-        } else if let Ok(ResponseBody::DescribeGroups(response)) = reply {
-            let groups = response.groups.into_iter();
-            described.extend(groups.map(|it| (it.group_id.clone(), GroupDescription::classic(it, self.broker))));
-        }
-        let (mut found, mut classic) = (BTreeMap::new(), Vec::new());
+    fn on_described(&mut self, index: usize, ids: Vec<String>, reply: Reply) {
+        let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
+        let mut described = reply.map(|response| GroupDescription::read(response, self.broker)).unwrap_or_default();
+        let (mut found, mut of_other_type) = (BTreeMap::new(), Vec::new());
         for id in ids {
-            match described.remove(&id).unwrap_or(Err(missing)) {
+            match described.remove(&id).unwrap_or(Err((missing, None))) {
                 Ok(description) => _ = found.insert(id, description),
-                Err(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion) if protocol == Protocol::Consumer => {
-                    classic.push(id);
-                }
-                Err(error) => _ = self.results.insert(id, Err(error)),
+                Err((error, _)) if GroupType::may_differ_after(error) => of_other_type.push(id),
+                Err((error, _)) => _ = self.results.insert(id, Err(error)),
             }
         }
-        self.tasks.extend(describe(Protocol::Classic, &classic));
-        self.tasks.extend((!found.is_empty()).then_some(Task::FetchOffsets(found)));
+        if index + 1 < GroupType::ALL.len() {
+            self.tasks.extend(describe(index + 1, &of_other_type));
+        } else {
+            self.results.extend(of_other_type.into_iter().map(|id| (id, Err(ErrorCode::GroupIdNotFound))));
+        }
+        let task = if GroupType::ALL[index] == GroupType::Share { Task::FetchShareOffsets } else { Task::FetchOffsets };
+        self.tasks.extend((!found.is_empty()).then(|| task(found)));
     }
 
     fn on_offsets(&mut self, mut groups: BTreeMap<String, GroupDescription>, reply: Reply) {
@@ -103,9 +95,27 @@ impl GroupQuery {
             }
             offsets = requests::committed_offsets(response, &first_id);
         }
+        self.finish(groups, offsets, missing, |committed| Offsets { committed, ..Offsets::default() });
+    }
+
+    fn on_share_offsets(&mut self, groups: BTreeMap<String, GroupDescription>, reply: Reply) {
+        let (mut offsets, missing) = (Results::new(), reply.as_ref().err().copied().unwrap_or(OMITTED));
+        if let Ok(ResponseBody::DescribeShareGroupOffsets(response)) = reply {
+            offsets = requests::share_offsets(response);
+        }
+        self.finish(groups, offsets, missing, |share| Offsets { share, ..Offsets::default() });
+    }
+
+    fn finish<T>(
+        &mut self,
+        groups: BTreeMap<String, GroupDescription>,
+        mut offsets: Results<T>,
+        missing: ErrorCode,
+        convert: fn(T) -> Offsets,
+    ) {
         for (id, description) in groups {
-            let committed = offsets.remove(&id).unwrap_or(Err(missing));
-            self.results.insert(id, committed.map(|committed| (description, committed)));
+            let offsets = offsets.remove(&id).unwrap_or(Err(missing));
+            self.results.insert(id, offsets.map(|offsets| (description, convert(offsets))));
         }
     }
 }
@@ -114,25 +124,24 @@ impl Query for GroupQuery {
     fn next_request(&mut self, _: Now) -> Option<VersionedRequest> {
         Some(match self.tasks.last()? {
             Task::List(_) => ListGroupsRequest::default().into(),
-            Task::Describe(Protocol::Classic, ids) => {
-                DescribeGroupsRequest { groups: ids.clone(), ..Default::default() }.into()
-            }
-            Task::Describe(Protocol::Consumer, ids) => {
-                ConsumerGroupDescribeRequest { group_ids: ids.clone(), ..Default::default() }.into()
-            }
+            Task::Describe(index, ids) => GroupType::ALL[*index].describe(ids.clone()),
             Task::FetchOffsets(groups) => requests::offset_fetch(groups.keys().cloned().collect()),
+            Task::FetchShareOffsets(groups) => {
+                requests::describe_share_offsets(groups.keys().cloned().collect()).into()
+            }
         })
     }
 
     fn on_reply(&mut self, reply: Reply) {
         match self.tasks.pop().expect("a task stays on the stack while its request is in flight") {
             Task::List(offsets_topic) => self.on_listed(&offsets_topic, reply),
-            Task::Describe(protocol, ids) => self.on_described(protocol, ids, reply),
+            Task::Describe(index, ids) => self.on_described(index, ids, reply),
             Task::FetchOffsets(groups) => self.on_offsets(groups, reply),
+            Task::FetchShareOffsets(groups) => self.on_share_offsets(groups, reply),
         }
     }
 }
 
-fn describe(protocol: Protocol, ids: &[String]) -> impl Iterator<Item = Task> {
-    ids.chunks(GROUPS_PER_REQUEST).map(move |ids| Task::Describe(protocol, ids.to_vec()))
+fn describe(index: usize, ids: &[String]) -> impl Iterator<Item = Task> {
+    ids.chunks(GROUPS_PER_REQUEST).map(move |ids| Task::Describe(index, ids.to_vec()))
 }

@@ -1,6 +1,7 @@
 //! The steps of a collection. Each builds one query per broker from the groups, and later adds its results to them.
 
 pub(crate) mod bounds;
+pub(crate) mod deliveries;
 pub(crate) mod groups;
 pub(crate) mod markers;
 pub(crate) mod scan;

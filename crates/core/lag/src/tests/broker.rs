@@ -5,7 +5,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use ottla_client_core::MemberDescription;
+use ottla_client_core::{Diagnostic, GroupType, MemberDescription};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::activity::Fetching;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
@@ -21,9 +21,14 @@ const NOW: Timestamp = Timestamp::new(1_000);
 
 pub(super) struct Broker {
     pub(super) group_ids: Vec<String>,
+    pub(super) group_type: GroupType,
     pub(super) member_id: &'static str,
     /// The committed offsets, in partition order.
     pub(super) committed: Vec<i64>,
+    /// The lag that the coordinator of a share group reports, or its error, in partition order.
+    pub(super) share_lags: [Result<i64, ErrorCode>; 2],
+    /// The report on partition 0 of a share group. Partition 1 is not loaded. With `None`, the broker sends no report.
+    pub(super) delivery: Option<Delivery>,
     /// The log start offset, the last stable offset and the high watermark of each partition.
     pub(super) logs: [Result<[i64; 3], ErrorCode>; 2],
     /// The offsets that hold markers. They are the same in both partitions.
@@ -55,6 +60,9 @@ impl Harness {
     pub(super) fn new(committed: &[i64]) -> Self {
         let broker = Broker {
             group_ids: vec!["billing".into()],
+            group_type: GroupType::Consumer,
+            share_lags: [Ok(-1); 2],
+            delivery: None,
             member_id: "a",
             committed: committed.into(),
             logs: [Ok([0, 100, 100]); 2],
@@ -125,12 +133,22 @@ impl Broker {
         Ok(match request {
             _ if self.failing == Some(request.api_key()) => return Err(ErrorCode::NetworkException),
             RequestBody::ListGroups(_) => {
-                let group_type = if self.is_old { "" } else { "Consumer" };
+                let group_type = if self.is_old { "" } else { self.group_type.name() };
                 let group =
                     |id| list_groups_response::ListedGroup { group_id: id, group_type: group_type.into(), ..default() };
                 ListGroupsResponse { groups: self.group_ids.iter().cloned().map(group).collect(), ..default() }.into()
             }
-            RequestBody::ConsumerGroupDescribe(_) if self.is_old => return Err(ErrorCode::UnsupportedVersion),
+            RequestBody::ConsumerGroupDescribe(_)
+            | RequestBody::ShareGroupDescribe(_)
+            | RequestBody::StreamsGroupDescribe(_)
+                if self.is_old =>
+            {
+                return Err(ErrorCode::UnsupportedVersion);
+            }
+            RequestBody::ShareGroupDescribe(request) => self.describe_share_groups(request).into(),
+            RequestBody::StreamsGroupDescribe(request) => self.describe_streams_groups(request).into(),
+            RequestBody::DescribeShareGroupOffsets(request) => self.share_offsets(request).into(),
+            RequestBody::DescribeCluster(_) => self.report().into(),
             RequestBody::ConsumerGroupDescribe(request) => self.describe(request).into(),
             RequestBody::DescribeGroups(request) => {
                 let group = |id| {
@@ -165,6 +183,59 @@ impl Broker {
             ..default()
         };
         ConsumerGroupDescribeResponse { groups: request.group_ids.into_iter().map(group).collect(), ..default() }
+    }
+
+    fn describe_share_groups(&self, request: ShareGroupDescribeRequest) -> ShareGroupDescribeResponse {
+        use share_group_describe_response::*;
+        let assigned = TopicPartitions { topic_name: "orders".into(), partitions: vec![0, 1], ..default() };
+        let assignment = Assignment { topic_partitions: vec![assigned], ..default() };
+        let member = |id: &str| Member { member_id: id.into(), assignment: assignment.clone(), ..default() };
+        let members = vec![member(self.member_id), member("z")];
+        let group =
+            |id| DescribedGroup { group_id: id, group_state: "Stable".into(), members: members.clone(), ..default() };
+        ShareGroupDescribeResponse { groups: request.group_ids.into_iter().map(group).collect(), ..default() }
+    }
+
+    /// The only member runs task 1 of the subtopology that reads `orders`, and has a standby for task 0.
+    fn describe_streams_groups(&self, request: StreamsGroupDescribeRequest) -> StreamsGroupDescribeResponse {
+        use streams_group_describe_response::*;
+        let task = |index| vec![TaskIds { subtopology_id: "7".into(), partitions: vec![index], ..default() }];
+        let assignment = Assignment { active_tasks: task(1), standby_tasks: task(0), ..default() };
+        let topics = vec![TopicInfo { name: "orders".into(), ..default() }];
+        let subtopology = Subtopology { subtopology_id: "7".into(), repartition_source_topics: topics, ..default() };
+        let group = DescribedGroup {
+            group_state: "Stable".into(),
+            topology: Some(Topology { subtopologies: Some(vec![subtopology]), ..default() }),
+            members: vec![Member { member_id: self.member_id.into(), assignment, ..default() }],
+            ..default()
+        };
+        let groups = request.group_ids.into_iter().map(|id| DescribedGroup { group_id: id, ..group.clone() });
+        StreamsGroupDescribeResponse { groups: groups.collect(), ..default() }
+    }
+
+    fn share_offsets(&self, request: DescribeShareGroupOffsetsRequest) -> DescribeShareGroupOffsetsResponse {
+        use describe_share_group_offsets_response::*;
+        let partitions = (0..).zip(self.committed.iter().zip(self.share_lags)).map(|(index, (start, lag))| {
+            let (lag, error_code) = lag.map_or_else(|error| (-1, error.code()), |lag| (lag, 0));
+            let partition = DescribeShareGroupOffsetsResponsePartition { lag, error_code, ..default() };
+            DescribeShareGroupOffsetsResponsePartition { partition_index: index, start_offset: *start, ..partition }
+        });
+        let (topic_name, partitions) = ("orders".into(), partitions.collect());
+        let topics = vec![DescribeShareGroupOffsetsResponseTopic { topic_name, partitions, ..default() }];
+        let group = |id| DescribeShareGroupOffsetsResponseGroup { group_id: id, topics: topics.clone(), ..default() };
+        let groups = request.groups.into_iter().map(|it| group(it.group_id)).collect();
+        DescribeShareGroupOffsetsResponse { groups, ..default() }
+    }
+
+    fn report(&self) -> DescribeClusterResponse {
+        let mut response = DescribeClusterResponse::default();
+        if let Some(delivery) = self.delivery.clone() {
+            let report =
+                SharePartitionReport { group: "billing".into(), topic: "orders".into(), partition: 0, delivery };
+            let data = [&[0, 0][..], &serde_json::to_vec(&[report]).unwrap()].concat();
+            response.unknown_tagged_fields.push(Diagnostic::SharePartitions(None).tag(), data.into());
+        }
+        response
     }
 
     fn committed_offsets(&self, request: OffsetFetchRequest) -> OffsetFetchResponse {

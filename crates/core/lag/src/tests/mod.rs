@@ -1,5 +1,6 @@
 //! Tests of the collector against a fake broker.
 
 mod broker;
+mod group_types;
 mod requests;
 mod verdicts;

@@ -1,72 +1,10 @@
 //! Ottla's extension for reports that no Kafka API offers (ADR 0018).
 
 use bytes::Bytes;
-use ottla_protocol::ErrorCode;
+use ottla_client_core::Diagnostic;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::DescribeClusterRequest;
 
-use super::{Admin, Error, Result, Target};
-
-// These tags are high to avoid collisions with Apache Kafka, which numbers its tags from 0 and ignores unknown tags
-// (KIP-482).
-const DENIALS_TAG: u32 = 20_300;
-const REBALANCES_TAG: u32 = 20_301;
-const PROBLEMS_TAG: u32 = 20_302;
-const TRAFFIC_TAG: u32 = 20_303;
-
-/// A report that an Ottla broker keeps in memory.
-///
-/// A client requests the report with a tagged field in DescribeCluster. The response has a field with the same tag,
-/// which holds a 16-bit error code followed, on success, by a JSON array.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Diagnostic<'a> {
-    /// The actions that the broker has recently denied, newest first. Needs DESCRIBE on the cluster.
-    Denials,
-    /// The recent rebalances of this group, oldest first, from its coordinator. Needs DESCRIBE on the group.
-    Rebalances(&'a str),
-    /// The broker's current problems, such as damaged records. Without DESCRIBE on the cluster, the report covers only
-    /// the topics that the user may describe.
-    Problems,
-    /// The broker's rates of writes and reads during the last hour, oldest first. Needs DESCRIBE on the cluster.
-    Traffic,
-}
-
-impl<'a> Diagnostic<'a> {
-    /// Returns the first report that `request` names.
-    #[must_use]
-    pub fn requested_by(request: &'a DescribeClusterRequest) -> Option<Self> {
-        request.unknown_tagged_fields.iter().find_map(|(tag, data)| match tag {
-            DENIALS_TAG => Some(Self::Denials),
-            REBALANCES_TAG => str::from_utf8(data).ok().map(Self::Rebalances),
-            PROBLEMS_TAG => Some(Self::Problems),
-            TRAFFIC_TAG => Some(Self::Traffic),
-            _ => None,
-        })
-    }
-
-    /// Returns the report's tag in both the request and the response.
-    #[must_use]
-    pub const fn tag(self) -> u32 {
-        match self {
-            Self::Denials => DENIALS_TAG,
-            Self::Rebalances(_) => REBALANCES_TAG,
-            Self::Problems => PROBLEMS_TAG,
-            Self::Traffic => TRAFFIC_TAG,
-        }
-    }
-
-    /// Returns the request for this report.
-    #[must_use]
-    pub fn request(self) -> DescribeClusterRequest {
-        let data = match self {
-            Self::Denials | Self::Problems | Self::Traffic => Bytes::new(),
-            Self::Rebalances(group) => Bytes::copy_from_slice(group.as_bytes()),
-        };
-        let mut request = DescribeClusterRequest::default();
-        request.unknown_tagged_fields.push(self.tag(), data);
-        request
-    }
-}
+use super::{Admin, Result, Target};
 
 impl Admin {
     /// Returns one broker's report as JSON. The request is not retried.
@@ -76,9 +14,6 @@ impl Admin {
     /// coordinate the group.
     pub async fn diagnostic(&self, broker: NodeId, report: Diagnostic<'_>) -> Result<Bytes> {
         let response = self.operation("reading a report").call(Target::Broker(broker), report.request()).await?;
-        let field = response.unknown_tagged_fields.iter().find(|(tag, _)| *tag == report.tag());
-        let (_, data) = field.ok_or(ErrorCode::UnsupportedVersion)?;
-        let (code, json) = data.split_first_chunk().ok_or(ErrorCode::CorruptMessage)?;
-        Error::check(i16::from_be_bytes(*code), None).map(|()| data.slice_ref(json))
+        Ok(report.read(&response)?)
     }
 }

@@ -1,14 +1,12 @@
 //! Lists, describes and deletes groups.
 
-use ottla_client_core::{GroupDescription, GroupListing, Target};
+use ottla_client_core::{GroupDescription, GroupListing, GroupType, Target};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
-use ottla_protocol::messages::{
-    ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest,
-};
+use ottla_protocol::messages::{DeleteGroupsRequest, ListGroupsRequest};
 
 use super::Admin;
-use super::operation::{ITEMS_PER_REQUEST, Operation, Results};
+use super::operation::{ITEMS_PER_REQUEST, Results};
 use super::routing::Coordinator;
 use crate::{Error, Result};
 
@@ -39,23 +37,28 @@ impl Admin {
         self.operation("describing groups").on_coordinators(Coordinator::Group, ids, ITEMS_PER_REQUEST, found).await
     }
 
-    /// Describes groups of either consumer protocol. A group fails with GROUP_ID_NOT_FOUND if it does not exist, or is
-    /// a share group or a streams group.
+    /// Describes groups of any type. A group fails with GROUP_ID_NOT_FOUND if it does not exist.
     pub async fn describe_groups(&self, ids: impl IntoIterator<Item = String>) -> Results<String, GroupDescription> {
         let operation = self.operation("describing groups");
-        let send = |target, ids: Vec<String>| async move {
-            let mut groups = match operation.describe_consumer_groups(target, ids.clone()).await {
-                Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => Results::new(),
-                groups => groups?,
-            };
-            let is_classic = |error: &Error| {
-                matches!(error.code(), Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion))
-            };
-            let mut classic = ids;
-            classic.retain(|id| groups.get(id).is_none_or(|group| group.as_ref().is_err_and(is_classic)));
-            if !classic.is_empty() {
-                groups.extend(operation.describe_classic_groups(target, classic).await?);
+        let send = |target, mut pending: Vec<String>| async move {
+            let mut groups = Results::new();
+            for group_type in GroupType::ALL {
+                let request = group_type.describe(pending.clone());
+                let described = match operation.call_body(target, request).await {
+                    Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => continue,
+                    response => GroupDescription::read(response?, coordinator(target)),
+                };
+                let found = described
+                    .into_iter()
+                    .filter(|(_, it)| !it.as_ref().is_err_and(|(code, _)| GroupType::may_differ_after(*code)));
+                groups
+                    .extend(found.map(|(id, it)| (id, it.map_err(|(code, message)| Error::Broker { code, message }))));
+                pending.retain(|id| !groups.contains_key(id));
+                if pending.is_empty() {
+                    break;
+                }
             }
+            groups.extend(pending.into_iter().map(|id| (id, Err(ErrorCode::GroupIdNotFound.into()))));
             Ok(groups)
         };
         operation.on_coordinators(Coordinator::Group, ids, GROUPS_PER_REQUEST, send).await
@@ -71,34 +74,6 @@ impl Admin {
             Ok(results.map(|it| (it.group_id, Error::check(it.error_code, it.error_message.as_deref()))).collect())
         };
         operation.on_coordinators(Coordinator::Group, ids, GROUPS_PER_REQUEST, send).await
-    }
-}
-
-impl Operation<'_> {
-    async fn describe_consumer_groups(
-        self,
-        target: Target,
-        group_ids: Vec<String>,
-    ) -> Result<Results<String, GroupDescription>> {
-        let response = self.call(target, ConsumerGroupDescribeRequest { group_ids, ..Default::default() }).await?;
-        let groups = response.groups.into_iter().map(|it| {
-            let (id, checked) = (it.group_id.clone(), Error::check(it.error_code, it.error_message.as_deref()));
-            (id, checked.and_then(|()| Ok(GroupDescription::consumer(it, coordinator(target))?)))
-        });
-        Ok(groups.collect())
-    }
-
-    async fn describe_classic_groups(
-        self,
-        target: Target,
-        groups: Vec<String>,
-    ) -> Result<Results<String, GroupDescription>> {
-        let response = self.call(target, DescribeGroupsRequest { groups, ..Default::default() }).await?;
-        let groups = response.groups.into_iter().map(|it| {
-            let (id, checked) = (it.group_id.clone(), Error::check(it.error_code, it.error_message.as_deref()));
-            (id, checked.and_then(|()| Ok(GroupDescription::classic(it, coordinator(target))?)))
-        });
-        Ok(groups.collect())
     }
 }
 

@@ -35,6 +35,7 @@ mod probe;
 mod quotas;
 mod request;
 mod routing;
+mod share_offsets;
 mod topics;
 mod transactions;
 mod users;
@@ -42,8 +43,11 @@ mod users;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use ottla_client_core::requests::ShareOffset;
 use ottla_client_core::{self as client_core, AdminConfig, Broker, Now, Target};
-pub use ottla_client_core::{GroupDescription, GroupListing, MemberDescription, VersionedRequest};
+pub use ottla_client_core::{
+    Diagnostic, GroupDescription, GroupListing, GroupType, MemberDescription, Tasks, VersionedRequest,
+};
 use ottla_protocol::ErrorCode;
 pub use ottla_protocol::fetch::OffsetSpec;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
@@ -51,7 +55,6 @@ use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use self::calls::Calls;
 pub use self::cluster::{LogDir, Quorum, QuorumReplica};
 pub use self::configs::{ConfigEntry, ConfigResource, ConfigSource, ConfigSynonym};
-pub use self::diagnostics::Diagnostic;
 pub use self::metadata::{BrokerDescription, Metadata, PartitionDescription, TopicDescription};
 pub use self::operation::Results;
 pub use self::partitions::{Election, Reassignment};

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::{StreamExt as _, stream};
 use ottla_client_core::{Target, VersionedRequest};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::ResponseBody;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Admin, Request};
@@ -72,7 +73,12 @@ impl Operation<'_> {
         target: Target,
         request: VersionedRequest,
     ) -> Result<R::Response> {
-        self.within_deadline(self.admin.call_versioned(target, request)).await.and_then(super::typed::<R>)
+        self.call_body(target, request).await.and_then(super::typed::<R>)
+    }
+
+    /// Sends one request whose API is not known at compile time.
+    pub(super) async fn call_body(self, target: Target, request: VersionedRequest) -> Result<ResponseBody> {
+        self.within_deadline(self.admin.call_versioned(target, request)).await
     }
 
     /// Repeats `attempt` while it fails with a transient error, until the deadline passes. `attempt` receives the

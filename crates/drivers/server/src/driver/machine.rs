@@ -4,6 +4,7 @@ use ottla_engine::group::GroupReport;
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
+use ottla_engine::share::SharePartitionStatus;
 use ottla_engine::{Effects, Input, Mono, Now, Observer};
 use ottla_protocol::activity::Fetching;
 use ottla_protocol::log::LogId;
@@ -55,6 +56,11 @@ pub trait StateMachine: Send {
     /// Returns the cluster's health, or `None` if the node is not the active controller.
     fn cluster_health(&self) -> Option<ClusterHealth> {
         None
+    }
+
+    /// Returns the share-partitions that the node has loaded.
+    fn share_partitions(&self, _now: Mono) -> Vec<SharePartitionStatus> {
+        Vec::new()
     }
 
     /// Returns every group that the node coordinates.
@@ -114,6 +120,10 @@ impl StateMachine for Node {
 
     fn cluster_health(&self) -> Option<ClusterHealth> {
         Self::cluster_health(self)
+    }
+
+    fn share_partitions(&self, now: Mono) -> Vec<SharePartitionStatus> {
+        Self::share_partitions(self, now)
     }
 
     fn groups(&self) -> Vec<GroupReport> {

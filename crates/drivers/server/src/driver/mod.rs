@@ -44,6 +44,7 @@ use ottla_engine::input::{ConnectionId, Request, RequestId};
 use ottla_engine::metadata::Image;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
+use ottla_engine::share::SharePartitionStatus;
 use ottla_engine::{Effect, Effects, Input, Now, Observer};
 use ottla_protocol::activity::Fetching;
 use ottla_protocol::log::LogId;
@@ -336,6 +337,13 @@ impl Driver {
     #[must_use]
     pub fn group(self: &Arc<Self>, id: &str) -> Option<GroupReport> {
         self.inspect(|core| core.machine.group(id))
+    }
+
+    /// Returns the share-partitions that this node leads and has loaded, sorted by group and partition.
+    pub(crate) fn share_partitions(self: &Arc<Self>) -> Vec<SharePartitionStatus> {
+        let mut partitions = self.inspect(|core| core.machine.share_partitions(self.clock.mono()));
+        partitions.sort_unstable_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
+        partitions
     }
 
     /// Returns whether a member's client has recently fetched records from a partition on this node.

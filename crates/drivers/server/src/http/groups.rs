@@ -1,4 +1,4 @@
-//! The JSON API for consumer groups: assignments, lag and the cause of the lag.
+//! The JSON API for groups: assignments, lag and the cause of the lag.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -76,7 +76,7 @@ fn summary(lag: &GroupLag, report: Option<&GroupReport>) -> Value {
     let group = &lag.group;
     json!({
         "id": &*group.id,
-        "type": group.group_type(),
+        "type": group.group_type.name(),
         "state": lag.state(),
         "coordinator": lag.coordinator.map(NodeId::get),
         "generation": group.epoch.or(report.map(|report| report.generation)),
@@ -108,6 +108,7 @@ fn partition(lag: &PartitionLag) -> Value {
         "verdict": lag.verdict.name(),
         "blocked_by": lag.blocked_by.as_deref().map(transaction),
         "owner": owner,
+        "delivery": lag.delivery(),
     })
 }
 

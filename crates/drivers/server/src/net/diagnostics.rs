@@ -7,6 +7,8 @@ use ottla_engine::effect::Response;
 use ottla_engine::group::Rebalance;
 use ottla_engine::input::{ConnectionId, Origin, Request};
 use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem};
+use ottla_engine::share::SharePartitionStatus;
+use ottla_lag::{DeliveredRecord, Delivery, Holder, SharePartitionReport};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use serde_json::{Value, json};
@@ -36,6 +38,9 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
         let action = Action { principal, host, operation, resource_type, resource_name };
         if net.security.authorize(ApiKey::DescribeCluster.name(), &action) { Ok(()) } else { Err(error) }
     };
+    let may_describe = |resource_type, resource_name: &str| {
+        net.security.allows(&Action { principal, host, operation, resource_type, resource_name })
+    };
     match report {
         Diagnostic::Denials => {
             // A denial quotes an ACL, so reading denials needs the same permission as listing ACLs.
@@ -52,10 +57,16 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
             authorize(ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed)?;
             Ok(net.traffic_history.to_json())
         }
+        Diagnostic::SharePartitions(only) => {
+            let mut partitions = net.driver.share_partitions();
+            partitions.retain(|it| {
+                only.is_none_or(|id| *id == *it.group)
+                    && may_describe(ResourceType::Group, &it.group)
+                    && may_describe(ResourceType::Topic, &it.partition.topic)
+            });
+            Ok(partitions.into_iter().map(|it| json!(share_partition_report(it))).collect())
+        }
         Diagnostic::Problems => {
-            let may_describe = |resource_type, resource_name: &str| {
-                net.security.allows(&Action { principal, host, operation, resource_type, resource_name })
-            };
             let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);
             let problems = net.driver.problems(usize::MAX);
             let visible = problems.iter().map(|problem| problem_to_json(problem, net)).filter_map(|mut problem| {
@@ -69,6 +80,33 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
             Ok(visible.collect())
         }
     }
+}
+
+fn share_partition_report(status: SharePartitionStatus) -> SharePartitionReport {
+    let SharePartitionStatus { group, partition, delivery_count_limit, .. } = status;
+    let holders = status.holders.into_iter().map(|it| Holder {
+        member_id: it.member_id,
+        records: it.records,
+        first_offset: it.first_offset.get(),
+        lock_expires_in_ms: it.lock_expires_in_ms.try_into().unwrap_or(0),
+    });
+    let most_delivered = status.most_delivered.map(|(offset, delivery_count)| DeliveredRecord {
+        offset: offset.get(),
+        delivery_count,
+        delivery_count_limit,
+    });
+    let delivery = Delivery {
+        start_offset: Some(status.start_offset.get()),
+        in_flight_records: status.in_flight,
+        delayed_records: status.delayed,
+        archiving_records: status.archiving,
+        is_window_full: status.is_window_full,
+        holders: holders.collect(),
+        most_delivered,
+        redeliveries: Some(status.counters.redelivered),
+        dead_letter_error: status.dead_letter_error,
+    };
+    SharePartitionReport { group, topic: partition.topic, partition: partition.partition.get(), delivery }
 }
 
 fn problem_to_json(problem: &Problem, net: &Net) -> Value {

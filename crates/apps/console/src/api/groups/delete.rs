@@ -40,11 +40,11 @@ impl Change for DeleteGroup {
         let (admin, id) = (user.admin(), &self.group);
         let group = groups::describe(admin, id).await?;
         groups::require_empty(id, &group)?;
-        let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
+        let offsets = groups::offsets(admin, id, group.group_type).await?;
         if mode == Mode::Apply {
             all_succeeded(groups::delete(admin, vec![self.group]).await)?;
             user.api.groups.invalidate(user).await;
         }
-        Ok(by_topic(committed.into_keys()))
+        Ok(by_topic(offsets.partitions().cloned()))
     }
 }

@@ -1,4 +1,4 @@
-//! Consumer groups: lag and its causes, members, rebalances and offset resets.
+//! Groups: lag and its causes, members, rebalances and offset resets.
 
 mod delete;
 mod monitor;
@@ -20,8 +20,8 @@ use self::view::{GroupMember, GroupPartition, GroupRow, LagFinding};
 use crate::api::{ApiError, Code, List, Result, Routes, User};
 
 pub(super) fn routes(routes: &mut Routes) {
-    routes.get("groups", "Lists the consumer groups with their lag", list);
-    routes.get("group", "Describes a consumer group, and explains its lag", describe);
+    routes.get("groups", "Lists the groups with their lag", list);
+    routes.get("group", "Describes a group, and explains its lag", describe);
     routes.change::<reset::ResetOffsets>("groups/reset", "Moves the committed offsets of a group that has no members");
     routes.change::<delete::DeleteGroup>("groups/delete", "Deletes a group that has no members, and its offsets");
 }
@@ -37,7 +37,7 @@ struct GroupQuery {
     id: String,
 }
 
-/// A consumer group.
+/// A classic, consumer, share or streams group.
 #[derive(Debug, Serialize, JsonSchema)]
 struct Group {
     #[serde(flatten)]
@@ -102,7 +102,7 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
     let (user, time_ms, Listing { mut items, mut warnings }) = measure(user, Some(id.clone())).await?;
     let lag = items.pop().ok_or_else(|| match warnings.first() {
         Some(warning) => ApiError::new(Code::Unavailable, format!("cannot find group {id}: {warning}")),
-        None => ApiError::new(Code::NotFound, format!("consumer group {id} does not exist")),
+        None => ApiError::new(Code::NotFound, format!("group {id} does not exist")),
     })?;
     let mut history = user.api.groups.history(&id).unwrap_or_else(|| {
         warnings.push(format!("the lag history is kept for only {} groups", History::GROUPS_MAX));
@@ -118,7 +118,7 @@ async fn describe(user: User, GroupQuery { id }: GroupQuery) -> Result<Group> {
         time_ms,
         findings: explain(&lag).findings.into_iter().map(LagFinding::from).collect(),
         timeline,
-        partitions: lag.partitions.into_iter().map(GroupPartition::from).collect(),
+        partitions: lag.partitions.iter().map(|it| GroupPartition::new(&lag, it)).collect(),
         members: lag.group.members.iter().map(|it| GroupMember::from(&**it)).collect(),
         history: history.samples.into(),
         warnings,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::{Offset, TopicPartition};
-use ottla_operations::groups::{describe, require_empty};
+use ottla_operations::groups::{self, Offsets, describe, require_empty};
 use ottla_operations::offsets::{Located, Position, locate_all};
 use ottla_operations::seek::{Seek, commit, default_partitions, format_offsets, plan_seek};
 use schemars::JsonSchema;
@@ -112,9 +112,10 @@ impl Change for ResetOffsets {
         if mode == Mode::Apply {
             require_empty(id, &group)?;
         }
-        let committed = admin.list_group_offsets([id.clone()]).await.remove(id).transpose()?.unwrap_or_default();
-        let targets = Box::pin(self.targets(user, &committed)).await?;
-        let plan = plan_seek(&targets, &committed).map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
+        let offsets = groups::offsets(admin, id, group.group_type).await?;
+        let targets = Box::pin(self.targets(user, &offsets)).await?;
+        let plan = plan_seek(&targets, group.group_type, &offsets)
+            .map_err(|error| ApiError::new(Code::Conflict, error.to_string()))?;
         if mode == Mode::Apply {
             let (results, undo) = commit(admin, id, &plan).await;
             user.api.groups.invalidate(user).await;
@@ -137,11 +138,7 @@ impl Change for ResetOffsets {
 }
 
 impl ResetOffsets {
-    async fn targets(
-        &self,
-        user: &User,
-        committed: &BTreeMap<TopicPartition, Offset>,
-    ) -> Result<BTreeMap<TopicPartition, Located>> {
+    async fn targets(&self, user: &User, offsets: &Offsets) -> Result<BTreeMap<TopicPartition, Located>> {
         let (admin, position) = (user.admin(), self.to.position()?);
         let exact = if let ResetTarget::Offsets(offsets) = &self.to { Some(by_partition(offsets)) } else { None };
         let partitions: Vec<_> = match (&exact, &self.topic, self.partition) {
@@ -150,7 +147,7 @@ impl ResetOffsets {
             (None, None, Some(_)) => return Err(ApiError::invalid("a partition needs a topic")),
             (None, Some(topic), Some(partition)) => vec![TopicPartition::new(topic.as_str(), partition)],
             (None, Some(topic), None) => topics::find(user, topic).await?.topic_partitions().collect(),
-            (None, None, None) => default_partitions(admin, committed).await?,
+            (None, None, None) => default_partitions(admin, offsets).await?,
         };
         if partitions.is_empty() {
             return Err(ApiError::invalid("there are no offsets to reset").hint("choose a topic"));

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client::NodeId;
-use ottla_client::admin::MemberDescription;
+use ottla_client::admin::{MemberDescription, Tasks};
 use ottla_operations::by_topic;
-use ottla_operations::lag::{Finding, GroupLag, PartitionLag, Verdict, problem};
+use ottla_operations::lag::{Delivery, Finding, GroupLag, PartitionLag, Verdict, holder_name, problem};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -18,7 +18,7 @@ pub(super) struct GroupRow {
     id: String,
     /// Kafka's name for the state, such as `Stable`, or `Unknown` if the coordinator did not respond.
     state: String,
-    /// `classic` or `consumer`.
+    /// `classic`, `consumer`, `share` or `streams`.
     group_type: &'static str,
     coordinator: Option<i32>,
     /// Empty if none is selected.
@@ -42,6 +42,7 @@ pub(super) struct GroupRow {
 pub(super) struct GroupPartition {
     topic: Arc<str>,
     partition: i32,
+    /// For a share group, the start offset.
     committed_offset: Option<Int64>,
     high_watermark: Option<Int64>,
     lag_records: Option<u64>,
@@ -50,6 +51,32 @@ pub(super) struct GroupPartition {
     verdict: Option<&'static str>,
     /// The `client.id` of the member that the partition is assigned to.
     owner: Option<String>,
+    /// Null unless the group is a share group, and the partition's leader has reported its records.
+    delivery: Option<ShareDelivery>,
+}
+
+/// The records of a partition that a share group is processing.
+#[derive(Debug, Serialize, JsonSchema)]
+struct ShareDelivery {
+    in_flight_records: u64,
+    /// The records that wait for their backoff to end.
+    delayed_records: u64,
+    /// The redeliveries since the leader loaded the share-partition. Null if it is not loaded.
+    redeliveries: Option<u64>,
+    /// The offset of the record that keeps failing.
+    failing_offset: Option<Int64>,
+    holders: Vec<LockHolder>,
+}
+
+/// A member that has acquired records of a partition.
+#[derive(Debug, Serialize, JsonSchema)]
+struct LockHolder {
+    member_id: Arc<str>,
+    /// The client id and the host, if the member is still in the group.
+    name: String,
+    records: u64,
+    first_offset: Int64,
+    lock_expires_in_ms: u64,
 }
 
 /// A member of a group.
@@ -60,6 +87,16 @@ pub(super) struct GroupMember {
     client_host: String,
     /// The assigned partitions, by topic.
     assignment: BTreeMap<Arc<str>, Vec<i32>>,
+    /// Null unless the group is a streams group.
+    tasks: Option<StreamsTasks>,
+}
+
+/// The tasks of a member of a streams group, with names such as `0_2`.
+#[derive(Debug, Serialize, JsonSchema)]
+struct StreamsTasks {
+    active: Vec<String>,
+    standby: Vec<String>,
+    warmup: Vec<String>,
 }
 
 /// The partitions that are behind for the same reason.
@@ -86,7 +123,7 @@ impl From<&GroupLag> for GroupRow {
         Self {
             id: lag.group.id.to_string(),
             state: lag.state().to_owned(),
-            group_type: lag.group.group_type(),
+            group_type: lag.group.group_type.name(),
             coordinator: lag.coordinator.map(NodeId::get),
             assignor: lag.group.assignor.clone(),
             member_count: lag.group.members.len(),
@@ -100,17 +137,37 @@ impl From<&GroupLag> for GroupRow {
     }
 }
 
-impl From<PartitionLag> for GroupPartition {
-    fn from(lag: PartitionLag) -> Self {
+impl GroupPartition {
+    pub(super) fn new(group: &GroupLag, lag: &PartitionLag) -> Self {
         Self {
             verdict: lag.conclusive_verdict().map(Verdict::name),
-            topic: lag.partition.topic,
+            topic: Arc::clone(&lag.partition.topic),
             partition: lag.partition.partition.get(),
             committed_offset: lag.committed.map(|offset| Int64(offset.get())),
             high_watermark: lag.bounds.map(|bounds| Int64(bounds.high_watermark.get())),
             lag_records: lag.records,
             lag_ms: lag.age_ms,
-            owner: lag.owner.map(|it| it.client_id.clone()),
+            owner: lag.owner.as_ref().map(|it| it.client_id.clone()),
+            delivery: lag.delivery().map(|it| ShareDelivery::new(group, it)),
+        }
+    }
+}
+
+impl ShareDelivery {
+    fn new(group: &GroupLag, delivery: &Delivery) -> Self {
+        let holders = delivery.holders.iter().map(|it| LockHolder {
+            member_id: Arc::clone(&it.member_id),
+            name: holder_name(group, it),
+            records: it.records,
+            first_offset: Int64(it.first_offset),
+            lock_expires_in_ms: it.lock_expires_in_ms,
+        });
+        Self {
+            in_flight_records: delivery.in_flight_records,
+            delayed_records: delivery.delayed_records,
+            redeliveries: delivery.redeliveries,
+            failing_offset: delivery.failing_record().map(|it| Int64(it.offset)),
+            holders: holders.collect(),
         }
     }
 }
@@ -118,7 +175,10 @@ impl From<PartitionLag> for GroupPartition {
 impl From<&MemberDescription> for GroupMember {
     fn from(member: &MemberDescription) -> Self {
         let [member_id, client_id, client_host] = [&member.id, &member.client_id, &member.host].map(String::clone);
-        Self { member_id, client_id, client_host, assignment: by_topic(member.assignment.iter().flatten().cloned()) }
+        let tasks =
+            member.tasks.clone().map(|Tasks { active, standby, warmup }| StreamsTasks { active, standby, warmup });
+        let assignment = by_topic(member.assignment.iter().flatten().cloned());
+        Self { member_id, client_id, client_host, assignment, tasks }
     }
 }
 
@@ -140,14 +200,16 @@ impl From<Finding> for LagFinding {
 
 const fn scenario(verdict: Verdict) -> Option<&'static str> {
     Some(match verdict {
-        Verdict::CaughtUp | Verdict::CatchingUp => return None,
+        Verdict::CaughtUp | Verdict::CatchingUp | Verdict::NoStartOffset | Verdict::SlowRecord => return None,
         Verdict::Unknown | Verdict::PartitionOffline => "broker-crash",
         Verdict::OffsetBeyondEnd => "unclean-election",
         Verdict::NoMembers | Verdict::NoOwner => "consumer-crash",
         Verdict::Rebalancing => "rebalance-storm",
         Verdict::RecordsDeleted => "retention",
         Verdict::OpenTransaction => "hanging-tx",
-        Verdict::StuckAtOffset => "poison-pill",
+        Verdict::StuckAtOffset | Verdict::RecordFailing | Verdict::DeadLettersFailing | Verdict::WindowFull => {
+            "poison-pill"
+        }
         Verdict::NotFetching | Verdict::NotCommitting | Verdict::Stalled | Verdict::SlowerThanProducers => {
             "slow-consumer"
         }

@@ -1,5 +1,6 @@
 //! Searching, reading, exporting and producing records.
 
+mod dead_letters;
 mod lookup;
 mod pool;
 mod produce;
@@ -29,4 +30,6 @@ pub(super) fn routes(routes: &mut Routes) {
     routes.change::<produce::ProduceRecord>("records/produce", "Produces one record");
     routes.get("records/template", "Returns JSON to fill in for a record with a schema", template::template);
     routes.change::<resend::ResendRecords>("records/resend", "Sends the matches of a search again, byte for byte");
+    routes.get("group/dead-letters", "Lists the oldest dead letters of a share group", dead_letters::list);
+    routes.change::<dead_letters::Redrive>("groups/redrive", "Sends the records of a share group's dead letters back");
 }

@@ -54,18 +54,8 @@ impl ScanPool {
         query: Query,
         work: impl FnOnce(Scan) -> F + Send + 'static,
     ) -> Result<ScanTask<T>> {
-        user.require_records()?;
-        let runtime = RUNTIME
-            .as_ref()
-            .map_err(|error| ApiError::new(Code::Failed, format!("cannot start the scan thread: {error}")))?;
-        let permit = timeout(QUEUE_TIMEOUT, self.slots.acquire(Some(&user.owner()))).await.map_err(|_| {
-            let message = format!("this server runs at most {SCANS_MAX} scans, and {SCANS_PER_USER_MAX} for one user");
-            ApiError::new(Code::Busy, message).hint("stop a search or a live tail, and try again")
-        })?;
-        let (user, permission) = (user.clone(), format!("READ on topic {}", query.topic));
-        let run = async move {
-            let _permit = permit;
-            let user = user.with_own_connections().await?;
+        let permission = format!("READ on topic {}", query.topic);
+        let scan = async move |user: User| {
             let registry = user.registry().map_err(|error| registry::Error {
                 kind: ErrorKind::Other,
                 message: error.to_string(),
@@ -76,6 +66,30 @@ impl ScanPool {
                 Err(error) if error.code == Code::NotFound => Err(ApiError::new(Code::NotFound, missing)),
                 scan => work(scan?).await,
             }
+        };
+        self.run(user, permission, scan).await
+    }
+
+    /// Runs `work`, which reads records as the user that it receives, on the scan thread. `permission` explains a
+    /// denial.
+    pub(super) async fn run<T: Send + 'static, F: Future<Output = Result<T>> + Send>(
+        &self,
+        user: &User,
+        permission: String,
+        work: impl FnOnce(User) -> F + Send + 'static,
+    ) -> Result<ScanTask<T>> {
+        user.require_records()?;
+        let runtime = RUNTIME
+            .as_ref()
+            .map_err(|error| ApiError::new(Code::Failed, format!("cannot start the scan thread: {error}")))?;
+        let permit = timeout(QUEUE_TIMEOUT, self.slots.acquire(Some(&user.owner()))).await.map_err(|_| {
+            let message = format!("this server runs at most {SCANS_MAX} scans, and {SCANS_PER_USER_MAX} for one user");
+            ApiError::new(Code::Busy, message).hint("stop a search or a live tail, and try again")
+        })?;
+        let user = user.clone();
+        let run = async move {
+            let _permit = permit;
+            work(user.with_own_connections().await?).await
         };
         let mut task = JoinSet::new();
         task.spawn_on(async move { Box::pin(run).await.map_err(|error| error.needs(&permission)) }, runtime.handle());

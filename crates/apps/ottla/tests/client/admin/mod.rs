@@ -6,6 +6,7 @@ mod groups;
 mod library;
 mod malformed;
 mod partitions;
+mod share_groups;
 mod topics;
 mod transactions;
 

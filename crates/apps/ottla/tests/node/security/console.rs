@@ -2,14 +2,18 @@
 
 use std::io::Read as _;
 
-use ottla_access::acl::Operation;
+use ottla_access::acl::{Operation, Permission, ResourceType};
 use ottla_client::admin::Diagnostic;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::offset_commit_request::OffsetCommitRequestTopic;
-use ottla_protocol::messages::{OffsetCommitRequest, ResponseBody};
+use ottla_protocol::messages::share_fetch_request::FetchTopic;
+use ottla_protocol::messages::{
+    FindCoordinatorRequest, MetadataRequest, OffsetCommitRequest, ResponseBody, ShareFetchRequest,
+    ShareGroupHeartbeatRequest,
+};
 use serde_json::{Value, json};
 
-use super::cluster::Secured;
+use super::cluster::{Secured, TlsClient};
 use super::credentials::{SigningKey, basic, issue, password};
 use crate::testkit::{CSRF, Console, http, item, socket_address, wait_until};
 
@@ -196,5 +200,51 @@ fn diagnostic_reports_require_authorization() {
         let ResponseBody::DescribeCluster(response) = response else { panic!("unexpected response type") };
         let (tag, data) = response.unknown_tagged_fields.iter().next().unwrap();
         assert_eq!((tag, &data[..]), (report.tag(), &error.code().to_be_bytes()[..]));
+    }
+}
+
+#[test]
+fn share_partitions_are_reported_only_with_describe_on_their_group_and_topic() {
+    let cluster = Secured::start(&["--set", "share.coordinator.state.topic.num.partitions=1"]);
+    cluster.create_topic("jobs", &[1]);
+    let mut worker = cluster.admin();
+    let response = worker.request(12, &MetadataRequest { topics: None, ..Default::default() }.into()).unwrap();
+    let ResponseBody::Metadata(metadata) = response else { panic!("unexpected response type") };
+    let topic_id = metadata.topics.iter().find(|it| it.name.as_deref() == Some("jobs")).unwrap().topic_id;
+    let join = ShareGroupHeartbeatRequest {
+        group_id: "workers".into(),
+        member_id: "AAAAAAAAAAAAAAAAAAAAAg".into(),
+        subscribed_topic_names: Some(vec!["jobs".into()]),
+        ..Default::default()
+    };
+    let fetch = ShareFetchRequest {
+        group_id: Some("workers".into()),
+        member_id: Some("AAAAAAAAAAAAAAAAAAAAAg".into()),
+        max_records: 1,
+        batch_size: 1,
+        topics: vec![FetchTopic { topic_id, partitions: vec![Default::default()], ..Default::default() }],
+        ..Default::default()
+    };
+    let report = |client: &mut TlsClient| {
+        let report = Diagnostic::SharePartitions(None);
+        let response = client.request(0, &report.request().into()).unwrap();
+        let ResponseBody::DescribeCluster(response) = response else { panic!("unexpected response type") };
+        report.read(&response).unwrap()
+    };
+    let find = FindCoordinatorRequest { key: "workers".into(), ..Default::default() };
+    wait_until(|| {
+        worker.request(0, &find.clone().into()).unwrap();
+        worker.request(1, &join.clone().into()).unwrap();
+        worker.request(1, &fetch.clone().into()).unwrap();
+        report(&mut worker) != "[]"
+    });
+    let (group, topic) = ((ResourceType::Group, "workers"), (ResourceType::Topic, "jobs"));
+    for (user, first, second) in [("alice", group, topic), ("bob", topic, group)] {
+        cluster.create_user(user);
+        cluster.create_acl(Permission::Allow, user, Operation::Describe, first);
+        let mut client = cluster.log_in(0, user);
+        assert_eq!(report(&mut client), "[]");
+        cluster.create_acl(Permission::Allow, user, Operation::Describe, second);
+        assert_ne!(report(&mut client), "[]");
     }
 }

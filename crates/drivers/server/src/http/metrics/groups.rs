@@ -1,4 +1,4 @@
-//! The metrics of consumer groups. Only the coordinator exports a group, so cluster-wide sums count it once.
+//! The metrics of groups of all types. Only the coordinator exports a group, so cluster-wide sums count it once.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ pub(super) const METRICS: &[Metric] = &[
     .labels(&["group"]),
     gauge(
         "ottla_group_lag_sum_records",
-        "Total lag of a consumer group on the partitions whose lag is known",
+        "Total lag of a group on the partitions whose lag is known; for a share group, its backlog",
         |s, out| by_group(s, out, |lags| lags.iter().filter_map(|lag| lag.records).fold(0, u64::saturating_add)),
     )
     .labels(&["group"]),
@@ -77,9 +77,11 @@ pub(super) const METRICS: &[Metric] = &[
         |s, out| by_partition(s, out, age),
     )
     .labels(&["group", "topic", "partition"]),
-    gauge("ottla_group_committed_offset", "Offset that a consumer group has committed for a partition", |s, out| {
-        by_partition(s, out, |lag| lag.committed)
-    })
+    gauge(
+        "ottla_group_committed_offset",
+        "Offset that a group has committed for a partition, or a share group's start offset",
+        |s, out| by_partition(s, out, |lag| lag.committed),
+    )
     .labels(&["group", "topic", "partition"]),
 ];
 

@@ -13,6 +13,7 @@ mod registry;
 mod replication;
 mod scrape;
 mod security;
+mod share;
 mod storage;
 mod threads;
 mod topics;
@@ -44,6 +45,7 @@ pub const METRICS: &[(&str, &[Metric])] = &[
     ("Topics and partitions", topics::METRICS),
     ("Storage", storage::METRICS),
     ("Consumer groups", groups::METRICS),
+    ("Share groups", share::METRICS),
     ("Transactions", transactions::METRICS),
     ("Schema registry", registry::METRICS),
     ("Security", security::METRICS),

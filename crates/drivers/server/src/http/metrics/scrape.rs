@@ -8,6 +8,7 @@ use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
 use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, ReplicationReport, TransactionReport};
 use ottla_engine::problem::Problem;
+use ottla_engine::share::SharePartitionStatus;
 use ottla_lag::GroupLag;
 use ottla_protocol::log::{LogDirUsage, LogId};
 
@@ -57,6 +58,8 @@ pub(super) struct Scrape {
     /// The groups that this node coordinates, sorted by id.
     pub(super) groups: Vec<GroupReport>,
     measured_groups: Arc<Vec<GroupLag>>,
+    /// The share-partitions that this node has loaded, sorted by group and partition.
+    pub(super) share_partitions: Vec<SharePartitionStatus>,
 }
 
 /// A topic's share of this node's traffic and disk space.
@@ -91,6 +94,7 @@ impl Scrape {
             transactions: node.driver.transactions(),
             groups: node.driver.groups(),
             measured_groups: node.lag.coordinated(),
+            share_partitions: node.driver.share_partitions(),
             node,
         }
     }

@@ -1,0 +1,161 @@
+//! Lists the dead letters of a share group and sends them back, as `ottla group dead-letters` does.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use ottla_operations::dead_letters::{DeadLetter, DeadLetters, Preview, Selection, Status, progress_group};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use crate::api::{ApiError, Change, Code, Command, Int64, Mode, Result, User};
+
+const LIMIT_MAX: usize = 1_000;
+const READ_TIMEOUT: Duration = Duration::from_secs(40);
+
+#[derive(Debug, Deserialize, JsonSchema)]
+pub(super) struct DeadLetterQuery {
+    /// The share group.
+    id: String,
+    /// Includes the dead letters that an earlier redrive has handled.
+    #[serde(default)]
+    all: bool,
+}
+
+/// The oldest dead letters of a share group.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct DeadLetterList {
+    /// The dead-letter topic.
+    topic: String,
+    items: Vec<DeadLetterRow>,
+    has_more: bool,
+    warnings: Vec<String>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+struct DeadLetterRow {
+    /// The position in the dead-letter topic.
+    partition: i32,
+    offset: Int64,
+    timestamp_ms: i64,
+    /// The record that failed. Null if the headers are malformed.
+    source: Option<DeadLetterSource>,
+    delivery_count: Option<i16>,
+    message: Option<String>,
+    status: Status,
+    /// Whether an earlier redrive has handled it.
+    is_handled: bool,
+    /// The start of the key and of the value.
+    key_text: Option<String>,
+    value_text: Option<String>,
+}
+
+#[derive(Debug, Serialize, JsonSchema)]
+struct DeadLetterSource {
+    topic: Arc<str>,
+    partition: i32,
+    offset: Int64,
+}
+
+/// Sends the records of the oldest dead letters back to their partitions.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Redrive {
+    group: String,
+    /// Starts at the oldest dead letter, even if an earlier redrive has handled it.
+    #[serde(default)]
+    all: bool,
+    /// The maximum number of dead letters, up to the default of 1,000.
+    limit: Option<usize>,
+}
+
+/// The dead letters that were handled or, in a dry run, would be.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(super) struct RedriveResult {
+    dead_letters: usize,
+    /// How many of them have a record that is sent.
+    records: usize,
+    /// Null unless this is a dry run.
+    preview: Option<Preview>,
+}
+
+pub(super) async fn list(user: User, DeadLetterQuery { id, all }: DeadLetterQuery) -> Result<DeadLetterList> {
+    let DeadLetters { topic, items, has_more, warnings, .. } = read(&user, id, all, LIMIT_MAX).await?;
+    let items = items.into_iter().map(DeadLetterRow::from).collect();
+    Ok(DeadLetterList { topic, items, has_more, warnings: Vec::from_iter(warnings) })
+}
+
+impl Change for Redrive {
+    type Output = RedriveResult;
+
+    fn examples() -> Vec<Value> {
+        vec![json!({ "group": "workers" }), json!({ "group": "workers", "all": true, "limit": 10 })]
+    }
+
+    fn command(&self) -> Command {
+        let command = Command::new("group dead-letters redrive").arg(&self.group).options("--limit", self.limit);
+        if self.all { command.flag("--all") } else { command }
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        Some(&self.group)
+    }
+
+    fn permission(&self) -> String {
+        format!("READ on group {}, and WRITE on the topics of group {}", progress_group(&self.group), self.group)
+    }
+
+    async fn run(self, user: &User, mode: Mode) -> Result<RedriveResult> {
+        let limit = self.limit.unwrap_or(LIMIT_MAX);
+        if limit > LIMIT_MAX {
+            return Err(ApiError::invalid(format!("the limit is at most {LIMIT_MAX}")).hint("use the command line"));
+        }
+        let letters = read(user, self.group, self.all, limit).await?;
+        let preview = match mode {
+            Mode::DryRun => Some(Box::pin(letters.preview(user.admin())).await?),
+            Mode::Apply => Box::pin(letters.redrive(user.admin(), user.producer())).await.map(|_| None)?,
+        };
+        let records = letters.items.iter().filter(|it| it.status.is_sent()).count();
+        Ok(RedriveResult { dead_letters: letters.items.len(), records, preview })
+    }
+}
+
+async fn read(user: &User, group: String, all: bool, limit: usize) -> Result<DeadLetters> {
+    let permission = format!(
+        "DESCRIBE and DESCRIBE_CONFIGS on group {group}, DESCRIBE on group {}, and READ on the dead-letter topic",
+        progress_group(&group)
+    );
+    let work = async move |user: User| {
+        let read = Box::pin(DeadLetters::read(user.admin(), Selection { group, topic: None, all, limit }));
+        let too_slow = |_| ApiError::new(Code::TimedOut, "reading the dead letters takes too long");
+        Ok(timeout(READ_TIMEOUT, read).await.map_err(too_slow)??)
+    };
+    user.api.scans.run(user, permission, work).await?.join().await
+}
+
+impl From<DeadLetter> for DeadLetterRow {
+    fn from(letter: DeadLetter) -> Self {
+        let (key_text, value_text) = (letter.key_text(), letter.value_text());
+        let DeadLetter { partition, offset, timestamp_ms, source, delivery_count, message, status, is_handled, .. } =
+            letter;
+        let source = source.map(|it| DeadLetterSource {
+            topic: it.partition.topic,
+            partition: it.partition.partition.get(),
+            offset: Int64(it.offset),
+        });
+        let offset = Int64(offset);
+        Self {
+            partition,
+            offset,
+            timestamp_ms,
+            source,
+            delivery_count,
+            message,
+            status,
+            is_handled,
+            key_text,
+            value_text,
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Sends the records of dead letters back to their partitions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ottla_client::admin::ConfigResource;
+use ottla_client::{Admin, Offset, Producer, ProducerBuilder, Record, RecordHeader, TopicPartition};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::letter::{DeadLetter, Status};
+use super::read::{DeadLetters, progress_error, progress_group, read_progress};
+use crate::failure::{Error, Failure, Rejection};
+use crate::impact::Impact;
+use crate::text::{abbreviate, plural};
+use crate::{DETAIL_TIMEOUT, now_ms};
+
+/// Names the group for which a record is sent again, so that other consumers can skip it.
+const GROUP_HEADER: &str = "ottla.redrive.group";
+/// The number of dead letters between commits of the progress, and so the most that an interruption can repeat.
+const COMMIT_INTERVAL: usize = 500;
+/// The default of `offsets.retention.minutes`.
+const DEFAULT_OFFSETS_RETENTION_MINUTES: i64 = 7 * 24 * 60;
+
+/// What a redrive will do.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "RedrivePreview")]
+pub struct Preview {
+    /// What is sent and skipped, and who receives it, in full sentences.
+    pub summary: Vec<String>,
+    /// What could not be checked, and why.
+    pub warnings: Vec<String>,
+}
+
+/// What a redrive has done.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Redriven {
+    /// The number of records that were sent.
+    pub sent: usize,
+    /// The number of dead letters that were skipped.
+    pub skipped: usize,
+}
+
+impl DeadLetters {
+    /// Checks that the dead letters can be sent back, and describes the effect.
+    ///
+    /// # Errors
+    /// Fails if a source record is unreadable, or if an earlier redrive may have been forgotten.
+    pub async fn preview(&self, admin: &Admin) -> Result<Preview, Error> {
+        self.check(admin).await?;
+        let partitions = Vec::from_iter(BTreeSet::from_iter(self.items.iter().filter_map(destination).cloned()));
+        let topics = Vec::from_iter(BTreeSet::from_iter(partitions.iter().map(|it| it.topic.to_string())));
+        let (mut summary, mut warnings) = (self.summarize(&topics), Vec::new());
+        if !partitions.is_empty() {
+            let impact = Impact::consumers(admin, &partitions).await;
+            let others = Vec::from_iter(impact.groups.iter().map(|it| &it.group).filter(|id| **id != self.group));
+            summary.push(match others.is_empty() {
+                true => "Any other consumer of these topics receives the records again too.".to_owned(),
+                false => format!("Other groups receive the records again too: {}.", abbreviate(&others)),
+            });
+            warnings = impact.warnings;
+        }
+        let configs =
+            admin.limited_to(DETAIL_TIMEOUT).describe_configs(topics.into_iter().map(ConfigResource::Topic)).await;
+        for (topic, entries) in configs {
+            let policy = entries.map(|entries| entries.into_iter().find(|it| it.name == "cleanup.policy")?.value);
+            match policy {
+                Ok(Some(policy)) if policy.contains("compact") => summary
+                    .push(format!("The {topic} is compacted, so each record replaces any newer record with its key.")),
+                Ok(_) => {}
+                Err(error) => warnings.push(format!("cannot check whether {topic} is compacted: {error}")),
+            }
+        }
+        Ok(Preview { summary, warnings })
+    }
+
+    /// Sends the records to the partitions that they came from, and marks all the dead letters as handled.
+    ///
+    /// # Errors
+    /// Fails like [`Self::preview`], or if another redrive has run since the read. If it fails after sending records,
+    /// the error says how many the next redrive repeats.
+    pub async fn redrive(&self, admin: &Admin, producer: ProducerBuilder) -> Result<Redriven, Error> {
+        self.check(admin).await?;
+        if read_progress(admin, &self.group, &self.topic).await? != self.handled {
+            let rejection = Rejection::new(Failure::Conflict, "another redrive has run meanwhile; nothing was sent");
+            return Err(rejection.hint("run the redrive again").into());
+        }
+        // The topic's own limit decides whether a record is too large. A dead letter is handled only once its record
+        // is as durable as the original.
+        let settings = [("max.request.size", "33554432"), ("allow.auto.create.topics", "false"), ("acks", "all")];
+        let producer = producer.set_all(settings).build()?;
+        // Commit before anything is sent, to find out whether the progress can be recorded.
+        self.commit(admin, 0).await?;
+        let (mut done, mut sent) = (0, 0);
+        for letters in self.items.chunks(COMMIT_INTERVAL) {
+            let results = self.send(&producer, letters).await;
+            let count_sent = |from| {
+                letters
+                    .iter()
+                    .zip(&results)
+                    .skip(from)
+                    .filter(|(it, result)| it.status.is_sent() && result.is_ok())
+                    .count()
+            };
+            let succeeded = results.iter().take_while(|result| result.is_ok()).count();
+            (done, sent) = (done + succeeded, sent + count_sent(0));
+            let (message, why, repeated) = match (self.commit(admin, done).await, results.get(succeeded)) {
+                (Err(error), _) => return Err(unfinished(error, sent, count_sent(0))),
+                (Ok(()), Some(Err(error))) => {
+                    let DeadLetter { partition, offset, .. } = &letters[succeeded];
+                    let message =
+                        format!("cannot send the dead letter at offset {offset} of {}-{partition}", self.topic);
+                    (message, error, count_sent(succeeded))
+                }
+                (Ok(()), _) => continue,
+            };
+            let rejection =
+                Rejection::new(why.code().map_or(Failure::TimedOut, Failure::from), message).why(why.to_string());
+            return Err(unfinished(Rejection { code: why.code(), ..rejection }.into(), sent, repeated));
+        }
+        Ok(Redriven { sent, skipped: done - sent })
+    }
+
+    async fn check(&self, admin: &Admin) -> Result<(), Error> {
+        if let Some(why) = self.warnings.first() {
+            return Err(Rejection::new(Failure::Other, "cannot send the dead letters back").why(why).into());
+        }
+        // Committed offsets expire. A dead letter that is younger than their retention cannot have been handled by a
+        // redrive whose offsets have expired.
+        let unrecorded = self.items.iter().filter(|it| !self.all && !self.handled.contains_key(&it.partition));
+        if let Some(oldest_ms) = unrecorded.map(|it| it.timestamp_ms).min()
+            && now_ms().saturating_sub(oldest_ms) / 60_000 >= offsets_retention_minutes(admin).await
+        {
+            let rejection = Rejection::new(Failure::Unsafe, "some dead letters may have been sent back before")
+                .why("they are older than offsets.retention.minutes, after which a redrive is forgotten");
+            return Err(rejection.hint("to send them anyway, include the handled dead letters with --all").into());
+        }
+        Ok(())
+    }
+
+    fn summarize(&self, topics: &[String]) -> Vec<String> {
+        let count = |is_match: &dyn Fn(&DeadLetter) -> bool| self.items.iter().filter(|it| is_match(it)).count();
+        let mut summary = vec![match count(&|it| it.status.is_sent()) {
+            0 => "This sends no records.".to_owned(),
+            sent => format!("This sends {} back to {}.", plural(sent, "record"), abbreviate(topics)),
+        }];
+        let notes = [
+            (count(&|it| it.is_handled && it.status.is_sent()), "An earlier redrive has already handled"),
+            (count(&|it| it.status == Status::Copy), "Only a copy without headers is left of"),
+        ];
+        let notes = notes.into_iter().filter(|(count, _)| *count > 0);
+        summary.extend(notes.map(|(count, note)| format!("{note} {}.", plural(count, "record"))));
+        for (status, why) in [
+            (Status::Duplicate, "an earlier one names the same record"),
+            (Status::Missing, "the source record is gone, and was not copied"),
+            (Status::Aborted, "the record's transaction was aborted"),
+            (Status::Invalid, "the headers name no record of a partition that the group consumes"),
+        ] {
+            let skipped = count(&|it| it.status == status);
+            summary.extend((skipped > 0).then(|| format!("It skips {}: {why}.", plural(skipped, "dead letter"))));
+        }
+        summary.extend(self.has_more.then(|| "More dead letters are left for the next redrive.".to_owned()));
+        summary
+    }
+
+    /// Returns the outcome for each dead letter, up to the first that the producer does not accept.
+    async fn send(&self, producer: &Producer, letters: &[DeadLetter]) -> Vec<ottla_client::Result<()>> {
+        let (mut deliveries, mut rejected) = (Vec::new(), None);
+        for letter in letters {
+            let Some(to) = destination(letter) else {
+                deliveries.push(None);
+                continue;
+            };
+            let headers = letter.headers.iter().filter(|it| it.key != GROUP_HEADER);
+            let record = Record {
+                partition: Some(to.partition),
+                key: letter.key.as_deref(),
+                value: letter.value.as_deref(),
+                headers: headers.map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }).collect(),
+                ..Record::new(&to.topic)
+            };
+            match producer.send(record.header(GROUP_HEADER, &self.group)).await {
+                Ok(delivery) => deliveries.push(Some(delivery)),
+                Err(error) => {
+                    rejected = Some(Err(error));
+                    break;
+                }
+            }
+        }
+        let mut results = Vec::new();
+        for delivery in deliveries {
+            results.push(if let Some(delivery) = delivery { delivery.await.map(drop) } else { Ok(()) });
+        }
+        results.extend(rejected);
+        results
+    }
+
+    /// Records that the first `count` dead letters are handled.
+    async fn commit(&self, admin: &Admin, count: usize) -> Result<(), Error> {
+        let mut offsets: BTreeMap<_, _> = self.ends.clone();
+        offsets.extend(self.items[count..].iter().rev().map(|it| (it.partition, it.offset)));
+        let offsets =
+            offsets.into_iter().map(|(index, it)| (TopicPartition::new(&*self.topic, index), Offset::new(it)));
+        let id = progress_group(&self.group);
+        let results = admin.alter_group_offsets(&id, Vec::from_iter(offsets)).await;
+        results.into_values().try_for_each(|result| result.map_err(|error| progress_error(&id, &error)))
+    }
+}
+
+fn destination(letter: &DeadLetter) -> Option<&TopicPartition> {
+    letter.source.as_ref().filter(|_| letter.status.is_sent()).map(|source| &source.partition)
+}
+
+fn unfinished(mut error: Error, sent: usize, repeated: usize) -> Error {
+    if let Error::Rejected(rejection) = &mut error {
+        let sent = plural(sent, "record");
+        rejection.hint = Some(format!("run the redrive again; it has sent {sent}, and will repeat {repeated} of them"));
+    }
+    error
+}
+
+/// Assumes the default if the user may not read the configs of a broker.
+async fn offsets_retention_minutes(admin: &Admin) -> i64 {
+    let read = async {
+        let broker = ConfigResource::Broker(admin.brokers().await.ok()?.first()?.id);
+        let (_, entries) = admin.limited_to(DETAIL_TIMEOUT).describe_configs([broker]).await.pop_first()?;
+        entries.ok()?.into_iter().find(|it| it.name == "offsets.retention.minutes")?.value?.parse().ok()
+    };
+    read.await.unwrap_or(DEFAULT_OFFSETS_RETENTION_MINUTES)
+}

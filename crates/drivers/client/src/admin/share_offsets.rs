@@ -1,0 +1,85 @@
+//! Reads, sets and deletes the start offsets of share groups (KIP-932).
+
+use std::collections::BTreeMap;
+
+use ottla_client_core::TopicPartition;
+use ottla_client_core::requests::{self, ShareOffsets, flatten, nest};
+use ottla_protocol::ids::Offset;
+use ottla_protocol::messages::alter_share_group_offsets_request::{
+    AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+};
+use ottla_protocol::messages::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
+use ottla_protocol::messages::{AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest};
+
+use super::Admin;
+use super::operation::{Results, complete};
+use super::routing::Coordinator;
+use crate::Error;
+
+impl Admin {
+    /// Returns the start offsets and the lag of each share group. A group that does not exist has none. A partition
+    /// has an error of its own if the coordinator cannot reach the partition's leader.
+    pub async fn list_share_group_offsets(
+        &self,
+        group_ids: impl IntoIterator<Item = String>,
+    ) -> Results<String, ShareOffsets> {
+        let operation = self.operation("fetching the offsets of share groups");
+        let send = |target, ids| async move {
+            let groups = requests::share_offsets(operation.call(target, requests::describe_share_offsets(ids)).await?);
+            Ok(groups.into_iter().map(|(id, offsets)| (id, offsets.map_err(Error::from))).collect())
+        };
+        // One group per request bounds the size of a response.
+        operation.on_coordinators(Coordinator::Group, group_ids, 1, send).await
+    }
+
+    /// Sets start offsets of a share group that has no members, and creates the group if it does not exist. The group
+    /// forgets its acknowledgements and delivery counts in these partitions. The partitions fail with NON_EMPTY_GROUP
+    /// if the group has members.
+    pub async fn alter_share_group_offsets(
+        &self,
+        group_id: &str,
+        offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
+    ) -> Results<TopicPartition, ()> {
+        let (operation, offsets) = (self.operation("setting start offsets"), BTreeMap::from_iter(offsets));
+        let partitions: Vec<_> = offsets.keys().cloned().collect();
+        let partition = |it: &TopicPartition| AlterShareGroupOffsetsRequestPartition {
+            partition_index: it.partition.get(),
+            start_offset: offsets[it].get(),
+            ..Default::default()
+        };
+        let topic = |topic_name, partitions| AlterShareGroupOffsetsRequestTopic {
+            topic_name,
+            partitions,
+            ..Default::default()
+        };
+        let topics = nest(&partitions, partition, topic);
+        let request = &AlterShareGroupOffsetsRequest { group_id: group_id.into(), topics, ..Default::default() };
+        let send = |target| async move {
+            let response = operation.call(target, request.clone()).await?;
+            Error::check(response.error_code, response.error_message.as_deref())?;
+            let topics = response.responses.into_iter().map(|it| (it.topic_name, it.partitions));
+            Ok(flatten(topics, |it| (it.partition_index, Error::check(it.error_code, it.error_message.as_deref()))))
+        };
+        complete(partitions, operation.on_coordinator(Coordinator::Group, group_id, send).await)
+    }
+
+    /// Deletes the state of a share group in these topics, so that `share.auto.offset.reset` applies to them again. The
+    /// topics fail with NON_EMPTY_GROUP if the group has members.
+    pub async fn delete_share_group_offsets(
+        &self,
+        group_id: &str,
+        topics: impl IntoIterator<Item = String>,
+    ) -> Results<String, ()> {
+        let (operation, names) = (self.operation("deleting start offsets"), Vec::from_iter(topics));
+        let topic = |topic_name| DeleteShareGroupOffsetsRequestTopic { topic_name, ..Default::default() };
+        let topics = names.iter().cloned().map(topic).collect();
+        let request = &DeleteShareGroupOffsetsRequest { group_id: group_id.into(), topics, ..Default::default() };
+        let send = |target| async move {
+            let response = operation.call(target, request.clone()).await?;
+            Error::check(response.error_code, response.error_message.as_deref())?;
+            let topics = response.responses.into_iter();
+            Ok(topics.map(|it| (it.topic_name, Error::check(it.error_code, it.error_message.as_deref()))).collect())
+        };
+        complete(names, operation.on_coordinator(Coordinator::Group, group_id, send).await)
+    }
+}
