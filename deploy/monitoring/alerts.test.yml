@@ -217,6 +217,23 @@ tests:
           - {labels: '{alertname="OttlaGroupBehind", group="bad"}', value: 1}
           - {labels: '{alertname="OttlaGroupLagUnknown", group="bad"}', value: 1}
 
+  - name: share groups
+    interval: 1m
+    input_series:
+      - {series: 'ottla_share_partitions_dead_letters_failing{instance="bad"}', values: 1x40}
+      - {series: 'ottla_share_partitions_dead_letters_failing{instance="ok"}', values: 0x39 1}
+      - {series: 'ottla_share_records_exhausted_total{group="bad"}', values: 0x35 1x4}
+      - {series: 'ottla_share_records_exhausted_total{group="ok"}', values: 0 3x35 0x3}
+      - {series: 'ottla_group_lag_records{group="ok.ottla-redrive"}', values: 5x40}
+      - {series: 'ottla_group_committed_offset{group="ok.ottla-redrive"}', values: 7x40}
+      - {series: 'ottla_group_lag_max_seconds{group="ok.ottla-redrive"}', values: 1000x40}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="OttlaDeadLettersFailing", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaDeliveryLimitReached", group="bad"}', value: 1}
+
   - name: transactions do not hang while the last stable offset keeps catching up
     interval: 1m
     input_series:

@@ -232,9 +232,11 @@ groups:
   - name: ottla-consumers
     rules:
       - alert: OttlaGroupStalled
+        # A group that ends in .ottla-redrive only records which dead letters were sent back.
         expr: |
           count by (job, group) (
-            min_over_time(ottla_group_lag_records[10m]) > 0 and changes(ottla_group_committed_offset[10m]) == 0
+            min_over_time(ottla_group_lag_records{group!~".+[.]ottla-redrive"}[10m]) > 0
+            and changes(ottla_group_committed_offset[10m]) == 0
           ) > 0
         for: 2m
         labels: {severity: warning}
@@ -242,7 +244,7 @@ groups:
           summary: "Partitions in which the group {{ $labels.group }} has lag and makes no progress: {{ $value }}"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlagroupstalled
       - alert: OttlaGroupBehind
-        expr: max by (job, group) (ottla_group_lag_max_seconds) > 15 * 60
+        expr: max by (job, group) (ottla_group_lag_max_seconds{group!~".+[.]ottla-redrive"}) > 15 * 60
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -255,6 +257,19 @@ groups:
         annotations:
           summary: "Partitions in which the lag of the group {{ $labels.group }} is unknown: {{ $value }}"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlagrouplagunknown
+      - alert: OttlaDeadLettersFailing
+        expr: ottla_share_partitions_dead_letters_failing > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Share-partitions whose dead letters {{ $labels.instance }} cannot write: {{ $value }}"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottladeadlettersfailing
+      - alert: OttlaDeliveryLimitReached
+        expr: sum by (job, group) (increase(ottla_share_records_exhausted_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The share group {{ $labels.group }} has given up on records after their last delivery"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottladeliverylimitreached
       - alert: OttlaTransactionStuck
         # The threshold is the default of transaction.max.timeout.ms.
         expr: ottla_transactions_open_max_age_seconds > 15 * 60

@@ -2,10 +2,13 @@
 
 import contextlib
 import dataclasses
+import os
 import resource
 import signal
+import subprocess
 from collections.abc import Callable
 
+from .. import brokers
 from .nodes import TOPIC, scrape, second_log_dir
 
 
@@ -58,6 +61,24 @@ def old_backlog(cluster):
 
 
 @contextlib.contextmanager
+def missing_dead_letter_topic(cluster):
+    """Uses up the deliveries of a record, with consumers that release it because their output is closed."""
+    cluster.ottla("topic", "create", "jobs", "-p", 1, "-r", 3)
+    cluster.ottla("produce", "jobs", "poison")
+    configs = ["share.delivery.count.limit=2", "errors.deadletterqueue.topic.name=dlq.jobs"]
+    cluster.ottla("config", "set", "--group", "workers", *configs)
+    cluster.ottla("group", "seek", "workers", "--create", "--share", "--topic", "jobs", "--to", "@earliest", "--yes")
+    command = [str(word) for word in cluster.command("consume", "jobs", "--share-group", "workers")]
+    read_end, write_end = os.pipe()
+    os.close(read_end)
+    for _ in range(2):
+        subprocess.run(command, stdout=write_end, env=brokers.ENVIRONMENT, timeout=60, check=False)
+    os.close(write_end)
+    yield
+    cluster.ottla("topic", "create", "dlq.jobs", "-r", 3, "--set", "errors.deadletterqueue.group.enable=true")
+
+
+@contextlib.contextmanager
 def full_disk(cluster):
     """Sets a node's file size limit to 0. The node treats the resulting EFBIG like ENOSPC."""
     pid = cluster.nodes[1].process.pid
@@ -96,6 +117,7 @@ CASES = {
     "unavailable-partitions": Case(unavailable_partitions, {"OttlaLeaderless", "OttlaUnderMinIsr"}, is_outage=True),
     "stalled-consumer": Case(stalled_consumer, {"OttlaGroupStalled"}),
     "old-backlog": Case(old_backlog, {"OttlaGroupBehind"}),
+    "missing-dead-letter-topic": Case(missing_dead_letter_topic, {"OttlaDeadLettersFailing"}),
     "full-disk": Case(full_disk, {"OttlaLogDirFull", "OttlaUnderReplicated"}, is_outage=True),
     "failed-log-dir": Case(failed_log_dir, {"OttlaLogDirFailed", "OttlaUnderReplicated"}, is_outage=True),
 }

@@ -1,4 +1,4 @@
-"""The monitored nodes: a cluster with a producer and a consumer, and a separate node that runs with `--secure`."""
+"""The monitored nodes: a cluster with a producer and consumers, and a separate node that runs with `--secure`."""
 
 import subprocess
 
@@ -8,7 +8,7 @@ from ..cluster.network import Network
 from ..paths import free_port, run, spawn, wait_until
 from .prometheus import HTTP
 
-TOPIC, GROUP = "orders", "billing"
+TOPIC, GROUP, SHARE_GROUP = "orders", "billing", "packers"
 SETTINGS = {
     "controller.quorum.election.timeout.ms": 500,
     "ottla.group.lag.interval.ms": 1000,
@@ -58,6 +58,7 @@ class MonitoredCluster(nodes.Cluster):
             "producer": ["bench", "produce", TOPIC, "--rate", 50, "--size", "1KiB"],
             # Commit often, so that several commits fall within each of the alert rules' shortened range windows.
             "consumer": ["consume", TOPIC, "--group", GROUP, "--format", "", "-X", "auto.commit.interval.ms=500"],
+            "worker": ["consume", TOPIC, "--share-group", SHARE_GROUP, "--format", ""],
         }
         for name, args in commands.items():
             if name not in self.clients or self.clients[name].poll() is not None:
