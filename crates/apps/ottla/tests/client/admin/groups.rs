@@ -1,5 +1,8 @@
 //! `ottla group`.
 
+use ottla_client::Target;
+use ottla_protocol::messages::StreamsGroupHeartbeatRequest;
+use ottla_protocol::messages::streams_group_heartbeat_request::{Subtopology, Topology};
 use serde_json::{Value, json};
 
 use super::column;
@@ -73,6 +76,38 @@ async fn active_group_of_either_protocol_can_be_described_but_not_reset_or_delet
         let explanation = cluster.run(&format!("group explain {group}")).success();
         assert!(explanation.contains("is 1 record behind") && explanation.contains("no_members"), "{explanation}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn the_member_with_the_active_task_owns_a_partition_of_a_streams_group() {
+    let (cluster, group) = (Cluster::start(), unique("streams"));
+    let topic = cluster.topic_with("-p 1 -c retention.ms=-1");
+    cluster.append(&topic, 0, [1000]).await;
+    cluster.run(&format!("config set --group {group} streams.initial.rebalance.delay.ms=0")).success();
+    cluster.run(&format!("group seek {group} --to 0 -t {topic} --create --yes")).success();
+    let admin = cluster.admin_client().await;
+    let coordinator = admin.find_group_coordinators([group.clone()]).await.remove(&group).unwrap().unwrap();
+    let subtopology = Subtopology { subtopology_id: "0".into(), source_topics: vec![topic], ..Default::default() };
+    let join = StreamsGroupHeartbeatRequest {
+        group_id: group.clone(),
+        member_id: "a".into(),
+        rebalance_timeout_ms: 60_000,
+        process_id: Some("process".into()),
+        topology: Some(Topology { subtopologies: vec![subtopology], ..Default::default() }),
+        active_tasks: Some(Vec::new()),
+        standby_tasks: Some(Vec::new()),
+        warmup_tasks: Some(Vec::new()),
+        ..Default::default()
+    };
+    let described = loop {
+        assert_eq!(admin.call(Target::Broker(coordinator), join.clone()).await.unwrap().error_code, 0);
+        let described = describe(&cluster, &group);
+        if described["members"][0]["tasks"]["active"] == json!(["0_0"]) {
+            break described;
+        }
+    };
+    assert_eq!([&described["group_type"], &described["partitions"][0]["owner"]["member_id"]], ["streams", "a"]);
+    assert_eq!(described["lag_records"], 1);
 }
 
 #[tokio::test]
