@@ -191,6 +191,29 @@ def w12(clients, records=1):
     return transactions
 
 
+def share(members, partitions):
+    """Measures a share group that works through a backlog, and then its latency at 5,000 records per second."""
+
+    def queue(broker, seconds):
+        broker.create_topic("share", partitions)
+        records = int(seconds * 200_000)
+        flags = {"brokers": f"127.0.0.1:{broker.port}", "topic": "share", "partitions": partitions, "clients": members}
+        flags |= {"records": records, "rate": 5000, "seconds": seconds, "warmup": 7}
+        command = ["timeout", "240", WORK_DIR / "load", "share", *(f"-{k}={v}" for k, v in flags.items())]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as group:
+            lines = [(line, broker.cpu()) for line in group.stdout]
+        if group.returncode:
+            raise SystemExit(f"the share group's load exited with status {group.returncode}")
+        (_, before), (backlog, after), (steady, _) = lines
+        return {
+            "records_per_s": records / json.loads(backlog)["seconds"],
+            "broker_cpu_us_per_record": (after - before) * 1e6 / records,
+            **{key: json.loads(steady)[key] for key in ("p50_us", "p99_us", "failed")},
+        }
+
+    return queue
+
+
 def w15(broker, _seconds):
     """Measures the time from process start to the first ack, with an empty data directory and after `kill -9`."""
     first = time_to_first_ack(broker, create=True)
@@ -334,6 +357,7 @@ ALL = {
     "w12-1": w12(1),
     "w12-16": w12(16),
     "w12-16x100": w12(16, records=100),
+    **{f"share-{members}x{count}": share(members, count) for members in (16, 1, 200) for count in (12, 1)},
     "w15": w15,
     "w16": w16,
     "metadata-write": metadata_write,

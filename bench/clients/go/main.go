@@ -1,9 +1,10 @@
 // A franz-go load generator for small requests, durable writes, end-to-end latency, transactions and consumer groups.
-// Every mode except "follow" prints its results as one line of JSON.
+// Every mode except "follow" and "share" prints its results as one line of JSON.
 //
 //	load tiny -brokers B -topic T -partitions N -clients C -inflight I -seconds S -size BYTES -acks all|1
 //	load e2e -brokers B -topic T -partitions N -rate R -seconds S -size BYTES -acks all|1
 //	load transactions -brokers B -topic T -partitions N -clients C -records R -seconds S -size BYTES
+//	load share -brokers B -topic T -partitions N -clients C -records BACKLOG -rate R -seconds S -warmup S
 //	load settle|settle-eager|settle-848 -brokers B -topic T -partitions N -clients C -pid BROKER
 //	load rest|commits|reload -brokers B -topic T -partitions N -groups G -inflight I -pid BROKER -seconds S
 //	load follow -brokers B
@@ -13,7 +14,7 @@
 // Mode "e2e" is open loop. Latency runs from a record's intended send time to its consumption, so a stall counts
 // against every record that it delays.
 //
-// The other modes are described in transactions.go, rebalance.go, groups.go and follow.go.
+// The other modes are described in transactions.go, share.go, rebalance.go, groups.go and follow.go.
 package main
 
 import (
@@ -40,7 +41,7 @@ type options struct {
 
 func main() {
 	if len(os.Args) < 2 {
-		fail(fmt.Errorf("usage: load tiny|e2e|transactions|settle[-eager|-848]|rest|commits|reload|follow [flags]"))
+		fail(fmt.Errorf("usage: load MODE [flags]"))
 	}
 	var o options
 	flags := flag.NewFlagSet(os.Args[1], flag.ExitOnError)
@@ -51,10 +52,10 @@ func main() {
 	flags.IntVar(&o.clients, "clients", 1, "number of producers or members, with one connection each")
 	flags.IntVar(&o.inflight, "inflight", 1, "requests in flight on each client")
 	flags.IntVar(&o.size, "size", 100, "record value size in bytes, at least 8")
-	flags.IntVar(&o.records, "records", 1, "records per transaction (transactions)")
+	flags.IntVar(&o.records, "records", 1, "records per transaction (transactions), or in the backlog (share)")
 	flags.IntVar(&o.groups, "groups", 100, "number of single-member groups (rest, commits, reload)")
 	flags.IntVar(&o.pid, "pid", 0, "broker process ID, for measuring CPU (settle, rest, commits)")
-	flags.Float64Var(&o.rate, "rate", 10000, "records per second (e2e)")
+	flags.Float64Var(&o.rate, "rate", 10000, "records per second (e2e, share)")
 	flags.Float64Var(&o.seconds, "seconds", 10, "measured seconds")
 	flags.Float64Var(&o.warmup, "warmup", 2, "seconds before the measurement")
 	_ = flags.Parse(os.Args[2:])
@@ -65,6 +66,8 @@ func main() {
 		endToEnd(o)
 	case "transactions":
 		transactions(o)
+	case "share":
+		share(o)
 	case "settle":
 		rebalance(o, newClassicGroup(false))
 	case "settle-eager":

@@ -24,6 +24,8 @@ class History:
         self.consumed_to = Counter()  # (group, partition) -> end of the consumed range, exclusive
         self.committed = Counter()  # (group, partition) -> highest committed offset
         self.committed_before_fetch = {}  # group -> committed offsets when the last OffsetFetch was sent
+        self.processed = defaultdict(set)  # partition -> offsets that the share group has processed
+        self.accepted = defaultdict(set)  # partition -> offsets whose acceptance was confirmed
         self.has_stale_node = False  # true while a node may be serving stale state
 
     def handle(self, line):
@@ -94,6 +96,24 @@ class History:
             self.add_violation("skipped", partition, f"{member} of group {group} skipped from {position} to {offset}")
         self.next_offset[member, partition] = offset + 1
         self.consumed_to[group, partition] = max(consumed_to, offset + 1)
+
+    def on_processed(self, partition, offset, record):
+        self.observe(partition, int(offset), record)
+        self.processed[partition].add(int(offset))
+
+    def on_accepted(self, partition, offset):
+        if offset in self.accepted[partition]:
+            self.add_violation("accepted twice", partition, f"the share group accepted offset {offset} twice")
+        self.accepted[partition].add(offset)
+
+    def unprocessed(self):
+        """Returns the partitions in which the share group has not processed every record that must still exist."""
+        with self.lock:
+            return [
+                f"the share group in {partition}"
+                for partition, seen in self.observed.items()
+                if ({max(seen)} if self.has_gaps(partition) else seen.keys()) - self.processed[partition]
+            ]
 
     def on_committed(self, group, partition, offset):
         self.update_committed(group, partition, int(offset), self.committed[group, partition])

@@ -12,6 +12,8 @@ after the event that it reports, except for `fetching`.
     committed GROUP PARTITION OFFSET      The commit was acknowledged.
     fetching GROUP                        The client is about to fetch the group's committed offsets.
     fetched GROUP PARTITION OFFSET        One result of that fetch.
+    processed PARTITION OFFSET RECORD     A member of the share group is about to accept the record.
+    accepted PARTITION OFFSET             The broker has confirmed the acceptance.
     produced                              The client's producers have finished.
     stored PARTITION OFFSET RECORD        A record from the final read of the whole log, in offset order.
     note TEXT                             Free text for debugging.

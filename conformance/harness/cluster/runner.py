@@ -91,9 +91,9 @@ def client_list(text):
 
 
 class Runner(Driver):
-    def __init__(self, options, directory, cluster, net):
+    def __init__(self, options, directory, cluster, net, has_share_group=False):
         super().__init__(directory, cluster)
-        self.options, self.network = options, net
+        self.options, self.network, self.has_share_group = options, net, has_share_group
 
     def test(self):
         self.start()
@@ -122,7 +122,8 @@ class Runner(Driver):
         self.start_load()
 
     def create_load(self):
-        return Load(self.options.clients, self.cluster, self.options.acks, self.dir)
+        overrides = {"share_group": "share-group"} if self.has_share_group else {}
+        return Load(self.options.clients, self.cluster, self.options.acks, self.dir, overrides=overrides)
 
     def start_load(self):
         self.load = self.create_load()
@@ -164,6 +165,8 @@ class Runner(Driver):
             "after the last fault",
         )
         self.wait(lambda: ", ".join(self.load.history.lagging_groups(GROUPS)), "after the last record")
+        if self.has_share_group:
+            self.wait(lambda: ", ".join(self.load.history.unprocessed()), "after the last record")
         self.load.finish()
         self.load.history.check()
 
@@ -230,7 +233,10 @@ def main():
     install.install([*options.clients, "java"])
     directory = WORK_DIR / "run" / str(os.getpid())
     net = network.create()
-    runner = Runner(options, directory, Cluster(directory, options.controllers, options.brokers, net), net)
+    # Apache Kafka confirms an acknowledgement of a record that another member has finished, which the checks reject.
+    has_share_group = "franz-go" in options.clients and "kafka" not in options.brokers
+    cluster = Cluster(directory, options.controllers, options.brokers, net)
+    runner = Runner(options, directory, cluster, net, has_share_group)
     if options.minutes or options.faults:
         print(f"repeat these faults with --seed {options.seed}", flush=True)
     return 0 if runner.run(options.keep) else 1

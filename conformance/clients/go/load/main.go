@@ -16,17 +16,18 @@ import (
 )
 
 type plan struct {
-	Name      string
-	Topics    map[string]int32
-	Groups    map[string]string
-	Count     int
-	Watches   bool
-	Acks      string
-	Burst     int
-	Keys      int
-	PauseMs   int `json:"pause_ms"`
-	TimeoutMs int `json:"timeout_ms"`
-	Churn     *churn
+	Name       string
+	Topics     map[string]int32
+	Groups     map[string]string
+	Count      int
+	Watches    bool
+	Acks       string
+	Burst      int
+	Keys       int
+	PauseMs    int `json:"pause_ms"`
+	TimeoutMs  int `json:"timeout_ms"`
+	Churn      *churn
+	ShareGroup string `json:"share_group"`
 }
 
 // These channels are closed to stop the producers and the consumers.
@@ -79,6 +80,12 @@ func main() {
 		producers.Go(func() { produce(&p, name) })
 		for group, protocol := range p.Groups {
 			readers.Go(func() { consume(&p, group, protocol, group+"."+name) })
+		}
+	}
+	if p.ShareGroup != "" {
+		startAtEarliest(&p)
+		for i := range 3 {
+			readers.Go(func() { work(&p, fmt.Sprintf("%s-worker-%d", p.Name, i)) })
 		}
 	}
 	if p.Churn != nil {
