@@ -21,6 +21,8 @@ pub(super) struct Chunk {
     pub(super) offsets: Range<Offset>,
     /// Whether aborted batches were left out.
     pub(super) is_read_committed: bool,
+    /// Whether a member has acquired records from this chunk.
+    pub(super) is_used: bool,
     bytes: Bytes,
     /// The batches whose records members may receive.
     batches: Vec<Batch>,
@@ -72,18 +74,20 @@ impl Chunk {
                 aborting.insert(Some(transaction.producer_id));
             }
             let is_aborted = header.attributes.is_transactional() && aborting.contains(&header.producer_id);
+            // As in Kafka, a member acquires a marker, and acknowledges it as a gap.
             if header.attributes.is_control() {
                 aborting.remove(&header.producer_id);
-            } else if !is_aborted && header.record_count > 0 {
+            }
+            if (!is_aborted || header.attributes.is_control()) && header.record_count > 0 {
                 deliverable.push(Batch { offsets: header.base_offset..end, position: position.clone() });
             }
         }
-        let chunk = Self { offsets: from..next_offset, is_read_committed, bytes, batches: deliverable };
+        let chunk = Self { offsets: from..next_offset, is_read_committed, is_used: false, bytes, batches: deliverable };
         (end <= next_offset).then_some(chunk)
     }
 
-    /// Returns the offsets that have no record to deliver: transaction markers, aborted records, and the holes that
-    /// compaction has left between batches.
+    /// Returns the offsets that have no record to deliver: those of aborted records, and the holes that compaction has
+    /// left between batches.
     pub(super) fn holes(&self) -> impl Iterator<Item = Range<Offset>> {
         let starts = [self.offsets.start].into_iter().chain(self.batches.iter().map(|batch| batch.offsets.end));
         let ends = self.batches.iter().map(|batch| batch.offsets.start).chain([self.offsets.end]);
@@ -182,7 +186,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn markers_and_aborted_batches_are_holes() {
+    fn only_the_batches_of_aborted_transactions_are_holes() {
         // Each batch has one record. Producer 1 commits, aborts and commits, and producer 2 commits once.
         let log = [(1, false), (1, true), (1, false), (2, false), (1, false), (1, true), (1, false), (2, true)];
         let batches = (0..).zip(log).map(|(offset, (id, is_marker))| {
@@ -198,6 +202,6 @@ mod tests {
         let read = ReadSlice { records, next_offset: Offset::new(8), first_timestamp: None, aborted };
         let holes: Vec<_> =
             Chunk::parse(Offset::ZERO, true, read).unwrap().holes().map(|it| (it.start.get(), it.end.get())).collect();
-        assert_eq!(holes, [(1, 3), (4, 6), (7, 8)]);
+        assert_eq!(holes, [(2, 3), (4, 5)]);
     }
 }

@@ -94,7 +94,7 @@ impl Shares {
         while let Some(entry) = self.table.get_mut(key.log, &key.group)
             && let Some(id) = entry.waiting.range((after, Bound::Unbounded)).next().copied()
             && let (Some(partition), Some(replica)) = (entry.active(), replicas.get(key.log))
-            && (partition.has_cached_records(&settings)
+            && (partition.has_cached_records(1, &settings)
                 || (!partition.is_reading && available(partition, replica, &settings).next().is_some()))
         {
             self.serve(id, replicas, cx);
@@ -216,8 +216,11 @@ impl Shares {
                 supply.is_imminent = true;
                 continue;
             }
+            if fetch.opens_session {
+                pending.results.entry(log).or_default();
+            }
             let wanted = fetch.budget.records - supply.records;
-            if partition.has_cached_records(settings) {
+            if partition.has_cached_records(wanted.min(records), settings) {
                 supply.cached.push(log);
             } else if records == 0 || partition.is_reading {
                 supply.is_imminent |= partition.is_reading;

@@ -83,7 +83,7 @@ impl Shares {
                         operation,
                     );
                 }
-                let has_chunk = partition.has_cached_records(&settings(&key.group, cx.config, cx.image));
+                let has_chunk = partition.has_cached_records(1, &settings(&key.group, cx.config, cx.image));
                 if has_chunk && !self.cached.contains(key) {
                     self.cached.push_back(key.clone());
                 }

@@ -144,11 +144,13 @@ impl SharePartition {
         records
     }
 
-    /// Returns whether records can be acquired without a read. Otherwise drops the chunk.
-    pub(super) fn has_cached_records(&mut self, settings: &Settings<'_>) -> bool {
+    /// Returns whether `wanted` records can be acquired without a read. Otherwise drops the chunk. A new chunk is used
+    /// even if it has fewer, because another read might return no more.
+    pub(super) fn has_cached_records(&mut self, wanted: u64, settings: &Settings<'_>) -> bool {
         self.chunk.take_if(|(chunk, _)| {
+            let available = self.window.available(chunk.offsets.clone(), settings.max_record_locks);
             chunk.is_read_committed != settings.is_read_committed
-                || self.window.available(chunk.offsets.clone(), settings.max_record_locks).next().is_none()
+                || available.map(|span| span.len()).sum::<u64>() < if chunk.is_used { wanted.max(1) } else { 1 }
         });
         self.chunk.is_some()
     }
@@ -165,7 +167,8 @@ impl SharePartition {
         settings: &Settings<'_>,
         now: Mono,
     ) -> Selection {
-        let Some((chunk, _)) = &self.chunk else { return Selection::default() };
+        let Some((chunk, _)) = &mut self.chunk else { return Selection::default() };
+        chunk.is_used = true;
         let selection = chunk.select(&self.window, settings.max_record_locks, settings.delivery_count_limit, budget);
         if budget.is_untouched {
             // The available offsets were acquired when the chunk was read, and it has no records for them.

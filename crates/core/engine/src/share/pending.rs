@@ -42,6 +42,8 @@ pub(super) struct Pending {
 pub(super) struct Fetch {
     pub(super) budget: Budget,
     pub(super) min_bytes: u64,
+    /// As in Kafka, the first response of a session also lists the partitions that are ready but have no records.
+    pub(super) opens_session: bool,
     pub(super) arrived: Mono,
     pub(super) deadline: Mono,
     /// The end of the extra time that the request has been given for a read that it waits for.
@@ -74,7 +76,7 @@ impl Pending {
         self.results.entry(log).or_default()
     }
 
-    /// Builds the response. It lists only the partitions with records, acknowledgements or an error.
+    /// Builds the response, which lists only the partitions that have a result.
     pub(super) fn into_response(self, lock_duration_ms: i32, image: &Image) -> ResponseBody {
         let mut response = ShareFetchResponse {
             error_code: self.error.map_or(0, ErrorCode::code),

@@ -127,7 +127,14 @@ impl Shares {
         };
         if budget.records > 0 && budget.bytes > 0 {
             let min_bytes = unsigned(body.min_bytes).min(budget.bytes);
-            pending.fetch = Some(Fetch { budget, min_bytes, arrived: now, deadline, grace_deadline: None });
+            pending.fetch = Some(Fetch {
+                budget,
+                min_bytes,
+                opens_session: epoch == OPEN,
+                arrived: now,
+                deadline,
+                grace_deadline: None,
+            });
         }
         self.acknowledge(request.id, &mut pending, parsed, Checks::new(request, ApiKey::ShareFetch, replicas), cx);
         self.register(request.id, pending, epoch, cx);

@@ -19,10 +19,9 @@ fn acquire_modes_differ_in_how_they_end_a_batch() {
     let (mut exact, mut rounded) = (Member::new(1, log).limited(3), Member::new(2, log));
     (rounded.template.max_records, rounded.template.batch_size) = (20, 15);
     assert_eq!(exact.fetch(&mut m), [(0, 2, 1)]);
-    // The rest of the batch is still in memory.
-    assert_eq!(rounded.fetch(&mut m), [(3, 9, 1)]);
-    rounded.template.max_records = 21;
-    assert_eq!(rounded.fetch(&mut m), [(10, 29, 1), (30, 39, 1)]);
+    assert_eq!(rounded.fetch(&mut m), [(3, 19, 1), (20, 29, 1)]);
+    exact.template.max_records = 11;
+    assert_eq!(exact.fetch(&mut m), [(30, 39, 1)]);
     assert_eq!(exact.fetch(&mut m), []);
 }
 
