@@ -210,8 +210,7 @@ impl Shares {
             // finished the records.
             let may_have_successor = cx.may_be_fenced && replica.has_followers() && records > 0;
             let since = if may_have_successor { fetch.arrived } else { added_at };
-            if !partition.is_confirmed_since(since) {
-                partition.confirm_since(since);
+            if !partition.writer.confirm_since(since) {
                 self.changed.insert(key_of(group, log));
                 supply.is_imminent = true;
                 continue;
@@ -285,6 +284,7 @@ impl Shares {
     fn unregister(&mut self, id: RequestId) -> Option<super::pending::Pending> {
         let pending = self.pending.remove(&id)?;
         self.deadlines.cancel(&Deadline::Request(id));
+        self.rejected.remove(&id);
         for log in &pending.parked_on {
             // The entry is gone if a later request has removed the partition from the session.
             if let Some(entry) = self.table.get_mut(*log, &pending.member.group) {

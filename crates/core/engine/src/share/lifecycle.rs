@@ -12,6 +12,7 @@ use ottla_protocol::log::{DiskJob, LogId, OffsetQuery, StorageError, Ticket, Tim
 use super::partition::SharePartition;
 use super::table::Phase;
 use super::window::Window;
+use super::writer::Writer;
 use super::{Deadline, Shares, settings};
 use crate::api::ApiError;
 use crate::config::offset_reset::OffsetReset;
@@ -41,8 +42,8 @@ enum JobKind {
     Read(Mono),
     /// A search for the start offset of this state. If no record is recent enough, the group starts at this offset.
     Search(ShareState, Offset),
-    /// A write that carries the acknowledgements of these requests.
-    Write(Vec<RequestId>),
+    /// An operation of an active share-partition. It carries the acknowledgements of these requests.
+    Update(Vec<RequestId>),
 }
 
 impl Shares {
@@ -74,14 +75,8 @@ impl Shares {
                 for change in take(&mut partition.changes) {
                     report(key, &partition.name, change, cx);
                 }
-                if let Some(state) = partition.begin_write(cx.now.mono) {
-                    let operation = StateOperation::Write { leader_epoch: partition.leader_epoch, state };
-                    submit(
-                        cx.tickets.next(),
-                        *load,
-                        JobKind::Write(take(&mut partition.unwritten_requests)),
-                        operation,
-                    );
+                if let Some((operation, requests)) = partition.writer.begin(&partition.window, cx.now.mono) {
+                    submit(cx.tickets.next(), *load, JobKind::Update(requests), operation);
                 }
                 let has_chunk = partition.has_cached_records(1, &settings(&key.group, cx.config, cx.image));
                 if has_chunk && !self.cached.contains(key) {
@@ -115,33 +110,31 @@ impl Shares {
         cx: &mut Context<'_>,
     ) {
         let StateJob { key, load, kind } = self.state_jobs.remove(&Ticket(number)).expect("a result arrives once");
-        let error = result.as_ref().err().copied();
-        if let JobKind::Write(requests) = &kind {
-            self.confirm(requests, key.log, error.map(acknowledge_error));
+        if let JobKind::Update(requests) = &kind {
+            self.confirm(requests, key.log, result.as_ref().err().copied().map(acknowledge_error));
         }
         let (Some(entry), Some(replica)) = (self.table.of_load(&key, load), replicas.get(key.log)) else { return };
-        if entry.active().is_some_and(|partition| partition.on_written(error.is_none(), cx.now.mono)) {
-            self.ready.extend(&entry.waiting);
-        }
-        let is_write = matches!(kind, JobKind::Write(_));
-        match (result, kind) {
-            (Ok(state), JobKind::Read(at)) if state.start_offset.is_some() => {
-                self.activate(&key, &state, Some(at), replica, cx)
-            }
-            (Ok(state), JobKind::Read(_)) => self.choose_start_offset(&key, load, state, replica, cx),
-            (Ok(_), JobKind::Write(_) | JobKind::Search(..)) => {}
+        let is_active = entry.active().is_some();
+        let outcome = match (entry.active(), kind) {
+            (Some(partition), _) => partition.writer.end(&result, cx.now.mono).map(|is_awaited| {
+                self.ready.extend(entry.waiting.iter().take_while(|_| is_awaited));
+            }),
+            (None, JobKind::Read(at)) => result.map(|state| match state.start_offset {
+                Some(_) => self.activate(&key, &state, Some(at), replica, cx),
+                None => self.choose_start_offset(&key, load, state, replica, cx),
+            }),
+            (None, kind) => unreachable!("{kind:?} is not the read of a load"),
+        };
+        match outcome {
+            Ok(()) => {}
             // The offsets were reset or deleted. The waiting requests load the new state.
-            (Err(ErrorCode::FencedStateEpoch), _) => self.unload(&key),
-            (Err(code), _) if is_final(code) => {
-                self.unload(&key);
-                self.fail_waiting(&key, &fetch_error(code));
-            }
-            (Err(code), _) => {
-                if !self.is_stopping {
+            Err(ErrorCode::FencedStateEpoch) => self.unload(&key),
+            Err(code) => {
+                if !is_final(code) && !self.is_stopping {
                     report(&key, &replica.name, ShareChange::StateFailed { code }, cx);
                 }
-                if !is_write {
-                    // The waiting requests get an error, so that the next attempt waits for the client's next request.
+                // After a failed load, the next attempt waits for a client's next request.
+                if is_final(code) || !is_active {
                     self.unload(&key);
                     self.fail_waiting(&key, &fetch_error(code));
                 }
@@ -201,13 +194,13 @@ impl Shares {
         self.touch(key);
     }
 
-    /// `confirmed_at` is `None` if the start offset has only just been chosen. It is then persisted before any record
+    /// `read_at` is `None` if the start offset has only just been chosen. It is then persisted before any record
     /// is delivered. Otherwise the next leader would choose again, and `latest` would skip the records in between.
     fn activate(
         &mut self,
         key: &SharePartitionKey,
         state: &ShareState,
-        confirmed_at: Option<Mono>,
+        read_at: Option<Mono>,
         replica: &Replica,
         cx: &Context<'_>,
     ) {
@@ -218,8 +211,8 @@ impl Shares {
             Window::load(start, &state.batches, settings(&key.group, cx.config, cx.image).delivery_count_limit);
         let (end_offset, log_end_offset) = (window.end(), replica.log_end_offset());
         let jitter = Random::stream(self.seeds.next_u64().into(), "jitter");
-        let mut partition =
-            SharePartition::new(replica.name.clone(), leader_epoch, (state.state_epoch, window), confirmed_at, jitter);
+        let writer = Writer::new(leader_epoch, state, read_at);
+        let mut partition = SharePartition::new(replica.name.clone(), window, writer, jitter);
         partition
             .changes
             .extend((end_offset > log_end_offset).then_some(ShareChange::Ahead { end_offset, log_end_offset }));
@@ -235,7 +228,9 @@ impl Shares {
             self.ready.extend(&entry.waiting);
             // If the epoch has advanced by one and this broker still leads, no other broker has led in between.
             match (entry.active(), epoch) {
-                (Some(it), Some(epoch)) if epoch.get() - it.leader_epoch.get() <= 1 => it.leader_epoch = epoch,
+                (Some(it), Some(epoch)) if epoch.get() - it.writer.leader_epoch.get() <= 1 => {
+                    it.writer.leader_epoch = epoch
+                }
                 _ => self.unload(&key),
             }
             self.changed.insert(key);
@@ -247,7 +242,7 @@ impl Shares {
     fn unload(&mut self, key: &SharePartitionKey) {
         let Some(entry) = self.table.get_mut(key.log, &key.group) else { return };
         if let Phase::Active(_, partition) = take(&mut entry.phase) {
-            self.confirm(&partition.unwritten_requests, key.log, Some(ErrorCode::NotLeaderOrFollower));
+            self.confirm(&partition.writer.requests, key.log, Some(ErrorCode::NotLeaderOrFollower));
         }
         self.deadlines.cancel(&Deadline::Partition(key.clone()));
         self.dead_letters.problems.remove(key);

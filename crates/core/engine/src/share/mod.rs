@@ -19,6 +19,7 @@ mod sessions;
 mod status;
 mod table;
 mod window;
+mod writer;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
@@ -59,6 +60,8 @@ pub(crate) struct Shares {
     woken: BTreeSet<SharePartitionKey>,
     /// The requests that may be able to complete.
     ready: BTreeSet<RequestId>,
+    /// The requests that could not open a session. They complete at their deadline, or when a session closes.
+    rejected: BTreeSet<RequestId>,
     /// The share-partitions that may need a load, a write, a dead letter or another timer.
     changed: BTreeSet<SharePartitionKey>,
     /// The share-partitions that have kept a chunk for later requests, the oldest first.
@@ -85,6 +88,7 @@ impl Shares {
             pending: BTreeMap::new(),
             woken: BTreeSet::new(),
             ready: BTreeSet::new(),
+            rejected: BTreeSet::new(),
             changed: BTreeSet::new(),
             cached: VecDeque::new(),
             state_jobs: IdMap::default(),

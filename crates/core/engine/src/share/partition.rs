@@ -1,34 +1,27 @@
-//! A loaded share-partition: the transitions of its records, and which of them are persisted.
-//!
-//! A transition takes effect in memory at once and is never rolled back. The changed offsets are written to the share
-//! coordinator, one write at a time, and the offsets of a failed write are added to the next one. Only the response to
-//! an acknowledgement and a dead letter wait for the write.
+//! A loaded share-partition, and the transitions of its records. A transition takes effect in memory at once, and is
+//! never rolled back (ADR 0023).
 
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::mem::take;
 use core::ops::Range;
 
 use ottla_protocol::ErrorCode;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::Offset;
 
 use super::acknowledgements::{AcknowledgeType, Acknowledgements};
 use super::chunk::{Budget, Chunk, Selection};
 use super::status::{Holder, ShareCounters, SharePartitionStatus};
 use super::window::{ArchiveCause, Span, State, Window, len, plus};
+use super::writer::Writer;
 use crate::api::ApiError;
 use crate::config::share_partition::Settings;
 use crate::event::{PartitionName, ShareChange};
-use crate::input::RequestId;
-use crate::persister::ShareState;
 use crate::random::Random;
 use crate::time::Mono;
 
 /// How long a chunk is kept for later requests.
 const CHUNK_RETENTION_MS: i64 = 1000;
-/// The delay after a failed state write. The persister has already retried it for a while.
-const WRITE_RETRY_MS: i64 = 500;
 /// The number of consecutive failures from which a dead letter counts as a problem. A leader election causes fewer.
 pub(super) const DEAD_LETTER_ALARM_FAILURES: u32 = 5;
 
@@ -36,31 +29,13 @@ pub(super) const DEAD_LETTER_ALARM_FAILURES: u32 = 5;
 #[derive(Debug)]
 pub(super) struct SharePartition {
     pub(super) name: PartitionName,
-    pub(super) leader_epoch: LeaderEpoch,
-    state_epoch: i32,
     pub(super) window: Window,
     /// The records that are in memory, and when they are dropped.
     chunk: Option<(Chunk, Mono)>,
     pub(super) is_reading: bool,
     /// The average size of the records in the latest read.
     pub(super) bytes_per_offset: Option<u64>,
-    /// The offsets whose state the next write carries.
-    changed: Vec<Range<Offset>>,
-    /// The requests whose acknowledgements the next write carries.
-    pub(super) unwritten_requests: Vec<RequestId>,
-    /// Whether to write even if nothing has changed.
-    needs_write: bool,
-    /// The offsets of the write in flight, and when it was submitted.
-    writing: Option<(Vec<Range<Offset>>, Mono)>,
-    retry_write_at: Option<Mono>,
-    /// The number of writes submitted so far.
-    writes: u64,
-    /// The number of the latest write that has succeeded.
-    pub(super) durable_write: u64,
-    /// The latest time at which, according to the share coordinator, this leader's state was current. `None` if the
-    /// start offset is not persisted yet, or the latest write has failed.
-    confirmed_at: Option<Mono>,
-    awaits_confirmation: bool,
+    pub(super) writer: Writer,
     pub(super) dead_letters: DeadLetterProgress,
     counters: ShareCounters,
     /// The events that have not been reported yet.
@@ -78,31 +53,14 @@ pub(super) struct DeadLetterProgress {
 }
 
 impl SharePartition {
-    /// `confirmed_at` is when `state` was requested, or `None` if its start offset has only just been chosen.
-    pub(super) fn new(
-        name: PartitionName,
-        leader_epoch: LeaderEpoch,
-        (state_epoch, window): (i32, Window),
-        confirmed_at: Option<Mono>,
-        jitter: Random,
-    ) -> Self {
+    pub(super) fn new(name: PartitionName, window: Window, writer: Writer, jitter: Random) -> Self {
         Self {
             name,
-            leader_epoch,
-            state_epoch,
             window,
             chunk: None,
             is_reading: false,
             bytes_per_offset: None,
-            changed: Vec::new(),
-            unwritten_requests: Vec::new(),
-            needs_write: confirmed_at.is_none(),
-            writing: None,
-            retry_write_at: None,
-            writes: 0,
-            durable_write: 0,
-            confirmed_at,
-            awaits_confirmation: false,
+            writer,
             dead_letters: DeadLetterProgress::default(),
             counters: ShareCounters::default(),
             changes: Vec::new(),
@@ -138,7 +96,7 @@ impl SharePartition {
             if matches!(span.state, State::Available | State::Delayed(_)) {
                 span.state = State::Archived;
                 records += span.len();
-                self.changed.push(span.offsets.clone());
+                self.writer.changed.push(span.offsets.clone());
             }
         }
         records
@@ -212,7 +170,7 @@ impl SharePartition {
                 return Err(ApiError::new(ErrorCode::InvalidRecordState, message));
             }
         }
-        let mut outcomes = Outcomes::new(settings, self.writes + 1, now, &mut self.jitter, &mut self.counters);
+        let mut outcomes = Outcomes::new(settings, self.writer.next_write(), now, &mut self.jitter, &mut self.counters);
         for (offsets, kind) in acknowledgements {
             for span in self.window.range_mut(offsets.clone()) {
                 outcomes.acknowledge(span, *kind);
@@ -225,7 +183,7 @@ impl SharePartition {
     /// Releases the records of a member whose session has ended. The delivery counts, so that a record that crashes its
     /// consumer does not come back forever (KAFKA-19972).
     pub(super) fn release_all(&mut self, member: &str, settings: &Settings<'_>, now: Mono) {
-        let mut outcomes = Outcomes::new(settings, self.writes + 1, now, &mut self.jitter, &mut self.counters);
+        let mut outcomes = Outcomes::new(settings, self.writer.next_write(), now, &mut self.jitter, &mut self.counters);
         for span in self.window.spans_mut().iter_mut().filter(|span| span.state.is_acquired_by(member)) {
             outcomes.acknowledge(span, AcknowledgeType::Release);
         }
@@ -236,9 +194,9 @@ impl SharePartition {
     /// Ends the locks, backoffs and retry delays that are due.
     pub(super) fn on_timer(&mut self, settings: &Settings<'_>, now: Mono) {
         self.chunk.take_if(|(_, until)| *until <= now);
-        self.retry_write_at.take_if(|at| *at <= now);
+        self.writer.retry_at.take_if(|at| *at <= now);
         self.dead_letters.retry_at.take_if(|at| *at <= now);
-        let mut outcomes = Outcomes::new(settings, self.writes + 1, now, &mut self.jitter, &mut self.counters);
+        let mut outcomes = Outcomes::new(settings, self.writer.next_write(), now, &mut self.jitter, &mut self.counters);
         for span in self.window.spans_mut().iter_mut().filter(|span| span.state.deadline().is_some_and(|at| at <= now))
         {
             if matches!(span.state, State::Delayed(_)) {
@@ -268,66 +226,21 @@ impl SharePartition {
 
     fn finish_transition(&mut self, changed: Vec<Range<Offset>>, changes: Vec<ShareChange>) -> bool {
         let has_changed = !changed.is_empty();
-        self.changed.extend(changed);
+        self.writer.changed.extend(changed);
         self.changes.extend(changes);
         self.window.normalize();
         has_changed
     }
 
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        let retries = [self.retry_write_at, self.dead_letters.retry_at, self.chunk.as_ref().map(|(_, until)| *until)];
+        let retries = [self.writer.retry_at, self.dead_letters.retry_at, self.chunk.as_ref().map(|(_, until)| *until)];
         self.window.spans().iter().map(|span| span.state.deadline()).chain(retries).flatten().min()
-    }
-
-    /// Returns whether the share coordinator has confirmed this leader's state at or after `time`.
-    pub(super) fn is_confirmed_since(&self, time: Mono) -> bool {
-        self.confirmed_at >= Some(time)
-    }
-
-    /// Makes sure that a write is submitted at or after `time`. It fails if the state has been reset or deleted, or if
-    /// another broker has become the leader.
-    pub(super) fn confirm_since(&mut self, time: Mono) {
-        self.awaits_confirmation = true;
-        self.needs_write |= self.writing.as_ref().is_none_or(|(_, submitted_at)| *submitted_at < time);
-    }
-
-    /// Returns the next write, if one is due.
-    pub(super) fn begin_write(&mut self, now: Mono) -> Option<ShareState> {
-        if self.writing.is_some() || self.retry_write_at.is_some() || (self.changed.is_empty() && !self.needs_write) {
-            return None;
-        }
-        let mut changed = take(&mut self.changed);
-        let batches = self.window.to_state_batches(&mut changed);
-        (self.writing, self.needs_write) = (Some((changed, now)), false);
-        self.writes += 1;
-        Some(ShareState {
-            state_epoch: self.state_epoch,
-            start_offset: Some(self.window.start()),
-            delivery_complete_count: i32::try_from(self.window.count(State::is_terminal)).unwrap_or(i32::MAX),
-            batches,
-        })
-    }
-
-    /// Returns whether requests have waited for the write to confirm the state.
-    pub(super) fn on_written(&mut self, has_succeeded: bool, now: Mono) -> bool {
-        let (changed, submitted_at) = self.writing.take().expect("a write is reported once");
-        if has_succeeded {
-            (self.confirmed_at, self.durable_write) = (Some(submitted_at), self.writes);
-        } else {
-            (self.confirmed_at, self.needs_write) = (None, true);
-            self.retry_write_at = Some(now.plus_ms(WRITE_RETRY_MS));
-            self.changed.extend(changed);
-        }
-        take(&mut self.awaits_confirmation)
     }
 
     /// Returns whether unloading the share-partition would lose nothing.
     pub(super) fn is_idle(&self) -> bool {
         let is_settled = |span: &Span| span.state == State::Available || span.state.is_terminal();
-        self.changed.is_empty()
-            && !self.needs_write
-            && self.writing.is_none()
-            && self.window.spans().iter().all(is_settled)
+        self.writer.is_idle() && self.window.spans().iter().all(is_settled)
     }
 
     /// Returns why dead letters cannot be written, if that is a problem.

@@ -112,6 +112,7 @@ impl Shares {
             Err(ErrorCode::ShareSessionLimitReached) => {
                 pending.error = Some(ErrorCode::ShareSessionLimitReached);
                 self.pending.insert(request.id, pending);
+                self.rejected.insert(request.id);
                 self.deadlines.set(Deadline::Request(request.id), deadline);
                 return Ok(());
             }
@@ -198,7 +199,7 @@ impl Shares {
                 let partition =
                     self.table.get_mut(log, &member.group).and_then(|it| it.active()).ok_or_else(not_acquired)?;
                 if partition.acknowledge(&member.id, &parsed, &settings, cx.now.mono)? {
-                    partition.unwritten_requests.push(id);
+                    partition.writer.requests.push(id);
                     pending.unconfirmed += 1;
                 }
                 self.touch(key_of(&member.group, log));
@@ -234,6 +235,7 @@ impl Shares {
             }
             self.leave(member, log);
         }
+        self.ready.extend(self.rejected.pop_first());
     }
 
     /// Notes that a session no longer has a partition.

@@ -79,7 +79,7 @@ impl Shares {
             return;
         }
         let due = partition.window.spans().iter().filter_map(|span| match span.state {
-            State::Archiving(cause, write) if write <= partition.durable_write => Some((span, cause)),
+            State::Archiving(cause, write) if write <= partition.writer.succeeded => Some((span, cause)),
             State::Available | State::Delayed(_) | State::Acquired(..) | State::Archiving(..) => None,
             State::Acknowledged | State::Archived => None,
         });
@@ -201,8 +201,8 @@ impl Shares {
         progress.retry_at = Some(cx.now.mono.plus_ms((RETRY_MS << earlier.min(16)).min(MAX_RETRY_MS)));
         progress.failures = (failures, reason.clone());
         if failures >= DEAD_LETTER_ALARM_FAILURES {
-            // The group may have been deleted or reset, which only a state write can find out.
-            partition.confirm_since(cx.now.mono);
+            // The group may have been deleted or reset, which only the share coordinator knows.
+            partition.writer.confirm_since(cx.now.mono);
             let (group, name) = (key.group.clone(), partition.name.clone());
             self.dead_letters
                 .problems

@@ -19,6 +19,7 @@ use ottla_protocol::messages::{FindCoordinatorRequest, ResponseBody, ShareFetchR
 
 use super::driver::{TestNode, batch, values};
 use super::groups::code;
+use super::share_state::GROUP;
 use super::{produce, produced, share_state};
 use crate::effect::Effect;
 use crate::input::{ConnectionId, Input, RequestId};
@@ -26,7 +27,6 @@ use crate::metadata::tests::driver::alter_config_request;
 use crate::share::SharePartitionStatus;
 use crate::share_state::StateOperation;
 
-const GROUP: &str = "workers";
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
 const REJECT: i8 = 3;

@@ -69,6 +69,18 @@ fn a_reset_takes_effect_although_a_session_keeps_the_old_state_loaded() {
 }
 
 #[test]
+fn a_recreated_group_does_not_inherit_the_state_that_a_session_keeps_loaded() {
+    let (mut m, log) = start(&[], &[("share.auto.offset.reset", "earliest")]);
+    append(&mut m, 0, 10);
+    let mut stale = Member::new(1, log);
+    stale.fetch(&mut m);
+    assert_eq!(stale.ack(&mut m, &[(0, 9, ACCEPT)]), ErrorCode::None);
+    share_state::run(&mut m, log, StateOperation::Delete).unwrap();
+    initialize(&mut m, log, 1, -1);
+    assert_eq!(Member::new(2, log).fetch(&mut m), [(0, 9, 1)]);
+}
+
+#[test]
 fn a_leader_that_has_a_successor_confirms_nothing() {
     let (mut m, log) = start(&[], &[]);
     append(&mut m, 0, 10);
