@@ -1,10 +1,12 @@
 //! Group coordinator settings.
 
+use alloc::format;
+use alloc::string::String;
 use core::ops::RangeInclusive;
 
 use ottla_protocol::records::Compression;
 
-use super::{ModernGroupSettings, classic_group, consumer_group, streams_group};
+use super::{ConfigMap, ModernGroupSettings, classic_group, consumer_group, streams_group};
 
 /// Maps a codec id from the record batch format. As in Kafka, an unknown id means no compression.
 pub(super) const fn codec(number: i64) -> Compression {
@@ -28,6 +30,19 @@ impl GroupsConfig {
             ("streams", name) => self.streams.common.bounds(name),
             _ => None,
         }
+    }
+
+    /// Checks that a group's configs let its members send a heartbeat before their session times out.
+    pub(crate) fn check_sessions(&self, own: &ConfigMap) -> Result<(), String> {
+        let types = [("consumer", &self.consumer.common), ("share", &self.share), ("streams", &self.streams.common)];
+        for (name, defaults) in types {
+            let mut settings = defaults.clone();
+            settings.apply(name, own);
+            if settings != *defaults && settings.session_timeout_ms <= settings.heartbeat_interval_ms {
+                return Err(format!("{name}.session.timeout.ms must be greater than {name}.heartbeat.interval.ms"));
+            }
+        }
+        Ok(())
     }
 }
 

@@ -277,7 +277,11 @@ impl Controller {
                 Layers { cluster: overrides, ..layers }.topic_config(&none)
             }
             ResourceType::Broker => Layers { broker: overrides, ..layers }.topic_config(&none),
-            ResourceType::BrokerLogger | ResourceType::ClientMetrics | ResourceType::Group => return Ok(()),
+            ResourceType::Group => {
+                let checked = self.config.groups.check_sessions(overrides);
+                return checked.map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message));
+            }
+            ResourceType::BrokerLogger | ResourceType::ClientMetrics => return Ok(()),
         };
         check_consistency(&config).map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
     }

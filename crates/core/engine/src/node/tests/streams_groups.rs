@@ -194,6 +194,15 @@ fn group_config_applies_and_protocol_can_be_turned_off() {
 }
 
 #[test]
+fn heartbeat_interval_must_be_shorter_than_the_session() {
+    let mut m = test_node(&[("group.streams.max.heartbeat.interval.ms", "55000")]);
+    for (value, expected) in [("45000", ErrorCode::InvalidConfig), ("44999", ErrorCode::None)] {
+        let response = m.call(1, alter_config_request(32, "readers", "streams.heartbeat.interval.ms", Some(value)));
+        assert_eq!(code(response.responses[0].error_code), expected);
+    }
+}
+
+#[test]
 fn topologies_count_towards_the_group_memory_limit() {
     let mut m = test_node(&[("ottla.group.memory.max.bytes", "1048576")]);
     let codes = (0..4).map(|index| {
