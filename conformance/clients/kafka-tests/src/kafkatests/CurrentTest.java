@@ -3,6 +3,7 @@ package kafkatests;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import java.lang.reflect.Method;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.Set;
@@ -25,10 +26,17 @@ public final class CurrentTest implements InvocationInterceptor {
     private static volatile boolean isRequestTest;
     private static volatile boolean hasReturned;
     private static volatile boolean isSkipped;
+    private static Path classDirectory;
     private static int count;
 
     static void begin(Optional<MethodSource> test) {
         directory = Path.of(++count + "-" + test.map(MethodSource::getMethodName).orElse("class")).toAbsolutePath();
+        if (test.isEmpty()) {
+            classDirectory = directory;
+        } else if (Files.exists(classDirectory)) {
+            // The tests of this class share the nodes that it has started.
+            directory = classDirectory;
+        }
         isRequestTest = test.filter(it -> it.getClassName().startsWith("kafka.server.")).isPresent();
         hasReturned = isSkipped = false;
         HINTS.clear();

@@ -51,6 +51,10 @@ public final class Discovery {
             return false;
         }
         String classFile = new String(type.getResource().load(), StandardCharsets.ISO_8859_1);
+        if (classFile.contains("streams/integration/utils/EmbeddedKafkaCluster")) {
+            // Of the tests that run Kafka Streams, only those that select a group protocol cover streams groups.
+            return classFile.contains("group.protocol");
+        }
         return type.getName().equals("kafka.server.QuorumTestHarness") || STARTS_CLUSTER.matcher(classFile).find()
             || startsServer(type.getSuperclass());
     }
