@@ -71,13 +71,13 @@ macro_rules! first_versions {
 }
 
 first_versions! {
-    LegacyOffsetCommitValue ConsumerGroupMetadataValue ConsumerGroupPartitionMetadataValue ConsumerGroupMemberMetadataValue
-    ConsumerGroupTargetAssignmentMetadataValue ConsumerGroupTargetAssignmentMemberValue ConsumerGroupCurrentMemberAssignmentValue
-    ShareGroupMemberMetadataValue ShareGroupTargetAssignmentMetadataValue ShareGroupTargetAssignmentMemberValue
-    ShareGroupCurrentMemberAssignmentValue ShareGroupStatePartitionMetadataValue
-    ConsumerGroupRegularExpressionValue ShareGroupMetadataValue
-    StreamsGroupMetadataValue StreamsGroupMemberMetadataValue StreamsGroupTargetAssignmentMetadataValue
-    StreamsGroupTargetAssignmentMemberValue StreamsGroupCurrentMemberAssignmentValue StreamsGroupTopologyValue
+    LegacyOffsetCommitValue ConsumerGroupMetadataValue ConsumerGroupPartitionMetadataValue
+    ConsumerGroupMemberMetadataValue ConsumerGroupTargetAssignmentMetadataValue ConsumerGroupTargetAssignmentMemberValue
+    ConsumerGroupCurrentMemberAssignmentValue ShareGroupMemberMetadataValue ShareGroupTargetAssignmentMetadataValue
+    ShareGroupTargetAssignmentMemberValue ShareGroupCurrentMemberAssignmentValue ShareGroupStatePartitionMetadataValue
+    ConsumerGroupRegularExpressionValue ShareGroupMetadataValue StreamsGroupMetadataValue
+    StreamsGroupMemberMetadataValue StreamsGroupTargetAssignmentMetadataValue StreamsGroupTargetAssignmentMemberValue
+    StreamsGroupCurrentMemberAssignmentValue StreamsGroupTopologyValue
 }
 
 /// A record key that contains a group id.
@@ -195,7 +195,8 @@ records! {
     /// The epoch of a streams group for which the target assignment was computed.
     StreamsTargetAssignment = 20: StreamsGroupTargetAssignmentMetadataKey => StreamsGroupTargetAssignmentMetadataValue,
     /// The target tasks of a streams group's member.
-    StreamsTargetAssignmentMember = 21: StreamsGroupTargetAssignmentMemberKey => StreamsGroupTargetAssignmentMemberValue,
+    StreamsTargetAssignmentMember = 21:
+        StreamsGroupTargetAssignmentMemberKey => StreamsGroupTargetAssignmentMemberValue,
     /// The current tasks of a streams group's member.
     StreamsCurrentAssignment = 22: StreamsGroupCurrentMemberAssignmentKey => StreamsGroupCurrentMemberAssignmentValue,
     /// The topology of a streams group.

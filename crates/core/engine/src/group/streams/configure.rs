@@ -195,8 +195,8 @@ fn copartition<'a>(
     let Some(count) = decisive.values().next().copied().or_else(highest) else { return Ok(()) };
     if let Some((name, own)) = fixed.iter().find(|(_, own)| **own != count) {
         return Err(Problem::IncorrectlyPartitioned(format!(
-            "Number of partitions [{own}] of repartition topic [{name}] doesn't match number of partitions [{count}] of \
-             the source topic."
+            "Number of partitions [{own}] of repartition topic [{name}] doesn't match number of partitions [{count}] \
+             of the source topic."
         )));
     }
     let flexible = repartitioned.iter().filter(|topic| topic.partitions <= 0);

@@ -48,7 +48,8 @@ proptest! {
         let replicas = (1 + standbys).min(BTreeSet::from_iter(&processes).len());
         for list in holders.values() {
             prop_assert_eq!(list.iter().filter(|(_, role)| *role == Role::Active).count(), 1);
-            prop_assert_eq!((list.len(), list.iter().map(|it| it.0).collect::<BTreeSet<_>>().len()), (replicas, replicas));
+            let distinct: BTreeSet<_> = list.iter().map(|(process, _)| process).collect();
+            prop_assert_eq!((list.len(), distinct.len()), (replicas, replicas));
         }
         let sizes = || after.iter().map(|tasks| active(tasks).len());
         prop_assert!(sizes().max().unwrap() - sizes().min().unwrap() <= 1);
