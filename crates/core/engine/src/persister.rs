@@ -23,7 +23,8 @@ use crate::share_state::StoredState;
 use crate::share_state::messages::{self, StateApi};
 use crate::time::Mono;
 
-pub(crate) use crate::share_state::{DeliveryState, SharePartitionKey, ShareState, StateBatch, StateOperation};
+pub(crate) use crate::metadata::SharePartitionKey;
+pub(crate) use crate::share_state::{DeliveryState, ShareState, StateBatch, StateOperation};
 
 /// How long an operation is retried. This outlasts a coordinator's failover, but not a client's request timeout.
 const RETRY_TIMEOUT_MS: i64 = 20_000;

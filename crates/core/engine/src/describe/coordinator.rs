@@ -9,8 +9,7 @@ use ottla_protocol::messages::find_coordinator_response::Coordinator;
 use ottla_protocol::messages::{FindCoordinatorRequest, FindCoordinatorResponse};
 
 use super::View;
-use crate::metadata::{CoordinatorTopic, coordinator_log};
-use crate::share_state::SharePartitionKey;
+use crate::metadata::{CoordinatorTopic, SharePartitionKey, coordinator_log};
 
 const FIRST_BATCHED_VERSION: i16 = 4;
 const FIRST_SHARE_VERSION: i16 = 6;

@@ -9,6 +9,7 @@ mod leader_hint;
 mod locate;
 pub(crate) mod names;
 mod partition_changes;
+mod share_partition_key;
 #[cfg(test)]
 pub(crate) mod tests;
 
@@ -28,5 +29,6 @@ pub(crate) use names::is_internal;
 pub use names::{METADATA_TOPIC, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
 pub(crate) use ottla_protocol::log::LOST_DIRECTORY;
 pub use partition_changes::PartitionChanges;
+pub(crate) use share_partition_key::SharePartitionKey;
 
 pub use crate::event::metadata::{MetadataCause, MetadataEvent, MetadataEventKind};

@@ -22,8 +22,9 @@ use crate::api::ShareStateBody;
 use crate::context::{Context, PartialResponses};
 use crate::coordinator::Runtime;
 use crate::input::RequestId;
+use crate::metadata::SharePartitionKey;
 
-pub(crate) use values::{DeliveryState, SharePartitionKey, ShareState, StateBatch, StateOperation, StoredState};
+pub(crate) use values::{DeliveryState, ShareState, StateBatch, StateOperation, StoredState};
 
 use messages::PartitionResult;
 use shard::{Completion, ShareShard};

@@ -11,8 +11,9 @@ use ottla_protocol::share_state::ShareStateRecord;
 use ottla_protocol::wire::EncodeError;
 
 use super::batches::merge;
-use super::values::{SharePartitionKey, StateBatch, batches_from_wire, batches_to_wire};
+use super::values::{StateBatch, batches_from_wire, batches_to_wire};
 use crate::coordinator::Record;
+use crate::metadata::SharePartitionKey;
 
 /// The state of a share-partition without its batches.
 #[derive(Debug, Clone, Copy, Default)]

@@ -14,13 +14,13 @@ use ottla_protocol::log::LogId;
 use super::cleanup::LogUsage;
 use super::messages::{PartitionResult, StateApi};
 use super::record::{Change, Header, State, StateRecord};
-use super::values::{SharePartitionKey, ShareState, StateOperation, StoredState};
+use super::values::{ShareState, StateOperation, StoredState};
 use crate::config::NodeConfig;
 use crate::context::{Context, PartialResponses};
 use crate::coordinator::{LogEntry, Shard, ShardHandle, Write, WriteOptions};
 use crate::event::{Cause, EventKind};
 use crate::input::RequestId;
-use crate::metadata::SHARE_STATE_TOPIC;
+use crate::metadata::{SHARE_STATE_TOPIC, SharePartitionKey};
 use crate::time::Now;
 
 /// The share-partitions of one shard, during an operation.

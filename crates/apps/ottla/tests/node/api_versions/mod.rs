@@ -32,6 +32,8 @@ fn can_succeed(listener: ListenerType, api: ApiKey, version: i16) -> bool {
         ApiKey::StreamsGroupHeartbeat | ApiKey::StreamsGroupDescribe => false,
         // As in Kafka without a plugin, topology descriptions are rejected.
         ApiKey::StreamsGroupTopologyDescriptionUpdate => false,
+        // These need the id of a member with a share session.
+        ApiKey::ShareFetch | ApiKey::ShareAcknowledge => false,
         // From v4, a join without a member id succeeds only with a group instance id, which needs v5 (KIP-394).
         ApiKey::JoinGroup => version != 4,
         // These need the epoch of a registered broker.

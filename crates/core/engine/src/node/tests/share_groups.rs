@@ -1,5 +1,7 @@
 //! Share groups (KIP-932) in the group coordinator, and the administration of their offsets.
 
+use alloc::collections::BTreeSet;
+use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
@@ -165,6 +167,46 @@ fn members_share_partitions_and_survive_a_restart() {
     m.advance(3_600_000);
     let described = describe(&mut m);
     assert_eq!((&*described.group_state, described.assignment_epoch), ("Empty", described.group_epoch));
+}
+
+#[test]
+fn a_compacted_log_yields_the_same_group() {
+    let mut m = start(&[]);
+    let mut members = vec![Member::join(&mut m, "a")];
+    for id in ["b", "c", "d"] {
+        members.push(Member::join(&mut m, id));
+        if id == "c" {
+            members.remove(0).leave(&mut m);
+        }
+        let (before, log) = ((describe(&mut m), offsets(&mut m)), m.log_id(OFFSETS_TOPIC, 0));
+        let bytes = core::mem::take(&mut m.disk.logs.get_mut(&log).unwrap().log).concat();
+        let views: Vec<_> = ottla_protocol::records::batches(&bytes).map(Result::unwrap).collect();
+        let records: Vec<_> = views.iter().flat_map(|view| view.records().unwrap().map(Result::unwrap)).collect();
+        let mut keys = BTreeSet::new();
+        let latest: Vec<_> = records.iter().rev().filter(|record| keys.insert(record.key)).collect();
+        latest.iter().rev().for_each(|record| m.plant_record(OFFSETS_TOPIC, record.key.unwrap(), record.value));
+        m.restart();
+        assert_eq!((describe(&mut m), offsets(&mut m)), before);
+    }
+}
+
+#[test]
+fn groups_without_members_count_towards_the_memory_limit() {
+    let mut m = start(&[("ottla.group.memory.max.bytes", "1048576")]);
+    let id = |index: usize| format!("{index:030000}");
+    m.request(6, FindCoordinatorRequest { key_type: 2, ..Default::default() });
+    let mut create = |index| {
+        first_error(&m.request(0, AlterShareGroupOffsetsRequest { group_id: id(index), ..alter_request(0, 0) }))
+    };
+    assert_eq!(
+        (0..50).map(&mut create).find(|code| *code != ErrorCode::None),
+        Some(ErrorCode::CoordinatorNotAvailable)
+    );
+    assert_eq!(create(0), ErrorCode::None);
+    assert_eq!(error_of(&mut m, "a", 0), ErrorCode::CoordinatorNotAvailable);
+    let request = delete(&mut m, &[&id(0), &id(1)]);
+    assert_eq!(deleted(&mut m, request), [ErrorCode::None; 2]);
+    assert_eq!(error_of(&mut m, "a", 0), ErrorCode::None);
 }
 
 #[test]

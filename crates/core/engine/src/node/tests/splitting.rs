@@ -38,7 +38,8 @@ use ottla_protocol::messages::{
     DescribeProducersRequest, DescribeTopicPartitionsRequest, DescribeTransactionsRequest, FetchRequest,
     FindCoordinatorRequest, LeaveGroupRequest, LeaveGroupResponse, ListConfigResourcesRequest, ListOffsetsRequest,
     MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest,
-    OffsetForLeaderEpochRequest, ProduceRequest, ProduceResponse, RequestBody, ResponseBody, TxnOffsetCommitRequest,
+    OffsetForLeaderEpochRequest, ProduceRequest, ProduceResponse, RequestBody, ResponseBody, ShareGroupDescribeRequest,
+    TxnOffsetCommitRequest,
 };
 
 use super::consumer_groups::join_heartbeat_request;
@@ -436,6 +437,7 @@ fn group_requests_are_split() {
     );
     assert_matches_unsplit(&mut m, 6, DescribeGroupsRequest { groups: groups.clone(), ..Default::default() });
     assert_matches_unsplit(&mut m, 1, ConsumerGroupDescribeRequest { group_ids: groups.clone(), ..Default::default() });
+    assert_matches_unsplit(&mut m, 1, ShareGroupDescribeRequest { group_ids: groups.clone(), ..Default::default() });
     groups.pop();
     groups.sort_unstable();
     groups.dedup();

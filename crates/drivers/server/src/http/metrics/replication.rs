@@ -61,7 +61,7 @@ pub(super) const METRICS: &[Metric] = &[
     ),
     gauge(
         "ottla_coordinator_partitions_failed",
-        "Partitions of __consumer_offsets and __transaction_state that this node leads but cannot load",
+        "Partitions of the coordinators' topics that this node leads but cannot load",
         |s, out| out.value(s.count(|it| matches!(it, Problem::CoordinatorFailed(_)))),
     ),
     counter("ottla_partitions_online_total", "Times a partition replica on this node came online", |s, out| {
