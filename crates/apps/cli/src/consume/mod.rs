@@ -11,6 +11,7 @@ mod template;
 use std::io::{IsTerminal as _, stdout};
 use std::time::Duration;
 
+use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, ValueEnum};
 use ottla_client::{AutoOffsetReset, Consumer, ConsumerBuilder, IsolationLevel, Offset, TopicPartition, TopicPattern};
 
@@ -53,13 +54,13 @@ pub(crate) struct ConsumeArgs {
     #[arg(short, long = "partition", value_name = "N", value_delimiter = ',', conflicts_with = "group")]
     partitions: Vec<i32>,
     /// Share the partitions with the members of this group, resume at its offsets, and commit what was printed.
-    #[arg(short, long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    #[arg(short, long, value_parser = NonEmptyStringValueParser::new())]
     group: Option<String>,
     /// Take records from this share group, as a worker of a queue does, and accept what was printed.
     ///
     /// No other member of the group gets an accepted record. A new group starts at the end of each partition, unless
     /// its config share.auto.offset.reset says otherwise. -o json adds the field delivery_count.
-    #[arg(long, value_name = "GROUP", conflicts_with = "group", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    #[arg(long, value_name = "GROUP", conflicts_with = "group", value_parser = NonEmptyStringValueParser::new())]
     share_group: Option<String>,
     /// Where to start in each partition; by default, at @earliest.
     ///

@@ -93,10 +93,11 @@ impl Machine for State {
     }
 
     fn dispatch(&mut self, status: &Status) -> bool {
+        let error_count = self.errors.len();
         while let Some(event) = self.core.poll_event() {
             self.handle(event, status);
         }
-        !self.errors.is_empty()
+        self.errors.len() > error_count
     }
 
     fn close(&mut self, now: Now) {

@@ -1,7 +1,7 @@
 //! Detects anomaly A31: a record was locked while a member still held it.
 //!
-//! A member holds a record until its acknowledgement arrives, its session ends, or its lock expires. As in Apache Kafka,
-//! locks are not persisted, so a lock from another leader epoch or another incarnation of the node is exempt.
+//! A member holds a record until its acknowledgement arrives, its session ends, or its lock expires. As in Apache
+//! Kafka, locks are not persisted, so a lock from another leader epoch or another incarnation of the node is exempt.
 
 use std::collections::BTreeMap;
 

@@ -24,8 +24,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let is_late = if is_deposed {
                 delivery.op.completed > confirmation.completed
             } else {
-                // The leader must not deliver it even while it persists the acknowledgement, and its successor reads the
-                // state only after that.
+                // The leader must not deliver it even while it persists the acknowledgement, and its successor reads
+                // the state only after that.
                 delivery.op.completed > finished.op.completed || delivery.leader_epoch > finished.leader_epoch
             };
             if !history.exempts("A40", is_late && is_deposed) && is_late {

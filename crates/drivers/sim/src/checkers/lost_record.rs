@@ -39,7 +39,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 let when = if *due == u64::MAX { "the end".to_owned() } else { format!("{due} us") };
                 let count = deliveries.len();
                 let detail = format!(
-                    "the share group was at {tp}@{bound} at {when}, but offset {offset} was unfinished after {count} deliveries"
+                    "the share group was at {tp}@{bound} at {when}, but offset {offset} was unfinished after \
+                     {count} deliveries"
                 );
                 found.push(Anomaly { code: "A42", name: "lost-record", detail });
                 break;

@@ -1,5 +1,5 @@
-//! Detects anomaly A44: a leader confirmed an acknowledgement from a member that did not hold the record, because it was
-//! never locked for that member, was already acknowledged, or its lock had expired.
+//! Detects anomaly A44: a leader confirmed an acknowledgement from a member that did not hold the record, because it
+//! was never locked for that member, was already acknowledged, or its lock had expired.
 
 use super::Anomaly;
 use super::deliveries::Deliveries;
