@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 
 /// The highest share of its operations that each checker may exempt in a sweep, in percent. Each limit is about a
-/// quarter above the share in clusters with three replicas. A checker that is not listed may exempt nothing.
+/// quarter above the share in clusters with three replicas, or more where exemptions are rare and their share varies
+/// widely. A checker that is not listed may exempt nothing.
 const LIMITS: [(&str, f64); 10] = [
     ("A14", 34.0),
     ("A18", 32.0),
     ("A19", 30.0),
     ("A21", 0.2),
     ("A27", 28.0),
-    ("A31", 2.0),
+    ("A31", 0.5),
     ("A32", 23.0),
     ("A40", 0.1),
     ("A45", 0.1),
