@@ -53,8 +53,8 @@ impl Seek {
     }
 }
 
-/// Returns the partitions that a seek moves by default: those in which the group has offsets. It skips partitions that no
-/// longer exist, because committed offsets can outlive their topic.
+/// Returns the partitions that a seek moves by default: those in which the group has offsets. It skips partitions that
+/// no longer exist, because committed offsets can outlive their topic.
 ///
 /// # Errors
 /// Fails if no broker returns the metadata.

@@ -65,8 +65,8 @@ impl Tracked {
         // follows. The lag is therefore 0 if only markers and aborted records are left.
         let next = lag.next_offset.unwrap_or(position);
         let unread = if next < end { end.distance_from(position) } else { 0 };
-        // Only the coordinator of a share group counts the finished records after the start offset (KIP-1226). Its count
-        // includes deleted records.
+        // Only the coordinator of a share group counts the finished records after the start offset (KIP-1226). Its
+        // lag includes deleted records.
         let Ok(stored) = self.group.offsets.share.get(&lag.partition).copied().transpose() else { return };
         let share_lag = stored.and_then(|it| it.lag);
         let behind = share_lag.map_or(unread, |share_lag| share_lag.min(unread));

@@ -31,7 +31,7 @@ export function InFlight({ group: { partitions } }: { group: Group }) {
     ({ topic, partition, delivery }) => delivery?.holders.map((holder) => ({ ...holder, topic, partition })) ?? [],
   );
   const unknown = partitions.filter(({ delivery }) => !delivery).length;
-  const missing = `${count(unknown, "partition")} cannot be shown, because the leader is unavailable or runs Apache Kafka`;
+  const missing = `${count(unknown, "partition")} cannot be shown: the leader is unavailable or runs Apache Kafka`;
   return (
     <>
       <Missing reasons={unknown > 0 ? [missing] : []} />

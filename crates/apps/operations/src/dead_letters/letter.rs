@@ -11,7 +11,7 @@ use serde::Serialize;
 use crate::records::{Match, TransactionOutcome};
 
 const HEADER_PREFIX: &[u8] = b"__dlq.errors.";
-/// The default of `message.timestamp.after.max.ms`, which limits how far a timestamp can be ahead of the broker's clock.
+/// The default of `message.timestamp.after.max.ms`, by which a timestamp can be ahead of the broker's clock.
 const CLOCK_SKEW_MS: i64 = 3_600_000;
 /// How much of a key, a value or a message is shown.
 const TEXT_BYTES_MAX: usize = 200;
