@@ -42,7 +42,10 @@ macro_rules! flatten {
 /// Builds the topics of a message from a list of partitions. Adjacent partitions of a topic share an entry. The
 /// fields are computed from the pattern `$it`, which each partition's value must match.
 macro_rules! nest {
-    ($items:expr, $module:ident::{$topic:ident, $partition:ident}, |$it:pat_param| { $($field:ident: $value:expr),* }) => {
+    (
+        $items:expr, $module:ident::{$topic:ident, $partition:ident},
+        |$it:pat_param| { $($field:ident: $value:expr),* }
+    ) => {
         $items
             .chunk_by(|a, b| a.0.topic_id == b.0.topic_id)
             .map(|of_topic| m::$module::$topic {
@@ -52,7 +55,11 @@ macro_rules! nest {
                     .map(|(log, item)| {
                         #[allow(irrefutable_let_patterns, reason = "only the patterns for operations can fail")]
                         let $it = item else { unreachable!("the operations of a request have the same API") };
-                        m::$module::$partition { partition: log.partition.get(), $($field: $value,)* ..Default::default() }
+                        m::$module::$partition {
+                            partition: log.partition.get(),
+                            $($field: $value,)*
+                            ..Default::default()
+                        }
                     })
                     .collect(),
                 ..Default::default()

@@ -128,7 +128,7 @@ mod tests {
         ) {
             let all = assignable(&partitions);
             let topics = |mask: u8| all.keys().copied().filter(move |id| mask & (1 << (id.as_u128() - 1)) != 0);
-            let members: Vec<_> = masks.iter().enumerate().map(|(index, mask)| member(index, topics(*mask), &[])).collect();
+            let members: Vec<_> = masks.iter().zip(0..).map(|(mask, at)| member(at, topics(*mask), &[])).collect();
             let (mut assigned, mut subscribed) = (BTreeSet::new(), BTreeSet::new());
             for (member, target) in members.iter().zip(simple(&members, &all)) {
                 let own: BTreeSet<_> = flat(&all).into_iter().filter(|it| member.topics.contains(&it.0)).collect();

@@ -147,8 +147,8 @@ impl ShareGroup {
         }
         // A topic can be listed twice, each time with its id, name and lengths.
         if size_bytes(&states, |name| 2 * (32 + name.len())) > cx.settings.member_max_bytes {
-            let message = "The share group has too many partitions for its record. Delete the offsets of unused topics, \
-                 or raise message.max.bytes.";
+            let message = "The share group has too many partitions for its record. Delete the offsets of unused \
+                 topics, or raise message.max.bytes.";
             return Err(ApiError::new(ErrorCode::PolicyViolation, message));
         }
         Ok((states, start_offsets))

@@ -350,7 +350,8 @@ fn requests_time_out_if_the_share_coordinator_does_not_commit() {
     Member::join(&mut m, "a").leave(&mut m);
     // Hold the appends to `__share_group_state`, whose keys start with record type 0 and the group id.
     m.hold(|job| {
-        matches!(job, Effect::Disk(DiskJob::Append(append)) if append.batches[0].bytes.windows(11).any(|it| it == b"\0\0\0\x07readers"))
+        let Effect::Disk(DiskJob::Append(append)) = job else { return false };
+        append.batches[0].bytes.windows(11).any(|it| it == b"\0\0\0\x07readers")
     });
     let reset = m.send(0, alter_request(0, 1));
     let described = m.send(1, offsets_request());
