@@ -82,7 +82,9 @@ export function Groups() {
         and each maintains its own offsets. Kafka therefore acts as a queue within a group, and as a publish-subscribe
         (pub/sub) system across groups.
       </p>
-      <InOttla>Share groups are not implemented.</InOttla>
+      <InOttla>
+        To try a share group, run <code>ottla consume TOPIC --share-group NAME</code> in two terminals.
+      </InOttla>
       <Watch at="twoGroups">Watch two groups read the same records</Watch>
     </>
   );
