@@ -22,6 +22,8 @@ QUICK = [
     "TopicCommandTest.*",
     "TransactionsTest.*",
 ]
+# These wait for the heartbeats of their members, which takes many seconds per test.
+NOT_QUICK = ["Share*RequestTest.*", "Streams*RequestTest.*"]
 # More failures than this are not caused by timing, so they are not retried.
 MAX_RETRIES = 20
 ERROR_LINES = 12
@@ -38,6 +40,10 @@ def parse_args():
         "--broker", choices=["ottla", "kafka"], default="ottla", help="with kafka, every test is expected to pass"
     )
     return parser.parse_args()
+
+
+def matches_any(test, globs):
+    return any(exceptions.matches(test, glob) for glob in globs)
 
 
 def run(tests, reasons, directory, options):
@@ -58,8 +64,8 @@ def main():
     options = parse_args()
     all_tests = workers.discover()
     reasons = exceptions.read(all_tests) if options.broker == "ottla" else {}
-    globs = options.only or (QUICK if options.quick else ["*"])
-    selected = [test for test in all_tests if any(exceptions.matches(test, glob) for glob in globs)]
+    globs, excluded = (QUICK, NOT_QUICK) if options.quick and not options.only else (options.only or ["*"], [])
+    selected = [test for test in all_tests if matches_any(test, globs) and not matches_any(test, excluded)]
     if not selected:
         raise HarnessError("no test matches; list the tests with conformance/kafka-tests --list")
     if options.list:
