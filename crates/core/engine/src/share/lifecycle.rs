@@ -130,7 +130,9 @@ impl Shares {
             // The offsets were reset or deleted. The waiting requests load the new state.
             Err(ErrorCode::FencedStateEpoch) => self.unload(&key),
             Err(code) => {
-                if !is_final(code) && !self.is_stopping {
+                // A load fails with INVALID_REQUEST if the state has been lost, which only an operator can repair.
+                let is_lost = code == ErrorCode::InvalidRequest && !is_active;
+                if (is_lost || !is_final(code)) && !self.is_stopping {
                     report(&key, &replica.name, ShareChange::StateFailed { code }, cx);
                 }
                 // After a failed load, the next attempt waits for a client's next request.

@@ -1,6 +1,7 @@
 //! Persists the changes of a share-partition, and confirms that its state is still current.
 //!
-//! One operation is in flight at a time. A write carries all changes since the previous one, and those of a failed write.
+//! One operation is in flight at a time. A write carries all changes since the previous one, and those of a failed
+//! write.
 
 use alloc::vec::Vec;
 use core::mem::take;

@@ -1,8 +1,8 @@
 //! Writes the records that a share group has given up to its dead-letter topic (KIP-1191).
 //!
-//! A record is persisted as Archiving, then gets its dead letter, and is then archived. Apache Kafka archives the record
-//! even if the write fails. Ottla retries until the write succeeds or the group no longer names a topic, and reports a
-//! problem meanwhile. A share-partition has one batch in flight at a time.
+//! A record is persisted as Archiving, then gets its dead letter, and is then archived. Apache Kafka archives the
+//! record even if the write fails. Ottla retries until the write succeeds or the group no longer names a topic, and
+//! reports a problem meanwhile. A share-partition has one batch in flight at a time.
 
 mod record;
 mod write;
@@ -91,7 +91,8 @@ impl Shares {
         let Some(last) = letters.last() else { return };
         let image = cx.image;
         let settings = settings(&key.group, cx.config, image);
-        let Some(topic) = settings.dead_letter_topic else {
+        // A group that consumes its own dead-letter topic would otherwise copy a failing record forever.
+        let Some(topic) = settings.dead_letter_topic.filter(|topic| **topic != *partition.name.topic) else {
             partition.finish_archiving(letters.iter().map(|it| it.offset..it.offset.next()).collect(), false);
             self.dead_letters.problems.remove(key);
             return self.touch(key.clone());
@@ -149,8 +150,11 @@ impl Shares {
         let partition = self.table.of_load(&key, load).and_then(|it| it.active());
         let Some(partition) = partition.filter(|_| !self.is_stopping) else { return };
         let max_bytes = target.max_bytes as usize;
-        let (batch, count) = Builder { source: &partition.name, group: &key.group, now: cx.now.wall, max_bytes }
-            .build(&letters, originals);
+        let builder = Builder { source: &partition.name, group: &key.group, now: cx.now.wall, max_bytes };
+        let (batch, count) = match builder.build(&letters, originals) {
+            Ok(built) => built,
+            Err(reason) => return self.retry_dead_letters(&key, load, reason, cx),
+        };
         let offsets = letters[..count].iter().map(|letter| letter.offset).collect();
         self.dead_letters.calls.push(Write { key, load, target, offsets, batch });
     }

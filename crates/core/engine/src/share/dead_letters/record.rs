@@ -1,8 +1,7 @@
 //! Builds the records of a dead-letter topic, in Apache Kafka's format (KIP-1191).
 
-use alloc::borrow::Cow;
 use alloc::format;
-use alloc::string::ToString as _;
+use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -14,6 +13,8 @@ use crate::share::window::ArchiveCause;
 
 /// An upper bound for the bytes that the lengths, deltas and attributes of a dead letter take.
 const RECORD_OVERHEAD_BYTES: usize = 64;
+/// The size to which a source batch may decompress, unless the dead-letter topic accepts larger batches.
+const MAX_DECOMPRESSED_BYTES: usize = 8 << 20;
 
 /// A record that a group has given up.
 #[derive(Debug, Clone, Copy)]
@@ -35,47 +36,42 @@ pub(super) struct Builder<'a> {
 impl Builder<'_> {
     /// Returns a batch with the first letters, and their number, which is at least 1.
     ///
-    /// A letter gets the key and value of its record if `originals` has that record, and if neither the letter nor the
-    /// record's decompressed batch exceeds `max_bytes`.
-    pub(super) fn build(&self, letters: &[Letter], originals: &[u8]) -> (Bytes, usize) {
+    /// A letter gets the key and value of its record if `originals` has that record. Fails if the first letter is too
+    /// large. Apache Kafka leaves out the key and value instead, which loses them once the source is deleted.
+    pub(super) fn build(&self, letters: &[Letter], originals: &[u8]) -> Result<(Bytes, usize), String> {
         let mut builder = BatchBuilder::new();
-        let (mut remaining, mut decompressed_bytes) = (letters, 0);
-        'full: {
-            for batch in batches(originals).flatten() {
-                let header = batch.header();
-                let (own, later) = remaining.split_at(remaining.partition_point(|it| it.offset < header.next_offset()));
-                if own.is_empty() {
-                    continue;
-                }
-                // Decompression blocks the node, so the work for one batch of letters is bounded too (KAFKA-20723).
-                if decompressed_bytes >= self.max_bytes {
-                    break 'full;
-                }
-                let body = batch.decompressed(self.max_bytes as u64);
-                decompressed_bytes += body.as_ref().map_or(self.max_bytes, |body| body.len());
-                let body = body.unwrap_or(Cow::Borrowed(&[]));
-                let mut records = RecordIter::new(header, &body).flatten().peekable();
-                for letter in own {
-                    while records.next_if(|record| record.offset < letter.offset).is_some() {}
-                    let record = records.next_if(|record| record.offset == letter.offset);
-                    if !self.push(&mut builder, letter, record.map_or([None; 2], |it| [it.key, it.value])) {
-                        break 'full;
-                    }
-                }
-                remaining = later;
-            }
-            for letter in remaining {
-                if !self.push(&mut builder, letter, [None; 2]) {
-                    break 'full;
-                }
-            }
+        match (self.fill(&mut builder, letters, originals), builder.record_count()) {
+            (Err(reason), 0) => Err(reason),
+            (_, count) => Ok((builder.build(), count as usize)),
         }
-        let count = builder.record_count() as usize;
-        (builder.build(), count)
     }
 
-    /// Returns `false` if the batch is full.
-    fn push(&self, builder: &mut BatchBuilder, letter: &Letter, mut content: [Option<&[u8]>; 2]) -> bool {
+    /// Adds letters up to the first that does not fit. The error explains why it does not fit into an empty batch.
+    fn fill(&self, builder: &mut BatchBuilder, mut letters: &[Letter], originals: &[u8]) -> Result<(), String> {
+        let mut decompressed_bytes = 0;
+        for batch in batches(originals).flatten() {
+            let header = batch.header();
+            let (own, later) = letters.split_at(letters.partition_point(|it| it.offset < header.next_offset()));
+            let Some(first) = own.first() else { continue };
+            // Decompression blocks the node, so the work for one batch of letters is bounded too (KAFKA-20723).
+            if decompressed_bytes >= self.max_bytes && builder.record_count() > 0 {
+                return Ok(());
+            }
+            let body = batch.decompressed(self.max_bytes.max(MAX_DECOMPRESSED_BYTES) as u64);
+            let body = body.map_err(|error| too_large(first, &format!("cannot be copied ({error})")))?;
+            decompressed_bytes += body.len();
+            let mut records = RecordIter::new(header, &body).flatten().peekable();
+            for letter in own {
+                while records.next_if(|record| record.offset < letter.offset).is_some() {}
+                let record = records.next_if(|record| record.offset == letter.offset);
+                self.push(builder, letter, record.map_or([None; 2], |it| [it.key, it.value]))?;
+            }
+            letters = later;
+        }
+        letters.iter().try_for_each(|letter| self.push(builder, letter, [None; 2]))
+    }
+
+    fn push(&self, builder: &mut BatchBuilder, letter: &Letter, content: [Option<&[u8]>; 2]) -> Result<(), String> {
         let message = match letter.cause {
             ArchiveCause::Rejected => "Offset rejected by client.",
             ArchiveCause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
@@ -89,21 +85,24 @@ impl Builder<'_> {
             ("message", message.into()),
         ]
         .map(|(name, value)| (format!("__dlq.errors.{name}"), value));
-        let mut size_bytes = RECORD_OVERHEAD_BYTES + headers.iter().map(|it| it.0.len() + it.1.len()).sum::<usize>();
+        let header_bytes: usize = headers.iter().map(|it| it.0.len() + it.1.len()).sum();
         let content_bytes: usize = content.iter().flatten().map(|bytes| bytes.len()).sum();
-        if HEADER_BYTES + size_bytes + content_bytes <= self.max_bytes {
-            size_bytes += content_bytes;
-        } else {
-            content = [None; 2];
-        }
-        if builder.record_count() > 0 && builder.size_bytes() + size_bytes > self.max_bytes {
-            return false;
+        let size_bytes = builder.size_bytes().max(HEADER_BYTES) + RECORD_OVERHEAD_BYTES + header_bytes + content_bytes;
+        if size_bytes > self.max_bytes {
+            return Err(too_large(letter, &format!("needs a dead letter of {size_bytes} bytes")));
         }
         let headers: Vec<_> = headers
             .iter()
             .map(|(key, value)| RecordHeader { key: key.as_bytes(), value: Some(value.as_bytes()) })
             .collect();
         builder.push(&NewRecord { timestamp: self.now, key: content[0], value: content[1], headers: &headers });
-        true
+        Ok(())
     }
+}
+
+fn too_large(Letter { offset, .. }: &Letter, problem: &str) -> String {
+    format!(
+        "the record at offset {offset} {problem}; raise max.message.bytes of the dead-letter topic, or turn off the \
+         group's errors.deadletterqueue.copy.record.enable"
+    )
 }

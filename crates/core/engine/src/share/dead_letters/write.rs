@@ -59,7 +59,8 @@ impl Target {
                 return Ok(None);
             }
             return Err(format!(
-                "the topic {name} does not exist; create it with {DEAD_LETTERS_ALLOWED}=true, or set {DEAD_LETTER_AUTO_CREATE}"
+                "the topic {name} does not exist; create it with {DEAD_LETTERS_ALLOWED}=true, or set \
+                 {DEAD_LETTER_AUTO_CREATE}"
             ));
         };
         let is_allowed = cx.image.configs.get(&ConfigResource::topic(name)).get(DEAD_LETTERS_ALLOWED);

@@ -102,8 +102,8 @@ fn no_dead_letter_precedes_the_state_that_announces_it() {
 
 #[test]
 fn removing_the_topic_name_ends_a_stall() {
-    let (mut m, log) = start(&[], &[(TOPIC.0, "jobs")]);
-    m.configure_topic("jobs", ALLOWED.0, ALLOWED.1);
+    let (mut m, log) = start(&[], &[(TOPIC.0, "failures")]);
+    m.create_topic("failures", 1, &[ALLOWED]);
     append(&mut m, 0, 1);
     let mut member = Member::new(1, log);
     member.fetch(&mut m);
@@ -117,7 +117,7 @@ fn removing_the_topic_name_ends_a_stall() {
 
 /// KAFKA-20723, KAFKA-20771.
 #[test]
-fn batches_and_decompression_stay_within_the_size_limit_of_the_topic() {
+fn batches_stay_within_the_size_limit_of_the_topic_and_no_copy_is_left_out() {
     let (mut m, log) = start(&[], &[TOPIC, COPY]);
     m.create_topic("dlq.jobs", 1, &[ALLOWED, ("max.message.bytes", "1000")]);
     append(&mut m, 0, 20);
@@ -133,7 +133,23 @@ fn batches_and_decompression_stay_within_the_size_limit_of_the_topic() {
     members[0].begin_ack(&mut m, &[(0, 21, REJECT)]);
     members[1].begin_ack(&mut m, &[(0, 19, REJECT)]);
     m.release();
-    let letters = letters(&m);
-    assert_eq!((letters.len(), letters.iter().filter(|(value, _)| value.is_none()).count()), (42, 2));
-    assert_eq!(stored(&mut m, log), (22, 0));
+    m.advance(10_000);
+    assert!(problem(&m).unwrap().starts_with("the record at offset 20 needs a dead letter of"));
+    assert_eq!((letters(&m).len(), stored(&mut m, log).0), (40, 20));
+    m.configure_topic("dlq.jobs", "max.message.bytes", "6000");
+    m.advance(10_000);
+    assert_eq!(letters(&m).iter().filter(|(value, _)| value.is_some()).count(), 42);
+    assert_eq!((stored(&mut m, log), problem(&m)), ((22, 0), None));
+}
+
+#[test]
+fn a_group_writes_no_dead_letters_for_its_own_dead_letter_topic() {
+    let (mut m, log) = start(&[("errors.deadletterqueue.topic.name.prefix", "jobs")], &[(TOPIC.0, "jobs")]);
+    m.configure_topic("jobs", ALLOWED.0, ALLOWED.1);
+    append(&mut m, 0, 1);
+    let mut member = Member::new(1, log);
+    member.fetch(&mut m);
+    member.ack(&mut m, &[(0, 0, REJECT)]);
+    m.advance(1000);
+    assert_eq!((stored(&mut m, log), m.log("jobs", 0).log.len()), ((1, 0), 1));
 }

@@ -92,3 +92,13 @@ fn a_leader_that_has_a_successor_confirms_nothing() {
     assert_eq!(code(response(&mut m, id).responses[0].partitions[0].error_code), ErrorCode::NotLeaderOrFollower);
     assert_eq!(stored(&mut m, log), (0, 0));
 }
+
+#[test]
+fn missing_state_is_reported() {
+    let (mut m, log) = start(&[], &[]);
+    share_state::run(&mut m, log, StateOperation::Delete).unwrap();
+    m.take_events();
+    let id = Member::new(1, log).wait(&mut m, &[]);
+    assert_ne!(response(&mut m, id).responses[0].partitions[0].error_code, 0);
+    assert!(m.take_events().contains(&"share.state.failed"));
+}
