@@ -1,6 +1,6 @@
 //! What a driver knows about the cluster without sending a request.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -60,9 +60,15 @@ impl Topics {
         Group { id: id.into(), group_type, epoch, state, assignor, members, offsets }
     }
 
-    /// Returns every existing partition that is assigned or has an offset, with unknown lag.
+    /// Returns every existing partition that is assigned or has an offset, with unknown lag. For a share group, it adds
+    /// the other partitions of those topics, because the group gets state for a new partition only once a member joins.
     pub(crate) fn partitions(&mut self, group: &Group, cluster: &dyn Cluster) -> Vec<PartitionLag> {
-        let mut owners: BTreeMap<_, _> = group.offsets.partitions().map(|partition| (partition, (None, 0))).collect();
+        let mut shared = Vec::new();
+        for name in BTreeSet::from_iter(group.offsets.share.keys().map(|it| &it.topic)) {
+            let count = self.get(name, cluster).map_or(0, |topic| topic.leaders.len());
+            shared.extend((0..).take(count).map(|index: i32| TopicPartition::new(Arc::clone(name), index)));
+        }
+        let mut owners: BTreeMap<_, _> = group.offsets.partitions().chain(&shared).map(|it| (it, (None, 0))).collect();
         for member in &group.members {
             for partition in member.assignment.iter().flatten() {
                 let (owner, count) = owners.entry(partition).or_default();

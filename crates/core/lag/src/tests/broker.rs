@@ -187,7 +187,8 @@ impl Broker {
 
     fn describe_share_groups(&self, request: ShareGroupDescribeRequest) -> ShareGroupDescribeResponse {
         use share_group_describe_response::*;
-        let assigned = TopicPartitions { topic_name: "orders".into(), partitions: vec![0, 1], ..default() };
+        let partitions = (0..).take(self.committed.len()).collect();
+        let assigned = TopicPartitions { topic_name: "orders".into(), partitions, ..default() };
         let assignment = Assignment { topic_partitions: vec![assigned], ..default() };
         let member = |id: &str| Member { member_id: id.into(), assignment: assignment.clone(), ..default() };
         let members = vec![member(self.member_id), member("z")];

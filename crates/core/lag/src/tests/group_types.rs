@@ -47,6 +47,15 @@ fn unknown_backlog_is_never_zero() {
 }
 
 #[test]
+fn a_new_partition_without_share_state_is_not_left_out() {
+    let mut harness = share_group(100, 0, None);
+    harness.broker.committed.truncate(1);
+    let lag = harness.after(1);
+    let verdicts = Vec::from_iter(lag.partitions.iter().map(|it| it.verdict));
+    assert_eq!((lag.records(), &verdicts[..]), (None, &[Verdict::CaughtUp, Verdict::NoStartOffset][..]));
+}
+
+#[test]
 fn backlog_and_age_follow_the_start_offset_of_the_leader() {
     for (stored, lag, expected) in [(-1, -1, 10), (40, 7, 7)] {
         let mut harness = share_group(stored, lag, Some(Delivery { start_offset: Some(90), ..Delivery::default() }));
