@@ -6,7 +6,7 @@ use ottla_client::{NodeId, Offset};
 use ottla_operations::lag::{Delivery, GroupLag, LagClient, PartitionLag, Trend, Verdict, holder_name};
 use ottla_operations::{Listing, by_topic};
 
-use super::{NO_GROUPS, explain_error, json, state};
+use super::{explain_error, json, no_groups, state};
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
@@ -55,7 +55,10 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
             .table(Table::new(header, groups.iter().flat_map(topic_rows)));
         // A list of all groups already names the brokers whose groups it omits.
         let missing = client.missing_brokers().filter(|_| warnings.is_empty());
-        Ok(with_pending_note(report, &groups).if_empty(NO_GROUPS).with_warnings(&warnings).with_warnings(missing))
+        Ok(with_pending_note(report, &groups)
+            .if_empty(no_groups(is_complete))
+            .with_warnings(&warnings)
+            .with_warnings(missing))
     };
     args.watch.run(cx, query).await?;
     match args.max_lag {

@@ -22,9 +22,6 @@ use crate::outcome::{abbreviate, all_succeeded};
 use crate::output::{Cell, Report, Table};
 use crate::watch::Watch;
 
-const NO_GROUPS: &str =
-    "No groups. A group appears when a consumer joins it, as with `ottla consume TOPIC --group NAME`.";
-
 #[derive(Debug, Args)]
 pub(crate) struct GroupArgs {
     #[command(subcommand)]
@@ -87,7 +84,17 @@ async fn list(cx: &Context) -> Result<Report> {
         [(&it.group).into(), state, (&it.group_type).into(), (&it.protocol_type).into(), it.coordinator.into()]
     });
     let table = Table::new(["GROUP", "STATE", "TYPE", "PROTOCOL", "COORDINATOR"], rows);
-    Ok(Report::new("Group", &groups.items).table(table).if_empty(NO_GROUPS).with_warnings(&groups.warnings))
+    let report = Report::new("Group", &groups.items).table(table);
+    Ok(report.if_empty(no_groups(groups.warnings.is_empty())).with_warnings(&groups.warnings))
+}
+
+/// Returns the message for an empty list of groups.
+const fn no_groups(is_complete: bool) -> &'static str {
+    if is_complete {
+        "No groups. A group appears when a consumer joins it, as with `ottla consume TOPIC --group NAME`."
+    } else {
+        "No group could be read."
+    }
 }
 
 async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ottla_client::admin::ConfigResource;
-use ottla_client::{Admin, Offset, Producer, ProducerBuilder, Record, RecordHeader, TopicPartition};
+use ottla_client::{Admin, ErrorCode, Offset, Producer, ProducerBuilder, Record, RecordHeader, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -213,7 +213,14 @@ fn destination(letter: &DeadLetter) -> Option<&TopicPartition> {
 fn unfinished(mut error: Error, sent: usize, repeated: usize) -> Error {
     if let Error::Rejected(rejection) = &mut error {
         let sent = plural(sent, "record");
-        rejection.hint = Some(format!("run the redrive again; it has sent {sent}, and will repeat {repeated} of them"));
+        let first = match rejection.code {
+            Some(ErrorCode::MessageTooLarge) => {
+                "raise the topic's max.message.bytes or add -X compression.type=zstd, and "
+            }
+            _ => "",
+        };
+        let hint = format!("{first}run the redrive again; it has sent {sent}, and will repeat {repeated} of them");
+        rejection.hint = Some(hint);
     }
     error
 }
