@@ -86,7 +86,8 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "dead_letters_failing",
         check: "dead_letters",
         problem: "cannot write the dead letters of a share group, so the group will stall",
-        next_step: "Create or repair the group's dead-letter topic. The broker retries, and loses no record.",
+        next_step: "Create or repair the group's dead-letter topic before retention deletes the records. The broker \
+                    retries meanwhile.",
     },
     Kind {
         name: "offline_replica",

@@ -74,8 +74,12 @@ impl ShareChange {
             }
             Self::StateFailed { code } => {
                 visit("code", FieldValue::Text(code.name()));
-                "no records are delivered until the share coordinator responds; check the partitions of \
-                 __share_group_state"
+                if *code == ErrorCode::InvalidRequest {
+                    "the group has no state for this partition; stop its members, and reset its offsets"
+                } else {
+                    "no records are delivered until the share coordinator responds; check the partitions of \
+                     __share_group_state"
+                }
             }
             Self::DeadLettersFailed { reason } => reason,
         };

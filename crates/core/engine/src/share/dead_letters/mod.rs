@@ -55,6 +55,8 @@ struct Job {
     load: Ticket,
     target: Target,
     letters: Vec<Letter>,
+    /// The source's log start offset, if the letters must have a copy of their record.
+    copies_from: Option<Offset>,
 }
 
 impl DeadLetters {
@@ -108,8 +110,9 @@ impl Shares {
         partition.dead_letters.is_in_flight = true;
         let upper = last.offset.next();
         let from = letters.iter().map(|it| it.offset).find(|offset| *offset >= replica.log_start_offset());
-        let job = Job { key: key.clone(), load, target, letters };
-        let Some(from) = from.filter(|_| settings.copies_dead_letters) else {
+        let copies_from = settings.copies_dead_letters.then(|| replica.log_start_offset());
+        let job = Job { key: key.clone(), load, target, letters, copies_from };
+        let Some(from) = from.filter(|_| copies_from.is_some()) else {
             return self.build_dead_letters(job, &[], cx);
         };
         let (log, max_bytes, ticket) = (key.log, MAX_READ_BYTES, cx.tickets.next());
@@ -146,7 +149,8 @@ impl Shares {
         }
     }
 
-    fn build_dead_letters(&mut self, Job { key, load, target, letters }: Job, originals: &[u8], cx: &Context<'_>) {
+    fn build_dead_letters(&mut self, job: Job, originals: &[u8], cx: &Context<'_>) {
+        let Job { key, load, target, letters, copies_from } = job;
         let partition = self.table.of_load(&key, load).and_then(|it| it.active());
         let Some(partition) = partition.filter(|_| !self.is_stopping) else { return };
         let max_bytes = target.max_bytes as usize;
@@ -156,7 +160,7 @@ impl Shares {
             Err(reason) => return self.retry_dead_letters(&key, load, reason, cx),
         };
         let offsets = letters[..count].iter().map(|letter| letter.offset).collect();
-        self.dead_letters.calls.push(Write { key, load, target, offsets, batch });
+        self.dead_letters.calls.push(Write { key, load, target, offsets, copies_from, batch });
     }
 
     /// Sends the queued batches. Returns whether that has changed a share-partition.
@@ -192,6 +196,10 @@ impl Shares {
         }
         let Some(partition) = self.table.of_load(&write.key, write.load).and_then(|it| it.active()) else { return };
         partition.finish_archiving(write.offsets.iter().map(|offset| *offset..offset.next()).collect(), true);
+        if let Some(log_start_offset) = write.copies_from {
+            let records = write.offsets.partition_point(|offset| *offset < log_start_offset) as u64;
+            partition.changes.extend((records > 0).then_some(ShareChange::Deleted { log_start_offset, records }));
+        }
         self.dead_letters.problems.remove(&write.key);
         self.touch(write.key.clone());
     }

@@ -41,6 +41,8 @@ pub(super) struct Write {
     pub(super) load: Ticket,
     pub(super) target: Target,
     pub(super) offsets: Vec<Offset>,
+    /// The records below this offset were deleted before they could be copied. `None` if the group wants no copies.
+    pub(super) copies_from: Option<Offset>,
     pub(super) batch: Bytes,
 }
 

@@ -86,6 +86,20 @@ fn a_record_is_archived_only_after_its_dead_letter_even_across_a_restart() {
 }
 
 #[test]
+fn a_record_that_is_deleted_before_it_is_copied_is_reported() {
+    let (mut m, log) = start(&[], &[TOPIC, COPY]);
+    (0..2).for_each(|_| append(&mut m, 0, 1));
+    let mut member = Member::new(1, log);
+    member.fetch(&mut m);
+    member.ack(&mut m, &[(0, 1, REJECT)]);
+    delete_records(&mut m, 1);
+    m.create_topic("dlq.jobs", 1, &[ALLOWED]);
+    m.advance(10_000);
+    assert_eq!(Vec::from_iter(letters(&m).iter().map(|(value, _)| value.is_some())), [false, true]);
+    assert_eq!(m.take_events().iter().filter(|name| **name == "share.deleted").count(), 1);
+}
+
+#[test]
 fn no_dead_letter_precedes_the_state_that_announces_it() {
     let (mut m, log) = start(&[], &[TOPIC]);
     m.create_topic("dlq.jobs", 1, &[ALLOWED]);

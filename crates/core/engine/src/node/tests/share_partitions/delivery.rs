@@ -5,8 +5,6 @@ use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::{DiskJob, StorageErrorKind};
-use ottla_protocol::messages::DeleteRecordsRequest;
-use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 
 use super::*;
 
@@ -142,9 +140,7 @@ fn compaction_and_deletion_finish_the_records_that_they_remove() {
     assert_eq!(member.fetch(&mut m), [(0, 49, 1)]);
     assert_eq!(member.ack(&mut m, &[(1, 49, RELEASE)]), ErrorCode::None);
     m.disk.logs.get_mut(&log).unwrap().log.remove(3);
-    let partitions = vec![DeleteRecordsPartition { offset: 25, ..Default::default() }];
-    let topics = vec![DeleteRecordsTopic { name: "jobs".into(), partitions, ..Default::default() }];
-    m.request(2, DeleteRecordsRequest { topics, timeout_ms: 1000, ..Default::default() });
+    delete_records(&mut m, 25);
     assert_eq!(member.fetch(&mut m), [(25, 29, 2), (40, 49, 2)]);
     assert!(m.take_events().contains(&"share.deleted"));
     assert_eq!(member.ack(&mut m, &[(0, 0, ACCEPT), (25, 29, ACCEPT), (40, 49, ACCEPT)]), ErrorCode::None);

@@ -14,8 +14,11 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogId};
+use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use ottla_protocol::messages::share_fetch_request::{AcknowledgementBatch, FetchPartition, FetchTopic};
-use ottla_protocol::messages::{FindCoordinatorRequest, ResponseBody, ShareFetchRequest, ShareFetchResponse};
+use ottla_protocol::messages::{
+    DeleteRecordsRequest, FindCoordinatorRequest, ResponseBody, ShareFetchRequest, ShareFetchResponse,
+};
 
 use super::driver::{TestNode, batch, values};
 use super::groups::code;
@@ -68,6 +71,12 @@ fn append(m: &mut TestNode, partition: i32, records: i64) {
     let texts: Vec<String> = (first..first + records).map(|offset| format!("{offset}")).collect();
     let bytes = batch(&texts.iter().map(String::as_str).collect::<Vec<_>>(), None);
     assert_eq!(produced(m.request(9, produce(1, "jobs", vec![(partition, bytes)])))[0].error_code, 0);
+}
+
+fn delete_records(m: &mut TestNode, offset: i64) {
+    let partitions = vec![DeleteRecordsPartition { offset, ..Default::default() }];
+    let topics = vec![DeleteRecordsTopic { name: "jobs".into(), partitions, ..Default::default() }];
+    m.request(2, DeleteRecordsRequest { topics, timeout_ms: 1000, ..Default::default() });
 }
 
 fn is_append(job: &Effect) -> bool {

@@ -29,8 +29,10 @@ struct Record {
 fn ops() -> impl Strategy<Value = Vec<Op>> {
     let op = prop_oneof![
         3 => (1..60_i64).prop_map(Op::Append),
-        6 => (0..3_usize, 1..80, any::<bool>()).prop_map(|(member, max_records, is_exact)| Op::Fetch { member, max_records, is_exact }),
-        6 => (0..3_usize, 0..50_usize, 1..50_usize, 0..4_i8).prop_map(|(member, first, count, kind)| Op::Ack { member, first, count, kind }),
+        6 => (0..3_usize, 1..80, any::<bool>())
+            .prop_map(|(member, max_records, is_exact)| Op::Fetch { member, max_records, is_exact }),
+        6 => (0..3_usize, 0..50_usize, 1..50_usize, 0..4_i8)
+            .prop_map(|(member, first, count, kind)| Op::Ack { member, first, count, kind }),
         1 => (0..3_usize).prop_map(Op::Disconnect),
         1 => Just(Op::ExpireLocks),
         1 => Just(Op::Restart),
@@ -77,7 +79,8 @@ proptest! {
                 Op::Fetch { member, max_records, is_exact } => {
                     let template = &mut members[member].template;
                     (template.max_records, template.share_acquire_mode) = (max_records, is_exact.into());
-                    let count: i64 = fetch(&mut m, &mut members, member, &mut records).iter().map(|it| it.1 - it.0 + 1).sum();
+                    let acquired = fetch(&mut m, &mut members, member, &mut records);
+                    let count: i64 = acquired.iter().map(|it| it.1 - it.0 + 1).sum();
                     prop_assert!(!is_exact || count <= max_records.into());
                 }
                 Op::Ack { member, first, count, kind } => {
@@ -112,7 +115,8 @@ proptest! {
             prop_assert_eq!(stored(&mut m, log), (start.try_into().unwrap(), finished.try_into().unwrap()));
         }
         while records.iter().any(|record| !record.is_finished) {
-            let acks: Vec<_> = fetch(&mut m, &mut members, 0, &mut records).iter().map(|it| (it.0, it.1, ACCEPT)).collect();
+            let acquired = fetch(&mut m, &mut members, 0, &mut records);
+            let acks: Vec<_> = acquired.iter().map(|it| (it.0, it.1, ACCEPT)).collect();
             prop_assert_eq!(members[0].ack(&mut m, &acks), ErrorCode::None);
             records.iter_mut().for_each(|record| record.is_finished |= record.holder.take().is_some());
         }
