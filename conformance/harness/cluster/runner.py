@@ -60,6 +60,7 @@ def parse_args():
         metavar="NAMES",
         help=f"load clients, from {','.join(CLIENTS)} (default java, or all with --nodes)",
     )
+    parser.add_argument("--share-group", action="store_true", help="also consume with a share group of franz-go")
     parser.add_argument(
         "--acks",
         choices=["all", "1"],
@@ -234,9 +235,10 @@ def main():
     directory = WORK_DIR / "run" / str(os.getpid())
     net = network.create()
     # Apache Kafka confirms an acknowledgement of a record that another member has finished, which the checks reject.
-    has_share_group = "franz-go" in options.clients and "kafka" not in options.brokers
+    if options.share_group and ("franz-go" not in options.clients or "kafka" in options.brokers):
+        raise HarnessError("--share-group needs franz-go, and --nodes with only Ottla nodes")
     cluster = Cluster(directory, options.controllers, options.brokers, net)
-    runner = Runner(options, directory, cluster, net, has_share_group)
+    runner = Runner(options, directory, cluster, net, options.share_group)
     if options.minutes or options.faults:
         print(f"repeat these faults with --seed {options.seed}", flush=True)
     return 0 if runner.run(options.keep) else 1
