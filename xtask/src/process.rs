@@ -1,9 +1,22 @@
 //! Runs child processes.
 
+use std::ffi::OsStr;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+
+/// Returns a command without the variables with which `cargo run` describes xtask's own package. The build script of
+/// `ring` watches them, so switching between xtask and plain `cargo` would otherwise rebuild most of the workspace.
+pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    for (name, _) in std::env::vars_os() {
+        if name.to_str().is_some_and(|name| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_")) {
+            command.env_remove(name);
+        }
+    }
+    command
+}
 
 pub(crate) trait Run {
     /// Runs the command with its output on the terminal. A non-zero exit status is an error.
@@ -33,7 +46,7 @@ pub(crate) struct BackgroundBuild(Child);
 
 impl BackgroundBuild {
     pub(crate) fn start(build: &Command) -> Result<Self> {
-        let mut nice = Command::new("nice");
+        let mut nice = command("nice");
         nice.args(["-n", "19"]).arg(build.get_program()).args(build.get_args());
         nice.envs(build.get_envs().filter_map(|(name, value)| Some((name, value?)))).env("CARGO_BUILD_JOBS", "1");
         if let Some(dir) = build.get_current_dir() {

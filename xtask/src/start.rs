@@ -1,12 +1,11 @@
 //! `cargo xtask start`: builds and runs a node from a fresh checkout.
 
 use std::os::unix::process::CommandExt as _;
-use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::web;
 use crate::workspace::Workspace;
+use crate::{process, web};
 
 /// Builds the node and replaces this process with it, so that it receives signals and standard input directly.
 pub(crate) fn run(workspace: &Workspace, args: &[&str]) -> Result<()> {
@@ -18,7 +17,7 @@ pub(crate) fn run(workspace: &Workspace, args: &[&str]) -> Result<()> {
         }
     }
     // Do not use `Workspace::command`, because relative paths in `args` refer to the user's working directory.
-    let mut cargo = Command::new("cargo");
+    let mut cargo = process::command("cargo");
     cargo.args(["run", "--profile", "quick", "--package", "ottla", "--", "start"]).args(args);
     Err(cargo.exec()).context("cannot start cargo")
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::process::Run as _;
+use crate::process::{self, Run as _};
 
 /// Absolute paths of the checkout.
 pub(crate) struct Workspace {
@@ -25,7 +25,7 @@ impl Workspace {
     /// Returns a command that runs in the root. `CARGO_TARGET_DIR` is set to an absolute path, which stays valid if the
     /// command changes its working directory.
     pub(crate) fn command(&self, program: impl AsRef<OsStr>, args: &[&str]) -> Command {
-        let mut command = Command::new(program);
+        let mut command = process::command(program);
         command.args(args).current_dir(&self.root).env("CARGO_TARGET_DIR", &self.target);
         command
     }
