@@ -1,10 +1,10 @@
 //! The client's metadata cache: the brokers, and the partition leaders of the topics in use.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, TopicId};
@@ -43,7 +43,7 @@ pub(crate) struct Topic {
     /// `None` until a Metadata response has included the topic.
     status: Option<Result<(), ErrorCode>>,
     /// Retained across topic errors, because the leader epochs are needed to detect stale responses.
-    partitions: BTreeMap<PartitionId, Partition>,
+    partitions: OrdMap<PartitionId, Partition>,
     /// The result of [`Self::available_partitions`], which the partitioner needs for every batch.
     available: Vec<PartitionId>,
 }
@@ -56,8 +56,8 @@ struct Partition {
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Metadata {
-    pub(crate) brokers: BTreeMap<NodeId, Broker>,
-    topics: BTreeMap<Arc<str>, Topic>,
+    pub(crate) brokers: OrdMap<NodeId, Broker>,
+    topics: OrdMap<Arc<str>, Topic>,
     /// Whether an entry was found to be missing or outdated since the last response.
     is_stale: bool,
 }
@@ -98,8 +98,8 @@ impl Metadata {
     /// ones.
     pub(crate) fn watch(
         &mut self,
-        topics: &BTreeSet<Arc<str>>,
-        errors: &mut BTreeMap<Arc<str>, ErrorCode>,
+        topics: &OrdSet<Arc<str>>,
+        errors: &mut OrdMap<Arc<str>, ErrorCode>,
     ) -> Vec<(Arc<str>, ErrorCode)> {
         self.is_stale |= topics.iter().any(|topic| self.topic(topic).is_none());
         let current = topics.iter().filter_map(|topic| Some((Arc::clone(topic), self.status(topic)?.err()?)));
@@ -153,7 +153,7 @@ impl Metadata {
             let id = NodeId::from_wire(broker.node_id)?;
             Some((id, Broker { id, address: Address::from_wire(broker.host, broker.port)?, rack: broker.rack }))
         });
-        let brokers: BTreeMap<_, _> = brokers.collect();
+        let brokers: OrdMap<_, _> = brokers.collect();
         // Ignore a response with an empty broker list. It comes from a broker that is still starting.
         self.is_stale = brokers.is_empty();
         if self.is_stale {

@@ -3,7 +3,7 @@
 //! Every heartbeat postpones a deadline, and few deadlines ever expire. Postponing therefore updates only the table,
 //! and the timer is requeued when its old queue entry comes due.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use crate::time::Mono;
 
@@ -12,8 +12,8 @@ use crate::time::Mono;
 pub(crate) struct Deadlines<T> {
     /// One entry for each timer in `table`. An entry's time is the timer's deadline, or an earlier time if the timer
     /// has been postponed.
-    queue: BTreeSet<(Mono, T)>,
-    table: BTreeMap<T, Deadline>,
+    queue: OrdSet<(Mono, T)>,
+    table: OrdMap<T, Deadline>,
 }
 
 #[derive(Debug)]
@@ -24,7 +24,7 @@ struct Deadline {
 
 impl<T> Default for Deadlines<T> {
     fn default() -> Self {
-        Self { queue: BTreeSet::new(), table: BTreeMap::new() }
+        Self { queue: OrdSet::new(), table: OrdMap::new() }
     }
 }
 
@@ -76,6 +76,7 @@ impl<T: Ord + Clone> Deadlines<T> {
 
 #[cfg(test)]
 mod tests {
+    use alloc::collections::BTreeMap;
     use alloc::vec::Vec;
 
     use proptest::prelude::*;

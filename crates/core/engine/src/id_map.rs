@@ -5,7 +5,7 @@ use core::hash::Hash;
 use foldhash::fast::FixedState;
 use hashbrown::HashMap;
 
-/// A map that is faster than a `BTreeMap`, but offers no iteration. Iteration order differs between platforms, which
+/// A map that is faster than an `OrdMap`, but offers no iteration. Iteration order differs between platforms, which
 /// would make the engine nondeterministic.
 ///
 /// The hash function has a fixed seed, so the keys must be ids that this node assigns, not values from a client.

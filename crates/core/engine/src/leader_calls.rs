@@ -4,9 +4,10 @@
 //! item's partition gets a new leader, the item is sent to the new leader without waiting for the call in flight. The
 //! old leader may have failed without closing its connections, in which case the call ends only when it times out.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::RequestBody;
@@ -46,10 +47,10 @@ pub(crate) struct LeaderCalls<T> {
     /// Items that wait for the timer.
     delayed: Vec<T>,
     /// Items that wait for their broker's call to complete. Empty queues are removed from the map.
-    queued: BTreeMap<NodeId, VecDeque<T>>,
-    in_flight: BTreeMap<u64, (NodeId, Vec<T>)>,
+    queued: OrdMap<NodeId, VecDeque<T>>,
+    in_flight: OrdMap<u64, (NodeId, Vec<T>)>,
     /// The remote brokers with calls in flight, each with their number.
-    busy: BTreeMap<NodeId, usize>,
+    busy: OrdMap<NodeId, usize>,
     last_call: u64,
     is_timer_set: bool,
 }
@@ -59,9 +60,9 @@ impl<T> Default for LeaderCalls<T> {
         Self {
             unrouted: Vec::new(),
             delayed: Vec::new(),
-            queued: BTreeMap::new(),
-            in_flight: BTreeMap::new(),
-            busy: BTreeMap::new(),
+            queued: OrdMap::new(),
+            in_flight: OrdMap::new(),
+            busy: OrdMap::new(),
             last_call: 0,
             is_timer_set: false,
         }

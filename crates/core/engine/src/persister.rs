@@ -4,9 +4,10 @@
 //! An operation is retried until it has a final result, or for [`RETRY_TIMEOUT_MS`]. If it fails with
 //! COORDINATOR_NOT_AVAILABLE, it may still take effect. Concurrent operations on one share-partition may be reordered.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::log::LogId;
@@ -121,7 +122,7 @@ impl Persister {
 
     /// Handles a coordinator's response, or the request's failure (`None`).
     pub(crate) fn on_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
-        let mut results = BTreeMap::from_iter(body.map(messages::parse_response).unwrap_or_default());
+        let mut results = OrdMap::from_iter(body.map(messages::parse_response).unwrap_or_default());
         for pending in self.calls.complete(call) {
             match results.remove(&pending.key.log).unwrap_or(Err(ErrorCode::NetworkException)) {
                 Err(
@@ -182,7 +183,7 @@ impl CallItem for PendingOperation {
     /// Takes the operations with the group and API of the oldest one. Takes only one per partition, because the
     /// response identifies results only by partition.
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
-        let (mut batch, mut logs) = (Vec::<Self>::new(), BTreeSet::new());
+        let (mut batch, mut logs) = (Vec::<Self>::new(), OrdSet::new());
         for pending in core::mem::take(queue) {
             let is_alike = batch.first().is_none_or(|first| {
                 first.key.group == pending.key.group

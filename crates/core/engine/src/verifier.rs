@@ -4,10 +4,11 @@
 //! arrives after the transaction's marker would open a transaction that no coordinator ever ends. With
 //! `transaction.version` 2, the same request adds the partition to the transaction.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::ProducerIdAndEpoch;
 use ottla_protocol::log::LogId;
@@ -112,11 +113,11 @@ impl Verifier {
 
     /// Handles an AddPartitionsToTxn response, or the request's failure (`None`).
     pub(crate) fn on_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
-        let results: BTreeMap<&str, &AddPartitionsToTxnResult> = match body {
+        let results: OrdMap<&str, &AddPartitionsToTxnResult> = match body {
             Some(ResponseBody::AddPartitionsToTxn(response)) => {
                 response.results_by_transaction.iter().map(|it| (it.transactional_id.as_str(), it)).collect()
             }
-            _ => BTreeMap::new(),
+            _ => OrdMap::new(),
         };
         for verification in self.calls.complete(call) {
             let verdicts = verification.verdicts(results.get(verification.transactional_id.as_str()).copied());
@@ -152,7 +153,7 @@ impl Verifier {
 
 impl Verification {
     fn verdicts(&self, result: Option<&AddPartitionsToTxnResult>) -> Verdicts {
-        let mut codes = BTreeMap::new();
+        let mut codes = OrdMap::new();
         for topic in result.into_iter().flat_map(|result| &result.topic_results) {
             let results = topic.results_by_partition.iter();
             codes.extend(results.map(|it| ((topic.name.as_str(), it.partition_index), it.partition_error_code)));
@@ -203,7 +204,7 @@ impl CallItem for Verification {
     /// Takes at most one verification per transactional id, because the response identifies results only by that id.
     /// Further verifications for the same id stay queued.
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
-        let (mut batch, mut ids, mut partitions) = (Vec::new(), BTreeSet::new(), 0);
+        let (mut batch, mut ids, mut partitions) = (Vec::new(), OrdSet::new(), 0);
         for verification in core::mem::take(queue) {
             if partitions < ENTRIES_PER_STEP && ids.insert(verification.transactional_id.clone()) {
                 partitions += verification.partitions.len();
@@ -217,7 +218,7 @@ impl CallItem for Verification {
 
     fn request(batch: &[Self]) -> RequestBody {
         let transactions = batch.iter().map(|verification| {
-            let mut topics = BTreeMap::<&str, Vec<i32>>::new();
+            let mut topics = OrdMap::<&str, Vec<i32>>::new();
             for name in &verification.partitions {
                 topics.entry(&name.topic).or_default().push(name.partition.get());
             }

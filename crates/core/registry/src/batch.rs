@@ -1,6 +1,6 @@
 //! Collects the records of one write, plus any extra records needed to keep the log safe to compact.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use crate::decision::Decision;
 use crate::error::{ApiResult, Code};
@@ -20,12 +20,12 @@ pub(crate) struct Batch<'a> {
     records: Vec<LogRecord>,
     /// The contexts in which this write removes a version with the highest schema id. Each needs a marker record that
     /// preserves that id across compaction.
-    needs_marker: BTreeSet<&'a str>,
+    needs_marker: OrdSet<&'a str>,
 }
 
 impl<'a> Batch<'a> {
     pub(crate) const fn new(state: &'a State) -> Self {
-        Self { state, records: Vec::new(), needs_marker: BTreeSet::new() }
+        Self { state, records: Vec::new(), needs_marker: OrdSet::new() }
     }
 
     pub(crate) fn push(&mut self, record: LogRecord) {

@@ -11,9 +11,9 @@ mod context;
 mod references;
 mod stored;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock, Mutex};
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_schema::Schema;
 use ottla_schema::wire::SchemaKey;
 
@@ -26,19 +26,19 @@ use crate::subject::{DEFAULT_CONTEXT, GLOBAL_CONTEXT, SubjectName};
 /// Everything that the registry knows: the result of applying the records of its topic in order.
 #[derive(Debug, Default)]
 pub struct State {
-    contexts: BTreeMap<String, Context>,
-    configs: BTreeMap<SubjectName, Config>,
-    modes: BTreeMap<SubjectName, Mode>,
+    contexts: OrdMap<String, Context>,
+    configs: OrdMap<SubjectName, Config>,
+    modes: OrdMap<SubjectName, Mode>,
     /// The sequence number of each scope's `CLEAR_SUBJECT` record.
-    clears: BTreeMap<SubjectName, u64>,
+    clears: OrdMap<SubjectName, u64>,
     /// For each subject and version, the versions that reference it, by sequence number. The target need not exist.
-    referrers: BTreeMap<(SubjectName, i32), BTreeMap<u64, Arc<Version>>>,
+    referrers: OrdMap<(SubjectName, i32), OrdMap<u64, Arc<Version>>>,
     /// For each key, the serializations ("spellings") that still have a value in the compacted log.
-    spellings: BTreeMap<Key, Vec<Vec<u8>>>,
+    spellings: OrdMap<Key, Vec<Vec<u8>>>,
     /// The keys that a tombstone removed, but which still have a value under another spelling.
-    orphans: BTreeSet<Key>,
+    orphans: OrdSet<Key>,
     /// The contexts whose highest id would be lost by compaction.
-    unrecorded_max_ids: BTreeSet<String>,
+    unrecorded_max_ids: OrdSet<String>,
     /// The number of records applied. It orders records, but differs between nodes and must not be exposed.
     sequence: u64,
     counts: Counts,
@@ -116,7 +116,7 @@ impl State {
     /// Returns the live and soft-deleted versions that reference `target` directly.
     pub(crate) fn referrers<'a>(&'a self, target: &Version) -> impl Iterator<Item = &'a Version> + use<'a> {
         let referrers = self.referrers.get(&(target.subject.clone(), target.number));
-        referrers.into_iter().flat_map(BTreeMap::values).map(|version| &**version)
+        referrers.into_iter().flat_map(OrdMap::values).map(|version| &**version)
     }
 
     /// Returns whether a `CLEAR_SUBJECT` record follows the version's record and covers its subject.
@@ -169,11 +169,11 @@ impl State {
         self.spellings.get(key).map(Vec::as_slice).unwrap_or_default()
     }
 
-    pub(crate) const fn orphans(&self) -> &BTreeSet<Key> {
+    pub(crate) const fn orphans(&self) -> &OrdSet<Key> {
         &self.orphans
     }
 
-    pub(crate) const fn unrecorded_max_ids(&self) -> &BTreeSet<String> {
+    pub(crate) const fn unrecorded_max_ids(&self) -> &OrdSet<String> {
         &self.unrecorded_max_ids
     }
 

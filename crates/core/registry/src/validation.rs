@@ -3,10 +3,10 @@
 //! A key or value passes if it is null, or if it identifies a schema that is registered under the subject that the
 //! topic's [`SubjectNameStrategy`] demands. With payload validation, it must also match that schema.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
+use ottla_collections::entry::Entry;
 use ottla_protocol::records::{Record, RecordErrors, SchemaRule, SchemaRules, SubjectNameStrategy, ValidationError};
 use ottla_schema::limits::excerpt;
 use ottla_schema::wire::{Framed, KEY_HEADER, SchemaKey, VALUE_HEADER};
@@ -126,13 +126,13 @@ struct PartValidator<'a> {
     /// The schema and Protobuf message indexes that last passed the subject check. One cache entry is enough, because a
     /// batch rarely uses more than one schema.
     accepted: Option<(SchemaKey, Vec<u32>)>,
-    schemas: BTreeMap<SchemaKey, Result<Arc<Schema>, Arc<str>>>,
+    schemas: OrdMap<SchemaKey, Result<Arc<Schema>, Arc<str>>>,
 }
 
 impl<'a> PartValidator<'a> {
     fn new(part: Part, rule: SchemaRule, topic: &'a str, registry: &'a dyn Lookup) -> Self {
         let topic_subject = format!("{topic}-{}", part.name()).into();
-        Self { part, rule, topic, registry, topic_subject, accepted: None, schemas: BTreeMap::new() }
+        Self { part, rule, topic, registry, topic_subject, accepted: None, schemas: OrdMap::new() }
     }
 
     fn validate(&mut self, record: &Record<'_>, budget: &mut Budget) -> Result<(), Failure> {

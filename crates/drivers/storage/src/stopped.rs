@@ -1,10 +1,10 @@
 //! Reads and repairs the logs of a stopped node, without recovering them. The node may be Ottla or Apache Kafka.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{EpochCache, StorageError};
 
@@ -90,7 +90,7 @@ impl StoppedLogs {
         let (is_compacted, checkpoints) = (options.is_compacted || log_dir.is_none(), checkpoints.unwrap_or_default());
         if log_dir == Some(path) {
             let dirs = disk.list(path)?.into_iter().filter(|entry| entry.is_dir).map(|entry| entry.name);
-            for name in BTreeSet::from_iter(dirs.filter(|it| matches!(names::parse_dir(it), DirName::Partition(..)))) {
+            for name in OrdSet::from_iter(dirs.filter(|it| matches!(names::parse_dir(it), DirName::Partition(..)))) {
                 logs.add_log(disk, &path.join(name), &checkpoints, is_compacted)?;
             }
         } else if let (Err(_), Some(dir)) = (disk.list(path), path.parent()) {
@@ -126,7 +126,7 @@ impl StoppedLogs {
         let [start, recovery_point] = [&known.starts, &known.recovery_points].map(|it| lookup(it).unwrap_or_default());
         let epochs_path = dir.join(LEADER_EPOCHS);
         let epochs = EpochCache::from_entries(self.or_warn(checkpoint::read_epochs(disk, &epochs_path), &epochs_path));
-        let files = BTreeSet::from_iter(disk.list(dir)?.into_iter().map(|entry| entry.name));
+        let files = OrdSet::from_iter(disk.list(dir)?.into_iter().map(|entry| entry.name));
         let segment = |path: PathBuf, base: Offset, end: Option<Offset>, tail| {
             let size_bytes = disk.file_len(&path);
             let is_marked = disk.file_len(&FileKind::DamageMarker.path(dir, base)).is_ok();
@@ -161,15 +161,15 @@ impl StoppedLogs {
 }
 
 /// Returns the base offsets of a log's segments, including those whose file has disappeared and left its indexes.
-fn segment_bases(files: &BTreeSet<String>) -> Vec<Offset> {
+fn segment_bases(files: &OrdSet<String>) -> Vec<Offset> {
     let parsed = || files.iter().filter_map(|name| names::parse_segment_file(name));
     // A suffix shows that retention or compaction was removing or replacing the segment.
-    let in_transition = BTreeSet::from_iter(parsed().filter(|(_, _, suffix)| !suffix.is_empty()).map(|it| it.0));
+    let in_transition = OrdSet::from_iter(parsed().filter(|(_, _, suffix)| !suffix.is_empty()).map(|it| it.0));
     let bases = parsed().filter(|(base, kind, suffix)| {
         let is_index = FileKind::OF_SEGMENT.contains(kind) && !in_transition.contains(base);
         is_index || (*kind == FileKind::Log && suffix.is_empty())
     });
-    BTreeSet::from_iter(bases.map(|(base, ..)| base)).into_iter().collect()
+    OrdSet::from_iter(bases.map(|(base, ..)| base)).into_iter().collect()
 }
 
 impl StoredSegment {

@@ -52,7 +52,7 @@ pub(super) struct Health {
 impl Metadata {
     pub(super) async fn read(node: &NodeView) -> Self {
         let mut metadata = node.with_image(|image| Self {
-            brokers: image.brokers.clone(),
+            brokers: image.brokers.clone().into_iter().collect(),
             epoch: image.epoch,
             offsets_topic: image.topics.by_name(OFFSETS_TOPIC).cloned(),
             ..Self::default()

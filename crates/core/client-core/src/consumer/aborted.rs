@@ -3,8 +3,7 @@
 //! A broker returns the batches of aborted transactions even to a `read_committed` consumer, with a list of where each
 //! such transaction begins. The transaction ends at the next abort marker of its producer.
 
-use alloc::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::messages::fetch_response::AbortedTransaction;
 use ottla_protocol::records::{BatchHeader, ControlType};
@@ -13,15 +12,15 @@ use ottla_protocol::records::{BatchHeader, ControlType};
 #[derive(Debug, Clone)]
 pub(super) struct AbortedTransactions {
     /// The first offset and producer id of each aborted transaction that starts after the batches processed so far.
-    ahead: BTreeSet<(Offset, ProducerId)>,
+    ahead: OrdSet<(Offset, ProducerId)>,
     /// The producers whose current transaction is aborted.
-    current: BTreeSet<ProducerId>,
+    current: OrdSet<ProducerId>,
 }
 
 impl AbortedTransactions {
     pub(super) fn new(listed: &[AbortedTransaction]) -> Self {
         let ahead = listed.iter().map(|it| (Offset::new(it.first_offset), ProducerId::new(it.producer_id))).collect();
-        Self { ahead, current: BTreeSet::new() }
+        Self { ahead, current: OrdSet::new() }
     }
 
     /// Returns whether the application receives the batch's records. Call it for every batch, in offset order, with the

@@ -1,10 +1,11 @@
 //! The client-side partition assignors that the leader of a classic group runs.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
+
+use ottla_collections::{OrdMap, OrdSet};
 
 use crate::topic::TopicPartition;
 
@@ -25,15 +26,15 @@ pub enum Assignor {
 /// The subscription that a member sends to the group leader.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Subscription {
-    pub(super) topics: BTreeSet<Arc<str>>,
+    pub(super) topics: OrdSet<Arc<str>>,
     /// The partitions that the member owns. With the eager `Sticky` assignor, its previous assignment.
     pub(super) owned: Assignment,
     /// The generation in which `owned` was assigned.
     pub(super) generation: Option<i32>,
 }
 
-pub(super) type Assignment = BTreeSet<TopicPartition>;
-pub(super) type PartitionCounts = BTreeMap<Arc<str>, u32>;
+pub(super) type Assignment = OrdSet<TopicPartition>;
+pub(super) type PartitionCounts = OrdMap<Arc<str>, u32>;
 
 impl Assignor {
     /// Returns one assignment per member, in the order of `members`.

@@ -1,9 +1,9 @@
 //! Offset commits. They are sent one at a time and in order, so that a retry never overwrites a later commit. All
 //! commits queued behind the oldest one are merged, which keeps the queue short even if the application commits often.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{Offset, TopicId};
@@ -43,7 +43,7 @@ impl Consumer {
             let position = Position { offset: it.offset, epoch: it.leader_epoch };
             Some((&it.partition, (it.topic_id.unwrap_or(assigned.topic_id), position)))
         });
-        let offsets: BTreeMap<_, _> = offsets.collect::<Option<_>>()?;
+        let offsets: OrdMap<_, _> = offsets.collect::<Option<_>>()?;
         self.begin_step(now, Input::Tick);
         let commit = self.request_commit(offsets.into_iter().map(|(name, (id, at))| (name.clone(), id, at)).collect());
         self.end_step();

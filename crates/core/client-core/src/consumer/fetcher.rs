@@ -1,9 +1,9 @@
 //! Decides which request each partition needs next, and sends the requests.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::mem;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiKey, FetchRequest};
 
@@ -33,12 +33,12 @@ enum Need {
 /// The requests that the partitions need in one step.
 #[derive(Default)]
 struct Demand {
-    due: BTreeMap<(Peer, ApiKey), Vec<Slot>>,
+    due: OrdMap<(Peer, ApiKey), Vec<Slot>>,
     /// The brokers with a partition that is about to become fetchable. The next fetch from such a broker waits for that
     /// partition. Only one fetch per broker can be in flight, so a long poll that omitted the partition would delay it.
-    held_back: BTreeSet<Peer>,
+    held_back: OrdSet<Peer>,
     /// For each broker, the ids of the fetches whose records are still buffered.
-    buffered: BTreeMap<Peer, BTreeSet<u64>>,
+    buffered: OrdMap<Peer, OrdSet<u64>>,
     /// Whether a partition needs a request that must wait until its buffer is empty.
     awaits_drain: bool,
     /// The partitions that need an initial position from `auto.offset.reset`, because the consumer has no group.

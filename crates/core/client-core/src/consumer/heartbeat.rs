@@ -1,12 +1,12 @@
 //! The consumer group protocol (KIP-848). ConsumerGroupHeartbeat is used to join, report owned partitions, receive
 //! assignments and leave.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::TopicId;
@@ -107,9 +107,9 @@ impl Consumer {
 }
 
 /// Groups partition indexes by topic, sorted and without duplicates.
-fn by_topic_id(partitions: impl Iterator<Item = (TopicId, i32)>) -> BTreeMap<TopicId, Vec<i32>> {
-    let mut topics: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for (topic_id, index) in partitions.collect::<BTreeSet<_>>() {
+fn by_topic_id(partitions: impl Iterator<Item = (TopicId, i32)>) -> OrdMap<TopicId, Vec<i32>> {
+    let mut topics: OrdMap<_, Vec<_>> = OrdMap::new();
+    for (topic_id, index) in partitions.collect::<OrdSet<_>>() {
         topics.entry(topic_id).or_default().push(index);
     }
     topics

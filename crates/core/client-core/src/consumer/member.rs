@@ -10,11 +10,12 @@
 //! | `Syncing` | SyncGroup fails | `Joining` |
 //! | any | unknown member or stale generation; poll timeout; close | `Unjoined` |
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 
@@ -39,7 +40,7 @@ pub(super) enum Phase {
 }
 
 /// A target assignment: partitions with their topic ids. The ids are `None` with the classic protocol.
-pub(super) type Target = BTreeMap<TopicPartition, Option<TopicId>>;
+pub(super) type Target = OrdMap<TopicPartition, Option<TopicId>>;
 
 /// The name, the id and the assigned partition indexes of a topic.
 type ResolvedTopic = (Arc<str>, TopicId, Vec<i32>);
@@ -84,7 +85,7 @@ pub(super) struct Member {
     pub(super) needs_describe: bool,
 
     /// Consumer protocol: the latest assignment from the coordinator, as sorted partition indexes by topic.
-    pub(super) assigned: Option<BTreeMap<TopicId, Vec<i32>>>,
+    pub(super) assigned: Option<OrdMap<TopicId, Vec<i32>>>,
     /// Consumer protocol: the subset of `assigned` whose topic names are known.
     pub(super) resolved: Option<Vec<ResolvedTopic>>,
     /// Consumer protocol: send the next heartbeat immediately to report a change.

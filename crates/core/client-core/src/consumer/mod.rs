@@ -23,9 +23,10 @@ mod seek;
 mod session;
 mod subscription;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 
@@ -78,13 +79,13 @@ pub struct Consumer {
     coordinator: Coordinator,
     selection: Selection,
     /// The topics to which the selection currently resolves.
-    subscription: BTreeSet<Arc<str>>,
+    subscription: OrdSet<Arc<str>>,
     /// For each subscribed topic that has an error, the error last reported to the application.
-    topic_errors: BTreeMap<Arc<str>, ErrorCode>,
+    topic_errors: OrdMap<Arc<str>, ErrorCode>,
     member: Member,
     leave: Option<Leave>,
     partitions: Partitions,
-    sessions: BTreeMap<Peer, FetchSession>,
+    sessions: OrdMap<Peer, FetchSession>,
     /// Whether a request is waiting for the application to consume buffered records.
     is_fetch_delayed: bool,
     application: ApplicationState,
@@ -112,12 +113,12 @@ impl Consumer {
             config,
             coordinator: Coordinator::new(CoordinatorType::Group),
             selection: Selection::Nothing,
-            subscription: BTreeSet::new(),
-            topic_errors: BTreeMap::new(),
+            subscription: OrdSet::new(),
+            topic_errors: OrdMap::new(),
             member: Member::default(),
             leave: None,
             partitions: Partitions::default(),
-            sessions: BTreeMap::new(),
+            sessions: OrdMap::new(),
             is_fetch_delayed: false,
             application: ApplicationState::Processing { since_us: 0 },
             auto_commit_us: 0,

@@ -107,8 +107,7 @@ pub(super) const fn is_session_error(error: ErrorCode) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeMap;
-
+    use ottla_collections::OrdMap;
     use proptest::prelude::*;
 
     use super::*;
@@ -130,7 +129,7 @@ mod tests {
         fn plans_keep_the_broker_cache_equal_to_the_wanted_partitions(
             rounds in prop::collection::vec((prop::collection::btree_map(0..6, 0..2_i64, 0..6), any::<bool>()), 1..9),
         ) {
-            let (mut session, mut cached) = (FetchSession::default(), BTreeMap::new());
+            let (mut session, mut cached) = (FetchSession::default(), OrdMap::new());
             for (wanted, succeeds) in rounds {
                 let plan = session.plan(wanted.iter().map(entry).collect());
                 if plan.session_epoch == OPENING_EPOCH {
@@ -142,7 +141,7 @@ mod tests {
                 for it in plan.forgotten {
                     prop_assert!(cached.remove(&it.name.index()).is_some());
                 }
-                prop_assert_eq!(&cached, &wanted);
+                prop_assert!(cached.iter().eq(&wanted));
                 if succeeds { session.advance(7) } else { session.restart() }
             }
         }

@@ -1,9 +1,9 @@
 //! Selects what the consumer reads: topics by name or by pattern, or a fixed list of partitions.
 
-use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use core::fmt;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::messages::{ApiKey, MetadataRequest, ResponseBody};
 
 use super::event::ConsumerEvent;
@@ -71,7 +71,7 @@ impl Consumer {
         if matches!(self.selection, Selection::Topics | Selection::Pattern(_)) {
             return false;
         }
-        let partitions: BTreeSet<_> = partitions.into_iter().collect();
+        let partitions: OrdSet<_> = partitions.into_iter().collect();
         self.begin_step(now, Input::Tick);
         self.select(Selection::Partitions);
         self.set_topics(now.mono_us, partitions.iter().map(|it| Arc::clone(&it.topic)).collect());
@@ -154,7 +154,7 @@ impl Consumer {
         let interval_ms = self.config.client.metadata_max_age_ms.max(self.config.client.retry_backoff_ms);
         pattern.list_us = Some(self.network.clock.schedule_after(interval_ms));
         let names = listed.into_iter().filter(|it| !it.is_internal).filter_map(|it| it.name);
-        let topics: BTreeSet<Arc<str>> = names.filter(|name| (pattern.matches)(name)).map(Arc::from).collect();
+        let topics: OrdSet<Arc<str>> = names.filter(|name| (pattern.matches)(name)).map(Arc::from).collect();
         self.set_topics(self.network.clock.now_us(), topics);
     }
 
@@ -166,7 +166,7 @@ impl Consumer {
         self.selection = selection;
     }
 
-    fn set_topics(&mut self, now_us: u64, topics: BTreeSet<Arc<str>>) {
+    fn set_topics(&mut self, now_us: u64, topics: OrdSet<Arc<str>>) {
         if topics != self.subscription {
             topics.iter().for_each(|topic| self.network.metadata.track(topic));
             self.subscription = topics;

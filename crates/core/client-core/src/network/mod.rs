@@ -14,10 +14,11 @@
 mod connection;
 mod discovery;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
 use ottla_protocol::ids::NodeId;
@@ -108,8 +109,8 @@ pub(crate) struct Network<T> {
     pub(crate) random: Random,
     pub(crate) metadata: Metadata,
     refresh: Refresh,
-    connections: BTreeMap<Peer, Connection<T>>,
-    peers: BTreeMap<Peer, PeerState>,
+    connections: OrdMap<Peer, Connection<T>>,
+    peers: OrdMap<Peer, PeerState>,
     connection_count: u64,
     correlation_id: i32,
     effects: VecDeque<Effect>,
@@ -126,8 +127,8 @@ impl<T> Network<T> {
             random: Random::new(seed),
             metadata: Metadata::default(),
             refresh: Refresh::default(),
-            connections: BTreeMap::new(),
-            peers: BTreeMap::new(),
+            connections: OrdMap::new(),
+            peers: OrdMap::new(),
             connection_count: 0,
             correlation_id: 0,
             effects: VecDeque::new(),

@@ -21,10 +21,11 @@ mod sender;
 mod transaction;
 mod waiting;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, ProducerId, TopicId};
 use ottla_protocol::messages::produce_response::BatchIndexAndErrorMessage;
@@ -84,10 +85,10 @@ pub struct Producer {
     /// The partitioner's random stream.
     random: Random,
     /// Per topic, the records waiting for metadata, oldest first.
-    waiting: BTreeMap<Arc<str>, VecDeque<WaitingRecord>>,
+    waiting: OrdMap<Arc<str>, VecDeque<WaitingRecord>>,
     queues: Queues,
     /// The brokers' reasons for rejecting records, for the failed batches whose events have not been drained.
-    record_errors: BTreeMap<BatchId, Vec<BatchIndexAndErrorMessage>>,
+    record_errors: OrdMap<BatchId, Vec<BatchIndexAndErrorMessage>>,
     memory_bytes: u64,
     /// Set when `append` finds the buffer full, and cleared when `append` succeeds. While the flag is set, batches are
     /// sent without lingering, because the application is waiting for their memory.
@@ -117,8 +118,8 @@ impl Producer {
             random: network.random.split(),
             network,
             idempotence: Idempotence::default(),
-            waiting: BTreeMap::new(),
-            record_errors: BTreeMap::new(),
+            waiting: OrdMap::new(),
+            record_errors: OrdMap::new(),
             queues: Queues::default(),
             memory_bytes: 0,
             is_exhausted: false,

@@ -1,8 +1,9 @@
 //! The per-partition batch queue and the rules that preserve ordering.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 
@@ -15,7 +16,7 @@ use crate::topic::TopicPartition;
 /// The queues of all partitions that the producer has written to. They are grouped by topic, so that a lookup needs few
 /// string comparisons. A queue is never removed, because it holds the partition's sequence numbers.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Queues(BTreeMap<Arc<str>, TopicQueues>);
+pub(super) struct Queues(OrdMap<Arc<str>, TopicQueues>);
 
 #[derive(Debug, Clone)]
 pub(super) struct TopicQueues {
@@ -25,13 +26,13 @@ pub(super) struct TopicQueues {
     pub(super) used_us: Option<u64>,
     /// The last partition chosen by the sticky or round-robin strategy.
     pub(super) last_partition: Option<PartitionId>,
-    pub(super) queues: BTreeMap<PartitionId, Queue>,
+    pub(super) queues: OrdMap<PartitionId, Queue>,
 }
 
 impl Queues {
     pub(super) fn add_topic(&mut self, name: &Arc<str>) -> &mut TopicQueues {
         let empty =
-            || TopicQueues { name: Arc::clone(name), used_us: None, last_partition: None, queues: BTreeMap::new() };
+            || TopicQueues { name: Arc::clone(name), used_us: None, last_partition: None, queues: OrdMap::new() };
         self.0.entry(Arc::clone(name)).or_insert_with(empty)
     }
 

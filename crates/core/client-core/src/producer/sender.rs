@@ -1,9 +1,9 @@
 //! Sends batches to partition leaders, and completes or retries them.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, TopicId};
@@ -105,12 +105,12 @@ impl Producer {
         }
     }
 
-    fn ready_batches(&mut self) -> BTreeMap<NodeId, Vec<ReadyBatch>> {
+    fn ready_batches(&mut self) -> OrdMap<NodeId, Vec<ReadyBatch>> {
         let is_urgent =
             self.is_closing || self.is_exhausted || self.transaction_state() == Some(TransactionState::Committing);
         let Self { network, config, .. } = self;
-        let mut ready: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        let mut lingering: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let mut ready: OrdMap<_, Vec<_>> = OrdMap::new();
+        let mut lingering: OrdMap<_, Vec<_>> = OrdMap::new();
         for queue in self.queues.active_mut() {
             let partition = &queue.partition;
             let Some(leader) = network.metadata.find_leader(partition) else {
@@ -273,7 +273,7 @@ fn fit_into_request(mut batches: Vec<ReadyBatch>, max_bytes: u32) -> Vec<ReadyBa
 
 /// The entries of a Produce response, by topic id, partition and topic name. Depending on the version, a response has
 /// either the id or the name (KIP-516), and the other one is zero or empty.
-struct Results<'a>(BTreeMap<(TopicId, i32, &'a str), &'a PartitionProduceResponse>);
+struct Results<'a>(OrdMap<(TopicId, i32, &'a str), &'a PartitionProduceResponse>);
 
 impl<'a> Results<'a> {
     fn new(response: &'a Response) -> Result<Self, ErrorCode> {

@@ -1,11 +1,11 @@
 //! The records of one partition that the consumer holds in a share session, and their unsent acknowledgements.
 
-use alloc::collections::BTreeMap;
-use alloc::collections::btree_map::Entry;
 use alloc::vec::Vec;
 use core::mem;
 use core::ops::RangeInclusive;
 
+use ottla_collections::OrdMap;
+use ottla_collections::entry::Entry;
 use ottla_protocol::ids::{Offset, Uuid};
 
 use super::commits::Pending;
@@ -50,13 +50,13 @@ impl Acknowledgement {
 pub(super) struct Locks {
     pub(super) partition: TopicPartition,
     /// The records without a final acknowledgement, whether or not the application has received them.
-    held: BTreeMap<Offset, Lock>,
+    held: OrdMap<Offset, Lock>,
     pub(super) unsent: Vec<Acknowledgement>,
 }
 
 impl Locks {
     pub(super) const fn new(partition: TopicPartition) -> Self {
-        Self { partition, held: BTreeMap::new(), unsent: Vec::new() }
+        Self { partition, held: OrdMap::new(), unsent: Vec::new() }
     }
 
     pub(super) fn get(&self, delivery: &Delivery) -> Option<Lock> {
@@ -110,7 +110,7 @@ impl Locks {
     /// Removes the acknowledgements for the next request, and returns them in offset order.
     pub(super) fn take_unsent(&mut self, now_us: u64) -> Vec<Acknowledgement> {
         let class = self.unsent.iter().map(|it| it.class(now_us)).min();
-        let mut taken = BTreeMap::new();
+        let mut taken = OrdMap::new();
         for it in mem::take(&mut self.unsent) {
             match taken.entry(*it.offsets.start()) {
                 Entry::Vacant(entry) if Some(it.class(now_us)) == class => _ = entry.insert(it),

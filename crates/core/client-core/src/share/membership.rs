@@ -1,11 +1,11 @@
 //! Joins and leaves the share group, and receives the assignment. Unlike in a consumer group, nothing is revoked: the
 //! locks belong to the share sessions, and outlast both the assignment and the membership.
 
-use alloc::collections::BTreeMap;
 use alloc::string::ToString;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::messages::{ApiKey, ResponseBody, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
@@ -34,7 +34,7 @@ pub(super) struct Member {
     next_heartbeat_us: u64,
     early_heartbeats: u32,
     failures: u32,
-    pub(super) assigned: BTreeMap<PartitionKey, Assigned>,
+    pub(super) assigned: OrdMap<PartitionKey, Assigned>,
 }
 
 #[derive(Debug, Clone, Default)]

@@ -10,12 +10,13 @@ mod requests;
 mod responses;
 mod session;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::mem;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ApiKey;
@@ -61,12 +62,12 @@ pub struct ShareConsumer {
     coordinator: Coordinator,
     member_id: String,
     member: Member,
-    subscription: BTreeSet<Arc<str>>,
+    subscription: OrdSet<Arc<str>>,
     /// For each subscribed topic that has an error, the error last reported to the application.
-    topic_errors: BTreeMap<Arc<str>, ErrorCode>,
+    topic_errors: OrdMap<Arc<str>, ErrorCode>,
     /// The assignment last reported to the application.
     assignment: Vec<TopicPartition>,
-    sessions: BTreeMap<NodeId, Session>,
+    sessions: OrdMap<NodeId, Session>,
     turns: Turns,
     /// The acquired records that the application has not received. Some may have lost their locks.
     buffer: VecDeque<ShareRecord>,
@@ -75,7 +76,7 @@ pub struct ShareConsumer {
     /// When the `max.poll.interval.ms` timer started.
     received_us: u64,
     /// In implicit mode, the records that the next receive call or commit accepts.
-    unacknowledged: BTreeMap<Delivery, TopicPartition>,
+    unacknowledged: OrdMap<Delivery, TopicPartition>,
     commits: Commits,
     closing_since_us: Option<u64>,
     events: VecDeque<ShareEvent>,
@@ -95,15 +96,15 @@ impl ShareConsumer {
             network,
             coordinator: Coordinator::new(CoordinatorType::Group),
             member: Member::default(),
-            subscription: BTreeSet::new(),
-            topic_errors: BTreeMap::new(),
+            subscription: OrdSet::new(),
+            topic_errors: OrdMap::new(),
             assignment: Vec::new(),
-            sessions: BTreeMap::new(),
+            sessions: OrdMap::new(),
             turns: Turns::default(),
             buffer: VecDeque::new(),
             demand: None,
             received_us: 0,
-            unacknowledged: BTreeMap::new(),
+            unacknowledged: OrdMap::new(),
             commits: Commits::default(),
             closing_since_us: None,
             events: VecDeque::new(),

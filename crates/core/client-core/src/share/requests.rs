@@ -3,8 +3,7 @@
 //! The consumer fetches only while the application waits for records. A record that was fetched ahead would spend its
 //! lock in the buffer, and use up a delivery attempt if the consumer closed.
 
-use alloc::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::{ApiKey, ShareFetchRequest};
@@ -94,8 +93,8 @@ impl ShareConsumer {
     }
 
     /// Returns the assigned partitions that are not backing off, by leader.
-    fn fetchable_partitions(&mut self) -> BTreeMap<NodeId, Partitions> {
-        let mut brokers: BTreeMap<_, Partitions> = BTreeMap::new();
+    fn fetchable_partitions(&mut self) -> OrdMap<NodeId, Partitions> {
+        let mut brokers: OrdMap<_, Partitions> = OrdMap::new();
         for (key, partition) in &self.member.assigned {
             if let Some(name) = partition.name.as_ref().filter(|it| self.subscription.contains(&it.topic))
                 && self.network.clock.is_due(partition.retry_us)

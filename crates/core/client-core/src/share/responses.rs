@@ -1,9 +1,9 @@
 //! Applies the responses to ShareFetch and ShareAcknowledge, and ends failed sessions.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::error_code::check;
 use ottla_protocol::ids::NodeId;
@@ -80,7 +80,7 @@ impl ShareConsumer {
             .responses
             .into_iter()
             .flat_map(|topic| topic.partitions.into_iter().map(move |it| ((topic.topic_id, it.partition_index), it)));
-        let partitions: BTreeMap<_, _> = partitions.collect();
+        let partitions: OrdMap<_, _> = partitions.collect();
         // The acknowledgements come first, because the same response may acquire the released records again.
         let codes = partitions.iter().map(|(key, it)| (*key, it.acknowledge_error_code)).collect();
         self.complete_acknowledgements(broker, &codes, response.acquisition_lock_timeout_ms);
@@ -92,12 +92,7 @@ impl ShareConsumer {
     }
 
     /// Reports the outcome of the in-flight acknowledgements. A partition that the response omits is not confirmed.
-    fn complete_acknowledgements(
-        &mut self,
-        broker: NodeId,
-        codes: &BTreeMap<PartitionKey, i16>,
-        lock_duration_ms: i32,
-    ) {
+    fn complete_acknowledgements(&mut self, broker: NodeId, codes: &OrdMap<PartitionKey, i16>, lock_duration_ms: i32) {
         let expires_us = add_ms(self.network.clock.now_us(), lock_duration_ms.max(0).cast_unsigned());
         let session = self.sessions.entry(broker).or_default();
         for (key, sent) in session.in_flight.take().into_iter().flatten() {

@@ -1,11 +1,11 @@
 //! The share session with one broker. The broker ties the session and the member's locks to the connection.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 use core::mem;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::share_acknowledge_request::{self, AcknowledgePartition, AcknowledgeTopic};
 use ottla_protocol::messages::share_fetch_request::{self, FetchPartition, FetchTopic, ForgottenTopic};
@@ -20,7 +20,7 @@ const OPENING_EPOCH: i32 = 0;
 /// The epoch of the request that closes a session.
 const CLOSING_EPOCH: i32 = -1;
 
-pub(super) type Partitions = BTreeMap<PartitionKey, TopicPartition>;
+pub(super) type Partitions = OrdMap<PartitionKey, TopicPartition>;
 
 /// At most one request of a session is in flight.
 #[derive(Debug, Clone, Default)]
@@ -29,9 +29,9 @@ pub(super) struct Session {
     epoch: i32,
     /// The partitions of the last ShareFetch.
     pub(super) partitions: Partitions,
-    pub(super) locks: BTreeMap<PartitionKey, Locks>,
+    pub(super) locks: OrdMap<PartitionKey, Locks>,
     /// The acknowledgements in the in-flight request, or `None` if there is no such request.
-    pub(super) in_flight: Option<BTreeMap<PartitionKey, Vec<Acknowledgement>>>,
+    pub(super) in_flight: Option<OrdMap<PartitionKey, Vec<Acknowledgement>>>,
     /// When the unsent acknowledgements stop waiting for a fetch to carry them.
     pub(super) flush_us: Option<u64>,
     /// The earliest time for the next ShareFetch.
@@ -73,7 +73,7 @@ impl Session {
         let sent = self.take_unsent(now_us);
         let previous = mem::replace(&mut self.partitions, wanted);
         let added = self.partitions.keys().filter(|key| !previous.contains_key(key));
-        let listed = added.chain(sent.keys()).collect::<BTreeSet<_>>().into_iter().map(|key| {
+        let listed = added.chain(sent.keys()).collect::<OrdSet<_>>().into_iter().map(|key| {
             let batches = runs(sent.get(key).map_or(&[], Vec::as_slice)).map(|(first_offset, last_offset, code)| {
                 let batch = share_fetch_request::AcknowledgementBatch::default();
                 share_fetch_request::AcknowledgementBatch {
@@ -146,7 +146,7 @@ impl Session {
         self.epoch = CLOSING_EPOCH;
     }
 
-    fn take_unsent(&mut self, now_us: u64) -> BTreeMap<PartitionKey, Vec<Acknowledgement>> {
+    fn take_unsent(&mut self, now_us: u64) -> OrdMap<PartitionKey, Vec<Acknowledgement>> {
         let unsent = self.locks.iter_mut().filter(|(_, it)| !it.unsent.is_empty());
         let taken = unsent.map(|(key, it)| (*key, it.take_unsent(now_us))).collect();
         self.flush_us = self.has_unsent().then_some(now_us);
@@ -155,7 +155,7 @@ impl Session {
 }
 
 fn by_topic_id<P, T>(entries: impl Iterator<Item = (TopicId, P)>, topic: impl Fn(TopicId, Vec<P>) -> T) -> Vec<T> {
-    let mut topics: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut topics: OrdMap<_, Vec<_>> = OrdMap::new();
     entries.for_each(|(id, entry)| topics.entry(id).or_default().push(entry));
     topics.into_iter().map(|(id, entries)| topic(id, entries)).collect()
 }

@@ -1,8 +1,9 @@
 //! Counts, splits and merges the lists in requests and responses.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::mem::take;
+
+use ottla_collections::OrdMap;
 
 use super::ENTRIES_PER_STEP;
 use super::parts::{Continues, Part};
@@ -105,7 +106,7 @@ pub(super) fn limit_occurrences<T: Ord>(times: usize, names: &mut Vec<T>) {
     if names.len() <= times {
         return;
     }
-    let mut seen = BTreeMap::new();
+    let mut seen = OrdMap::new();
     let is_kept = |name| {
         let count = seen.entry(name).or_insert(0);
         *count += 1;

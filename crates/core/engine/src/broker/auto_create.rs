@@ -2,11 +2,11 @@
 //! internal topic when it is first needed.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::create_topics_response::CreateTopicsResponse;
@@ -26,7 +26,7 @@ use crate::metadata::{CoordinatorTopic, MetadataCause, MetadataEvent, MetadataEv
 /// The topics being created, and the requests waiting for them.
 #[derive(Debug, Default)]
 pub(super) struct AutoTopicCreation {
-    being_created: BTreeSet<String>,
+    being_created: OrdSet<String>,
     waiting: Vec<(Box<Request>, Vec<String>)>,
 }
 

@@ -1,10 +1,10 @@
 //! Queues requests for the controller: the broker's own, and those forwarded for clients.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::messages::RequestBody;
 
 use crate::controller::{ControllerRequest, Requester};
@@ -35,7 +35,7 @@ pub(super) enum Purpose {
 #[derive(Debug, Default)]
 pub(super) struct ControllerChannel {
     outgoing: Vec<ControllerRequest>,
-    in_flight: BTreeMap<u64, Purpose>,
+    in_flight: OrdMap<u64, Purpose>,
     last_id: u64,
 }
 

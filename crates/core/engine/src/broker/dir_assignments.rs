@@ -1,9 +1,9 @@
 //! Reports each replica's log directory to the controller if it differs from the metadata (AssignReplicasToDirs,
 //! KIP-858).
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
@@ -30,9 +30,9 @@ pub(super) struct Assignment {
 #[derive(Debug, Default)]
 pub(super) struct DirAssignments {
     /// Logs whose assignment may have to be sent to the controller.
-    queued: BTreeSet<LogId>,
+    queued: OrdSet<LogId>,
     /// Logs whose assignment is in flight or was rejected.
-    unaccepted: BTreeSet<LogId>,
+    unaccepted: OrdSet<LogId>,
 }
 
 impl DirAssignments {
@@ -48,7 +48,7 @@ impl DirAssignments {
         cx: &Context<'_>,
     ) {
         let Some(epoch) = shared.epoch_for(&Purpose::Directories) else { return };
-        let mut directories: BTreeMap<Uuid, BTreeMap<TopicId, Vec<i32>>> = BTreeMap::new();
+        let mut directories: OrdMap<Uuid, OrdMap<TopicId, Vec<i32>>> = OrdMap::new();
         let mut count = 0;
         while count < MAX_ASSIGNMENTS_PER_REQUEST
             && let Some(log) = self.queued.pop_first()
@@ -69,7 +69,7 @@ impl DirAssignments {
             partitions: partitions.into_iter().map(partition).collect(),
             ..Default::default()
         };
-        let directory = |(id, topics): (Uuid, BTreeMap<TopicId, Vec<i32>>)| DirectoryData {
+        let directory = |(id, topics): (Uuid, OrdMap<TopicId, Vec<i32>>)| DirectoryData {
             id,
             topics: topics.into_iter().map(topic).collect(),
             ..Default::default()

@@ -1,11 +1,11 @@
 //! ISR management for the partitions that this broker leads. Proposals are batched into AlterPartition requests, with
 //! one request in flight at a time (KIP-497).
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, PartitionEpoch, PartitionId};
 use ottla_protocol::log::LogId;
@@ -25,12 +25,12 @@ const RETRY_BACKOFF_MS: i64 = 50;
 /// The queued and in-flight ISR proposals.
 #[derive(Debug, Default)]
 pub(super) struct IsrProposals {
-    waiting: BTreeMap<LogId, IsrProposal>,
-    sent: BTreeMap<LogId, IsrProposal>,
+    waiting: OrdMap<LogId, IsrProposal>,
+    sent: OrdMap<LogId, IsrProposal>,
     is_backing_off: bool,
     is_check_scheduled: bool,
     /// The partitions for the next ISR check to visit.
-    unchecked: BTreeSet<LogId>,
+    unchecked: OrdSet<LogId>,
 }
 
 impl IsrProposals {
@@ -68,7 +68,7 @@ impl IsrProposals {
     /// Schedules the next ISR check, and returns the partitions for this one to visit. A follower that has all of the
     /// leader's records stays in the ISR even if it stops fetching, until the controller fences its broker or the log
     /// grows. The check can therefore skip idle partitions.
-    pub(super) fn begin_check(&mut self, cx: &mut Context<'_>) -> BTreeSet<LogId> {
+    pub(super) fn begin_check(&mut self, cx: &mut Context<'_>) -> OrdSet<LogId> {
         set_check_timer(cx);
         core::mem::take(&mut self.unchecked)
     }

@@ -1,10 +1,10 @@
 //! Tracks which log directories have failed or are full. Emits one event when a directory fills up and one when it
 //! becomes writable again, however many appends fail in between.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 
@@ -24,13 +24,13 @@ pub(super) struct LogDirs {
     /// The position, among the usable directories, of the one that [`Self::choose`] chose last.
     turn: usize,
     /// The directories that have not failed.
-    online: BTreeSet<Uuid>,
+    online: OrdSet<Uuid>,
     /// The directories that have failed since the last call to `take_failed`.
     failed: Vec<Uuid>,
     /// The full directories, each with the size in bytes of its largest failed write since the last retention check.
     /// Only a successful append of at least that size marks the directory as writable again. A smaller append can fit
     /// even if no space was freed.
-    full: BTreeMap<Uuid, u64>,
+    full: OrdMap<Uuid, u64>,
 }
 
 impl LogDirs {
@@ -40,7 +40,7 @@ impl LogDirs {
         self.online = found.iter().filter(|(_, is_online)| *is_online).map(|(id, _)| *id).collect();
     }
 
-    pub(super) const fn online(&self) -> &BTreeSet<Uuid> {
+    pub(super) const fn online(&self) -> &OrdSet<Uuid> {
         &self.online
     }
 

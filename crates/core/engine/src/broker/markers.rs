@@ -1,8 +1,8 @@
 //! WriteTxnMarkers (API key 27): tracks the markers that end transactions in the partitions that this broker leads.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::ProducerIdAndEpoch;
 use ottla_protocol::log::LogId;
@@ -96,7 +96,7 @@ impl MarkerRequests {
 /// Merges the results of each producer into one entry. A request can have several markers for the same producer, and
 /// Apache Kafka's coordinator reads only the last entry for a producer id.
 fn by_producer(response: WriteTxnMarkersResponse) -> ResponseBody {
-    let mut merged = BTreeMap::<_, BTreeMap<_, Vec<_>>>::new();
+    let mut merged = OrdMap::<_, OrdMap<_, Vec<_>>>::new();
     for marker in response.markers {
         for topic in marker.topics.into_iter().filter(|topic| !topic.partitions.is_empty()) {
             merged.entry(marker.producer_id).or_default().entry(topic.name).or_default().extend(topic.partitions);

@@ -1,7 +1,8 @@
 //! Rate limiting for warnings that clients can trigger repeatedly.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
+
+use ottla_collections::OrdMap;
 
 use crate::time::Mono;
 
@@ -12,7 +13,7 @@ const MAX_SUBJECTS: usize = 100;
 
 /// For each recently logged subject, when its warning may be repeated.
 #[derive(Debug, Default)]
-pub(super) struct WarningLimiter(BTreeMap<String, Mono>);
+pub(super) struct WarningLimiter(OrdMap<String, Mono>);
 
 impl WarningLimiter {
     /// Returns whether to log a warning about `subject` (such as `topic:orders`), and if so records it as logged.

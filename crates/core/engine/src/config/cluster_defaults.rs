@@ -4,11 +4,11 @@
 //! Each broker applies its own defaults to its replicas. Kafka replicates only dynamic configs, so a broker without the
 //! other brokers' `server.properties` could delete records that they retain.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 
 use super::{ConfigKey, ConfigMap, Layers, Properties, Source, Status, broker, format_value, topic};
@@ -94,7 +94,7 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
         let name = names_of(key).next().expect("a key without synonyms has its own name");
         // Leave out the cluster-wide dynamic defaults, which reach this node through the metadata log.
         let of_broker = |at: usize| value(key, [&per_broker[at], &files[at], &built_in[at]]);
-        let theirs: BTreeSet<String> = (0..brokers.len()).map(of_broker).collect();
+        let theirs: OrdSet<String> = (0..brokers.len()).map(of_broker).collect();
         let is_own = is_set(key, own);
         if let Some(agreed) = theirs.first().filter(|_| theirs.len() == 1 && !is_own && !is_partial) {
             result.adopted.remove(name);

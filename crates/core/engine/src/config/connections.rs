@@ -3,10 +3,11 @@
 //! The driver applies these properties, so the engine passes their dynamic overrides on to it (KIP-226).
 
 use alloc::borrow::ToOwned as _;
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
 
 use super::reader::Reader;
 use super::security_keys::{self, CREATION_RATE, MAX_CONNECTIONS, is_security_property};
@@ -23,7 +24,7 @@ pub struct ConnectionLimits {
     /// The limits for all listeners together.
     pub node: Capacity,
     /// The additional limits of each listener, by its name in upper case (KIP-402, KIP-612).
-    pub listeners: BTreeMap<String, Capacity>,
+    pub listeners: OrdMap<String, Capacity>,
     /// `max.connections.per.ip`.
     pub max_per_ip: u32,
     /// `max.connections.per.ip.overrides`: host names or addresses, and their limits.

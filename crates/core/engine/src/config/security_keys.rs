@@ -2,12 +2,12 @@
 //! `listener.name.<listener>.[<mechanism>.]<key>`.
 
 use alloc::borrow::ToOwned as _;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_access::SecurityProtocol;
+use ottla_collections::OrdSet;
 
 use super::{ConfigError, Listener, Properties, broker, listener};
 
@@ -74,7 +74,7 @@ pub(super) fn check_listener_name(
     let mapped = listener::protocol_map(properties).into_iter().map(|(name, _)| name);
     let names = own.chain(mapped).chain(listener::controller_names(properties)).map(|name| name.to_lowercase());
     let http = ["http", "registry"].into_iter().filter(|_| is_security).map(str::to_owned);
-    let known: BTreeSet<String> = names.chain(http).collect();
+    let known: OrdSet<String> = names.chain(http).collect();
     if known.contains(name) {
         return Ok(());
     }

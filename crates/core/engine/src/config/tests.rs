@@ -2,10 +2,11 @@ mod restrictions;
 mod security;
 
 use alloc::borrow::ToOwned as _;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
+
+use ottla_collections::OrdSet;
 
 use super::*;
 use ottla_protocol::log::LogConfig;
@@ -31,7 +32,7 @@ fn every_key_has_a_valid_default_and_a_description() {
 #[test]
 fn broker_property_names_are_unique_and_topic_configs_are_sorted_by_name() {
     let names: Vec<_> = broker::keys().map(|key| key.name).collect();
-    assert_eq!(names.iter().collect::<BTreeSet<_>>().len(), names.len());
+    assert_eq!(names.iter().collect::<OrdSet<_>>().len(), names.len());
     assert!(topic::KEYS.is_sorted_by(|a, b| a.name < b.name));
     assert!(topic::KEYS.iter().all(|key| topic::find(key.name) == Some(key)));
 }

@@ -1,8 +1,8 @@
 //! The replicas of a topic that replication throttles apply to (KIP-73).
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{NodeId, PartitionId};
 
 /// The value of `leader.replication.throttled.replicas` or `follower.replication.throttled.replicas`.
@@ -11,7 +11,7 @@ pub enum ThrottledReplicas {
     /// `*`: every replica of the topic.
     All,
     /// The listed `partition:broker` pairs.
-    Listed(BTreeSet<(PartitionId, NodeId)>),
+    Listed(OrdSet<(PartitionId, NodeId)>),
 }
 
 impl ThrottledReplicas {

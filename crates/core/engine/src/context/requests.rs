@@ -1,10 +1,11 @@
 //! Tracks the requests that still need a response.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::messages::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
@@ -31,15 +32,15 @@ pub(crate) struct Requests {
     open: IdMap<RequestId, ()>,
     /// Requests on the controller listener. A shutdown does not wait for these, because other nodes continuously
     /// long-poll the metadata log.
-    from_peers: BTreeSet<RequestId>,
+    from_peers: OrdSet<RequestId>,
     /// The local requests in flight, each with the call id under which its sender expects the response.
-    local: BTreeMap<RequestId, CallId>,
+    local: OrdMap<RequestId, CallId>,
     local_messages: VecDeque<LocalMessage>,
     local_count: u64,
     /// For each request whose response must be amended for authorization: the amendment and the sender.
-    amendments: BTreeMap<RequestId, (Arc<Origin>, Amendment)>,
+    amendments: OrdMap<RequestId, (Arc<Origin>, Amendment)>,
     /// The results of the logger resources that were taken out of a forwarded request, each with its position.
-    logger_results: BTreeMap<RequestId, Vec<(usize, AlterConfigsResourceResponse)>>,
+    logger_results: OrdMap<RequestId, Vec<(usize, AlterConfigsResourceResponse)>>,
 }
 
 impl Requests {
@@ -111,7 +112,7 @@ impl Requests {
     }
 
     /// Removes and returns the in-flight requests from other nodes.
-    pub(crate) fn take_from_peers(&mut self) -> BTreeSet<RequestId> {
+    pub(crate) fn take_from_peers(&mut self) -> OrdSet<RequestId> {
         core::mem::take(&mut self.from_peers)
     }
 }

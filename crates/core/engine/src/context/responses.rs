@@ -1,16 +1,16 @@
 //! Responses that wait for several results.
 
-use alloc::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 /// Partly built responses by key, each with the number of results that it still waits for.
 #[derive(Debug)]
 pub(crate) struct PartialResponses<K, R> {
-    pending: BTreeMap<K, (R, usize)>,
+    pending: OrdMap<K, (R, usize)>,
 }
 
 impl<K, R> Default for PartialResponses<K, R> {
     fn default() -> Self {
-        Self { pending: BTreeMap::new() }
+        Self { pending: OrdMap::new() }
     }
 }
 

@@ -1,7 +1,6 @@
 //! The broker's timers.
 
-use alloc::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_protocol::log::LogId;
 
 use crate::input::RequestId;
@@ -68,7 +67,7 @@ pub(crate) enum Timer {
 /// The pending timers, ordered by deadline.
 #[derive(Debug, Default)]
 pub(crate) struct Timers {
-    due: BTreeSet<(Mono, Timer)>,
+    due: OrdSet<(Mono, Timer)>,
 }
 
 impl Timers {

@@ -1,11 +1,11 @@
 //! CreateAcls and DeleteAcls (KIP-140, KIP-801).
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_access::Principal;
 use ottla_access::acl::{Acl, CLUSTER_NAME, HostPattern, ResourceType};
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::create_acls_request::{AclCreation, CreateAclsRequest};
@@ -89,7 +89,7 @@ impl Controller {
             return request.error_response(version, &error);
         }
         let mut budget = MAX_RECORDS_PER_OPERATION;
-        let mut deleted = BTreeSet::new();
+        let mut deleted = OrdSet::new();
         let mut filter_results = Vec::new();
         for filter in &request.filters {
             let mut matching_acls = Vec::new();

@@ -16,9 +16,9 @@
 //! - The change is valid, but completes a reassignment that moves leadership: `NEW_LEADER_ELECTED`. The change is still
 //!   applied.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 use ottla_protocol::messages::AlterPartitionRequest;
@@ -112,7 +112,7 @@ impl Controller {
         if proposal.partition_epoch < partition_epoch {
             return Err(ErrorCode::InvalidUpdateVersion);
         }
-        let mut ids = BTreeSet::new();
+        let mut ids = OrdSet::new();
         let is_replica = |member: &BrokerState| {
             let id = NodeId::new(member.broker_id);
             ids.insert(id) && partition.replicas.contains(&id)

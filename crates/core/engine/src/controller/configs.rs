@@ -1,10 +1,10 @@
 //! IncrementalAlterConfigs and AlterConfigs (KIP-226, KIP-339).
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::alter_configs_request::AlterConfigsRequest;
@@ -152,8 +152,8 @@ impl Controller {
     }
 
     fn alter_all(&mut self, updates: Vec<ResourceUpdate<'_>>, validate_only: bool) -> Vec<Outcome> {
-        let mut seen = BTreeSet::new();
-        let duplicates: BTreeSet<(i8, String)> = updates
+        let mut seen = OrdSet::new();
+        let duplicates: OrdSet<(i8, String)> = updates
             .iter()
             .map(|update| (update.resource_type, update.resource_name.to_string()))
             .filter(|resource| !seen.insert(resource.clone()))
@@ -325,7 +325,7 @@ struct Editor<'a> {
 impl Editor<'_> {
     fn apply(&self, resource: &ConfigResource, update: ResourceUpdate<'_>) -> Result<ConfigMap, ApiError> {
         let changes = update.changes?;
-        let mut seen = BTreeSet::new();
+        let mut seen = OrdSet::new();
         if !changes.iter().all(|(name, _)| seen.insert(name.as_str())) {
             return Err(ApiError::new(ErrorCode::InvalidRequest, "Error due to duplicate config keys"));
         }

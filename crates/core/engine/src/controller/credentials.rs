@@ -1,9 +1,9 @@
 //! AlterUserScramCredentials (KIP-554), and the first credentials of a cluster.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 
 use ottla_access::scram::{ITERATIONS, ScramCredential, ScramMechanism};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::alter_user_scram_credentials_request::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
@@ -39,7 +39,7 @@ impl Controller {
     ) -> AlterUserScramCredentialsResponse {
         let deletions = request.deletions.iter().map(|it| (it.name.as_str(), self.check_deletion(it)));
         let upsertions = request.upsertions.iter().map(|it| (it.name.as_str(), check_upsertion(it)));
-        let mut by_user: BTreeMap<&str, Alteration> = BTreeMap::new();
+        let mut by_user: OrdMap<&str, Alteration> = OrdMap::new();
         for (user, alteration) in deletions.chain(upsertions) {
             let duplicate = || ApiError::new(ErrorCode::DuplicateResource, "A request may alter a user only once.");
             let alteration = by_user.remove(user).map_or(alteration, |earlier| earlier.and_then(|_| Err(duplicate())));

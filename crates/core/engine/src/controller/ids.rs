@@ -40,14 +40,14 @@ impl IdSource {
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeSet;
+    use ottla_collections::OrdSet;
 
     use super::*;
 
     #[test]
     fn ids_are_unique() {
         let mut ids = IdSource::new(7, 1);
-        let mut seen = BTreeSet::new();
+        let mut seen = OrdSet::new();
         for _ in 0..1000 {
             let id = ids.next(|id| seen.contains(&id));
             assert!(seen.insert(id));

@@ -1,10 +1,10 @@
 //! CreatePartitions (KIP-195).
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, TopicId};
 use ottla_protocol::messages::create_partitions_request::{CreatePartitionsRequest, CreatePartitionsTopic};
@@ -25,7 +25,7 @@ impl Controller {
     ) -> CreatePartitionsResponse {
         let duplicates = names::duplicates(request.topics.iter().map(|topic| topic.name.as_str()));
         let mut budget = MAX_RECORDS_PER_OPERATION;
-        let mut reported = BTreeSet::new();
+        let mut reported = OrdSet::new();
         let mut load = self.log_dir_load();
         let mut results = Vec::new();
         for topic in &request.topics {

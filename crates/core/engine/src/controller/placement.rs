@@ -1,9 +1,9 @@
 //! Assigns the replicas of new partitions to brokers and log directories.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionEpoch, Uuid};
 
@@ -74,7 +74,7 @@ impl Controller {
 
     /// Returns the number of replicas in each uncordoned log directory.
     pub(super) fn log_dir_load(&self) -> LogDirLoad {
-        let mut load = LogDirLoad { counts: BTreeMap::new() };
+        let mut load = LogDirLoad { counts: OrdMap::new() };
         for (id, broker) in &self.image.brokers {
             let cordoned = broker.cordoned_log_dirs.as_deref().unwrap_or_default();
             let log_dirs = broker.log_dirs.iter().filter(|dir| !cordoned.contains(dir));
@@ -88,7 +88,7 @@ impl Controller {
 /// The number of replicas in each log directory.
 #[derive(Debug)]
 pub(super) struct LogDirLoad {
-    counts: BTreeMap<NodeId, Vec<(Uuid, usize)>>,
+    counts: OrdMap<NodeId, Vec<(Uuid, usize)>>,
 }
 
 impl LogDirLoad {

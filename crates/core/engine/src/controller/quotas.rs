@@ -1,12 +1,12 @@
 //! AlterClientQuotas (KIP-546, KIP-612).
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use ottla_access::quota::{EntityName, QuotaEntity, QuotaKey, Quotas};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::alter_client_quotas_request::{AlterClientQuotasRequest, EntryData, OpData};
 use ottla_protocol::messages::alter_client_quotas_response::{self as response, AlterClientQuotasResponse};
@@ -19,7 +19,7 @@ use crate::metadata::image::quota_record;
 impl Controller {
     /// Handles AlterClientQuotas. Entities succeed or fail independently; the changes to one entity are atomic.
     pub(super) fn alter_quotas(&mut self, request: &AlterClientQuotasRequest) -> AlterClientQuotasResponse {
-        let mut by_entity: BTreeMap<BTreeSet<(&String, &Option<String>)>, Vec<&EntryData>> = BTreeMap::new();
+        let mut by_entity: OrdMap<OrdSet<(&String, &Option<String>)>, Vec<&EntryData>> = OrdMap::new();
         for entry in &request.entries {
             let parts = entry.entity.iter().map(|part| (&part.entity_type, &part.entity_name));
             by_entity.entry(parts.collect()).or_default().push(entry);
@@ -41,7 +41,7 @@ impl Controller {
 
     fn alter_entity(&mut self, entry: &EntryData, validate_only: bool) -> Result<(), ApiError> {
         let entity = self.image.security.quotas().as_stored(read_entity(entry)?);
-        let mut keys = BTreeSet::new();
+        let mut keys = OrdSet::new();
         let mut records = Vec::new();
         for op in &entry.ops {
             if !keys.insert(&op.key) {

@@ -4,11 +4,11 @@
 //! constraints, leaders and replicas are spread evenly over racks, and over the brokers of each rack. A fenced broker
 //! gets a replica only if every unfenced broker in its rack already has a replica of that partition.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 
 /// A broker that can host new replicas.
@@ -41,7 +41,7 @@ impl Racks {
     /// Groups the brokers by rack. `random_below(n)` must return a random number in `0..n`. The randomness keeps the
     /// first partitions of all topics from landing on the same brokers.
     pub(super) fn new(candidates: Vec<Candidate>, mut random_below: impl FnMut(usize) -> usize) -> Self {
-        let mut racks: BTreeMap<Option<String>, Vec<Member>> = BTreeMap::new();
+        let mut racks: OrdMap<Option<String>, Vec<Member>> = OrdMap::new();
         for Candidate { node, rack, is_fenced } in candidates {
             racks.entry(rack).or_default().push(Member { node, is_fenced, leads: 0, replicas: 0 });
         }
@@ -126,9 +126,9 @@ impl Racks {
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeSet;
     use alloc::format;
 
+    use ottla_collections::OrdSet;
     use proptest::prelude::*;
 
     use super::*;
@@ -153,8 +153,8 @@ mod tests {
     }
 
     /// Counts the occurrences of each broker.
-    fn counts<'a>(nodes: impl Iterator<Item = &'a NodeId>) -> BTreeMap<NodeId, usize> {
-        let mut counts = BTreeMap::new();
+    fn counts<'a>(nodes: impl Iterator<Item = &'a NodeId>) -> OrdMap<NodeId, usize> {
+        let mut counts = OrdMap::new();
         nodes.for_each(|node| *counts.entry(*node).or_default() += 1);
         counts
     }
@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn partitions_of_one_leader_have_different_followers() {
         let mut racks = Racks::new(candidates(&[(4, 0)]), |_| 0);
-        let mut followers: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
+        let mut followers: OrdMap<NodeId, OrdSet<NodeId>> = OrdMap::new();
         for replicas in (0..12).map(|_| racks.place(2)) {
             followers.entry(replicas[0]).or_default().insert(replicas[1]);
         }
@@ -189,14 +189,14 @@ mod tests {
             seed in any::<usize>(),
         ) {
             let candidates = candidates(&shape);
-            let fenced: BTreeSet<_> = candidates.iter().filter(|it| it.is_fenced).map(|it| it.node).collect();
+            let fenced: OrdSet<_> = candidates.iter().filter(|it| it.is_fenced).map(|it| it.node).collect();
             let mut racks = Racks::new(candidates, |bound| seed % bound);
             prop_assume!(racks.has_unfenced_broker());
             let count = requested.min(racks.len());
             let placed: Vec<_> = (0..60).map(|_| racks.place(count)).collect();
             for replicas in &placed {
                 prop_assert!(!fenced.contains(&replicas[0]), "the leader is unfenced");
-                prop_assert_eq!(replicas.iter().collect::<BTreeSet<_>>().len(), count, "replicas are distinct");
+                prop_assert_eq!(replicas.iter().collect::<OrdSet<_>>().len(), count, "replicas are distinct");
                 // Replica counts per rack differ by at most one, unless the smaller rack has no broker left.
                 let in_rack = |rack: usize| replicas.iter().filter(|node| rack_of(**node) == rack).count();
                 let sizes = shape.iter().map(|(unfenced, fenced)| unfenced + fenced).enumerate();

@@ -11,10 +11,10 @@
 //! - New incarnation whose clean shutdown predates its last registration: the disk is outdated, so the broker also
 //!   leaves every last known ELR.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::broker_registration_request::{self, BrokerRegistrationRequest};
@@ -88,7 +88,7 @@ impl Controller {
         if request.is_migrating_zk_broker {
             return Err(ErrorCode::BrokerIdNotRegistered);
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = OrdSet::new();
         let is_valid = |log_dir: &Uuid| log_dir.as_u128() >= RESERVED_DIRECTORY_IDS && seen.insert(*log_dir);
         let is_used_by_other_broker = |log_dir: &Uuid| {
             self.image.brokers.iter().any(|(other, broker)| *other != node && broker.log_dirs.contains(log_dir))

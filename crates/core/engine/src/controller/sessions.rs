@@ -3,8 +3,7 @@
 //! Sessions are not stored in the metadata log, so a new controller starts a fresh session for every unfenced broker.
 //! The broker on the controller's own node has no session, because both run in one process.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset};
 
 use crate::time::Mono;
@@ -43,12 +42,12 @@ impl Session {
 #[derive(Debug)]
 pub(super) struct Sessions {
     timeout_ms: i64,
-    brokers: BTreeMap<NodeId, Session>,
+    brokers: OrdMap<NodeId, Session>,
     /// For each broker in controlled shutdown, the offset after the last metadata record of that shutdown. The broker
     /// may stop only after the other brokers have reached this offset.
-    shutdowns: BTreeMap<NodeId, Offset>,
+    shutdowns: OrdMap<NodeId, Offset>,
     /// Brokers that were unfenced when this controller took over, and have not sent it a heartbeat since.
-    unconfirmed: BTreeSet<NodeId>,
+    unconfirmed: OrdSet<NodeId>,
     /// When to check for an expired session next, or `None` if no session can expire.
     check_at: Option<Mono>,
 }
@@ -58,9 +57,9 @@ impl Sessions {
     pub(super) const fn new(timeout_ms: i64) -> Self {
         Self {
             timeout_ms,
-            brokers: BTreeMap::new(),
-            shutdowns: BTreeMap::new(),
-            unconfirmed: BTreeSet::new(),
+            brokers: OrdMap::new(),
+            shutdowns: OrdMap::new(),
+            unconfirmed: OrdSet::new(),
             check_at: None,
         }
     }

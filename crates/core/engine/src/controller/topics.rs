@@ -1,10 +1,10 @@
 //! CreateTopics and DeleteTopics.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::create_topics_request::{
@@ -44,7 +44,7 @@ impl Controller {
         let names = request.topics.iter().map(|topic| topic.name.as_str());
         let duplicates = names::duplicates(names);
         let mut budget = MAX_RECORDS_PER_OPERATION;
-        let mut reported = BTreeSet::new();
+        let mut reported = OrdSet::new();
         let mut load = self.log_dir_load();
         let mut topics = Vec::new();
         // Validating overrides and listing the resulting configs for the response are both expensive. Topics in one
@@ -155,7 +155,7 @@ impl Controller {
             return Err(ApiError::new(ErrorCode::InvalidRequest, message));
         }
         let reject = |message: String| ApiError::new(ErrorCode::InvalidReplicaAssignment, message);
-        let mut by_index: BTreeMap<i32, &CreatableReplicaAssignment> = BTreeMap::new();
+        let mut by_index: OrdMap<i32, &CreatableReplicaAssignment> = OrdMap::new();
         for assignment in &topic.assignments {
             if by_index.insert(assignment.partition_index, assignment).is_some() {
                 return Err(reject(format!(
@@ -311,7 +311,7 @@ impl Controller {
     /// Deduplicates the requested topics, whether or not they exist, and keeps the request order. Each topic comes with
     /// a flag that is `true` if the request lists the topic more than once, by name or by id.
     fn distinct(&self, requested: Vec<DeleteTopicState>) -> Vec<(DeleteTopicState, bool)> {
-        let mut index = BTreeMap::new();
+        let mut index = OrdMap::new();
         let mut distinct: Vec<(DeleteTopicState, bool)> = Vec::new();
         for state in requested {
             let is_valid = state.name.is_some() == state.topic_id.is_zero();

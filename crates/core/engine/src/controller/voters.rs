@@ -1,8 +1,7 @@
 //! AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (KIP-853). The Raft leader performs the change; this module holds
 //! the requests until the change finishes.
 
-use alloc::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
     AddRaftVoterResponse, RemoveRaftVoterResponse, RequestBody, ResponseBody, UpdateRaftVoterResponse,
@@ -20,7 +19,7 @@ use crate::time::Now;
 /// Requests waiting for the outcome of a voter change.
 #[derive(Debug, Default)]
 pub(super) struct VoterChanges {
-    waiting: BTreeMap<u64, ControllerRequest>,
+    waiting: OrdMap<u64, ControllerRequest>,
     last: u64,
 }
 

@@ -1,10 +1,10 @@
 //! Replays a shard's log, one chunk at a time.
 
-use alloc::collections::btree_map::Entry;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 
 use bytes::Bytes;
+use ottla_collections::entry::Entry;
 use ottla_protocol::log::{DiskJob, LogId, StorageError};
 use ottla_protocol::records::{BatchView, ControlType, RecordIter, TransactionResult, batches};
 

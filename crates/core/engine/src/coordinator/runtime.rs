@@ -1,9 +1,9 @@
 //! The shards that this node leads: their lifecycle, their timers, and access to them.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::LogId;
@@ -39,11 +39,11 @@ pub(super) struct Slot<S: Shard> {
 #[derive(Debug)]
 pub(crate) struct Runtime<S: Shard> {
     pub(crate) shared: S::Shared,
-    pub(super) slots: BTreeMap<LogId, Slot<S>>,
+    pub(super) slots: OrdMap<LogId, Slot<S>>,
     /// The pending read of each log that is being loaded. Not part of the slot, since a read can outlive its shard.
-    pub(super) reads: BTreeMap<LogId, PendingRead>,
+    pub(super) reads: OrdMap<LogId, PendingRead>,
     /// The shards that have work for [`Self::flush`].
-    pub(super) unflushed: BTreeSet<LogId>,
+    pub(super) unflushed: OrdSet<LogId>,
     /// The number of the latest batch. Numbers are not reused, since an append can outlive its shard.
     pub(super) last_batch: u64,
     /// The earliest timer or write timeout of each shard.
@@ -55,9 +55,9 @@ impl<S: Shard> Runtime<S> {
     pub(crate) fn with_shared(shared: S::Shared) -> Self {
         Self {
             shared,
-            slots: BTreeMap::new(),
-            reads: BTreeMap::new(),
-            unflushed: BTreeSet::new(),
+            slots: OrdMap::new(),
+            reads: OrdMap::new(),
+            unflushed: OrdSet::new(),
             last_batch: 0,
             deadlines: Deadlines::default(),
             is_stopping: false,

@@ -1,9 +1,9 @@
 //! DescribeAcls (KIP-140), and the checks that it shares with CreateAcls and DeleteAcls.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use ottla_access::acl::{AclFilter, Operation, PatternFilter, Permission, ResourceType};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::delete_acls_request::DeleteAclsFilter;
 use ottla_protocol::messages::describe_acls_request::DescribeAclsRequest;
@@ -29,7 +29,7 @@ pub(super) fn describe(view: View<'_>, request: &DescribeAclsRequest) -> Describ
         Ok(filter) => filter,
         Err(error) => return request.error_response(view.request.version, &error),
     };
-    let mut by_pattern: BTreeMap<_, Vec<AclDescription>> = BTreeMap::new();
+    let mut by_pattern: OrdMap<_, Vec<AclDescription>> = OrdMap::new();
     for (_, acl) in view.image.security.acls().iter().filter(|(_, acl)| filter.matches(acl)) {
         by_pattern.entry((acl.resource_type, &acl.resource_name, acl.pattern_type)).or_default().push(AclDescription {
             principal: acl.principal.clone(),

@@ -1,10 +1,10 @@
 //! DescribeConfigs (KIP-133, KIP-226, KIP-569) and ListConfigResources (KIP-1142).
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::describe_configs_request::{DescribeConfigsRequest, DescribeConfigsResource};
 use ottla_protocol::messages::describe_configs_response::{
@@ -63,7 +63,7 @@ fn entries(
     let below = layers(view.image, view.config);
     // An empty list selects all keys, as a null list does.
     let keys = requested.configuration_keys.as_ref().filter(|keys| !keys.is_empty());
-    let names: Option<BTreeSet<&str>> = keys.map(|keys| keys.iter().map(String::as_str).collect());
+    let names: Option<OrdSet<&str>> = keys.map(|keys| keys.iter().map(String::as_str).collect());
     let is_named = |name: &str| names.as_ref().is_none_or(|names| names.contains(name));
     let is_requested = |key: &ConfigKey| is_named(key.name);
     let is_set = |name: &str| [below.broker, below.cluster, below.properties].iter().any(|it| it.contains_key(name));
@@ -106,7 +106,7 @@ fn entries(
 /// Returns the entries of the properties that are set for one listener, each with its read-only flag.
 fn listener_entries(layers: &Layers<'_>, is_named: impl Fn(&str) -> bool) -> Vec<(ConfigEntry, bool)> {
     let names = [layers.broker, layers.cluster, layers.properties].into_iter().flat_map(ConfigMap::keys);
-    let names: BTreeSet<&String> = names.filter(|name| unprefixed(name) != *name && is_named(name)).collect();
+    let names: OrdSet<&String> = names.filter(|name| unprefixed(name) != *name && is_named(name)).collect();
     let describe = |name: &String| {
         let key = broker::find(unprefixed(name))?;
         Some((listener_entry(name, key, layers), key.name.starts_with("sasl.oauthbearer.")))

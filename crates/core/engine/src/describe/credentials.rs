@@ -1,10 +1,10 @@
 //! DescribeUserScramCredentials (KIP-554).
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
 use ottla_access::scram::ScramMechanism;
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::describe_user_scram_credentials_request::DescribeUserScramCredentialsRequest;
 use ottla_protocol::messages::describe_user_scram_credentials_response::{
@@ -24,7 +24,7 @@ pub(super) fn describe(
     let security = &view.image.security;
     let requested = || request.users.iter().flatten().map(|user| user.name.as_str());
     let duplicates = names::duplicates(requested());
-    let mut users: BTreeSet<&str> = requested().collect();
+    let mut users: OrdSet<&str> = requested().collect();
     if users.is_empty() {
         users.extend(security.users());
     }

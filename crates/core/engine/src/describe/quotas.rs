@@ -1,9 +1,9 @@
 //! DescribeClientQuotas (KIP-546).
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 
 use ottla_access::quota::{EntityName, QuotaEntity};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::describe_client_quotas_request::DescribeClientQuotasRequest;
 use ottla_protocol::messages::describe_client_quotas_response::{
@@ -18,7 +18,7 @@ const MATCH_DEFAULT: i8 = 1;
 const MATCH_ANY: i8 = 2;
 
 /// The entity types that a matching entity must have, each with the required name. `None` matches any name.
-type Filter<'a> = BTreeMap<&'a str, Option<EntityName>>;
+type Filter<'a> = OrdMap<&'a str, Option<EntityName>>;
 
 /// Returns the quotas of the entities that match the request's filter.
 pub(super) fn describe(view: View<'_>, request: &DescribeClientQuotasRequest) -> DescribeClientQuotasResponse {

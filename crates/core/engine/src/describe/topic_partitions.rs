@@ -1,9 +1,9 @@
 //! DescribeTopicPartitions (KIP-966). Topics are returned in name order and paginated by partition count.
 
-use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{NodeId, PartitionId};
 use ottla_protocol::messages::describe_topic_partitions_request::DescribeTopicPartitionsRequest;
@@ -25,7 +25,7 @@ pub(crate) fn handle(view: View<'_>, request: &DescribeTopicPartitionsRequest) -
     }
     let limit = usize::try_from(view.config.max_request_partition_size_limit).unwrap_or(usize::MAX);
     let limit = usize::try_from(request.response_partition_limit).unwrap_or(1).clamp(1, limit.max(1));
-    let mut names: BTreeSet<&str> = request.topics.iter().map(|topic| topic.name.as_str()).collect();
+    let mut names: OrdSet<&str> = request.topics.iter().map(|topic| topic.name.as_str()).collect();
     let is_all = names.is_empty();
     let (from_topic, from_partition) = match &request.cursor {
         Some(cursor) => (cursor.topic_name.as_str(), cursor.partition_index),

@@ -26,9 +26,9 @@ mod session_cache;
 mod tests;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::{DiskJob, LogId, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::{FetchRequest, FetchResponse, ResponseBody};
 
@@ -54,12 +54,12 @@ const SHORT_WAIT_MS: i64 = 10;
 /// All Fetch requests in flight, and the fetch session cache.
 #[derive(Debug)]
 pub(crate) struct Fetches {
-    /// Each `Fetch` is boxed, because it is large and a `BTreeMap` moves its values on insertion and removal.
-    pending: BTreeMap<RequestId, Box<Fetch>>,
+    /// Each `Fetch` is boxed, because it is large and an `OrdMap` moves its values on insertion and removal.
+    pending: OrdMap<RequestId, Box<Fetch>>,
     by_ticket: IdMap<Ticket, RequestId>,
     parked: ParkedReads,
     /// The follower requests that wait for this node's metadata to catch up, or for the log to open.
-    awaiting: BTreeMap<LogId, BTreeSet<RequestId>>,
+    awaiting: OrdMap<LogId, OrdSet<RequestId>>,
     sessions: SessionCache,
     readers: Readers,
     /// Limits the bytes that throttled replicas send to followers: `leader.replication.throttled.rate`.
@@ -69,10 +69,10 @@ pub(crate) struct Fetches {
 impl Fetches {
     pub(crate) fn new(session_slots: u32, seed: u128) -> Self {
         Self {
-            pending: BTreeMap::new(),
+            pending: OrdMap::new(),
             by_ticket: IdMap::default(),
             parked: ParkedReads::default(),
-            awaiting: BTreeMap::new(),
+            awaiting: OrdMap::new(),
             sessions: SessionCache::new(session_slots, seed),
             readers: Readers::default(),
             throttle: Throttle::default(),

@@ -1,10 +1,10 @@
 //! Tracks when each client last received records from a log, for diagnosing consumer lag.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::activity::LAG_CLIENT_ID;
 use ottla_protocol::log::LogId;
 
@@ -24,7 +24,7 @@ pub(super) struct Reader {
 /// When each client last received records from each log.
 #[derive(Debug, Default)]
 pub(super) struct Readers {
-    by_log: BTreeMap<LogId, Vec<(Reader, Mono)>>,
+    by_log: OrdMap<LogId, Vec<(Reader, Mono)>>,
 }
 
 impl Readers {

@@ -2,9 +2,9 @@
 //!
 //! Each partition is either *active* or [*idle*](super::idle). A request visits only the active ones, in serving order.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::fetch_response::PartitionData;
@@ -53,7 +53,7 @@ impl Visit {
 /// Maps a log and a session id to the partition that is idle in that session.
 #[derive(Debug, Default)]
 pub(super) struct IdleIndex {
-    pub(super) partitions: BTreeMap<(LogId, i32), PartitionKey>,
+    pub(super) partitions: OrdMap<(LogId, i32), PartitionKey>,
     /// For each newly activated partition of a follower, the last fetch while the partition was idle.
     pub(super) fetches: Vec<IdleFetch>,
 }
@@ -66,9 +66,9 @@ pub(super) struct Session {
     pub(super) requester: FetchRequester,
     pub(super) last_used: Mono,
     pub(super) request: RequestId,
-    pub(super) partitions: BTreeMap<PartitionKey, CachedPartition>,
+    pub(super) partitions: OrdMap<PartitionKey, CachedPartition>,
     /// The active partitions, by rank.
-    active: BTreeMap<u64, PartitionKey>,
+    active: OrdMap<u64, PartitionKey>,
     /// The active partitions that the latest request has yet to visit, because they were idle when it started.
     activated: Vec<PartitionKey>,
     /// Whether the latest request could not visit all active partitions.
@@ -84,8 +84,8 @@ impl Session {
             requester,
             last_used: now,
             request,
-            partitions: BTreeMap::new(),
-            active: BTreeMap::new(),
+            partitions: OrdMap::new(),
+            active: OrdMap::new(),
             activated: Vec::new(),
             has_backlog: false,
             next_rank: 0,

@@ -8,10 +8,10 @@
 //! | s, -1 | a full fetch that closes session s |
 //! | s, n > 0 | the nth incremental fetch of session s |
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, TopicId};
 use ottla_protocol::log::LogId;
@@ -68,7 +68,7 @@ impl SessionUse {
 #[derive(Debug)]
 pub(super) struct SessionCache {
     slots: usize,
-    sessions: BTreeMap<i32, Session>,
+    sessions: OrdMap<i32, Session>,
     idle: IdleIndex,
     partition_count: usize,
     random: Random,
@@ -78,7 +78,7 @@ impl SessionCache {
     pub(super) fn new(slots: u32, seed: u128) -> Self {
         Self {
             slots: usize::try_from(slots).unwrap_or(usize::MAX),
-            sessions: BTreeMap::new(),
+            sessions: OrdMap::new(),
             idle: IdleIndex::default(),
             partition_count: 0,
             random: Random::stream(seed, "fetch sessions"),
@@ -281,7 +281,7 @@ impl SessionCache {
     }
 }
 
-fn current(sessions: &mut BTreeMap<i32, Session>, used: SessionUse) -> Option<&mut Session> {
+fn current(sessions: &mut OrdMap<i32, Session>, used: SessionUse) -> Option<&mut Session> {
     let (SessionUse::Created(id, request) | SessionUse::Continued(id, request)) = used else { return None };
     sessions.get_mut(&id).filter(|session| session.request == request)
 }

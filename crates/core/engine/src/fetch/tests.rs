@@ -216,7 +216,7 @@ proptest! {
         steps in proptest::collection::vec((proptest::collection::btree_set(0i32..6, 0..4), any::<bool>()), 1..20),
     ) {
         let mut cache = SessionCache::new(10, 1);
-        let mut known = alloc::collections::BTreeSet::from([0]);
+        let mut known = ottla_collections::OrdSet::from([0]);
         let (session, ..) = round(&mut cache, request(0, 0, &[0]), &[]);
         for (index, (partitions, forget)) in steps.into_iter().enumerate() {
             let epoch = i32::try_from(index).unwrap() + 1;

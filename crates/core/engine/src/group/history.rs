@@ -1,10 +1,11 @@
 //! A group's recent rebalances, each with its trigger, duration and number of moved partitions.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{PartitionId, Timestamp};
 
 use crate::time::Now;
@@ -13,7 +14,7 @@ use crate::time::Now;
 const MAX_REBALANCES: usize = 20;
 
 /// The owner of each partition, by topic name.
-pub(crate) type Owners = BTreeMap<Arc<str>, BTreeMap<PartitionId, Arc<str>>>;
+pub(crate) type Owners = OrdMap<Arc<str>, OrdMap<PartitionId, Arc<str>>>;
 
 /// One rebalance.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,7 +1,6 @@
 //! Computes effective configurations from the metadata image and the node's static properties.
 
-use alloc::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 
 use crate::config::{ConfigMap, Layers, NodeConfig, TopicConfig};
@@ -28,12 +27,12 @@ pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicC
 #[derive(Debug)]
 pub(crate) struct TopicConfigs<'a> {
     image: &'a Image,
-    by_overrides: BTreeMap<&'a ConfigMap, TopicConfig>,
+    by_overrides: OrdMap<&'a ConfigMap, TopicConfig>,
 }
 
 impl<'a> TopicConfigs<'a> {
     pub(crate) const fn new(image: &'a Image) -> Self {
-        Self { image, by_overrides: BTreeMap::new() }
+        Self { image, by_overrides: OrdMap::new() }
     }
 
     /// Returns a topic's effective configuration, or `None` if the topic does not exist. `config` must be the same in

@@ -1,9 +1,9 @@
 //! Topic name validation and internal topic names.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 
 use crate::api_error::ApiError;
@@ -60,8 +60,8 @@ pub(crate) fn check_new(name: &str) -> Result<(), ApiError> {
 }
 
 /// Returns the names that occur more than once.
-pub(crate) fn duplicates<'a>(names: impl Iterator<Item = &'a str>) -> BTreeSet<&'a str> {
-    let mut seen = BTreeSet::new();
+pub(crate) fn duplicates<'a>(names: impl Iterator<Item = &'a str>) -> OrdSet<&'a str> {
+    let mut seen = OrdSet::new();
     names.filter(|name| !seen.insert(*name)).collect()
 }
 

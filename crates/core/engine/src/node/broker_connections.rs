@@ -15,9 +15,9 @@
 //!
 //! A paused or partitioned node does not refuse connections, so it is fenced only when its session times out.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 
 use crate::effect::{Effect, Effects};
@@ -38,10 +38,10 @@ const PROBE_INTERVAL_MS: i64 = 500;
 #[derive(Debug, Default)]
 pub(super) struct BrokerConnections {
     /// The connection of each broker's last heartbeat.
-    connected: BTreeMap<NodeId, ConnectionId>,
+    connected: OrdMap<NodeId, ConnectionId>,
     /// When to probe each broker next.
-    due: BTreeMap<NodeId, Mono>,
-    probes: BTreeMap<CallId, NodeId>,
+    due: OrdMap<NodeId, Mono>,
+    probes: OrdMap<CallId, NodeId>,
     last_call: u64,
 }
 

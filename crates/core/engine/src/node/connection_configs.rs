@@ -5,10 +5,10 @@
 //! directly. The same holds for `cordoned.log.dirs`, because only a broker knows the paths of its log directories.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 
 use super::{Io, Node};
@@ -25,7 +25,7 @@ use crate::metadata::{self, ConfigResource};
 pub(super) struct ConnectionConfigs {
     announced: Option<ConfigMap>,
     /// The requests that wait for the result of an [`Effect::CheckConfigs`].
-    checking: BTreeMap<RequestId, (Box<Request>, Requester)>,
+    checking: OrdMap<RequestId, (Box<Request>, Requester)>,
 }
 
 impl ConnectionConfigs {

@@ -3,12 +3,12 @@
 //! Log levels are neither persisted nor forwarded, so they can be changed while the cluster has no controller.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 use core::mem::take;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -109,8 +109,8 @@ fn read_level(logger: &str, value: &str) -> Result<LogLevel, ApiError> {
     })
 }
 
-fn duplicates<'a>(names: impl Iterator<Item = &'a str>) -> BTreeSet<&'a str> {
-    let mut seen = BTreeSet::new();
+fn duplicates<'a>(names: impl Iterator<Item = &'a str>) -> OrdSet<&'a str> {
+    let mut seen = OrdSet::new();
     names.filter(|name| !seen.insert(*name)).collect()
 }
 

@@ -1,10 +1,10 @@
 //! This controller's membership in the quorum: recovering from a lost metadata log, and detecting a stale
 //! `controller.quorum.voters`.
 
-use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::NodeId;
 
 use super::{Io, Node};
@@ -30,8 +30,8 @@ impl Node {
     /// Warns if `controller.quorum.voters` differs from the voters in the metadata log, which take precedence
     /// (KIP-853).
     pub(super) fn check_configured_voters(&mut self, io: &mut Io<'_>) {
-        let configured: BTreeSet<NodeId> = self.static_config.quorum.voters.iter().map(|(id, _)| *id).collect();
-        let voters: BTreeSet<NodeId> = self.raft.voter_ids().collect();
+        let configured: OrdSet<NodeId> = self.static_config.quorum.voters.iter().map(|(id, _)| *id).collect();
+        let voters: OrdSet<NodeId> = self.raft.voter_ids().collect();
         if self.static_config.is_controller && !configured.is_empty() && configured != voters {
             let (node, configured, voters) = (self.config.node_id, format_ids(&configured), format_ids(&voters));
             self.report(MetadataEventKind::VotersDiffer { node, configured, voters }, io);
@@ -39,6 +39,6 @@ impl Node {
     }
 }
 
-fn format_ids(ids: &BTreeSet<NodeId>) -> String {
+fn format_ids(ids: &OrdSet<NodeId>) -> String {
     ids.iter().map(NodeId::to_string).collect::<Vec<_>>().join(", ")
 }

@@ -10,10 +10,10 @@
 //! The node's own requests are sent directly. Requests made on a client's behalf are wrapped in an Envelope with the
 //! client's identity (KIP-590).
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{RequestHeader, decode_response, encode_request};
 use ottla_protocol::messages::{EnvelopeRequest, EnvelopeResponse, RequestBody, ResponseBody};
@@ -51,7 +51,7 @@ struct PendingRequest {
 #[derive(Debug, Default)]
 pub(super) struct RemoteController {
     waiting: Vec<PendingRequest>,
-    sent: BTreeMap<CallId, PendingRequest>,
+    sent: OrdMap<CallId, PendingRequest>,
     /// The controller that the in-flight requests were sent to.
     controller: Option<Endpoint>,
     last: u64,

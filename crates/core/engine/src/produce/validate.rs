@@ -1,10 +1,10 @@
 //! The checks on a Produce request that precede the validation of its batches.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeSet;
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
@@ -55,7 +55,7 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
     };
     let admin = request.client_id.as_deref() == Some(ADMIN_CLIENT_ID);
     let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
-    let (jobs, logs) = (Vec::with_capacity(partition_count), (partition_count > 1).then(BTreeSet::new));
+    let (jobs, logs) = (Vec::with_capacity(partition_count), (partition_count > 1).then(OrdSet::new));
     let mut admitter = Admitter { pending: &mut pending, jobs, logs, replicas, is_registry };
     for topic in body.topic_data {
         admitter.topic(topic, acks.is_some(), admin, cx);
@@ -68,7 +68,7 @@ struct Admitter<'a> {
     pending: &'a mut PendingProduce,
     jobs: Vec<CheckJob>,
     /// The logs seen so far; `None` if the request has only one partition.
-    logs: Option<BTreeSet<LogId>>,
+    logs: Option<OrdSet<LogId>>,
     replicas: &'a Replicas,
     /// Whether the request is from a schema registry, whose appends are conditional.
     is_registry: bool,

@@ -9,13 +9,13 @@ mod security_events;
 pub(crate) mod snapshot_changes;
 mod takeover;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset, PartitionId, Timestamp, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{BrokerRegistrationChangeRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord};
@@ -46,12 +46,12 @@ struct PriorState {
 /// The changes accumulated from one batch.
 #[derive(Default)]
 struct BatchDelta {
-    created: BTreeSet<TopicId>,
+    created: OrdSet<TopicId>,
     /// Topics that gained partitions, with their previous partition counts.
-    grown: BTreeMap<TopicId, usize>,
+    grown: OrdMap<TopicId, usize>,
     added: Vec<HostedPartition>,
     changed: Vec<Change>,
-    topic_configs: BTreeSet<String>,
+    topic_configs: OrdSet<String>,
     broker_config: bool,
     acls: bool,
     quotas: bool,

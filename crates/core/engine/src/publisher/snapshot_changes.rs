@@ -1,9 +1,9 @@
 //! Computes the [`Change`]s for a snapshot loaded at runtime. Applying these changes has the same effect as replaying
 //! the skipped records.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::NodeId;
 
 use crate::metadata::image::{ConfigResource, Image, Topic};
@@ -12,7 +12,7 @@ use crate::metadata::{Change, HostedPartition};
 /// Returns the changes that the broker must apply when `after` replaces `before`.
 pub(crate) fn changes_between(before: &Image, after: &Image, node: NodeId) -> Vec<Change> {
     let mut changes = Vec::new();
-    let brokers: BTreeSet<NodeId> = before.brokers.keys().chain(after.brokers.keys()).copied().collect();
+    let brokers: OrdSet<NodeId> = before.brokers.keys().chain(after.brokers.keys()).copied().collect();
     let has_changed = |node: &NodeId| before.brokers.get(node) != after.brokers.get(node);
     changes.extend(brokers.into_iter().filter(has_changed).map(Change::BrokerChanged));
     for topic in before.topics.iter().filter(|topic| after.topics.by_id(topic.id).is_none()) {

@@ -12,8 +12,7 @@
 //!
 //! A partition that is listed twice in the same topic entry gets a single `INVALID_REQUEST` result.
 
-use alloc::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
@@ -77,7 +76,7 @@ impl Queries {
         let mut remaining = 0;
         for (topic_index, topic) in body.topics.into_iter().enumerate() {
             let mut topic_response = ListOffsetsTopicResponse { name: topic.name, ..Default::default() };
-            let mut occurrences = BTreeMap::<i32, u32>::new();
+            let mut occurrences = OrdMap::<i32, u32>::new();
             for partition in &topic.partitions {
                 *occurrences.entry(partition.partition_index).or_default() += 1;
             }

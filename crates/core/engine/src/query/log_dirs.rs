@@ -1,8 +1,8 @@
 //! DescribeLogDirs: lists the replicas and free space of each log directory (API key 35; KIP-113, KIP-827).
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogDirUsage, LogId};
@@ -35,9 +35,9 @@ pub(crate) fn describe_log_dirs(
 ) -> DescribeLogDirsResponse {
     let requested = request.topics.as_ref().map(|topics| {
         let pairs = topics.iter().flat_map(|t| t.partitions.iter().map(move |p| (t.topic.as_str(), *p)));
-        pairs.collect::<BTreeSet<_>>()
+        pairs.collect::<OrdSet<_>>()
     });
-    let mut topics: BTreeMap<Uuid, BTreeMap<&str, Vec<DescribeLogDirsPartition>>> = BTreeMap::new();
+    let mut topics: OrdMap<Uuid, OrdMap<&str, Vec<DescribeLogDirsPartition>>> = OrdMap::new();
     let mut add = |log_dir, log: LogId, size_bytes, partition| {
         let (topic, partition_index) = (image.topics.by_id(log.topic_id), log.partition.get());
         let is_requested = |name: &&str| requested.as_ref().is_none_or(|it| it.contains(&(*name, partition_index)));
@@ -71,7 +71,7 @@ pub(crate) fn describe_log_dirs(
     DescribeLogDirsResponse { results: results.collect(), ..Default::default() }
 }
 
-fn describe(topics: BTreeMap<&str, Vec<DescribeLogDirsPartition>>, dir: LogDirUsage) -> DescribeLogDirsResult {
+fn describe(topics: OrdMap<&str, Vec<DescribeLogDirsPartition>>, dir: LogDirUsage) -> DescribeLogDirsResult {
     if !dir.is_online {
         return DescribeLogDirsResult {
             error_code: ErrorCode::KafkaStorageError.code(),

@@ -9,9 +9,10 @@ mod list_offsets;
 mod log_dirs;
 mod producers;
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, TimestampAndOffset};
@@ -50,12 +51,12 @@ type ResponseIndex = (usize, usize);
 #[derive(Debug, Default)]
 pub(crate) struct Queries {
     waiting: PartialResponses<RequestId, PendingQuery>,
-    searches: BTreeMap<Ticket, (RequestId, Search)>,
+    searches: OrdMap<Ticket, (RequestId, Search)>,
     /// For each log, the in-flight jobs that advance its log start offset, oldest first.
-    pending_log_starts: BTreeMap<LogId, VecDeque<Deletion>>,
+    pending_log_starts: OrdMap<LogId, VecDeque<Deletion>>,
     /// For each log, the deletions that are complete on the leader and are waiting for followers.
-    awaiting_followers: BTreeMap<LogId, Vec<Deletion>>,
-    log_dir_requests: BTreeMap<Ticket, (RequestId, LogDirsRequest)>,
+    awaiting_followers: OrdMap<LogId, Vec<Deletion>>,
+    log_dir_requests: OrdMap<Ticket, (RequestId, LogDirsRequest)>,
 }
 
 impl Queries {

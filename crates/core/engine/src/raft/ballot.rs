@@ -1,7 +1,6 @@
 //! Vote requests and vote counting, shared by the prospective and candidate roles.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::VoteResponse;
 
@@ -15,9 +14,9 @@ use crate::time::{Mono, Now};
 /// The state of one election or pre-vote.
 #[derive(Debug)]
 pub(super) struct Ballot {
-    requests: BTreeMap<ReplicaKey, RequestState>,
-    pub(super) granted: BTreeSet<ReplicaKey>,
-    rejected: BTreeSet<ReplicaKey>,
+    requests: OrdMap<ReplicaKey, RequestState>,
+    pub(super) granted: OrdSet<ReplicaKey>,
+    rejected: OrdSet<ReplicaKey>,
     pub(super) deadline: Mono,
 }
 
@@ -34,8 +33,8 @@ impl Raft {
         let others = self.voters.current().iter().filter(|voter| !voter.key.matches(me));
         Ballot {
             requests: others.map(|voter| (voter.key, RequestState::Due(now.mono))).collect(),
-            granted: BTreeSet::from([me]),
-            rejected: BTreeSet::new(),
+            granted: OrdSet::from([me]),
+            rejected: OrdSet::new(),
             deadline: self.random_election_deadline(now),
         }
     }

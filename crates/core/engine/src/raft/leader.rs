@@ -1,9 +1,9 @@
 //! The leader role: starts the epoch, appends records, and advances the high watermark.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::log::StorageError;
 use ottla_protocol::messages::{MetadataRecord, voters_record};
@@ -31,7 +31,7 @@ pub(super) struct Leader {
     pub(super) is_announced: bool,
     /// The progress of the other voters, and of the observers. An observer is dropped once it has been silent for
     /// `OBSERVER_SESSION_TIMEOUT_MS`.
-    pub(super) replicas: BTreeMap<ReplicaKey, Progress>,
+    pub(super) replicas: OrdMap<ReplicaKey, Progress>,
     /// Fetches waiting for new records or a new high watermark.
     pub(super) parked: Vec<ParkedFetch>,
     /// Whether the voter set has this leader's current endpoints.
@@ -39,7 +39,7 @@ pub(super) struct Leader {
     /// The voter change in progress.
     pub(super) voter_change: Option<pending_change::Pending>,
     /// The directory ids and endpoints reported by the followers of a static quorum.
-    pub(super) static_voters: BTreeMap<NodeId, voters_record::Voter>,
+    pub(super) static_voters: OrdMap<NodeId, voters_record::Voter>,
     /// How long the leader may go without fetches from a majority before it resigns.
     check_quorum_timeout_ms: i64,
 }
@@ -118,7 +118,7 @@ impl Raft {
             parked: Vec::new(),
             is_endpoint_current: !self.has_endpoint_changed(),
             voter_change: None,
-            static_voters: BTreeMap::new(),
+            static_voters: OrdMap::new(),
             // As in Kafka, the check-quorum timeout is 1.5 times the fetch timeout.
             check_quorum_timeout_ms: self.setup.timeouts.fetch_ms * 3 / 2,
         };

@@ -59,13 +59,14 @@ pub mod voter_changes;
 mod voter_requests;
 pub mod voters;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
 use ottla_protocol::log::{DiskReport, LogId, MetadataFile, MetadataRebuild, StorageError, StorageErrorKind};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
@@ -210,7 +211,7 @@ pub struct Raft {
     /// Present while this member may lack votes or records that it once had ([`recovery`]).
     recovery: Option<Recovery>,
     /// The voters that have asked this incarnation to found the quorum with them.
-    founders: BTreeSet<NodeId>,
+    founders: OrdSet<NodeId>,
     salvage: Salvage,
     repair: Repair,
     /// The rebuild of a log that was damaged at startup, until `quorum-state` records the loss.
@@ -222,7 +223,7 @@ pub struct Raft {
     deferred_requests: Vec<(RequestId, RequestBody)>,
     /// The listener that each in-flight request arrived on. Recorded only if it differs from the listener that this
     /// member uses for outgoing connections.
-    other_listeners: BTreeMap<RequestId, Arc<str>>,
+    other_listeners: OrdMap<RequestId, Arc<str>>,
     events: VecDeque<RaftEvent>,
 }
 
@@ -253,14 +254,14 @@ impl Raft {
             no_election_before: Mono::default(),
             was_voter: false,
             recovery: None,
-            founders: BTreeSet::new(),
+            founders: OrdSet::new(),
             salvage: Salvage::default(),
             repair: Repair::default(),
             startup_rebuild: None,
             is_shutting_down: false,
             responses: Vec::new(),
             deferred_requests: Vec::new(),
-            other_listeners: BTreeMap::new(),
+            other_listeners: OrdMap::new(),
             events: VecDeque::new(),
         }
     }

@@ -12,8 +12,7 @@
 //! end. Once the member has received one from every other voter, it takes part again, but only in later epochs and only
 //! to elect a log that is as up to date as all of theirs and as its own was.
 
-use alloc::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{NodeId, Offset};
 
 use super::messages::Candidacy;
@@ -29,7 +28,7 @@ pub(super) struct Recovery {
     /// A last epoch and end offset that this member's log had reached, or `EMPTY_LOG` if no record is known to be lost.
     pub(super) lost_end: (i32, Offset),
     /// The log end in each other voter's latest Vote request to this incarnation.
-    log_ends: BTreeMap<NodeId, (i32, Offset)>,
+    log_ends: OrdMap<NodeId, (i32, Offset)>,
     /// The highest epoch among each voter's first Vote request. This member cannot have voted in a later epoch.
     last_uncertain_epoch: i32,
 }

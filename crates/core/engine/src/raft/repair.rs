@@ -11,9 +11,9 @@
 //!
 //! Damage is found when a file is read for another member, or by a periodic verification.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogState, MetadataFile, StorageError, StorageErrorKind};
 
@@ -28,7 +28,7 @@ const MIN_BACKOFF_MS: i64 = 500;
 /// The damage that awaits repair, and the verification timer.
 #[derive(Debug, Default)]
 pub(super) struct Repair {
-    pub(super) damaged: BTreeSet<MetadataFile>,
+    pub(super) damaged: OrdSet<MetadataFile>,
     /// When the next verification is due. `None` while one is in flight, or if verification is disabled.
     verify_at: Option<Mono>,
     is_rebuilding: bool,

@@ -4,8 +4,9 @@
 //! The member sends EndQuorumEpoch so that the other voters need not wait for their fetch timeout. It never leads again
 //! in the same epoch.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
 
 use super::messages;
 use super::peers::{ReplicaKey, RequestState};
@@ -17,7 +18,7 @@ use crate::time::{Mono, Now};
 /// The state of the resigned role.
 #[derive(Debug)]
 pub(super) struct Resigned {
-    requests: BTreeMap<ReplicaKey, RequestState>,
+    requests: OrdMap<ReplicaKey, RequestState>,
     /// The preferred successors, by descending log end offset.
     candidates: Vec<ReplicaKey>,
     /// When this member becomes unattached if no new leader has appeared.

@@ -10,10 +10,10 @@
 //! Only the controller changes the ISR. While a proposal is in flight, the high watermark waits for the union of the
 //! committed and proposed ISR (Kafka's maximal ISR).
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
 
@@ -80,7 +80,7 @@ impl Follower {
 /// The leader's replication state, reset at each leader epoch.
 #[derive(Debug, Default)]
 pub(super) struct Leadership {
-    followers: BTreeMap<NodeId, Follower>,
+    followers: OrdMap<NodeId, Follower>,
     /// The committed ISR, which includes the leader.
     isr: Vec<NodeId>,
     /// The ISR in the pending AlterPartition request.

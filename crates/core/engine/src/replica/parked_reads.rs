@@ -1,8 +1,8 @@
 //! Requests that wait for new records. A parked request counts down its missing bytes as its logs advance.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::log::LogId;
 
 use super::{Advance, FetchIsolation};
@@ -13,7 +13,7 @@ use crate::input::RequestId;
 pub(crate) struct ParkedReads {
     reads: IdMap<RequestId, ParkedRead>,
     /// The requests parked on each log, each with how many more of the log's bytes count towards its missing bytes.
-    by_log: BTreeMap<LogId, BTreeMap<RequestId, u64>>,
+    by_log: OrdMap<LogId, OrdMap<RequestId, u64>>,
 }
 
 #[derive(Debug)]

@@ -1,10 +1,10 @@
 //! The replicas that this broker hosts.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::Bound;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
@@ -18,7 +18,7 @@ use super::{IdleFetch, Replica};
 #[derive(Debug, Default)]
 pub(crate) struct Replicas {
     /// A `Replica` is large, so it is boxed to avoid wasting memory on the unused slots in the map's nodes.
-    map: BTreeMap<LogId, Box<Replica>>,
+    map: OrdMap<LogId, Box<Replica>>,
     changed: Vec<LogId>,
 }
 

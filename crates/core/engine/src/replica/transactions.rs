@@ -6,8 +6,7 @@
 //!
 //! An idempotent producer has no coordinator. If its first batch needs a verification, its own retry provides it.
 
-use alloc::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, ProducerIdAndEpoch, Sequence};
 use ottla_protocol::log::{ProducerState, SequenceCheck};
@@ -52,7 +51,7 @@ pub(crate) enum TransactionCheck {
 pub(super) struct Verifications {
     /// The key includes the producer epoch, so that a request with a wrong epoch cannot affect the verification for the
     /// current epoch.
-    pending: BTreeMap<(ProducerId, ProducerEpoch), Verification>,
+    pending: OrdMap<(ProducerId, ProducerEpoch), Verification>,
     last_guard: u64,
 }
 

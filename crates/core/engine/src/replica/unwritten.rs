@@ -5,9 +5,9 @@
 //! takes precedence over the log's producer table. The check therefore does not depend on how many of those appends
 //! have been written. For all other producers, the log's table is current.
 
-use alloc::collections::BTreeMap;
 use core::ops::Range;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::{DerivedState, ProducerError, ProducerState, SequenceCheck};
 use ottla_protocol::records::{BatchSummary, EndTxn};
@@ -15,7 +15,7 @@ use ottla_protocol::records::{BatchSummary, EndTxn};
 /// The state of the producers that have appends in flight. Bounded by the number of those appends.
 #[derive(Debug, Default)]
 pub(super) struct Unwritten {
-    producers: BTreeMap<ProducerId, Assigned>,
+    producers: OrdMap<ProducerId, Assigned>,
 }
 
 #[derive(Debug)]

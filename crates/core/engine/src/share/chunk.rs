@@ -3,11 +3,11 @@
 //! One read serves all the members that wait for a share-partition. Members that take a few records each from a large
 //! batch also share one read of that batch.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use bytes::Bytes;
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::ReadSlice;
 use ottla_protocol::records::batches;
@@ -62,7 +62,7 @@ impl Chunk {
         let ReadSlice { records, next_offset, mut aborted, .. } = read;
         let bytes = records.in_memory().expect("the storage loads the batches into memory").clone();
         aborted.sort_unstable_by_key(|it| it.first_offset);
-        let (mut aborted, mut aborting) = (aborted.iter().peekable(), BTreeSet::new());
+        let (mut aborted, mut aborting) = (aborted.iter().peekable(), OrdSet::new());
         let (mut deliverable, mut position, mut end) = (Vec::new(), 0..0, Offset::ZERO);
         for batch in batches(&bytes) {
             let header = *batch.ok()?.header();

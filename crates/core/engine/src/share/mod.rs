@@ -21,10 +21,11 @@ mod table;
 mod window;
 mod writer;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, Ticket};
 
@@ -55,15 +56,15 @@ use table::Table;
 pub(crate) struct Shares {
     sessions: Sessions,
     table: Table,
-    pending: BTreeMap<RequestId, Pending>,
+    pending: OrdMap<RequestId, Pending>,
     /// The share-partitions that may have records for their waiting requests.
-    woken: BTreeSet<SharePartitionKey>,
+    woken: OrdSet<SharePartitionKey>,
     /// The requests that may be able to complete.
-    ready: BTreeSet<RequestId>,
+    ready: OrdSet<RequestId>,
     /// The requests that could not open a session. They complete at their deadline, or when a session closes.
-    rejected: BTreeSet<RequestId>,
+    rejected: OrdSet<RequestId>,
     /// The share-partitions that may need a load, a write, a dead letter or another timer.
-    changed: BTreeSet<SharePartitionKey>,
+    changed: OrdSet<SharePartitionKey>,
     /// The share-partitions that have kept a chunk for later requests, the oldest first.
     cached: VecDeque<SharePartitionKey>,
     state_jobs: IdMap<Ticket, StateJob>,
@@ -85,11 +86,11 @@ impl Shares {
         Self {
             sessions: Sessions::default(),
             table: Table::default(),
-            pending: BTreeMap::new(),
-            woken: BTreeSet::new(),
-            ready: BTreeSet::new(),
-            rejected: BTreeSet::new(),
-            changed: BTreeSet::new(),
+            pending: OrdMap::new(),
+            woken: OrdSet::new(),
+            ready: OrdSet::new(),
+            rejected: OrdSet::new(),
+            changed: OrdSet::new(),
             cached: VecDeque::new(),
             state_jobs: IdMap::default(),
             reads: IdMap::default(),

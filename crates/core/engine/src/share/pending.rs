@@ -1,9 +1,9 @@
 //! A ShareFetch or ShareAcknowledge request in flight, and its response.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::share_fetch_response::{
@@ -32,7 +32,7 @@ pub(super) struct Pending {
     pub(super) unconfirmed: usize,
     /// The error of the whole request.
     pub(super) error: Option<ErrorCode>,
-    pub(super) results: BTreeMap<LogId, PartitionResult>,
+    pub(super) results: OrdMap<LogId, PartitionResult>,
     /// The partitions whose list of waiting requests has this one.
     pub(super) parked_on: Vec<LogId>,
 }
@@ -59,7 +59,7 @@ pub(super) struct PartitionResult {
 
 impl Pending {
     pub(super) fn new(request: &Request, member: Member, is_share_fetch: bool) -> Self {
-        let (origin, results) = (request.origin.clone(), BTreeMap::new());
+        let (origin, results) = (request.origin.clone(), OrdMap::new());
         Self {
             member,
             origin,

@@ -1,10 +1,10 @@
 //! Share sessions: the partitions that each member fetches from this broker (KIP-932).
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Bound;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::LogId;
 
@@ -35,15 +35,15 @@ pub(super) struct Session {
     /// The latest request. An earlier one, on another connection, may no longer acquire records.
     pub(super) request: RequestId,
     /// Each partition, with the time at which it was added.
-    partitions: BTreeMap<LogId, Mono>,
+    partitions: OrdMap<LogId, Mono>,
     /// The partition that had the last turn.
     pub(super) cursor: Option<LogId>,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Sessions {
-    sessions: BTreeMap<Member, Session>,
-    by_connection: BTreeMap<ConnectionId, BTreeSet<Member>>,
+    sessions: OrdMap<Member, Session>,
+    by_connection: OrdMap<ConnectionId, OrdSet<Member>>,
     partition_count: usize,
 }
 
@@ -72,7 +72,7 @@ impl Sessions {
             return Err(ErrorCode::ShareSessionLimitReached);
         }
         let connection = request.origin.connection;
-        let session = Session { epoch: 1, connection, request: request.id, partitions: BTreeMap::new(), cursor: None };
+        let session = Session { epoch: 1, connection, request: request.id, partitions: OrdMap::new(), cursor: None };
         assert!(self.sessions.insert(member.clone(), session).is_none(), "{member:?} has one session");
         self.by_connection.entry(connection).or_default().insert(member.clone());
         Ok(())

@@ -1,9 +1,9 @@
 //! The share-partitions that this broker's sessions refer to, or that have unfinished work.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::log::{LogId, Ticket};
 
@@ -13,7 +13,7 @@ use crate::persister::SharePartitionKey;
 
 #[derive(Debug, Default)]
 pub(super) struct Table {
-    by_log: BTreeMap<LogId, BTreeMap<Arc<str>, Entry>>,
+    by_log: OrdMap<LogId, OrdMap<Arc<str>, Entry>>,
 }
 
 #[derive(Debug, Default)]
@@ -21,7 +21,7 @@ pub(super) struct Entry {
     /// The number of sessions that have this partition.
     pub(super) sessions: usize,
     /// The requests that wait for records. Ids grow over time, so the oldest request is the first.
-    pub(super) waiting: BTreeSet<RequestId>,
+    pub(super) waiting: OrdSet<RequestId>,
     pub(super) phase: Phase,
 }
 

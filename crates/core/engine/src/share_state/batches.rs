@@ -63,8 +63,7 @@ const fn rank(batch: &StateBatch) -> (i16, DeliveryState) {
 
 #[cfg(test)]
 mod tests {
-    use alloc::collections::BTreeMap;
-
+    use ottla_collections::OrdMap;
     use proptest::prelude::*;
 
     use super::*;
@@ -87,7 +86,7 @@ mod tests {
         fn batches_match_a_model_that_tracks_each_offset(
             writes in prop::collection::vec((prop::collection::vec(batch(), 0..4), 0..3_i64), 0..12),
         ) {
-            let (mut stored, mut model, mut start) = (Vec::new(), BTreeMap::new(), 0);
+            let (mut stored, mut model, mut start) = (Vec::new(), OrdMap::new(), 0);
             for (changes, advance) in writes {
                 start += advance;
                 merge(&mut stored, &changes, Some(Offset::new(start)));

@@ -4,9 +4,9 @@
 //! against the header that the pending records will produce. Its result, even an error, is reported only after those
 //! records are committed.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::LogId;
@@ -29,7 +29,7 @@ type SharePartitions<'a> = ShardHandle<'a, ShareShard>;
 /// The share-partitions in one partition of `__share_group_state`.
 #[derive(Debug, Default)]
 pub(crate) struct ShareShard {
-    entries: BTreeMap<SharePartitionKey, Entry>,
+    entries: OrdMap<SharePartitionKey, Entry>,
     usage: LogUsage,
 }
 

@@ -1,9 +1,9 @@
 //! DescribeTransactions and ListTransactions (KIP-664). Both show only committed state.
 
-use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::describe_transactions_response::{self, TopicData};
@@ -58,8 +58,8 @@ impl TransactionCoordinator {
         self.check_all_loaded()?;
         let pattern = request.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
         let mut regex = pattern.map(Regex::new).transpose().map_err(|_| ErrorCode::InvalidRegularExpression)?;
-        let states: BTreeSet<&str> = request.state_filters.iter().map(String::as_str).collect();
-        let producers: BTreeSet<i64> = request.producer_id_filters.iter().copied().collect();
+        let states: OrdSet<&str> = request.state_filters.iter().map(String::as_str).collect();
+        let producers: OrdSet<i64> = request.producer_id_filters.iter().copied().collect();
         let is_selected = |it: &Transaction| {
             let duration_ms = now.get().saturating_sub(it.started_at.map_or(-1, Timestamp::get));
             (states.is_empty() || states.contains(it.state.name()))

@@ -2,11 +2,12 @@
 //!
 //! A marker is retried until it is written, its topic is deleted, or this node stops coordinating the transaction.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, ProducerIdAndEpoch};
 use ottla_protocol::log::LogId;
@@ -59,7 +60,7 @@ impl CallItem for PendingMarker {
 
     fn request(batch: &[Self]) -> RequestBody {
         // Group the items by producer id, since a producer has at most one prepared transaction.
-        let mut markers = BTreeMap::new();
+        let mut markers = OrdMap::new();
         for item in batch {
             let marker = markers.entry(item.producer.id).or_insert_with(|| WritableTxnMarker {
                 producer_id: item.producer.id.get(),
@@ -123,7 +124,7 @@ impl TransactionCoordinator {
 
     /// Handles a WriteTxnMarkers response, or the request's failure (`None`).
     pub(crate) fn on_markers_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
-        let mut codes = BTreeMap::new();
+        let mut codes = OrdMap::new();
         if let Some(ResponseBody::WriteTxnMarkers(response)) = body {
             for (marker, topic) in response.markers.iter().flat_map(|it| it.topics.iter().map(move |topic| (it, topic)))
             {

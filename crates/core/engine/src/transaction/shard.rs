@@ -1,10 +1,11 @@
 //! A shard: one partition of `__transaction_state`. This module loads the shard's transactional ids, writes their
 //! state, and handles transaction timeouts and id expiry.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::records::Compression;
@@ -34,10 +35,10 @@ const NO_TIMEOUT_MS: i32 = i32::MAX;
 /// The transactional ids in one partition of `__transaction_state`.
 #[derive(Debug, Default)]
 pub(crate) struct TransactionShard {
-    pub(super) entries: BTreeMap<Arc<str>, Entry>,
+    pub(super) entries: OrdMap<Arc<str>, Entry>,
     /// The ids whose committed state [is open](is_open). This index avoids scanning `entries`, which can hold millions
     /// of ids.
-    pub(super) open: BTreeSet<Arc<str>>,
+    pub(super) open: OrdSet<Arc<str>>,
 }
 
 /// One transactional id.

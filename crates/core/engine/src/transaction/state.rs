@@ -10,9 +10,9 @@
 //! | `Empty` or complete | EndTxn that aborts, with KIP-890 | `PrepareAbort`, with a new epoch |
 //! | prepared | all markers are written | `CompleteCommit` or `CompleteAbort` |
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp};
 use ottla_protocol::records::TransactionResult;
@@ -26,7 +26,7 @@ const MAX_PRODUCER_EPOCH: ProducerEpoch = ProducerEpoch::new(i16::MAX - 1);
 pub(super) const EPOCH_BUMP_VERSION: i16 = 2;
 
 /// Partitions by topic name.
-pub(super) type Partitions = BTreeMap<Arc<str>, BTreeSet<PartitionId>>;
+pub(super) type Partitions = OrdMap<Arc<str>, OrdSet<PartitionId>>;
 
 /// The state of a transactional id.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -162,7 +162,7 @@ impl Transaction {
     ) -> Result<Transition, ErrorCode> {
         self.check_writer(producer)?;
         let is_open = self.state == TransactionState::Ongoing;
-        let is_added = |(topic, ids): (&Arc<str>, &BTreeSet<_>)| ids.iter().all(|id| self.includes(topic, *id));
+        let is_added = |(topic, ids): (&Arc<str>, &OrdSet<_>)| ids.iter().all(|id| self.includes(topic, *id));
         if is_open && partitions.iter().all(is_added) {
             return Ok(Transition::Unchanged);
         }

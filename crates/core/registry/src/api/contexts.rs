@@ -1,6 +1,6 @@
 //! Lists and deletes contexts.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use super::require_writable;
 use crate::access::Guard;
@@ -18,7 +18,7 @@ pub(super) fn list(state: &State, query: &Query, guard: Guard<'_>) -> Response {
     let in_use = state.contexts().filter(|(name, context)| !context.is_empty() || state.is_declared(name));
     let visible =
         in_use.filter(|(_, context)| !guard.is_restricted() || context.subjects.keys().any(|it| guard.can_see(it)));
-    let names: BTreeSet<&str> = visible.map(|(name, _)| name).chain([DEFAULT_CONTEXT]).collect();
+    let names: OrdSet<&str> = visible.map(|(name, _)| name).chain([DEFAULT_CONTEXT]).collect();
     let prefix = query.get(Parameter::CONTEXT_PREFIX).unwrap_or_default();
     Response::json(&query.page(names.into_iter().filter(|name| name.starts_with(prefix))))
 }

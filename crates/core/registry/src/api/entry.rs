@@ -1,8 +1,8 @@
 //! How a schema appears in a response.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 
+use ottla_collections::OrdSet;
 use ottla_schema::tags::EntityTags;
 use ottla_schema::{Format, Schema, Strictness};
 use serde::Serialize;
@@ -60,7 +60,7 @@ impl<'a> Entry<'a> {
     pub(super) fn formatted(state: &State, version: &'a Version, query: &Query, guard: Guard<'_>) -> ApiResult<Self> {
         let (mut entry, context) = (Self::stored(version), version.subject.context.as_str());
         if query.get(Parameter::FIND_TAGS).is_some() {
-            let wanted: BTreeSet<&str> = query.all(Parameter::FIND_TAGS).collect();
+            let wanted: OrdSet<&str> = query.all(Parameter::FIND_TAGS).collect();
             let mut found = parse(state, context, &entry.content, guard)?.tags().map_err(ApiError::invalid_schema)?;
             found.retain(|entity| wanted.contains("*") || entity.tags.iter().any(|tag| wanted.contains(tag.as_str())));
             entry.schema_tags = Some(found);
@@ -105,7 +105,7 @@ pub(super) fn check_references(state: &State, context: &str, content: &Content, 
     if !guard.is_restricted() {
         return Ok(());
     }
-    let (mut pending, mut seen) = (vec![(context, content)], BTreeSet::new());
+    let (mut pending, mut seen) = (vec![(context, content)], OrdSet::new());
     while let Some((context, content)) = pending.pop() {
         for reference in &content.references {
             let (subject, number) = reference.target(context);

@@ -1,7 +1,8 @@
 //! Lists subjects, versions and schemas.
 
-use std::collections::BTreeMap;
 use std::ops::Bound;
+
+use ottla_collections::OrdMap;
 
 use super::Call;
 use super::entry::Entry;
@@ -36,7 +37,7 @@ pub(super) fn subjects(state: &State, query: &Query, guard: Guard<'_>) -> Respon
 pub(super) fn schemas(state: &State, query: &Query, guard: Guard<'_>) -> ApiResult<Response> {
     let (visibility, selection) = (query.visibility(), Selection::new(query, ""));
     let mut subjects = selection.subjects(state, guard);
-    let mut aliases = BTreeMap::<SubjectName, Vec<&SubjectName>>::new();
+    let mut aliases = OrdMap::<SubjectName, Vec<&SubjectName>>::new();
     if query.flag(Parameter::ALIASES) {
         let selected = state.aliases().filter(|(alias, _)| selection.contains(alias) && guard.can_see(&alias.name));
         selected.for_each(|(alias, target)| aliases.entry(target).or_default().push(alias));

@@ -1,7 +1,6 @@
 //! Enforces the field names that a schema's metadata reserves, if the config has `validateFields`.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_schema::Schema;
 use ottla_schema::limits::excerpt;
 
@@ -26,7 +25,7 @@ pub(super) fn violations<'a>(
     })
 }
 
-fn names(content: &Content) -> BTreeSet<&str> {
+fn names(content: &Content) -> OrdSet<&str> {
     let names = content.property(RESERVED_PROPERTY).unwrap_or_default().split(',');
     names.map(str::trim).filter(|name| !name.is_empty()).collect()
 }

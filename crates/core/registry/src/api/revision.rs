@@ -1,7 +1,6 @@
 //! Derives the schema that a request stands for, if the request changes tags or builds on a stored version.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_schema::tags::{EntityTags, EntityType};
 use ottla_schema::{Format, Strictness};
 
@@ -51,7 +50,7 @@ pub(super) fn edit_tags(
         added = parsed.tags().map_err(ApiError::invalid_schema)?;
         // Skip the tags that are already there, because those of a referenced type cannot be written.
         let own = schema.tags().map_err(ApiError::invalid_schema)?;
-        let present: BTreeSet<_> = own.iter().map(identity).collect();
+        let present: OrdSet<_> = own.iter().map(identity).collect();
         added.retain(|tags| !present.contains(&identity(tags)));
     }
     added.extend_from_slice(&edits.added);

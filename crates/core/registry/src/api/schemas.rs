@@ -1,7 +1,6 @@
 //! Reads a schema by id or GUID.
 
-use std::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_schema::wire::{Guid, SchemaKey};
 use serde::Serialize;
 
@@ -121,7 +120,7 @@ fn respond(
         }
         SchemaView::Text => Response::text(Entry::formatted(state, version, query, guard)?.content.into_owned().text),
         SchemaView::Subjects => {
-            let subjects: BTreeSet<_> = uses(state, version, query, guard).into_iter().map(|it| it.subject).collect();
+            let subjects: OrdSet<_> = uses(state, version, query, guard).into_iter().map(|it| it.subject).collect();
             Response::json(&query.page(subjects))
         }
         SchemaView::Versions => Response::json(&query.page(uses(state, version, query, guard))),
@@ -136,7 +135,7 @@ struct SubjectVersion<'a> {
 }
 
 /// Returns the versions that share the id of `version`.
-fn uses<'a>(state: &'a State, version: &Version, query: &Query, guard: Guard<'_>) -> BTreeSet<SubjectVersion<'a>> {
+fn uses<'a>(state: &'a State, version: &Version, query: &Query, guard: Guard<'_>) -> OrdSet<SubjectVersion<'a>> {
     let context = state.context(&version.subject.context);
     let visibility = query.visibility();
     let versions = context.into_iter().flat_map(|context| context.versions_with_id(version.id));
@@ -152,7 +151,7 @@ struct ContextId<'a> {
     id: i32,
 }
 
-fn ids<'a>(state: &'a State, guid: Guid, guard: Guard<'_>) -> BTreeSet<ContextId<'a>> {
+fn ids<'a>(state: &'a State, guid: Guid, guard: Guard<'_>) -> OrdSet<ContextId<'a>> {
     let versions = state.contexts().flat_map(|(_, context)| context.versions_with_guid(guid));
     let visible = versions.filter(|version| guard.can_see(&version.subject.name));
     visible.map(|version| ContextId { context: &version.subject.context, id: version.id }).collect()

@@ -1,6 +1,6 @@
 //! Reads one version of a subject: by number, by schema or by metadata.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use super::Call;
 use super::candidate::Candidate;
@@ -27,7 +27,7 @@ pub(super) fn get_text(call: &Call<'_>, selector: VersionSelector) -> ApiResult<
 pub(super) fn list_referrers(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Response> {
     let visibility = call.query.visibility();
     let referrers = call.state.referrers(find(call, selector)?).filter(|it| call.guard.can_see(&it.subject.name));
-    let ids: BTreeSet<i32> = referrers.filter(|it| it.is_visible(visibility)).map(|it| it.id).collect();
+    let ids: OrdSet<i32> = referrers.filter(|it| it.is_visible(visibility)).map(|it| it.id).collect();
     Ok(Response::json(&call.query.page(ids)))
 }
 

@@ -4,9 +4,9 @@
 //! that gave a version its status. Instead, [`State::derive`] computes a version's status from the records that are
 //! current.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_schema::wire::SchemaKey;
 
 use super::{Context, State, Version, Visibility};
@@ -196,7 +196,7 @@ impl State {
     }
 }
 
-fn set<V>(map: &mut BTreeMap<SubjectName, V>, scope: SubjectName, value: Option<V>) {
+fn set<V>(map: &mut OrdMap<SubjectName, V>, scope: SubjectName, value: Option<V>) {
     match value {
         Some(value) => map.insert(scope, value),
         None => map.remove(&scope),

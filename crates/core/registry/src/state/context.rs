@@ -1,8 +1,8 @@
 //! Contexts, their subjects and versions, and the indexes on them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_schema::wire::{Guid, SchemaKey};
 
 use crate::stored_schema::StoredSchema;
@@ -38,11 +38,11 @@ impl Version {
 /// A namespace of subjects and ids. Its indexes hold the live and soft-deleted versions.
 #[derive(Debug, Default)]
 pub(crate) struct Context {
-    pub(crate) subjects: BTreeMap<String, Subject>,
+    pub(crate) subjects: OrdMap<String, Subject>,
     /// Keyed by id and sequence number.
-    by_id: BTreeMap<(i32, u64), Arc<Version>>,
+    by_id: OrdMap<(i32, u64), Arc<Version>>,
     /// Keyed by GUID, id and sequence number.
-    by_guid: BTreeMap<(Guid, i32, u64), Arc<Version>>,
+    by_guid: OrdMap<(Guid, i32, u64), Arc<Version>>,
     /// The highest id in any applied record.
     pub(super) max_id: i32,
     /// The id in the context's marker record, or 0 if there is none. The marker preserves `max_id` across compaction.
@@ -112,16 +112,16 @@ fn index_entries(version: &Version) -> [(SchemaKey, i32); 2] {
 #[derive(Debug, Default)]
 pub(crate) struct Subject {
     /// The `SCHEMA` records as they were written, including those that `CLEAR_SUBJECT` has purged.
-    pub(crate) records: BTreeMap<i32, Arc<Version>>,
+    pub(crate) records: OrdMap<i32, Arc<Version>>,
     /// The version numbers of the `SCHEMA` records that cannot be decoded. They must not be overwritten.
-    pub(crate) unreadable: BTreeSet<i32>,
+    pub(crate) unreadable: OrdSet<i32>,
     /// The sequence number and the version of the `DELETE_SUBJECT` record.
     pub(super) deletion: Option<(u64, i32)>,
     /// The live and soft-deleted versions, derived from the fields above.
-    versions: BTreeMap<i32, Arc<Version>>,
-    live: BTreeSet<i32>,
+    versions: OrdMap<i32, Arc<Version>>,
+    live: OrdSet<i32>,
     /// The version numbers of each id and GUID.
-    by_key: BTreeSet<(SchemaKey, i32)>,
+    by_key: OrdSet<(SchemaKey, i32)>,
 }
 
 impl Subject {

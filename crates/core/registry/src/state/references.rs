@@ -1,8 +1,8 @@
 //! Resolves a schema's direct and indirect references.
 
-use std::collections::BTreeSet;
 use std::slice;
 
+use ottla_collections::OrdSet;
 use ottla_schema::limits::{MAX_REFERENCED_BYTES, MAX_REFERENCES, excerpt};
 use ottla_schema::{Format, Reference, Schema, Strictness};
 
@@ -49,8 +49,8 @@ impl State {
         allowance: &Allowance,
     ) -> Result<Vec<Reference<'a>>, String> {
         let mut stack = vec![Frame { target: None, pending: content.references.iter() }];
-        let (mut resolved, mut seen, mut ancestors) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
-        let mut expanded = BTreeSet::new();
+        let (mut resolved, mut seen, mut ancestors) = (Vec::new(), OrdSet::new(), OrdSet::new());
+        let mut expanded = OrdSet::new();
         while let Some(frame) = stack.last_mut() {
             let referrer = frame.target;
             let Some(reference) = frame.pending.next() else {

@@ -1,7 +1,8 @@
 //! Indexes the batches that were acknowledged with an offset.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
+
+use ottla_collections::OrdMap;
 
 use crate::history::{History, Operation, Outcome, Tp};
 
@@ -29,8 +30,8 @@ impl Batches<'_> {
 
 /// Groups the acknowledged batches by partition. Skips batches whose topic id is unknown, and batches that may have
 /// been lost because the simulated disk dropped an fsync.
-pub(super) fn by_partition(history: &History) -> BTreeMap<&Tp, Batches<'_>> {
-    let mut partitions: BTreeMap<_, Batches<'_>> = BTreeMap::new();
+pub(super) fn by_partition(history: &History) -> OrdMap<&Tp, Batches<'_>> {
+    let mut partitions: OrdMap<_, Batches<'_>> = OrdMap::new();
     for (send, tp, values, base) in history.sends() {
         let Some(base) = base.filter(|_| send.outcome == Outcome::Ok && tp.id.is_some()) else { continue };
         let end = base.saturating_add_unsigned(values.len() as u64);

@@ -3,7 +3,7 @@
 //! Only read dependencies count. The order of writes in a partition does not count as a dependency, because Kafka lets
 //! open transactions interleave their writes, so cycles in that order are normal.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use super::Anomaly;
 use super::transactions::{Resolved, Transactions};
@@ -11,7 +11,7 @@ use crate::history::History;
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let transactions = Transactions::of(history);
-    let sources_of = |reader: &Resolved<'_>| -> BTreeSet<usize> {
+    let sources_of = |reader: &Resolved<'_>| -> OrdSet<usize> {
         let records = reader.transaction.input.iter().flat_map(|input| &input.records);
         let writers = records.filter_map(|(.., id)| transactions.index_of(*id));
         writers.filter(|writer| !transactions.all[*writer].is_exposed).collect()
@@ -19,7 +19,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let sources: Vec<_> = transactions.all.iter().map(sources_of).collect();
     // Repeatedly remove each transaction that read from none of the remaining transactions, because it cannot be in a
     // cycle. Transactions normally read from earlier ones, so few rounds are needed.
-    let mut remaining: BTreeSet<usize> = (0..sources.len()).collect();
+    let mut remaining: OrdSet<usize> = (0..sources.len()).collect();
     loop {
         let count = remaining.len();
         for (at, sources) in sources.iter().enumerate() {

@@ -1,6 +1,6 @@
 //! Detects anomaly A28: a compacted topic has lost the latest committed record of a key.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use super::polls::newest;
@@ -30,10 +30,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 /// Returns the acknowledged or consumed values by offset. If the simulated disk lost data to a dropped fsync, responses
 /// that may predate the loss are ignored. This applies even below the first lost offset, because compaction may have
 /// removed a record in favor of a newer record that the disk then lost.
-fn observed_values(history: &History, tp: &Tp) -> BTreeMap<i64, u64> {
+fn observed_values(history: &History, tp: &Tp) -> OrdMap<i64, u64> {
     let is_authoritative =
         |offset, observed_at| !history.losses_of(tp).any(|loss| loss.may_outdate(offset, observed_at));
-    let mut out = BTreeMap::new();
+    let mut out = OrdMap::new();
     for (op, at, values, base) in history.sends() {
         if let (true, Outcome::Ok, Some(base)) = (at == tp, op.outcome, base) {
             let sent = (base..).zip(values.iter().map(|(id, _)| *id));

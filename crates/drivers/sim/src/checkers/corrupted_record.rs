@@ -1,12 +1,12 @@
 //! Detects anomaly A16: a record differs from what was sent, was never sent, or appears in the wrong partition.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, OpKind};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let mut sent = BTreeMap::new();
+    let mut sent = OrdMap::new();
     for op in &history.operations {
         if let OpKind::Send { tp, values, .. } = &op.kind {
             sent.extend(values.iter().map(|(id, timestamp)| (*id, (tp, *timestamp))));

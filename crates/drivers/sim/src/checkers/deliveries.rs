@@ -1,7 +1,8 @@
 //! Lists the share group's deliveries of each record, with the acknowledgements that their holders sent.
 
-use std::collections::BTreeMap;
 use std::fmt;
+
+use ottla_collections::OrdMap;
 
 use crate::history::{History, Operation, Outcome, ShareOp, Tp, Verdict};
 
@@ -43,7 +44,7 @@ impl fmt::Display for Delivery<'_> {
 #[derive(Default)]
 pub(super) struct Deliveries<'a> {
     /// The deliveries of each partition's offsets, in the order of their time.
-    partitions: BTreeMap<&'a Tp, BTreeMap<i64, Vec<Delivery<'a>>>>,
+    partitions: OrdMap<&'a Tp, OrdMap<i64, Vec<Delivery<'a>>>>,
     /// The confirmed acknowledgements, each with an offset that the node had not last locked for their sender.
     pub(super) strays: Vec<(&'a Operation, i64)>,
 }

@@ -1,6 +1,6 @@
 //! Detects anomaly A20: a group committed past a record that was never delivered to any of its members.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::Anomaly;
 use super::polls::retained_offsets;
@@ -8,8 +8,8 @@ use crate::history::{History, OpKind, Outcome};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     // A process that commits for a group is treated as one of its members.
-    let mut groups = BTreeMap::new();
-    let mut committed = BTreeMap::new();
+    let mut groups = OrdMap::new();
+    let mut committed = OrdMap::new();
     for op in &history.operations {
         let OpKind::Commit { group, tp, offset } = &op.kind else { continue };
         groups.insert(op.process, group);
@@ -23,8 +23,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             groups.insert(op.process, group);
         }
     }
-    let mut delivered: BTreeMap<_, BTreeSet<i64>> = BTreeMap::new();
-    let mut read_committed_groups = BTreeSet::new();
+    let mut delivered: OrdMap<_, OrdSet<i64>> = OrdMap::new();
+    let mut read_committed_groups = OrdSet::new();
     for (op, tp, _, response) in history.polls() {
         if let Some(group) = groups.get(&op.process) {
             read_committed_groups.extend(response.is_read_committed.then_some(*group));

@@ -3,7 +3,7 @@
 //! A member holds a record until its acknowledgement arrives, its session ends, or its lock expires. As in Apache
 //! Kafka, locks are not persisted, so a lock from another leader epoch or another incarnation of the node is exempt.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use super::deliveries::{Deliveries, Delivery};
@@ -11,7 +11,7 @@ use crate::history::{History, ShareOp, Verdict};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules else { return Vec::new() };
-    let mut session_ends: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+    let mut session_ends: OrdMap<_, Vec<u64>> = OrdMap::new();
     for (op, kind) in history.share_operations() {
         if let ShareOp::EndSession { member } = kind {
             session_ends.entry((&**member, op.server)).or_default().push(op.completed);

@@ -9,13 +9,13 @@
 //! isolated node is elected leader again, the eviction is committed, as it would be in Apache Kafka. The member's
 //! partitions can then be reassigned while it still owns them.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, OpKind, Operation};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let mut owned: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
+    let mut owned: OrdMap<_, Vec<&Operation>> = OrdMap::new();
     // Skip empty ownership periods. They occur when a member that was paused past its session timeout receives its
     // assignment too late to own the partition.
     for op in history.operations.iter().filter(|op| op.invoked < op.completed) {

@@ -1,18 +1,18 @@
 //! Detects anomaly A2: a value is stored at two offsets although its producer was idempotent or did not retry.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::Anomaly;
 use crate::history::{History, OpKind};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let mut may_repeat = BTreeSet::new();
+    let mut may_repeat = OrdSet::new();
     for op in &history.operations {
         if let OpKind::Send { values, is_exactly_once: false, .. } = &op.kind {
             may_repeat.extend(values.iter().map(|(id, _)| *id));
         }
     }
-    let mut places: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    let mut places: OrdMap<_, OrdSet<_>> = OrdMap::new();
     // A retry by topic name may reach a re-created topic, so each topic id may hold the value once.
     for (tp, record) in history.observed_records().filter(|(tp, _)| tp.id.is_some()) {
         if let Ok(value) = &record.value {

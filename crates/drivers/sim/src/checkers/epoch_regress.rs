@@ -4,8 +4,9 @@
 //! failover. With replication, therefore, only the epochs in join and heartbeat responses set a lower bound for later
 //! responses.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, OpKind};
@@ -15,7 +16,7 @@ type EpochOwner<'a> = (&'a Arc<str>, Option<&'a Arc<str>>);
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     // For each group or member: the completion time of each response, in order, with the highest epoch seen by then.
-    let mut observed: BTreeMap<EpochOwner<'_>, Vec<(u64, i32)>> = BTreeMap::new();
+    let mut observed: OrdMap<EpochOwner<'_>, Vec<(u64, i32)>> = OrdMap::new();
     let mut found = Vec::new();
     for op in &history.operations {
         let epochs: Vec<_> = match &op.kind {

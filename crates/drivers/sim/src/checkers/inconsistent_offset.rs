@@ -1,12 +1,12 @@
 //! Detects anomaly A1: two different values were read or acknowledged at the same offset of a partition.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, Outcome};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let mut at: BTreeMap<_, u64> = BTreeMap::new();
+    let mut at: OrdMap<_, u64> = OrdMap::new();
     let mut found = Vec::new();
     let mut observe = |tp: &crate::history::Tp, offset: i64, id: u64, source: &str| {
         if tp.id.is_none() {

@@ -5,8 +5,7 @@
 //! therefore not exceed the number of records sent before the response arrived, plus the number of markers below that
 //! end offset.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 
 use super::Anomaly;
@@ -15,7 +14,7 @@ use crate::history::{History, OpKind, Operation, Outcome, Tp};
 /// The number of records sent so far to one topic name and partition.
 #[derive(Default)]
 struct Sent {
-    by_id: BTreeMap<TopicId, i64>,
+    by_id: OrdMap<TopicId, i64>,
     by_name: i64,
 }
 
@@ -25,8 +24,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut sends = sends.into_iter().peekable();
     let mut ends: Vec<_> = history.operations.iter().filter_map(|op| reported_end(op).map(|end| (op, end))).collect();
     ends.sort_by_key(|(op, _)| op.completed);
-    let mut sent: BTreeMap<_, Sent> = BTreeMap::new();
-    let mut known_ends: BTreeMap<&Tp, i64> = BTreeMap::new();
+    let mut sent: OrdMap<_, Sent> = OrdMap::new();
+    let mut known_ends: OrdMap<&Tp, i64> = OrdMap::new();
     let mut found = Vec::new();
     for (op, (tp, end)) in ends {
         while let Some((_, to, values, base)) = sends.next_if(|(send, ..)| send.invoked <= op.completed) {

@@ -6,7 +6,7 @@
 //! OffsetFetch must return them as soon as the producer has received the EndTxn response, even if the markers are still
 //! in flight. This holds because the members of a group with transactional commits set `require_stable` (KIP-447).
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use super::transactions::Transactions;
@@ -22,7 +22,7 @@ struct Stored {
 }
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let mut commits: BTreeMap<_, Vec<Stored>> = BTreeMap::new();
+    let mut commits: OrdMap<_, Vec<Stored>> = OrdMap::new();
     for op in history.operations.iter().filter(|op| op.outcome != Outcome::Fail) {
         if let OpKind::Commit { group, tp, offset } = &op.kind {
             let until = if op.outcome == Outcome::Ok { op.completed } else { u64::MAX };

@@ -2,7 +2,7 @@
 //! rejected or delivered up to the limit by then. So was each acknowledged record once the group reports no lag at the
 //! end.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use super::acknowledged::by_partition;
@@ -13,7 +13,7 @@ use crate::history::{History, ShareOp, Verdict};
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules else { return Vec::new() };
     // For each partition, the times by which the offsets below a bound must be finished.
-    let mut bounds: BTreeMap<_, Vec<(u64, i64)>> = BTreeMap::new();
+    let mut bounds: OrdMap<_, Vec<(u64, i64)>> = OrdMap::new();
     for (op, kind) in history.share_operations() {
         if let ShareOp::Describe { tp, start_offset, .. } = kind {
             bounds.entry(tp).or_default().push((op.completed, *start_offset));

@@ -2,14 +2,14 @@
 //! offset is at or above that log's start offset. A3 applies if a reader got past its offset, and A4 otherwise.
 //! Compacted topics are checked in `compaction_loss.rs`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::Anomaly;
 use crate::history::{History, OpKind, Operation, Outcome, Tp};
 
 /// Returns the acknowledged values that were never read and are not in the final log, with their acknowledged offsets.
 fn missing(history: &History) -> Vec<(&Operation, &Tp, u64, Option<i64>)> {
-    let seen: BTreeSet<u64> =
+    let seen: OrdSet<u64> =
         history.observed_records().filter_map(|(_, record)| record.value.as_ref().ok()).map(|value| value.id).collect();
     let mut out = Vec::new();
     for (op, tp, values, base) in history.sends() {
@@ -40,8 +40,8 @@ fn may_be_deleted(history: &History, tp: &Tp, offset: Option<i64>) -> bool {
 }
 
 /// Returns the highest offset delivered to any reader, per partition.
-fn highest_read(history: &History) -> BTreeMap<&Tp, i64> {
-    let mut highest = BTreeMap::new();
+fn highest_read(history: &History) -> OrdMap<&Tp, i64> {
+    let mut highest = OrdMap::new();
     for (_, tp, _, response) in history.polls() {
         for record in &response.records {
             let top = highest.entry(tp).or_insert(record.offset);
@@ -73,6 +73,6 @@ pub(super) fn check_tail(history: &History) -> Vec<Anomaly> {
     lost.map(|m| Anomaly { code: "A4", name: "lost-tail", detail: describe(m) }).collect()
 }
 
-fn is_below_highest_read(highest_read: &BTreeMap<&Tp, i64>, tp: &Tp, offset: Option<i64>) -> bool {
+fn is_below_highest_read(highest_read: &OrdMap<&Tp, i64>, tp: &Tp, offset: Option<i64>) -> bool {
     offset.is_some_and(|offset| highest_read.get(tp).is_some_and(|top| offset < *top))
 }

@@ -1,7 +1,7 @@
 //! Detects anomaly A34: a consume-transform-produce group consumed a record in two committed transactions, or committed
 //! past a record that no committed transaction consumed (I30, KIP-447).
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::Anomaly;
 use super::polls::retained_offsets;
@@ -12,15 +12,15 @@ use crate::history::{History, Operation};
 #[derive(Default)]
 struct Progress<'a> {
     /// The committed transaction that consumed each offset.
-    committed: BTreeMap<i64, &'a Operation>,
+    committed: OrdMap<i64, &'a Operation>,
     /// The offsets consumed by transactions that a late request may have ended (see "exposed" in `transactions.rs`).
     /// Whether these offsets were committed is unknown.
-    uncertain: BTreeSet<i64>,
+    uncertain: OrdSet<i64>,
 }
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let anomaly = |detail| Anomaly { code: "A34", name: "not-exactly-once", detail };
-    let mut partitions: BTreeMap<_, Progress<'_>> = BTreeMap::new();
+    let mut partitions: OrdMap<_, Progress<'_>> = OrdMap::new();
     let mut found = Vec::new();
     for it in Transactions::of(history).all.iter().filter(|it| it.is_committed() != Some(false)) {
         let Some(input) = &it.transaction.input else { continue };

@@ -1,12 +1,12 @@
 //! Detects anomaly A15: a value was read at a different offset than the one acknowledged to its producer.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, OpKind, Outcome};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let mut acked = BTreeMap::new();
+    let mut acked = OrdMap::new();
     let mut found = Vec::new();
     for op in history.operations.iter().filter(|op| op.outcome == Outcome::Ok) {
         let OpKind::Send { tp, values, acks, base_offset, .. } = &op.kind else { continue };

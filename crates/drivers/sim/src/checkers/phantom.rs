@@ -1,7 +1,7 @@
 //! Detects anomaly A6: a record was delivered to a reader and later disappeared, although neither retention nor
 //! compaction removed it. `inconsistent_offset.rs` covers the case where another record took its offset.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use super::Anomaly;
 use super::polls::{first_lost_offset, newest};
@@ -12,7 +12,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, final_log) in &history.final_logs {
         let must_stay = final_log.log_start_offset..first_lost_offset(history, tp);
-        let present: BTreeSet<i64> = final_log.records.iter().map(|record| record.offset).collect();
+        let present: OrdSet<i64> = final_log.records.iter().map(|record| record.offset).collect();
         let newest = newest(final_log);
         // Compaction may remove a record if it is aborted or a newer one has the same key. If the disk dropped an
         // fsync, that newer record may itself be lost, so any record counts as superseded.

@@ -1,6 +1,6 @@
 //! Splits a client's polls into uninterrupted sequences, and determines which records they must contain.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use crate::client::value::key_of;
 use crate::history::{FinalLog, History, OpKind, Operation, Outcome, PollResponse, ReadRecord, Tp};
@@ -15,7 +15,7 @@ pub(super) struct PollSequence<'a> {
 
 /// Returns all poll sequences, leaving out polls whose topic id is unknown.
 pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
-    let mut restarts: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
+    let mut restarts: OrdMap<_, Vec<&Operation>> = OrdMap::new();
     for op in &history.operations {
         if let OpKind::Own { tp, .. } | OpKind::Seek { tp, .. } | OpKind::Committed { tp, .. } = &op.kind {
             restarts.entry((op.process, &tp.topic, tp.partition)).or_default().push(op);
@@ -27,7 +27,7 @@ pub(super) fn poll_sequences(history: &History) -> Vec<PollSequence<'_>> {
         let all = restarts.get(&(poll.process, &tp.topic, tp.partition)).map_or(&[][..], Vec::as_slice);
         all.iter().filter(|op| op.invoked <= poll.invoked && discards_position(op, tp)).count()
     };
-    let mut open: BTreeMap<(u32, &Tp), (usize, PollSequence<'_>)> = BTreeMap::new();
+    let mut open: OrdMap<(u32, &Tp), (usize, PollSequence<'_>)> = OrdMap::new();
     let mut done = Vec::new();
     for op in &history.operations {
         let OpKind::Poll { tp, from, response } = &op.kind else { continue };
@@ -80,14 +80,14 @@ fn discards_position(op: &Operation, tp: &Tp) -> bool {
 /// so in a replicated compacted topic only the latest record of each key qualifies.
 pub(super) fn stable_records<'a>(history: &History, final_log: &'a FinalLog) -> impl Iterator<Item = &'a ReadRecord> {
     let newest = (history.is_replicated && final_log.is_compacted).then(|| newest(final_log));
-    let is_newest = |record: &ReadRecord, newest: &BTreeMap<u64, i64>| {
+    let is_newest = |record: &ReadRecord, newest: &OrdMap<u64, i64>| {
         record.value.as_ref().is_ok_and(|value| newest.get(&key_of(value.id)) == Some(&record.offset))
     };
     final_log.records.iter().filter(move |record| newest.as_ref().is_none_or(|newest| is_newest(record, newest)))
 }
 
 /// Returns the offset of the latest committed record of each key.
-pub(super) fn newest(final_log: &FinalLog) -> BTreeMap<u64, i64> {
+pub(super) fn newest(final_log: &FinalLog) -> OrdMap<u64, i64> {
     let committed = final_log.records.iter().filter(|record| !final_log.transactions.is_uncommitted(record.offset));
     let values = committed.filter_map(|record| Some((record.value.as_ref().ok()?, record.offset)));
     values.map(|(value, offset)| (key_of(value.id), offset)).collect()
@@ -96,8 +96,8 @@ pub(super) fn newest(final_log: &FinalLog) -> BTreeMap<u64, i64> {
 /// Returns, per partition, the offsets of the records that stayed readable until the end of the simulation. Offsets
 /// that may have been lost because the simulated disk dropped an fsync are excluded. With `is_read_committed`, the
 /// offsets of aborted and open transactions are excluded too.
-pub(super) fn retained_offsets(history: &History, is_read_committed: bool) -> BTreeMap<&Tp, BTreeSet<i64>> {
-    let mut retained_offsets = BTreeMap::new();
+pub(super) fn retained_offsets(history: &History, is_read_committed: bool) -> OrdMap<&Tp, OrdSet<i64>> {
+    let mut retained_offsets = OrdMap::new();
     for (tp, final_log) in &history.final_logs {
         let first_lost_offset = first_lost_offset(history, tp);
         let offsets =

@@ -1,7 +1,7 @@
 //! Detects anomaly A27: a deleted record or topic is served again, or a re-created topic serves a record of its
 //! predecessor.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, MachineFault, OpKind, Operation, Outcome, Tp};
@@ -15,7 +15,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 
 /// A poll sent after a DeleteRecords response must not return records below the low watermark.
 fn deleted_records(history: &History) -> Vec<Anomaly> {
-    let mut bounds: BTreeMap<_, Vec<(u64, i64)>> = BTreeMap::new();
+    let mut bounds: OrdMap<_, Vec<(u64, i64)>> = OrdMap::new();
     for op in history.operations.iter().filter(|op| op.outcome == Outcome::Ok) {
         if let OpKind::DeleteRecords { tp, low_watermark: Some(low), .. } = &op.kind {
             bounds.entry(tp).or_default().push((op.completed, *low));
@@ -72,7 +72,7 @@ fn deleted_topics(history: &History) -> Vec<Anomaly> {
 
 /// A record sent to one topic must not be read from another topic with the same name.
 fn inherited_records(history: &History) -> Vec<Anomaly> {
-    let mut sent: BTreeMap<u64, (&Operation, &Tp)> = BTreeMap::new();
+    let mut sent: OrdMap<u64, (&Operation, &Tp)> = OrdMap::new();
     for (op, tp, values, _) in history.sends() {
         sent.extend(values.iter().map(|(id, _)| (*id, (op, tp))));
     }

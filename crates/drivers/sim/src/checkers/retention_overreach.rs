@@ -3,7 +3,7 @@
 //! A record may be below the log start offset only if DeleteRecords covered it, it is older than `retention.ms`, or the
 //! log after that record had at least `retention.bytes`.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use super::polls::first_lost_offset;
@@ -59,8 +59,8 @@ pub(super) fn deleted_up_to<'a>(operations: impl IntoIterator<Item = &'a Operati
 }
 
 /// Returns the timestamps of the acknowledged records by offset.
-fn acknowledged(history: &History, tp: &Tp) -> BTreeMap<i64, i64> {
-    let mut out = BTreeMap::new();
+fn acknowledged(history: &History, tp: &Tp) -> OrdMap<i64, i64> {
+    let mut out = OrdMap::new();
     for (op, at, values, base) in history.sends() {
         if let (true, Outcome::Ok, Some(base)) = (at == tp, op.outcome, base) {
             let valid = (base..).zip(values).filter(|(offset, _)| !history.is_invalidated(tp, *offset, op.completed));

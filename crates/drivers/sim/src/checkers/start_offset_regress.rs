@@ -1,7 +1,7 @@
 //! Detects anomaly A45: DescribeShareGroupOffsets returned a lower start offset than an earlier request had. A share
 //! coordinator that has been replaced without noticing is exempt.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, MachineFault, Operation, ShareOp};
@@ -10,7 +10,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let may_be_stale = |op: &Operation| {
         history.fault_windows.iter().any(|it| it.kind == MachineFault::DeposedShareCoordinator && it.overlaps(op))
     };
-    let (mut seen, mut found) = (BTreeMap::<_, Vec<(u64, i64)>>::new(), Vec::new());
+    let (mut seen, mut found) = (OrdMap::<_, Vec<(u64, i64)>>::new(), Vec::new());
     for (op, kind) in history.share_operations() {
         let ShareOp::Describe { tp, start_offset, .. } = kind else { continue };
         let seen = seen.entry(tp).or_default();

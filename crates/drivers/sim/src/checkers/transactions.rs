@@ -12,9 +12,8 @@
 //! its producer saw. Readers must still agree with the markers in the log, and every other check applies. A late
 //! Produce never makes a transaction exposed. With `transaction.version=2` (KIP-890), a transaction is never exposed.
 
-use std::collections::BTreeMap;
-
 use ottla_client_core::TransactionProtocol;
+use ottla_collections::OrdMap;
 use ottla_protocol::messages::ApiKey;
 
 use crate::history::{History, LateRequest, Operation, Outcome, Tp, Transaction, TransactionalBatch};
@@ -44,7 +43,7 @@ impl Resolved<'_> {
 pub(super) struct Transactions<'a> {
     pub(super) all: Vec<Resolved<'a>>,
     /// The index in `all` of each value's transaction.
-    by_value: BTreeMap<u64, usize>,
+    by_value: OrdMap<u64, usize>,
 }
 
 impl<'a> Transactions<'a> {
@@ -52,7 +51,7 @@ impl<'a> Transactions<'a> {
         let resolved = |(op, transaction)| Resolved { op, transaction, batches: Vec::new(), is_exposed: false };
         let mut all: Vec<Resolved<'a>> = history.transactions().map(resolved).collect();
         let values = all.iter().enumerate().flat_map(|(at, it)| it.transaction.values.iter().map(move |id| (*id, at)));
-        let by_value: BTreeMap<_, _> = values.collect();
+        let by_value: OrdMap<_, _> = values.collect();
         for (tp, batch) in history.transactional_batches() {
             if let Some(at) = batch.values.first().and_then(|id| by_value.get(id)) {
                 all[*at].batches.push((tp, batch));

@@ -1,7 +1,7 @@
 //! Detects anomaly A30: an acknowledged record is in the log but was never delivered, although all readers reached the
 //! end.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use super::Anomaly;
 use super::acknowledged::by_partition;
@@ -17,7 +17,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for (tp, batches) in by_partition(history) {
         let Some(retained) = retained.get(tp) else { continue };
         let polls = history.polls().filter(|(_, polled, ..)| polled.may_equal(tp));
-        let delivered: BTreeSet<i64> =
+        let delivered: OrdSet<i64> =
             polls.flat_map(|(.., response)| &response.records).map(|record| record.offset).collect();
         let acknowledged = batches.all.into_iter().flat_map(|batch| batch.offsets);
         let mut unseen = acknowledged.filter(|offset| retained.contains(offset) && !delivered.contains(offset));

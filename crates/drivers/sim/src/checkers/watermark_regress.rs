@@ -5,7 +5,7 @@
 //! checkpoints, and one that is reassigned away and back starts empty. The end offset from ListOffsets must be
 //! monotonic across replicas (KIP-207), unless it comes from an isolated leader that has been replaced.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, OpKind, Operation, Server, Tp};
@@ -16,7 +16,7 @@ type Field = (&'static str, Option<Server>);
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     // The highest value seen, and the operation that last reported the field.
-    let mut highest: BTreeMap<(u32, &Tp, Field), (i64, &Operation)> = BTreeMap::new();
+    let mut highest: OrdMap<(u32, &Tp, Field), (i64, &Operation)> = OrdMap::new();
     let mut found = Vec::new();
     for op in &history.operations {
         let server = op.server;

@@ -1,7 +1,7 @@
 //! Detects anomaly A43: a record that was rejected or has used up its deliveries has no dead letter, another record has
 //! one, or a dead letter misreports its record. A record may have several, because their writes are not idempotent.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use super::Anomaly;
 use super::deliveries::{Deliveries, Delivery};
@@ -15,7 +15,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules.filter(|rules| rules.has_dead_letters) else { return Vec::new() };
     let (deliveries, retained) = (Deliveries::of(history), retained_offsets(history, false));
     let is_retained = |tp: &Tp, offset| retained.get(tp).is_some_and(|offsets| offsets.contains(&offset));
-    let (mut details, mut covered) = (Vec::new(), BTreeSet::new());
+    let (mut details, mut covered) = (Vec::new(), OrdSet::new());
     for letter in &history.dead_letters {
         let (partition, offset) = (letter.header("partition").parse(), letter.header("offset").parse().unwrap_or(-1));
         // A dead letter has only the name of its topic, which may have been re-created.

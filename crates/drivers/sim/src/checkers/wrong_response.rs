@@ -3,7 +3,7 @@
 //! occurs without a disk fault; or the request gets an error code that it should never get. `NOT_COORDINATOR` can count
 //! as a storage error, because a coordinator returns it when it cannot write its log.
 
-use std::collections::BTreeSet;
+use ottla_collections::OrdSet;
 
 use super::Anomaly;
 use crate::history::{FaultWindow, History, MachineFault, OpKind, Operation};
@@ -140,7 +140,7 @@ const EXPECTED_TRANSACTION_ERRORS: &[&str] =
     &["INVALID_PRODUCER_EPOCH", "INVALID_TXN_STATE", "PRODUCER_FENCED", "TRANSACTION_ABORTABLE"];
 
 fn unexpected_errors(history: &History) -> Vec<Anomaly> {
-    let transactional: BTreeSet<u32> = history.transactions().map(|(op, _)| op.process).collect();
+    let transactional: OrdSet<u32> = history.transactions().map(|(op, _)| op.process).collect();
     let is_wrong = |op: &&Operation| {
         op.error.is_some_and(|error| match (&op.kind, error) {
             (OpKind::InitTransactions { .. } | OpKind::Transaction(_), _) => {

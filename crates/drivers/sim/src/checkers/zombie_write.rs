@@ -1,20 +1,20 @@
 //! Detects anomaly A22: a batch is in the log although it was sent after a later producer with the same transactional
 //! id had been initialized (I25).
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::Anomaly;
 use crate::history::{History, OpKind};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let mut initialized: BTreeMap<i64, Vec<_>> = BTreeMap::new();
+    let mut initialized: OrdMap<i64, Vec<_>> = OrdMap::new();
     for op in &history.operations {
         if let OpKind::InitTransactions { producer: Some(producer), .. } = op.kind {
             initialized.entry(producer.id).or_default().push((producer.epoch, op));
         }
     }
     let sends = history.sends().filter_map(|(op, _, values, _)| Some((values.first()?.0, op.invoked)));
-    let sent_at: BTreeMap<u64, u64> = sends.collect();
+    let sent_at: OrdMap<u64, u64> = sends.collect();
     let mut found = Vec::new();
     for (tp, batch) in history.transactional_batches() {
         let Some(sent_at) = batch.values.first().and_then(|id| sent_at.get(id)) else { continue };

@@ -1,9 +1,9 @@
 //! A client that monitors a group's committed offsets and epochs, periodically and right after each reconnect. In the
 //! simulation's final (drain) phase, it is done once the group has committed the end offset of every partition.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::messages::{ApiKey, ConsumerGroupDescribeRequest, RequestBody, ResponseBody};
 
 use super::offsets;
@@ -29,13 +29,13 @@ pub(crate) struct Auditor {
     connected: bool,
     in_flight: Option<(i32, u64, Query)>,
     /// The end offset of each partition, collected during the drain phase.
-    ends: BTreeMap<Tp, i64>,
+    ends: OrdMap<Tp, i64>,
     is_drained: bool,
 }
 
 impl Auditor {
     pub(crate) const fn new(process: u32, group: Arc<str>, uses_consumer_protocol: bool, uses_topic_ids: bool) -> Self {
-        let ends = BTreeMap::new();
+        let ends = OrdMap::new();
         Self {
             process,
             group,

@@ -1,10 +1,10 @@
 //! Connects a `client-core` client to the simulation and inspects its requests and responses, because the history needs
 //! each node's responses and their timing.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client_core::{Address, Client, ClientConfig, ConnectionId, Effect, Input};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::frame::decode_request;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
@@ -29,9 +29,9 @@ pub(super) struct SentRequest {
 pub(super) struct Link {
     /// Added to the client's connection ids, so that they differ from those of another client in the same process.
     id_base: u64,
-    open: BTreeSet<ConnectionId>,
+    open: OrdSet<ConnectionId>,
     /// Topic names by id, from the Metadata responses that the client received.
-    names: BTreeMap<TopicId, Arc<str>>,
+    names: OrdMap<TopicId, Arc<str>>,
 }
 
 impl Link {
@@ -118,8 +118,8 @@ pub(super) fn random_config(
     io: &mut ClientIo<'_>,
 ) -> ClientConfig {
     let common = [(ApiKey::ApiVersions, 0), (ApiKey::Metadata, FIRST_METADATA_WITHOUT_CREATION)];
-    let min_versions: BTreeMap<_, _> = common.iter().chain(min_versions).copied().collect();
-    let mut max_versions = BTreeMap::new();
+    let min_versions: OrdMap<_, _> = common.iter().chain(min_versions).copied().collect();
+    let mut max_versions = std::collections::BTreeMap::new();
     for (api, first) in min_versions {
         if io.random.chance(2, 3) {
             max_versions.insert(api, io.version(api, first));

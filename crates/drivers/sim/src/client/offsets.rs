@@ -1,7 +1,6 @@
 //! Builds OffsetFetch requests, and parses OffsetFetch and OffsetCommit responses.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
@@ -29,7 +28,7 @@ pub(super) struct PartitionResult {
 pub(super) fn fetch(group: &str, needs_ids: bool, tps: &[Tp], io: &mut ClientIo<'_>) -> (i32, bool) {
     let version = io.version(ApiKey::OffsetFetch, if needs_ids { FIRST_VERSION_WITH_ID } else { 1 });
     let uses_topic_ids = version >= FIRST_VERSION_WITH_ID;
-    let mut topics: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    let mut topics: OrdMap<_, Vec<_>> = OrdMap::new();
     for tp in tps {
         topics.entry((&*tp.topic, tp.id.unwrap_or_default())).or_default().push(tp.partition);
     }

@@ -2,9 +2,8 @@
 //! up start offsets, end offsets and timestamps. In the simulation's final (drain) phase it must read each partition up
 //! to the high watermark, even with `read_committed`.
 
-use std::collections::BTreeMap;
-
 use ottla_client_core::IsolationLevel;
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::CONSUMER_REPLICA_ID;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -43,12 +42,12 @@ pub(crate) struct Reader {
     process: u32,
     isolation_level: IsolationLevel,
     connected: bool,
-    positions: BTreeMap<Tp, i64>,
+    positions: OrdMap<Tp, i64>,
     /// Partitions whose position is out of range.
     out_of_range: Vec<Tp>,
     in_flight: Option<InFlight>,
     /// The end offsets to reach in the drain phase.
-    ends: BTreeMap<Tp, i64>,
+    ends: OrdMap<Tp, i64>,
     is_drained: bool,
 }
 
@@ -58,10 +57,10 @@ impl Reader {
             process,
             isolation_level,
             connected: false,
-            positions: BTreeMap::new(),
+            positions: OrdMap::new(),
             out_of_range: Vec::new(),
             in_flight: None,
-            ends: BTreeMap::new(),
+            ends: OrdMap::new(),
             is_drained: false,
         }
     }

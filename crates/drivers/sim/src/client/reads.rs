@@ -3,10 +3,10 @@
 //! A recorded poll contains the records that the application received, so the checkers cover the consumer as well as
 //! the node. Its times and watermarks come from the fetch that returned those records.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::{ConsumerRecord, TopicPartition};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::{
@@ -26,12 +26,12 @@ pub(super) struct ReadRecorder {
     /// The correlation id and history operation of each partition's latest fetch. The operation is set once a response
     /// with records has arrived, but holds no records: `on_poll` adds them as the application receives them. The
     /// consumer only returns records from the latest fetch.
-    fetches: BTreeMap<TopicPartition, (i32, Option<Operation>)>,
+    fetches: OrdMap<TopicPartition, (i32, Option<Operation>)>,
 }
 
 impl ReadRecorder {
     pub(super) const fn new(process: u32, group: Arc<str>) -> Self {
-        Self { process, group, fetches: BTreeMap::new() }
+        Self { process, group, fetches: OrdMap::new() }
     }
 
     pub(super) fn on_request(&mut self, sent: &SentRequest, link: &Link) {

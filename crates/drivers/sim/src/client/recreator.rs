@@ -6,9 +6,9 @@
 //! | `Deleted` | to `Exists` if CreateTopics returns the topic id, otherwise to `Unknown` |
 //! | `Unknown` | to `Exists` or `Deleted`, according to Metadata |
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::delete_topics_request::DeleteTopicState;
@@ -62,21 +62,21 @@ pub(crate) struct Recreator {
     create_requested_at: Option<u64>,
     /// For each topic, the send time of the first CreateTopics request that got no response or a slow one (see
     /// `SLOW_US`). That request may take effect at any later time.
-    unconfirmed_creations: BTreeMap<usize, u64>,
+    unconfirmed_creations: OrdMap<usize, u64>,
     /// When a DeleteTopics request last lost its connection or got a slow response (see `SLOW_US`). The deletion may
     /// still take effect for `MAX_IN_FLIGHT_US`.
     unconfirmed_deletion_at: Option<u64>,
     /// Whether the latest deletion identified the topic by its name.
     deletes_by_name: bool,
     /// For each topic, the latest time at which a duplicate delete-by-name request may still reach the controller.
-    delayed_deletions: BTreeMap<usize, u64>,
+    delayed_deletions: OrdMap<usize, u64>,
     /// The topics whose deletion was acknowledged. A lagging node may still report them.
-    deleted: BTreeSet<TopicId>,
+    deleted: OrdSet<TopicId>,
 }
 
 impl Recreator {
     pub(crate) fn new(process: u32, planned: Vec<PlannedTopic>) -> Self {
-        let (state, unconfirmed_creations) = (State::Exists, BTreeMap::new());
+        let (state, unconfirmed_creations) = (State::Exists, OrdMap::new());
         Self {
             process,
             planned,
@@ -88,8 +88,8 @@ impl Recreator {
             unconfirmed_creations,
             unconfirmed_deletion_at: None,
             deletes_by_name: false,
-            delayed_deletions: BTreeMap::new(),
-            deleted: BTreeSet::new(),
+            delayed_deletions: OrdMap::new(),
+            deleted: OrdSet::new(),
         }
     }
 

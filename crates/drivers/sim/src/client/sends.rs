@@ -1,10 +1,10 @@
 //! Passes values to a `client-core` producer, and records the outcome of each batch in the history.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_client_core::{Acks, BatchId, BatchInfo, ProduceError, Producer, ProducerEvent, ProducerRecord};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
@@ -30,15 +30,15 @@ pub(super) struct SendRecorder {
     /// With acks=all the producer is idempotent; otherwise it never retries. Either way, no record may be stored twice.
     acks: Acks,
     /// The timestamps of the records that are neither acknowledged nor failed, by value id.
-    timestamps: BTreeMap<u64, i64>,
-    batches: BTreeMap<BatchId, Pending>,
+    timestamps: OrdMap<u64, i64>,
+    batches: OrdMap<BatchId, Pending>,
     /// The topic ids in the producer's latest requests.
-    topic_ids: BTreeMap<Arc<str>, TopicId>,
+    topic_ids: OrdMap<Arc<str>, TopicId>,
 }
 
 impl SendRecorder {
     pub(super) const fn new(process: u32, acks: Acks) -> Self {
-        Self { process, acks, timestamps: BTreeMap::new(), batches: BTreeMap::new(), topic_ids: BTreeMap::new() }
+        Self { process, acks, timestamps: OrdMap::new(), batches: OrdMap::new(), topic_ids: OrdMap::new() }
     }
 
     /// Returns the number of records that are neither acknowledged nor failed.

@@ -1,6 +1,6 @@
 //! Counts the operations that the checkers excuse, so that an exemption cannot grow unnoticed until it hides a bug.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 /// The highest share of its operations that each checker may exempt in a sweep, in percent. Each limit is about a
 /// quarter above the share in clusters with three replicas, or more where exemptions are rare and their share varies
@@ -37,7 +37,7 @@ impl Tally {
 
 /// The tallies of one or more simulations, by checker code.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Exemptions(BTreeMap<&'static str, Tally>);
+pub struct Exemptions(OrdMap<&'static str, Tally>);
 
 impl Exemptions {
     /// Adds to the tally of the checker `code`.

@@ -6,10 +6,10 @@
 //! in a cluster, to the machine given by its [`Routes`], with one connection per machine. When any of its connections
 //! breaks, the others are closed, and the client reconnects after a delay.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_client_core::{self as client_core, Acks, Address, Effect, IsolationLevel};
+use ottla_collections::OrdMap;
 use ottla_engine::input::ConnectionId;
 use ottla_engine::peer::Endpoint;
 use ottla_protocol::frame::{RequestHeader, encode_request};
@@ -34,9 +34,9 @@ pub(super) struct SimClient {
     /// The machine used for requests that any node can handle; `None` while disconnected.
     home: Option<usize>,
     /// The client's connection to each machine.
-    connections: BTreeMap<usize, ConnectionId>,
+    connections: OrdMap<usize, ConnectionId>,
     /// The connections that the client opened itself, each mapped to the id that the client uses for it.
-    pub(super) opened: BTreeMap<ConnectionId, client_core::ConnectionId>,
+    pub(super) opened: OrdMap<ConnectionId, client_core::ConnectionId>,
     routes: Routes,
     /// Requests waiting for a route lookup. `lookup_id` is the correlation id of that lookup.
     awaiting_route: Vec<Request>,
@@ -72,8 +72,8 @@ pub(super) fn build_clients(seed: u64, plan: &Plan) -> Vec<SimClient> {
         client,
         random: Random::stream(seed, &format!("client {at}")),
         home: None,
-        connections: BTreeMap::new(),
-        opened: BTreeMap::new(),
+        connections: OrdMap::new(),
+        opened: OrdMap::new(),
         routes: Routes::default(),
         awaiting_route: Vec::new(),
         lookup_id: None,

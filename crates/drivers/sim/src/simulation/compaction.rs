@@ -1,8 +1,7 @@
 //! Checks the result of a compaction round (invariant I36 in `docs/simulator.md`).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::records::{BatchHeader, BatchView, RecordIter, batches};
@@ -23,7 +22,7 @@ pub(super) fn compare(log: LogId, before: &Bytes, after: &Bytes, clean_to: Offse
         let detail = format!("{log}: the latest record of key {key:?} was at {} and is now at {offset:?}", latest.0);
         found.push(Anomaly { code: "I36", name: "newest-record-compacted", detail });
     }
-    let outcomes = |bytes| -> BTreeSet<_> {
+    let outcomes = |bytes| -> OrdSet<_> {
         data_batches(bytes).iter().map(|(view, is_committed)| (view.header().base_offset, *is_committed)).collect()
     };
     let (outcomes_before, outcomes_after) = (outcomes(before), outcomes(after));
@@ -41,8 +40,8 @@ pub(super) fn compare(log: LogId, before: &Bytes, after: &Bytes, clean_to: Offse
 }
 
 /// Returns the offset and value of the latest committed record of each key. Every record in a compacted log has a key.
-pub(super) fn latest_by_key(bytes: &Bytes) -> BTreeMap<Vec<u8>, (Offset, Option<Vec<u8>>)> {
-    let mut latest = BTreeMap::new();
+pub(super) fn latest_by_key(bytes: &Bytes) -> OrdMap<Vec<u8>, (Offset, Option<Vec<u8>>)> {
+    let mut latest = OrdMap::new();
     for (view, _) in data_batches(bytes).iter().filter(|(_, is_committed)| *is_committed == Some(true)) {
         let Ok(body) = view.decompressed(u64::MAX) else { continue };
         for record in RecordIter::new(view.header(), &body).map_while(Result::ok) {
@@ -60,7 +59,7 @@ pub(super) fn latest_by_key(bytes: &Bytes) -> BTreeMap<Vec<u8>, (Offset, Option<
 /// still open.
 fn data_batches(bytes: &Bytes) -> Vec<(BatchView<'_>, Option<bool>)> {
     let views: Vec<_> = batches(bytes).map_while(Result::ok).collect();
-    let (mut next_markers, mut found) = (BTreeMap::new(), Vec::new());
+    let (mut next_markers, mut found) = (OrdMap::new(), Vec::new());
     for view in views.into_iter().rev().filter(|view| view.header().record_count > 0) {
         let BatchHeader { producer_id, attributes, .. } = *view.header();
         if attributes.is_control() {

@@ -1,11 +1,12 @@
 //! TCP-like connections. Packets stay in order in each direction, and a peer learns of a closed connection after a
 //! delay. [`network`](super::network) determines the delays.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_access::Principal;
+use ottla_collections::OrdMap;
 use ottla_engine::input::{ConnectionId, Origin};
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::ApiKey;
@@ -67,7 +68,7 @@ pub(super) struct Connection {
     /// The calling node's in-flight calls, in send order.
     pub(super) in_flight: VecDeque<InFlightCall>,
     /// The topics of each pending Produce request with acks=all, by correlation id.
-    pub(super) acks_all_requests: BTreeMap<i32, Vec<TopicId>>,
+    pub(super) acks_all_requests: OrdMap<i32, Vec<TopicId>>,
     /// Whether a `CallTimeout` event is scheduled.
     pub(super) has_timeout_check: bool,
     /// Whether a `PartitionTimeout` event is scheduled.
@@ -80,9 +81,9 @@ pub(super) struct Connection {
 /// All open connections.
 #[derive(Debug, Default)]
 pub(super) struct Connections {
-    open: BTreeMap<ConnectionId, Connection>,
+    open: OrdMap<ConnectionId, Connection>,
     /// Connections between nodes, keyed by caller, target, listener and sender.
-    pub(super) links: BTreeMap<(usize, usize, Listener, Sender), ConnectionId>,
+    pub(super) links: OrdMap<(usize, usize, Listener, Sender), ConnectionId>,
     last: u64,
 }
 
@@ -111,7 +112,7 @@ impl Connections {
             to_caller: 0,
             backlog: VecDeque::new(),
             in_flight: VecDeque::new(),
-            acks_all_requests: BTreeMap::new(),
+            acks_all_requests: OrdMap::new(),
             has_timeout_check: false,
             has_partition_timeout: false,
             drops_requests: false,

@@ -2,8 +2,7 @@
 //! metadata log. They are injected only while the other machines have intact copies, so no acknowledged
 //! record may be lost.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_engine::Node;
 
 use ottla_protocol::log::LogId;
@@ -24,7 +23,7 @@ pub(super) struct DiskSwaps {
     /// The machine whose metadata log was damaged last, and when.
     last_damage: Option<(usize, u64)>,
     /// The machines that have had an empty disk, and whether their replicas are in log directories that are gone.
-    emptied: BTreeMap<usize, bool>,
+    emptied: OrdMap<usize, bool>,
     /// The logs with an open [`MachineFault::MissingLog`] window, each with its machine.
     missing_logs: Vec<(usize, LogId)>,
 }
@@ -34,7 +33,7 @@ impl DiskSwaps {
         Self {
             random: Random::stream(seed, "disk swaps"),
             last_damage: None,
-            emptied: BTreeMap::new(),
+            emptied: OrdMap::new(),
             missing_logs: Vec::new(),
         }
     }

@@ -1,9 +1,9 @@
 //! Reads the batches of a log and checks them against invariants I1, I3, I5, I7 and I23 (see `docs/simulator.md`).
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::{AppendedBatch, EpochCache, LogId, LogState, ProducerState, ProducerTable, StorageErrorKind};
 use ottla_protocol::records::{BatchHeader, EndTxn, batches};
@@ -98,7 +98,7 @@ pub(super) fn compare(
     // The recovered log may start later than before, because retention has run. It may also start earlier, because a
     // deleted segment reappears if its rename was not durable.
     let start = after.first().map_or(Offset::ZERO, |first| first.base_offset);
-    let recovered: BTreeMap<Offset, &BatchHeader> = after.iter().map(|header| (header.base_offset, header)).collect();
+    let recovered: OrdMap<Offset, &BatchHeader> = after.iter().map(|header| (header.base_offset, header)).collect();
     // Batches below the log start offset need not survive.
     let is_required = |header: &&BatchHeader| header.base_offset >= start && header.next_offset() > log_start_offset;
     let mut before = batches.iter().map(|stored| &stored.header).filter(is_required);
@@ -166,7 +166,7 @@ pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader
 
 /// I23: within one producer epoch, sequence numbers have no gaps or repeats.
 pub(super) fn compare_sequences(log: LogId, headers: &[BatchHeader]) -> Option<Anomaly> {
-    let mut expected = BTreeMap::new();
+    let mut expected = OrdMap::new();
     headers.iter().find_map(|header| {
         let (producer, sequence) = header.producer_id.zip(header.base_sequence)?;
         let next = sequence.advance_wrapping(header.record_count);

@@ -8,8 +8,7 @@
 //! | I22 | producer id blocks never overlap |
 //! | A26 | once a topic is confirmed, later images have its partitions and configs until its deletion is requested |
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_engine::metadata::{ConfigResource, Image};
 use ottla_protocol::ids::{Offset, TopicId};
 
@@ -20,9 +19,9 @@ use crate::history::Server;
 #[derive(Debug, Default)]
 pub(super) struct Images {
     /// The first image seen at each offset.
-    known: BTreeMap<Offset, Image>,
+    known: OrdMap<Offset, Image>,
     /// The latest metadata end offset of each node incarnation.
-    ends: BTreeMap<Server, Offset>,
+    ends: OrdMap<Server, Offset>,
     /// For each topic in the history, the highest metadata end offset at the time a client first learned of the topic.
     acknowledged: Vec<Offset>,
 }

@@ -10,8 +10,7 @@
 //! These checks also apply after an unclean recovery (KIP-966), which must preserve committed records unless a disk
 //! dropped an fsync.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{ProduceRequest, ResponseBody};
@@ -22,7 +21,7 @@ use super::{Anomaly, Simulation};
 #[derive(Debug, Default)]
 pub(super) struct Leaders {
     /// The machine that responded as the leader, by partition and leader epoch.
-    by_epoch: BTreeMap<(LogId, LeaderEpoch), usize>,
+    by_epoch: OrdMap<(LogId, LeaderEpoch), usize>,
 }
 
 /// A partition's state according to its leader.

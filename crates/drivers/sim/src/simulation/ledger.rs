@@ -8,8 +8,7 @@
 //! | I25 | no data batch has a lower epoch than an earlier batch or marker of its producer |
 //! | A23 | every transaction ends soon after the faults stop, so the last stable offset reaches the high watermark |
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, PendingBatch};
 use ottla_protocol::records::BatchView;
@@ -24,11 +23,11 @@ const ENDED_WITHIN_US: u64 = (TRANSACTION_TIMEOUT_MS_MAX as u64 + 2_000) * 1000;
 #[derive(Debug, Default)]
 pub(super) struct Ledger {
     /// Each log's entries, with the offset after its last entry.
-    logs: BTreeMap<LogId, (TransactionLog, Offset)>,
+    logs: OrdMap<LogId, (TransactionLog, Offset)>,
     /// The highest epoch of each producer id in each log.
-    epochs: BTreeMap<(LogId, i64), i16>,
+    epochs: OrdMap<(LogId, i64), i16>,
     /// For each producer id with an open transaction in a log, the indexes of the transaction's batches.
-    open: BTreeMap<(LogId, i64), Vec<usize>>,
+    open: OrdMap<(LogId, i64), Vec<usize>>,
     /// The first time at which all nodes were serving and all producers had finished.
     quiet_since: Option<u64>,
 }
@@ -72,7 +71,7 @@ impl Ledger {
 
     /// Returns the log and first offset of each open transaction.
     #[cfg(test)]
-    pub(super) fn open_transactions(&self) -> std::collections::BTreeSet<(LogId, i64)> {
+    pub(super) fn open_transactions(&self) -> ottla_collections::OrdSet<(LogId, i64)> {
         self.open.iter().map(|((log, _), indexes)| (*log, self.logs[log].0.batches[indexes[0]].offsets.start)).collect()
     }
 

@@ -1,7 +1,7 @@
 //! Network faults in a manual simulation. They last until the caller clears them. Blocking a link also holds back the
 //! packets already in flight.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::connections::Packet;
 use super::host::Host;
@@ -21,7 +21,7 @@ pub enum LinkFault {
 pub(super) struct LinkFaults {
     /// Extra latency on every link.
     pub(super) latency_us: u64,
-    faults: BTreeMap<(Host, Host), LinkFault>,
+    faults: OrdMap<(Host, Host), LinkFault>,
     held_back: Vec<(ConnectionId, Packet)>,
 }
 
@@ -51,11 +51,11 @@ impl Simulation {
     }
 
     /// Replaces all link faults and retries the held packets.
-    pub(super) fn set_link_faults(&mut self, faults: BTreeMap<(Host, Host), LinkFault>) {
+    pub(super) fn set_link_faults(&mut self, faults: OrdMap<(Host, Host), LinkFault>) {
         self.link_faults.faults = faults;
         let packets = std::mem::take(&mut self.link_faults.held_back);
         let closes = |packet: &Packet| matches!(packet, Packet::Reset | Packet::Close);
-        let closed: BTreeSet<_> = packets.iter().filter(|(_, packet)| closes(packet)).map(|(id, _)| *id).collect();
+        let closed: OrdSet<_> = packets.iter().filter(|(_, packet)| closes(packet)).map(|(id, _)| *id).collect();
         for (connection, packet) in packets {
             if closes(&packet) || !closed.contains(&connection) {
                 self.handle(ScheduledEvent::Arrival { connection, packet });

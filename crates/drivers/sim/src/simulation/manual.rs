@@ -1,10 +1,10 @@
 //! A simulation driven by its caller. It has the usual machines and network but no built-in clients or faults: the
 //! caller supplies both and advances the clock. The same seed and the same calls produce the same observations.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_engine::Node;
 use ottla_engine::config::Properties;
 use ottla_engine::input::ConnectionId;
@@ -165,7 +165,8 @@ impl ManualSimulation {
     }
 
     /// Replaces all link faults. Each key is a directed link, as (source, destination).
-    pub fn set_link_faults(&mut self, faults: BTreeMap<(Host, Host), LinkFault>) {
+    pub fn set_link_faults(&mut self, faults: impl IntoIterator<Item = ((Host, Host), LinkFault)>) {
+        let faults: OrdMap<_, _> = faults.into_iter().collect();
         self.sim.set_link_faults(faults);
     }
 

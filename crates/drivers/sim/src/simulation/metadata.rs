@@ -8,9 +8,9 @@
 //! Only an active controller changes the ISR, so the newest applied metadata remains authoritative even after the node
 //! that applied it exits.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::metadata::{Image, OFFSETS_TOPIC, Partition, SHARE_STATE_TOPIC};
 use ottla_protocol::ids::{Offset, PartitionId, TopicId};
 use ottla_protocol::log::LogId;
@@ -23,17 +23,17 @@ use crate::history::MachineFault;
 pub(super) struct MetadataTracker {
     /// The end offset of the newest metadata.
     end: Offset,
-    partitions: BTreeMap<LogId, (Arc<str>, Partition)>,
+    partitions: OrdMap<LogId, (Arc<str>, Partition)>,
     /// Each machine's metadata end offset, and whether it changed during the current event.
     applied: Vec<(Offset, bool)>,
     /// Partitions that have had an unclean leader election (KIP-704).
-    unclean: BTreeSet<LogId>,
+    unclean: OrdSet<LogId>,
     /// Each partition's high watermark just before its leader applied the latest ISR shrink.
-    committed_at_shrink: BTreeMap<LogId, Offset>,
+    committed_at_shrink: OrdMap<LogId, Offset>,
     /// ISR shrinks that the leader has not applied yet, each with the metadata end offset that includes it.
-    unapplied_shrinks: BTreeMap<LogId, Offset>,
+    unapplied_shrinks: OrdMap<LogId, Offset>,
     /// The machine that led the quorum, by epoch.
-    controllers: BTreeMap<i32, usize>,
+    controllers: OrdMap<i32, usize>,
 }
 
 impl MetadataTracker {

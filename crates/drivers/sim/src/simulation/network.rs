@@ -7,7 +7,7 @@
 //! The caller, which is the end that opened a connection, may time out and disconnect while it waits on a blocked link.
 //! If the link from the caller is blocked, the other end notices the disconnect only after the link heals.
 
-use std::collections::{BTreeMap, BTreeSet};
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::connections::{Connection, Packet};
 use super::host::Host;
@@ -30,13 +30,13 @@ pub(super) enum Fault {
 /// The faulty links, each with the time at which its fault ends.
 #[derive(Debug)]
 pub(super) struct Network {
-    faults: BTreeMap<(Host, Host), (Fault, u64)>,
+    faults: OrdMap<(Host, Host), (Fault, u64)>,
     random: Random,
 }
 
 impl Network {
     pub(super) fn new(seed: u64) -> Self {
-        Self { faults: BTreeMap::new(), random: Random::stream(seed, "network faults") }
+        Self { faults: OrdMap::new(), random: Random::stream(seed, "network faults") }
     }
 
     /// Returns the arrival time of a packet that would arrive at `at` on a healthy link. An urgent packet (a reset or a
@@ -155,7 +155,7 @@ impl Simulation {
             Host::Machine(at) => Some(*at),
             Host::Client(_) => None,
         };
-        let isolated: BTreeSet<usize> = links.iter().flat_map(|(from, to)| [from, to]).filter_map(machines).collect();
+        let isolated: OrdSet<usize> = links.iter().flat_map(|(from, to)| [from, to]).filter_map(machines).collect();
         isolated.into_iter().for_each(|at| self.record_isolation(at, until));
     }
 }

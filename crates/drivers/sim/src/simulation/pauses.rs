@@ -1,6 +1,6 @@
 //! Pauses nodes, as SIGSTOP does: the clock keeps running, and their events are queued until they resume.
 
-use std::collections::BTreeMap;
+use ottla_collections::OrdMap;
 
 use super::connections::{Caller, Packet};
 use super::{ScheduledEvent, Simulation};
@@ -10,7 +10,7 @@ const PAUSE_MAX_US: u64 = 4_000_000;
 
 /// The deferred events of each paused machine.
 #[derive(Debug, Default)]
-pub(super) struct Pauses(BTreeMap<usize, Vec<ScheduledEvent>>);
+pub(super) struct Pauses(OrdMap<usize, Vec<ScheduledEvent>>);
 
 impl Pauses {
     /// Marks a machine as paused.

@@ -1,10 +1,10 @@
 //! Requests that the simulation itself sends to a node. They bypass the network and the history, and each has a
 //! connection of its own.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use ottla_access::Principal;
+use ottla_collections::OrdMap;
 use ottla_engine::input::ConnectionId;
 use ottla_protocol::frame::{RequestHeader, encode_request};
 use ottla_protocol::messages::{RequestBody, ResponseBody};
@@ -32,7 +32,7 @@ pub(super) enum Purpose {
 /// The probes that have no response yet.
 #[derive(Debug, Default)]
 pub(super) struct Probes {
-    pending: BTreeMap<ConnectionId, (usize, Purpose)>,
+    pending: OrdMap<ConnectionId, (usize, Purpose)>,
     sent: u64,
 }
 

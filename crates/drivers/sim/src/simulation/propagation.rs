@@ -1,8 +1,7 @@
 //! Tracks the propagation of topic creations and deletions through a cluster. Nodes apply metadata at different times,
 //! so a stale response is acceptable until the last node has applied the change.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{Offset, TopicId};
 
 use super::machine::CLIENTS;
@@ -14,7 +13,7 @@ pub(super) struct Propagation {
     is_created: Vec<bool>,
     is_deleted: Vec<bool>,
     /// For each deleted topic, a metadata offset at which it no longer exists.
-    deleted_at: BTreeMap<TopicId, Offset>,
+    deleted_at: OrdMap<TopicId, Offset>,
 }
 
 impl Simulation {

@@ -5,8 +5,7 @@
 //! | A38 | a schema always gets the same id, and no other schema gets that id |
 //! | A39 | a record passes validation if and only if its schema was registered before it was sent |
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_engine::metadata::Image;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::ResponseBody;
@@ -27,7 +26,7 @@ const UNREGISTERED_ID: i32 = 1_000_000;
 #[derive(Debug, Default)]
 pub(super) struct Schemas {
     last: u64,
-    ids: BTreeMap<u64, i32>,
+    ids: OrdMap<u64, i32>,
 }
 
 /// Returns the topic whose records are validated.

@@ -1,9 +1,9 @@
 //! Records the share requests that reach a node, and its responses, in the history.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_engine::input::ConnectionId;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, TopicId};
@@ -19,9 +19,9 @@ type Acknowledgements = Vec<((TopicId, i32), Vec<(Range<i64>, Verdict)>)>;
 
 #[derive(Debug, Default)]
 pub(super) struct ShareRequests {
-    connections: BTreeMap<ConnectionId, Sender>,
+    connections: OrdMap<ConnectionId, Sender>,
     /// The names of the topics, including deleted ones.
-    names: BTreeMap<TopicId, Arc<str>>,
+    names: OrdMap<TopicId, Arc<str>>,
 }
 
 /// A connection that has carried share requests. The consumer has at most one of them in flight.
@@ -72,7 +72,7 @@ impl Simulation {
     pub(super) fn record_share_response(&mut self, id: ConnectionId, body: &ResponseBody) {
         let is_share = matches!(body, ResponseBody::ShareFetch(_) | ResponseBody::ShareAcknowledge(_));
         let Some(mut sender) = is_share.then(|| self.share_requests.connections.remove(&id)).flatten() else { return };
-        let (mut codes, mut fetched) = (BTreeMap::new(), Vec::new());
+        let (mut codes, mut fetched) = (OrdMap::new(), Vec::new());
         let code =
             match body {
                 ResponseBody::ShareFetch(response) => {

@@ -1,11 +1,11 @@
 //! Checkpoint files: a version line, a count line, and one line per entry.
 
-use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId};
 
 use crate::Disk;
@@ -27,7 +27,7 @@ pub(crate) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
 const MAX_BYTES: u64 = 300 << 20;
 
 /// An offset for each partition in a log directory.
-pub(crate) type Offsets = BTreeMap<(Arc<str>, PartitionId), Offset>;
+pub(crate) type Offsets = OrdMap<(Arc<str>, PartitionId), Offset>;
 
 /// Reads an offset checkpoint. Returns an empty map if the file does not exist.
 pub(crate) fn read_offsets(disk: &dyn Disk, path: &Path) -> io::Result<Offsets> {

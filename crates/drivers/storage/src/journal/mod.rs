@@ -20,12 +20,12 @@ mod replay;
 mod scratch;
 mod tail;
 
-use std::collections::BTreeSet;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use ottla_collections::OrdSet;
 use parking_lot::Mutex;
 
 use self::checksum::{checksum, verify};
@@ -462,7 +462,7 @@ impl Journal {
         };
         let mut is_busy = false;
         // A file is listed once per area that holds its entries. On a second visit, a busy file would look idle.
-        let mut visited = BTreeSet::new();
+        let mut visited = OrdSet::new();
         for tail in &files {
             if tail.end().is_none() || !visited.insert(Arc::as_ptr(tail)) {
                 continue;

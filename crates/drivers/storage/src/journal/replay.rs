@@ -5,9 +5,10 @@
 //! because no flush covered the skipped entries. The segment's later entries are then skipped too, or they
 //! would leave a hole that log recovery could not tell from damage.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};
 use std::path::Path;
+
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::entry::{Entry, FILE_HEADER_BYTES, Kind, LAYOUT_BYTES, Layout};
 use super::verify;
@@ -42,13 +43,13 @@ pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path, path: &Path) -> io
     }
     let mut areas = read_areas(&*journal, path)?;
     areas.sort_unstable_by_key(|area| area.generation);
-    let mut invalidated: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut invalidated: OrdMap<&str, u64> = OrdMap::new();
     for (index, (entry, _)) in areas.iter().flat_map(Area::entries).enumerate() {
         if entry.kind == Kind::Invalidation {
             invalidated.insert(entry.path, index as u64);
         }
     }
-    let mut writer = SegmentWriter { disk, log_dir, written: BTreeSet::new(), run: None };
+    let mut writer = SegmentWriter { disk, log_dir, written: OrdSet::new(), run: None };
     for (index, (entry, bytes)) in areas.iter().flat_map(Area::entries).enumerate() {
         let is_invalidated = invalidated.get(entry.path).is_some_and(|last| (index as u64) <= *last);
         if !is_invalidated && verify(bytes, entry.crc) {
@@ -104,7 +105,7 @@ struct SegmentWriter<'a> {
     disk: &'a dyn Disk,
     log_dir: &'a Path,
     /// The files to sync. They are not kept open, because their number may exceed the file descriptor limit.
-    written: BTreeSet<String>,
+    written: OrdSet<String>,
     run: Option<Run>,
 }
 

@@ -251,8 +251,7 @@ pub(super) fn create_segment(
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
+    use ottla_collections::OrdSet;
     use ottla_protocol::ids::{PartitionId, Uuid};
 
     use super::*;
@@ -261,7 +260,7 @@ mod tests {
     fn partitions_of_a_topic_get_different_jitter() {
         let config = LogConfig { segment_jitter_ms: 1_000_000, ..LogConfig::default() };
         let log = |partition| LogId { topic_id: Uuid::from_u128(7), partition: PartitionId::new(partition) };
-        let jitters: BTreeSet<_> = (0..10).map(|partition| jitter_ms(log(partition), Offset::ZERO, &config)).collect();
+        let jitters: OrdSet<_> = (0..10).map(|partition| jitter_ms(log(partition), Offset::ZERO, &config)).collect();
         assert_eq!(jitters.len(), 10);
         assert!(jitters.iter().all(|jitter| (0..config.segment_jitter_ms).contains(jitter)));
     }

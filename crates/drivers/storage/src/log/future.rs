@@ -7,12 +7,12 @@
 //! Reading ([`Log::read_chunk`]) and writing ([`FutureLog::write`]) are separate, so that the caller knows which of the
 //! two log directories has failed.
 
-use std::collections::BTreeMap;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{MoveProgress, StorageError};
 use parking_lot::RwLockWriteGuard;
@@ -31,7 +31,7 @@ pub(crate) struct FutureLog {
     shared: Shared,
     pub(crate) dir: PathBuf,
     /// By base offset.
-    segments: BTreeMap<Offset, Copied>,
+    segments: OrdMap<Offset, Copied>,
 }
 
 /// The part of a segment that has been copied.
@@ -72,7 +72,7 @@ impl FutureLog {
         for entry in disk.list(&dir).context("list", &dir)?.iter().filter(|entry| !entry.is_dir) {
             remove_if_exists(disk, &dir.join(&entry.name))?;
         }
-        Ok(Self { shared, dir, segments: BTreeMap::new() })
+        Ok(Self { shared, dir, segments: OrdMap::new() })
     }
 
     /// Removes the segments that `log` no longer has, or has changed.

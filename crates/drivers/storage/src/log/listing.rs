@@ -1,8 +1,8 @@
 //! Lists the segments of a partition directory, and recognizes those whose file has disappeared.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::StorageError;
 
@@ -15,14 +15,14 @@ use crate::{Disk, FileMode};
 #[derive(Debug, Default)]
 pub(super) struct Listing {
     /// The base offsets of the segments.
-    pub(super) bases: BTreeSet<Offset>,
+    pub(super) bases: OrdSet<Offset>,
     /// The base offsets of the segments that have a damage marker.
-    pub(super) marked: BTreeSet<Offset>,
+    pub(super) marked: OrdSet<Offset>,
     pub(super) has_rebuild_marker: bool,
     /// The base offsets that have an index or a damage marker.
-    indexed: BTreeSet<Offset>,
+    indexed: OrdSet<Offset>,
     /// The base offsets that had a `.deleted` file.
-    deleted: BTreeSet<Offset>,
+    deleted: OrdSet<Offset>,
 }
 
 impl Listing {
@@ -71,7 +71,7 @@ impl Listing {
             let next = self.bases.range(base..).next();
             !self.deleted.contains(base) && next.is_some_and(|next| start < *next && *next <= recovery_point)
         };
-        let mut missing: BTreeSet<Offset> = self.indexed.difference(&self.bases).copied().filter(is_missing).collect();
+        let mut missing: OrdSet<Offset> = self.indexed.difference(&self.bases).copied().filter(is_missing).collect();
         let first = self.bases.first().into_iter().chain(missing.first()).min();
         if is_start_exact && first.is_some_and(|first| start < *first) && is_missing(&start) {
             missing.insert(start);

@@ -1,9 +1,9 @@
 //! Compares the transaction indexes with the markers in the log. The indexes have no checksum, and a missing entry
 //! would show aborted records to `read_committed` consumers.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::StorageError;
 use ottla_protocol::records::TransactionResult;
@@ -21,7 +21,7 @@ const LOOKAHEAD_BYTES: u64 = 1 << 20;
 #[derive(Debug, Default)]
 pub(super) struct TransactionCheck {
     /// The first offset seen of each producer's open transaction.
-    open: BTreeMap<ProducerId, Offset>,
+    open: OrdMap<ProducerId, Offset>,
     ended: Vec<Ended>,
 }
 
@@ -94,7 +94,7 @@ impl TransactionCheck {
 
     /// Forgets the transactions that have ended, and returns the first offset of one whose outcome `entries` get wrong.
     pub(super) fn take_contradiction(&mut self, entries: &[AbortedEntry]) -> Option<Offset> {
-        let first_offsets: BTreeMap<_, _> =
+        let first_offsets: OrdMap<_, _> =
             entries.iter().map(|entry| ((entry.producer_id, entry.last_offset), entry.first_offset)).collect();
         let is_wrong = |ended: &Ended| {
             let later = first_offsets.range((ended.producer_id, ended.first_offset)..);

@@ -4,10 +4,10 @@
 //! therefore lowers the checkpoints first, then durably deletes whole segments newest first, and finally truncates the
 //! last remaining segment. A crash at any step leaves a prefix of the log.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::{EpochCache, ProducerTable, StorageError, StorageErrorKind};
 
@@ -144,8 +144,8 @@ impl Log {
         last: &Arc<Segment>,
         position: u64,
         removed: &[Arc<Segment>],
-    ) -> Result<BTreeSet<ProducerId>, StorageError> {
-        let mut found = BTreeSet::new();
+    ) -> Result<OrdSet<ProducerId>, StorageError> {
+        let mut found = OrdSet::new();
         for (segment, from) in [(last, position)].into_iter().chain(removed.iter().map(|segment| (segment, 0))) {
             let mut scanner = segment.scanner_from(from)?;
             loop {
@@ -164,7 +164,7 @@ impl Log {
     }
 
     /// Restores the given producers to their state at `end`.
-    fn restore_producers(&self, producers: BTreeSet<ProducerId>, end: Offset) -> Result<(), StorageError> {
+    fn restore_producers(&self, producers: OrdSet<ProducerId>, end: Offset) -> Result<(), StorageError> {
         let segments = self.segments.read().clone();
         let bases: Vec<Offset> = segments.iter().map(|segment| segment.base).collect();
         let config = self.config();

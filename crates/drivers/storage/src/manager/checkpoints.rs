@@ -3,11 +3,11 @@
 //! The files are mirrored in memory. A write reads the offsets of only the logs that have changed, and replaces only
 //! the files whose entries differ as a result.
 
-use std::collections::BTreeSet;
 use std::mem;
 use std::path::Path;
 use std::sync::Arc;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::{LogId, StorageError};
 use parking_lot::Mutex;
@@ -28,7 +28,7 @@ type Key = (Arc<str>, PartitionId);
 pub(super) struct Checkpoints {
     writes: DirtyTracker,
     /// The open logs whose offsets may differ from their entries.
-    changed: Mutex<BTreeSet<LogId>>,
+    changed: Mutex<OrdSet<LogId>>,
     files: Mutex<Files>,
 }
 
@@ -39,9 +39,9 @@ struct Files {
     starts: File,
     /// Partition directories that were removed after the last write started. The files on disk may still have entries
     /// for them, which a new log with the same name must not inherit.
-    removed: BTreeSet<String>,
+    removed: OrdSet<String>,
     /// Directories taken from `removed` by the write in progress, which is dropping their entries from the files.
-    being_dropped: BTreeSet<String>,
+    being_dropped: OrdSet<String>,
 }
 
 #[derive(Debug)]
@@ -57,7 +57,7 @@ impl Checkpoints {
     pub(super) fn load(read: impl Fn(&str) -> Offsets, exists: impl Fn(&str) -> bool) -> Self {
         // Check every file for stale entries. The files are written one by one, so after a crash they can list
         // different logs.
-        let mut removed = BTreeSet::new();
+        let mut removed = OrdSet::new();
         let [recovery_points, high_watermarks, starts] = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS].map(|name| {
             let mut offsets = read(name);
             offsets.retain(|(topic, partition), _| {
@@ -73,7 +73,7 @@ impl Checkpoints {
         if !removed.is_empty() {
             writes.mark_dirty();
         }
-        let files = Files { recovery_points, high_watermarks, starts, removed, being_dropped: BTreeSet::new() };
+        let files = Files { recovery_points, high_watermarks, starts, removed, being_dropped: OrdSet::new() };
         Self { writes, changed: Mutex::default(), files: Mutex::new(files) }
     }
 

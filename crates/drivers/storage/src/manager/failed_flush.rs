@@ -5,10 +5,10 @@
 //! truncates all flushed data after it. To prevent this, segments that may have such pages are rewritten in place
 //! before any log is opened.
 
-use std::collections::BTreeMap;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 
 use crate::error::into_fatal;
@@ -53,7 +53,7 @@ pub(super) fn rewrite_unflushed_segments(disk: &dyn Disk, log_dir: &Path) -> io:
 /// Returns the segment files that extend beyond `recovery_point`, and the topic id's file, without which the log would
 /// be discarded.
 fn unflushed_files(disk: &dyn Disk, dir: &Path, recovery_point: Offset) -> io::Result<Vec<PathBuf>> {
-    let mut segments = BTreeMap::new();
+    let mut segments = OrdMap::new();
     let mut topic_id = None;
     for entry in disk.list(dir)? {
         if let Some((base, FileKind::Log, "")) = parse_segment_file(&entry.name) {

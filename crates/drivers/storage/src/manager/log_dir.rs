@@ -1,11 +1,11 @@
 //! A log directory: its ownership, checkpoints and online state.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 use parking_lot::Mutex;
@@ -66,11 +66,11 @@ pub(super) struct LogDir {
     /// `Some` if the directory had a clean shutdown marker at startup. The inner value is the marker's broker epoch.
     pub(super) clean_shutdown: Option<Option<i64>>,
     /// Partition directories found at startup that have not been opened yet.
-    pub(super) unopened: Mutex<BTreeSet<String>>,
+    pub(super) unopened: Mutex<OrdSet<String>>,
     /// The directory names of the logs that the startup scan found and that have not been opened yet.
-    pub(super) scanned: Mutex<BTreeMap<LogId, String>>,
+    pub(super) scanned: Mutex<OrdMap<LogId, String>>,
     /// The future logs, by the id of the log that is being moved here.
-    pub(super) futures: Mutex<BTreeMap<LogId, FutureDir>>,
+    pub(super) futures: Mutex<OrdMap<LogId, FutureDir>>,
     /// Locked before the topic id of a directory in `unopened` is read, and held until that directory has been renamed.
     /// Otherwise a new log could take the directory's name in between, and the new log's directory would be renamed by
     /// mistake.
@@ -148,9 +148,9 @@ impl LogDir {
         let clean_shutdown = clean_shutdown::take(disk, path)?;
         let entries = disk.list(path)?;
         let futures = find_futures(disk, path, &entries)?;
-        let promotable: BTreeSet<_> =
+        let promotable: OrdSet<_> =
             futures.values().filter(|it| it.has_topic_id).map(FutureDir::partition_dir).collect();
-        let unopened: BTreeSet<String> = entries
+        let unopened: OrdSet<String> = entries
             .into_iter()
             .filter(|entry| entry.is_dir && matches!(names::parse_dir(&entry.name), names::DirName::Partition(..)))
             .map(|entry| entry.name)
@@ -263,8 +263,8 @@ impl LogDir {
 }
 
 /// Returns the future logs among `entries`. The id in a name is the topic id, or random if Apache Kafka chose it.
-fn find_futures(disk: &dyn Disk, log_dir: &Path, entries: &[Entry]) -> io::Result<BTreeMap<LogId, FutureDir>> {
-    let mut futures = BTreeMap::new();
+fn find_futures(disk: &dyn Disk, log_dir: &Path, entries: &[Entry]) -> io::Result<OrdMap<LogId, FutureDir>> {
+    let mut futures = OrdMap::new();
     for Entry { name, .. } in entries.iter().filter(|entry| entry.is_dir) {
         if let Some((partition, id)) = names::parse_future_dir(name) {
             let topic_id = partition_metadata::read(disk, &log_dir.join(name))?;

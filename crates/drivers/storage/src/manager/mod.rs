@@ -21,12 +21,12 @@ mod stray;
 mod takeover;
 mod truncation;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
     AppendReport, FlushReport, LogConfig, LogDirUsage, LogId, LogRead, LogWrite, OffsetQuery, ReadSlice,
@@ -103,12 +103,12 @@ pub struct LogManager {
     data_dir_count: usize,
     /// The index in `log_dirs` of the metadata log directory.
     metadata: usize,
-    logs: RwLock<BTreeMap<LogId, LogEntry>>,
+    logs: RwLock<OrdMap<LogId, LogEntry>>,
     /// The logs whose recovery checkpoint may be able to advance. Housekeeping visits only these and skips idle logs.
-    checkpoints_behind: Mutex<BTreeSet<LogId>>,
+    checkpoints_behind: Mutex<OrdSet<LogId>>,
     pending_deletions: Mutex<Vec<PendingDeletion>>,
     /// The future logs of the moves that are between two steps.
-    future_logs: Mutex<BTreeMap<LogId, FutureLog>>,
+    future_logs: Mutex<OrdMap<LogId, FutureLog>>,
     /// See [`LogManager::take_new_strays`].
     new_strays: Mutex<Vec<PathBuf>>,
     /// The logs that the scrubber examines before it continues its pass.
@@ -169,7 +169,7 @@ impl LogManager {
             log_dirs: log_dirs.into_iter().map(Arc::new).collect(),
             data_dir_count,
             metadata,
-            logs: RwLock::new(BTreeMap::new()),
+            logs: RwLock::new(OrdMap::new()),
             checkpoints_behind: Mutex::default(),
             pending_deletions: Mutex::new(Vec::new()),
             future_logs: Mutex::default(),

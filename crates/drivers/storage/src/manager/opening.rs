@@ -1,10 +1,10 @@
 //! Scanning the log directories and opening logs.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, PartitionId, TopicId, Uuid};
 use ottla_protocol::log::{
     LOST_DIRECTORY, LogId, LogOpen, LogState, ScannedFuture, ScannedLog, StartupScan, StorageError, StorageErrorKind,
@@ -41,7 +41,7 @@ impl LogManager {
             found.futures.extend(log_dir.futures.lock().keys().map(future));
         }
         // A future log that is promoted without its log may lack the last records.
-        let logs: BTreeSet<LogId> = found.logs.iter().map(|found| found.log).collect();
+        let logs: OrdSet<LogId> = found.logs.iter().map(|found| found.log).collect();
         if found.futures.iter().any(|future| !logs.contains(&future.log)) {
             found.clean_broker_epoch = None;
         }

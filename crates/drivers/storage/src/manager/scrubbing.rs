@@ -3,11 +3,11 @@
 //! The background pass visits the logs in the order of their ids. Its position is saved in `ottla.scrub`, so that a
 //! restart does not make it start over.
 
-use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{LogId, LogRepair, LogScrub, ScrubReport, StorageError, StorageErrorKind};
 
@@ -25,7 +25,7 @@ const MIN_STEP_BYTES: u64 = 64 << 10;
 /// The logs that wait to be examined. They take turns, so that one log's long rebuild does not delay the others.
 #[derive(Debug, Default)]
 pub(super) struct Suspects {
-    logs: BTreeSet<LogId>,
+    logs: OrdSet<LogId>,
     last: Option<LogId>,
 }
 

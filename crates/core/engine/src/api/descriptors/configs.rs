@@ -1,9 +1,9 @@
 //! The APIs that describe and alter configs.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::describe_configs_response::DescribeConfigsResult;
@@ -68,9 +68,9 @@ fn drop_unknown_keys(resource: &mut DescribeConfigsResource) {
         // Only the driver knows the loggers, and they are few.
         return keys.clear();
     }
-    let known: BTreeSet<&str> = config::names().collect();
+    let known: OrdSet<&str> = config::names().collect();
     let unknown = keys.iter().find(|key| !known.contains(key.as_str())).cloned();
-    let kept: BTreeSet<String> = core::mem::take(keys).into_iter().filter(|key| known.contains(key.as_str())).collect();
+    let kept: OrdSet<String> = core::mem::take(keys).into_iter().filter(|key| known.contains(key.as_str())).collect();
     keys.extend(kept);
     if keys.is_empty() {
         keys.extend(unknown);

@@ -1,9 +1,9 @@
 //! The APIs for log directories (KIP-113).
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::alter_replica_log_dirs_response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
@@ -36,7 +36,7 @@ impl Api for DescribeLogDirsRequest {
 
 /// The partitions that the response may include.
 #[derive(Debug)]
-struct Requested(BTreeSet<(String, i32)>);
+struct Requested(OrdSet<(String, i32)>);
 
 impl Budget<DescribeLogDirsRequest> for Requested {
     fn charge(&mut self, response: &mut DescribeLogDirsResponse) {
@@ -71,7 +71,7 @@ pub(crate) fn map_replica_moves(
     mut result: impl FnMut(&str, &str, i32) -> Result<(), ErrorCode>,
 ) -> AlterReplicaLogDirsResponse {
     // If a partition is listed twice, the last directory counts, as in Kafka.
-    let mut targets: BTreeMap<&str, BTreeMap<i32, &str>> = BTreeMap::new();
+    let mut targets: OrdMap<&str, OrdMap<i32, &str>> = OrdMap::new();
     for dir in &request.dirs {
         for topic in &dir.topics {
             let paths = topic.partitions.iter().map(|partition| (*partition, dir.path.as_str()));

@@ -1,8 +1,8 @@
 //! The APIs that inspect or trim the logs of a list of partitions.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::messages::delete_records_response::{DeleteRecordsPartitionResult, DeleteRecordsTopicResult};
 use ottla_protocol::messages::describe_producers_response::{PartitionResponse, TopicResponse};
 use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
@@ -49,7 +49,7 @@ impl Api for ListOffsetsRequest {
 /// Keeps exactly two entries for each duplicated partition, side by side, where the partition first appears. The two
 /// entries stay in one part of the split request, so the handler sees the duplicate and returns a single error.
 fn pair_duplicates(partitions: &mut Vec<ListOffsetsPartition>) {
-    let mut times = BTreeMap::<i32, u32>::new();
+    let mut times = OrdMap::<i32, u32>::new();
     for partition in &*partitions {
         *times.entry(partition.partition_index).or_default() += 1;
     }

@@ -1,8 +1,8 @@
 //! The APIs for authentication, ACLs, SCRAM credentials and client quotas.
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::messages::alter_client_quotas_response::{EntityData, EntryData};
 use ottla_protocol::messages::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
 use ottla_protocol::messages::create_acls_response::AclCreationResult;
@@ -59,7 +59,7 @@ impl Api for AlterUserScramCredentialsRequest {
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
         let deleted = self.deletions.iter().map(|it| &it.name);
-        let users: BTreeSet<_> = deleted.chain(self.upsertions.iter().map(|it| &it.name)).collect();
+        let users: OrdSet<_> = deleted.chain(self.upsertions.iter().map(|it| &it.name)).collect();
         let results = users.into_iter().map(|user| AlterUserScramCredentialsResult {
             user: user.clone(),
             error_code: error.code.code(),

@@ -1,7 +1,6 @@
 //! The APIs that administer the offsets of share groups (KIP-932).
 
-use alloc::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_protocol::messages::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponseGroup;
 use ottla_protocol::messages::{
     AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest, DescribeShareGroupOffsetsRequest,
@@ -33,7 +32,7 @@ impl Api for DescribeShareGroupOffsetsRequest {
 
     /// Lists all offsets of a group only once.
     fn normalize(&mut self) {
-        let mut seen = BTreeSet::new();
+        let mut seen = OrdSet::new();
         self.groups.retain(|group| group.topics.is_some() || seen.insert(group.group_id.clone()));
     }
 }

@@ -1,9 +1,9 @@
 //! The APIs that change topics and their partitions.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::messages::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
 };
@@ -58,13 +58,13 @@ fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Pl
     if nested(request.topics.iter().map(listed_changes)) > MAX_RECORDS_PER_OPERATION {
         return Plan::reject(&request, options, &too_many_partitions());
     }
-    let mut times = BTreeMap::<&str, u32>::new();
+    let mut times = OrdMap::<&str, u32>::new();
     for topic in &request.topics {
         *times.entry(&topic.name).or_default() += 1;
     }
-    let twice: BTreeSet<String> = times.into_iter().filter(|(_, n)| *n > 1).map(|(name, _)| name.into()).collect();
+    let twice: OrdSet<String> = times.into_iter().filter(|(_, n)| *n > 1).map(|(name, _)| name.into()).collect();
     let bare = |name: &str| CreatableTopic { name: name.into(), ..Default::default() };
-    let mut seen = BTreeSet::new();
+    let mut seen = OrdSet::new();
     request.topics.retain_mut(|topic| {
         let is_repeated = twice.contains(&topic.name);
         if is_repeated {
@@ -78,7 +78,7 @@ fn split_creation(mut request: CreateTopicsRequest, options: SplitOptions) -> Pl
         let duplicates: Vec<_> = topics.iter().filter(|it| twice.contains(&it.name)).cloned().collect();
         topics.extend(duplicates);
     }
-    let budget = RemainingRecords { count: MAX_RECORDS_PER_OPERATION, requested: BTreeMap::new() };
+    let budget = RemainingRecords { count: MAX_RECORDS_PER_OPERATION, requested: OrdMap::new() };
     Plan::serve_within(budget, parts, |whole, part, _| {
         whole.throttle_time_ms = whole.throttle_time_ms.max(part.throttle_time_ms);
         whole.topics.extend(part.topics);
@@ -91,7 +91,7 @@ struct RemainingRecords {
     count: usize,
     /// The requested partition count of each topic in the current part. The response omits the count if the client may
     /// not describe the topic's configs.
-    requested: BTreeMap<String, usize>,
+    requested: OrdMap<String, usize>,
 }
 
 impl Budget<CreateTopicsRequest> for RemainingRecords {
@@ -217,7 +217,7 @@ mod tests {
         for (num_partitions, assigned, charged) in [(50, 0, 51), (-1, 7, 8), (-1, 0, 2)] {
             let assignments = vec![Default::default(); assigned];
             let topics = vec![CreatableTopic { num_partitions, assignments, ..Default::default() }];
-            let mut budget = RemainingRecords { count: 100, requested: BTreeMap::new() };
+            let mut budget = RemainingRecords { count: 100, requested: OrdMap::new() };
             budget.prepare(&mut CreateTopicsRequest { topics, ..Default::default() }, 7, false);
             let topics = vec![CreatableTopicResult { num_partitions: -1, ..Default::default() }];
             budget.charge(&mut CreateTopicsResponse { topics, ..Default::default() });

@@ -1,11 +1,11 @@
 //! Permissions of the APIs that create, expand and delete topics.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_access::acl::Operation::{Alter, ClusterAction, Create, Delete, DescribeConfigs};
 use ottla_access::acl::ResourceType;
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::delete_topics_response::DeletableTopicResult;
@@ -51,7 +51,7 @@ impl Authorize for CreatePartitionsRequest {
 
 /// Returns the names that occur more than once. The controller rejects them, and as in Kafka that error takes
 /// precedence over an authorization error.
-fn duplicates<'a>(topics: impl Iterator<Item = &'a String>) -> BTreeSet<String> {
+fn duplicates<'a>(topics: impl Iterator<Item = &'a String>) -> OrdSet<String> {
     names::duplicates(topics.map(String::as_str)).into_iter().map(Into::into).collect()
 }
 

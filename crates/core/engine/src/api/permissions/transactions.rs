@@ -1,9 +1,8 @@
 //! Permissions of the APIs for idempotent and transactional producers.
 
-use alloc::collections::BTreeSet;
-
 use ottla_access::acl::Operation::{ClusterAction, Describe, IdempotentWrite, Read, Write};
 use ottla_access::acl::ResourceType::TransactionalId;
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, DescribeTransactionsRequest, EndTxnRequest,
@@ -35,7 +34,7 @@ impl Authorize for AddPartitionsToTxnRequest {
         }
         guard.on_transactional_id(Write, &self.v3_and_below_transactional_id)?;
         let names = self.v3_and_below_topics.iter().map(|topic| topic.name.as_str());
-        let denied: BTreeSet<&str> = names.filter(|name| guard.on_topic(Write, name).is_err()).collect();
+        let denied: OrdSet<&str> = names.filter(|name| guard.on_topic(Write, name).is_err()).collect();
         if denied.is_empty() {
             return Ok(None);
         }

@@ -20,8 +20,9 @@
 
 mod jobs;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::LogId;
 
 use crate::context::{Timer, Timers};
@@ -32,15 +33,15 @@ use crate::time::Mono;
 #[derive(Debug, Default)]
 pub(super) struct Cleaner {
     /// The deadline of each scheduled log.
-    scheduled: BTreeMap<LogId, Mono>,
+    scheduled: OrdMap<LogId, Mono>,
     /// Logs whose timer has fired, oldest first. An entry that is not in `queued` is skipped.
     queue: VecDeque<LogId>,
-    queued: BTreeSet<LogId>,
+    queued: OrdSet<LogId>,
     /// Logs with a cleaning job in flight or a paused round.
-    running: BTreeSet<LogId>,
+    running: OrdSet<LogId>,
     /// Logs whose round waits for its next job, oldest first.
     paused: VecDeque<LogId>,
-    uncleanable: BTreeSet<LogId>,
+    uncleanable: OrdSet<LogId>,
     /// Limits the bytes that all jobs read and write.
     throttle: Throttle,
     is_throttle_timer_set: bool,

@@ -22,10 +22,10 @@ mod responses;
 mod session;
 mod stalls;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::fetch::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::log::LogId;
@@ -94,13 +94,13 @@ enum InFlight {
 #[derive(Debug, Default)]
 struct Fetcher {
     session: Session,
-    partitions: BTreeMap<LogId, Backoff>,
+    partitions: OrdMap<LogId, Backoff>,
     /// The partitions to evaluate before the next fetch. The session is up to date for all others.
-    changed: BTreeSet<LogId>,
+    changed: OrdSet<LogId>,
     /// When to evaluate the partitions that are backing off or throttled.
-    retries: BTreeSet<(Mono, LogId)>,
+    retries: OrdSet<(Mono, LogId)>,
     /// The partitions that must leave the session when the replication throttle is exceeded.
-    throttled: BTreeSet<LogId>,
+    throttled: OrdSet<LogId>,
     /// ListOffsets queries to send before the next fetch.
     queries: Vec<BoundQuery>,
     in_flight: Option<InFlight>,
@@ -111,15 +111,15 @@ struct Fetcher {
 /// All replica fetchers.
 #[derive(Debug, Default)]
 pub(super) struct Fetchers {
-    by_id: BTreeMap<FetcherId, Fetcher>,
-    followed: BTreeMap<LogId, FetcherId>,
+    by_id: OrdMap<FetcherId, Fetcher>,
+    followed: OrdMap<LogId, FetcherId>,
     /// `num.replica.fetchers`.
     per_leader: u32,
     /// Limits the bytes that throttled replicas fetch: `follower.replication.throttled.rate`.
     throttle: Throttle,
     last_call: u64,
     /// The fetchers that may be able to send a request.
-    due: BTreeSet<FetcherId>,
+    due: OrdSet<FetcherId>,
 }
 
 impl Fetchers {

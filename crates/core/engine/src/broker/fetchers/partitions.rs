@@ -1,9 +1,9 @@
 //! Keeps a fetcher's session up to date with its replicas. Only the replicas that have changed are evaluated.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{BrokerEpoch, NodeId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::RequestBody;
@@ -94,7 +94,7 @@ impl Fetcher {
     /// Checks that the next request would not wrongly omit a partition or fetch it at the wrong position. Returns a
     /// description of the first violation.
     pub(super) fn find_lost_wakeup(&self, replicas: &Replicas, may_correct_epochs: bool) -> Option<String> {
-        let retried: BTreeSet<LogId> = self.retries.iter().map(|(_, log)| *log).collect();
+        let retried: OrdSet<LogId> = self.retries.iter().map(|(_, log)| *log).collect();
         let logs = self.partitions.keys().copied().chain(self.session.logs());
         logs.filter(|log| !self.changed.contains(log) && !retried.contains(log)).find_map(|log| {
             let replica = replicas.get(log).filter(|_| self.partitions.contains_key(&log));

@@ -4,9 +4,9 @@
 //! Within a session, a request lists at most [`MAX_PARTITIONS_PER_FETCH`] partitions, so a large session grows over
 //! several requests.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::FetchRequest;
@@ -37,15 +37,15 @@ pub(super) struct Session {
     /// The number of consecutive full fetches for which the leader did not create a session, modulo
     /// `DECLINES_PER_ATTEMPT`.
     declines: u32,
-    sent: BTreeMap<LogId, FetchPosition>,
+    sent: OrdMap<LogId, FetchPosition>,
     /// The updates for partitions in `sent`.
-    changes: BTreeMap<LogId, Option<FetchPosition>>,
+    changes: OrdMap<LogId, Option<FetchPosition>>,
     /// Where the next request starts in `changes`, if the previous one could not list all of them.
     resume_at: Option<LogId>,
     /// The partitions in `changes` that must leave the session before they get their new position.
-    rejoining: BTreeSet<LogId>,
+    rejoining: OrdSet<LogId>,
     /// The partitions to add to `sent`.
-    additions: BTreeMap<LogId, FetchPosition>,
+    additions: OrdMap<LogId, FetchPosition>,
 }
 
 impl Session {
@@ -266,7 +266,7 @@ mod tests {
     #[test]
     fn every_partition_of_a_large_and_busy_session_gets_its_turn() {
         let (mut session, count) = (Session::default(), i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap() * 5 / 4);
-        let mut listed = BTreeSet::new();
+        let mut listed = OrdSet::new();
         for round in 0..6 {
             let requested: Vec<_> = (0..count).map(|partition| (log(1, partition), round)).collect();
             let (_, _, named, _) = next_request(&mut session, &requested);

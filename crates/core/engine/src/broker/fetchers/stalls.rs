@@ -6,8 +6,7 @@
 //! grace period. After that, it fetches without the stalled partitions, and lowers `MaxWaitMs` so that they can rejoin
 //! soon.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::LogId;
 
 use crate::time::Mono;
@@ -27,9 +26,9 @@ pub(super) struct Stalls {
     /// The deadline of the most recently set grace period timer.
     timer: Mono,
     /// The partitions with a pending job that are still in the session.
-    busy: BTreeSet<LogId>,
+    busy: OrdSet<LogId>,
     /// The partitions with a pending job that are outside the session, and when each one stalled.
-    since: BTreeMap<LogId, Mono>,
+    since: OrdMap<LogId, Mono>,
 }
 
 impl Stalls {

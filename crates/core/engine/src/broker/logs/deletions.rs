@@ -7,8 +7,7 @@
 //! A flush may be reported after its log's deletion. A replica that is added again starts no flush until then, so that
 //! the report cannot be taken for its own.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::LogId;
 
 use crate::event::PartitionName;
@@ -16,10 +15,10 @@ use crate::event::PartitionName;
 /// For each partition name, the log being deleted and the log waiting to be opened.
 #[derive(Debug, Default)]
 pub(super) struct Deletions {
-    by_name: BTreeMap<PartitionName, (LogId, Option<LogId>)>,
-    names: BTreeMap<LogId, PartitionName>,
+    by_name: OrdMap<PartitionName, (LogId, Option<LogId>)>,
+    names: OrdMap<LogId, PartitionName>,
     /// The deleted logs whose flush has not been reported.
-    flushing: BTreeSet<LogId>,
+    flushing: OrdSet<LogId>,
 }
 
 impl Deletions {

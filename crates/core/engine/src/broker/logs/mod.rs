@@ -5,9 +5,9 @@
 
 mod deletions;
 
-use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::log::{DiskJob, LogId, ScannedLog};
 use ottla_protocol::messages::ResponseBody;
 
@@ -24,12 +24,12 @@ use deletions::Deletions;
 pub(super) struct Logs {
     /// The logs found on disk at startup. Recovery opens them or marks them as stray.
     found: Vec<ScannedLog>,
-    opening: BTreeSet<LogId>,
+    opening: OrdSet<LogId>,
     /// The replicas that are offline, so that listing them needs no scan.
-    offline: BTreeSet<LogId>,
+    offline: OrdSet<LogId>,
     /// Logs whose log directory is no longer configured. Each log is re-created as an empty log once another broker
     /// leads its partition.
-    missing_log_dir: BTreeSet<LogId>,
+    missing_log_dir: OrdSet<LogId>,
     deletions: Deletions,
     delayed_responses: Vec<DelayedResponse>,
 }
@@ -49,9 +49,9 @@ impl Logs {
 
     /// Marks the logs that were found at startup as stray, unless they are `hosted`.
     pub(super) fn mark_strays(&mut self, hosted: &[HostedPartition], cx: &mut Context<'_>) {
-        let hosted_logs: BTreeSet<LogId> = hosted.iter().map(|hosted| hosted.log).collect();
+        let hosted_logs: OrdSet<LogId> = hosted.iter().map(|hosted| hosted.log).collect();
         // The storage decides about a directory that a hosted log needs, because its topic id may just be damaged.
-        let needed: BTreeSet<_> = hosted.iter().map(|it| (it.log_dir, &*it.topic, it.log.partition)).collect();
+        let needed: OrdSet<_> = hosted.iter().map(|it| (it.log_dir, &*it.topic, it.log.partition)).collect();
         for found in core::mem::take(&mut self.found) {
             let is_needed = needed.contains(&(Some(found.log_dir), &*found.topic, found.log.partition));
             if found.log != LogId::METADATA && !hosted_logs.contains(&found.log) && !is_needed {

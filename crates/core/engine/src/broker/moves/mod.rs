@@ -21,10 +21,10 @@
 mod jobs;
 mod requests;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogId, MoveProgress, MoveStep, ScannedFuture, StorageError};
 
@@ -38,15 +38,15 @@ use crate::time::Mono;
 /// The moves of one broker.
 #[derive(Debug, Default)]
 pub(super) struct Moves {
-    moves: BTreeMap<LogId, Move>,
+    moves: OrdMap<LogId, Move>,
     /// The future logs found at startup, until the broker knows its replicas.
     found: Vec<ScannedFuture>,
     /// The directories that were requested for replicas which do not exist yet.
-    preferred: BTreeMap<PartitionName, Uuid>,
+    preferred: OrdMap<PartitionName, Uuid>,
     /// The moves that wait to create or discard their future log, which is not throttled.
-    urgent: BTreeSet<LogId>,
+    urgent: OrdSet<LogId>,
     /// The moves that wait to copy. They take turns, so that one which cannot catch up does not block the others.
-    ready: BTreeSet<LogId>,
+    ready: OrdSet<LogId>,
     last_turn: Option<LogId>,
     running_jobs: usize,
     /// The logs whose directory must be reported to the controller.

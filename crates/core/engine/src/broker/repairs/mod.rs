@@ -9,10 +9,11 @@
 
 mod attempt;
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use core::ops::Range;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogDamage, LogId};
 
@@ -34,13 +35,13 @@ const UNREPAIRABLE_RETRY_MS: i64 = 5_000;
 /// The damaged logs and their repairs.
 #[derive(Debug, Default)]
 pub(super) struct Repairs {
-    logs: BTreeMap<LogId, DamagedLog>,
+    logs: OrdMap<LogId, DamagedLog>,
     /// The logs that are in a round, in the order in which they get their next attempt.
     queue: VecDeque<LogId>,
     attempt: Option<Attempt>,
     last_call: u64,
     /// The flushed records that were missing from the end of a log when it was opened, and whether they are lost.
-    missing_ends: BTreeMap<LogId, (Range<Offset>, bool)>,
+    missing_ends: OrdMap<LogId, (Range<Offset>, bool)>,
 }
 
 #[derive(Debug)]
@@ -51,10 +52,10 @@ struct DamagedLog {
     round_at: Offset,
     next_round_at: Mono,
     /// The start offsets of the ranges that every other replica lacked in the last round.
-    lacking: BTreeSet<Offset>,
+    lacking: OrdSet<Offset>,
     /// The subset of `lacking` that stayed so for two rounds. One round is not enough, because a replica also rejects a
     /// read while it rebuilds an index.
-    unrepairable: BTreeSet<Offset>,
+    unrepairable: OrdSet<Offset>,
 }
 
 /// The state of a log's damage after [`Repairs::update`].

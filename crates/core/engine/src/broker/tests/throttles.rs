@@ -1,10 +1,10 @@
 //! Replication throttles (KIP-73) and `num.replica.fetchers`.
 
-use alloc::collections::BTreeSet;
 use alloc::vec;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{DiskJob, DiskReport, ReadSlice};
 use ottla_protocol::messages::fetch_response::PartitionData;
@@ -123,12 +123,12 @@ fn partitions_are_divided_among_the_fetchers() {
     for call in core::mem::take(&mut f.cluster.node.calls) {
         f.respond(&call, FetchResponse::default());
     }
-    let (mut links, mut partitions) = (BTreeSet::new(), Vec::new());
+    let (mut links, mut partitions) = (OrdSet::new(), Vec::new());
     for call in &f.cluster.node.calls {
         let RequestBody::Fetch(request) = &call.body else { panic!() };
         links.insert(call.id.link);
         partitions
             .extend(request.topics.iter().flat_map(|it| it.partitions.iter().map(|p| (it.topic_id, p.partition))));
     }
-    assert_eq!((links.len(), partitions.len(), BTreeSet::from_iter(&partitions).len()), (2, 12, 12));
+    assert_eq!((links.len(), partitions.len(), OrdSet::from_iter(&partitions).len()), (2, 12, 12));
 }

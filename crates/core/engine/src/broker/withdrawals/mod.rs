@@ -23,8 +23,7 @@
 
 mod transitions;
 
-use alloc::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogId, Ticket};
 
@@ -84,7 +83,7 @@ enum State {
 /// The replicas that are being withdrawn, are withdrawn, or are being restored.
 #[derive(Debug, Default)]
 pub(super) struct Withdrawals {
-    states: BTreeMap<LogId, State>,
+    states: OrdMap<LogId, State>,
     is_check_scheduled: bool,
     /// The pending measurement of free space.
     measurement: Option<Ticket>,

@@ -19,9 +19,9 @@ mod choice;
 mod partition;
 mod queries;
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{NodeId, PartitionId};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{MetadataRecord, OffsetForLeaderEpochResponse};
@@ -46,7 +46,7 @@ const POLL_MS: i64 = 1000;
 /// All recoveries in progress.
 #[derive(Debug)]
 pub(super) struct Recoveries {
-    partitions: BTreeMap<LogId, PartitionRecovery>,
+    partitions: OrdMap<LogId, PartitionRecovery>,
     queries: Queries,
     events: Vec<MetadataEventKind>,
     /// When [`Controller::recover_partitions`] is due.
@@ -55,7 +55,7 @@ pub(super) struct Recoveries {
 
 impl Recoveries {
     pub(super) fn new(quorum_epoch: i32) -> Self {
-        Self { partitions: BTreeMap::new(), queries: Queries::new(quorum_epoch), events: Vec::new(), due: None }
+        Self { partitions: OrdMap::new(), queries: Queries::new(quorum_epoch), events: Vec::new(), due: None }
     }
 
     pub(super) const fn next_deadline(&self) -> Option<Mono> {
@@ -99,7 +99,7 @@ fn needs_recovery(partition: &Partition) -> bool {
 /// State accumulated during one call of `recover_partitions`.
 #[derive(Debug, Default)]
 struct Run {
-    queries: BTreeMap<NodeId, Vec<Query>>,
+    queries: OrdMap<NodeId, Vec<Query>>,
     deadlines: Vec<Mono>,
     /// Partitions that have waited for `WARN_AFTER_MS`, so the operator must be warned about them.
     overdue: Vec<LogId>,

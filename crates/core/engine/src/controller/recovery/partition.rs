@@ -1,10 +1,10 @@
 //! The unclean recovery of one partition: the reports so far, and whether they are enough to elect a leader.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId};
 
 use super::choice::{Candidate, Choice, LogEnd, ReplicaLog, choose};
@@ -41,7 +41,7 @@ struct Report {
 #[derive(Debug)]
 pub(super) struct PartitionRecovery {
     pub(super) leader_epoch: LeaderEpoch,
-    reports: BTreeMap<NodeId, Report>,
+    reports: OrdMap<NodeId, Report>,
     /// When the reports became sufficient for an election without the missing replicas.
     sufficient_since: Option<Mono>,
     /// The time since which at least one replica's broker has been available.
@@ -56,7 +56,7 @@ impl PartitionRecovery {
     pub(super) const fn new(leader_epoch: LeaderEpoch) -> Self {
         Self {
             leader_epoch,
-            reports: BTreeMap::new(),
+            reports: OrdMap::new(),
             sufficient_since: None,
             waiting_since: None,
             has_warned: false,

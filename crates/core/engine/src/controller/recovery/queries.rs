@@ -3,11 +3,11 @@
 //! Each broker has at most one request in flight, for all of its partitions. See
 //! [`offset_for_leader_epoch`](crate::query::offset_for_leader_epoch) for the broker's side.
 
-use alloc::collections::BTreeMap;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId, Offset};
@@ -62,7 +62,7 @@ struct Channel {
 /// Per-broker request state.
 #[derive(Debug)]
 pub(super) struct Queries {
-    channels: BTreeMap<NodeId, Channel>,
+    channels: OrdMap<NodeId, Channel>,
     outgoing: Vec<LogRequest>,
     last_call: u64,
 }
@@ -72,7 +72,7 @@ impl Queries {
     /// controller cannot match a new request.
     pub(super) fn new(quorum_epoch: i32) -> Self {
         let last_call = u64::from(quorum_epoch.unsigned_abs()) << 32;
-        Self { channels: BTreeMap::new(), outgoing: Vec::new(), last_call }
+        Self { channels: OrdMap::new(), outgoing: Vec::new(), last_call }
     }
 
     /// Queues a request, unless one is in flight or the broker is in backoff. Returns the time at which the backoff
@@ -108,7 +108,7 @@ impl Queries {
                 let request = channel.in_flight.take_if(|(sent, ..)| *sent == id)?;
                 Some((*broker, channel, request))
             })?;
-        let mut entries = BTreeMap::new();
+        let mut entries = OrdMap::new();
         for topic in response.iter().flat_map(|response| &response.topics) {
             entries.extend(topic.partitions.iter().map(|entry| ((topic.topic.as_str(), entry.partition), entry)));
         }

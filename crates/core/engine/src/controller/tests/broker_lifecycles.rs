@@ -3,10 +3,10 @@
 //! The test also models each replica's log end offset and the acknowledged records. A cleanly elected leader must have
 //! all acknowledged records.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use ottla_protocol::messages::{AlterPartitionRequest, ElectLeadersRequest, ResponseBody};
@@ -87,7 +87,7 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 #[derive(Debug, Default, Clone)]
 struct Logs {
     /// The log end offset of each replica.
-    ends: BTreeMap<i32, usize>,
+    ends: OrdMap<i32, usize>,
     /// The number of acknowledged records.
     committed: usize,
     min_isr: usize,
@@ -97,9 +97,9 @@ struct Simulation {
     cluster: Cluster,
     logs: Vec<Logs>,
     /// Brokers whose process is running.
-    running: BTreeSet<i32>,
+    running: OrdSet<i32>,
     /// Brokers that are down after a clean shutdown.
-    stopped: BTreeSet<i32>,
+    stopped: OrdSet<i32>,
     /// Each partition's state at the previous check.
     before: Vec<Partition>,
 }
@@ -119,7 +119,7 @@ impl Simulation {
         });
         let before = TOPICS.map(|(name, _)| cluster.partition(name, 0).clone());
         let running = BROKERS.into_iter().collect();
-        Self { cluster, logs: logs.into(), running, stopped: BTreeSet::new(), before: before.into() }
+        Self { cluster, logs: logs.into(), running, stopped: OrdSet::new(), before: before.into() }
     }
 
     fn apply(&mut self, step: Step) {
@@ -263,7 +263,7 @@ impl Simulation {
         let image = self.cluster.node.image();
         let (isr, eligible) = (&partition.isr, &partition.eligible_leader_replicas);
         assert!(partition.leader.is_none_or(|leader| isr.contains(&leader)), "{partition:?}");
-        let members: BTreeSet<_> = isr.iter().chain(eligible).collect();
+        let members: OrdSet<_> = isr.iter().chain(eligible).collect();
         assert_eq!(
             members.len(),
             isr.len() + eligible.len(),

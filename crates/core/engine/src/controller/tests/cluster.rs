@@ -1,9 +1,9 @@
 //! Test cluster: node 1 is a real broker and controller, and the test simulates all other brokers.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::frame::encode_response;
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::alter_partition_reassignments_request::{
@@ -32,7 +32,7 @@ pub(crate) struct Broker {
 
 pub(crate) struct Cluster {
     pub(crate) node: Node,
-    pub(crate) brokers: BTreeMap<i32, Broker>,
+    pub(crate) brokers: OrdMap<i32, Broker>,
     /// Whether brokers register with a [`listener`].
     pub(crate) has_listeners: bool,
     last_incarnation: u128,
@@ -51,7 +51,7 @@ impl Cluster {
         let properties: Vec<_> = [listeners].iter().chain(properties).copied().collect();
         let mut cluster = Self {
             node: Node::with(&properties),
-            brokers: BTreeMap::new(),
+            brokers: OrdMap::new(),
             has_listeners: false,
             last_incarnation: 100,
             seen: 0,

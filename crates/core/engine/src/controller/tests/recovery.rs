@@ -1,10 +1,10 @@
 //! Unclean recovery: which log the controller elects, and how long it waits for missing replicas.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::assign_replicas_to_dirs_request::{
@@ -31,7 +31,7 @@ type Log = Result<i64, ErrorCode>;
 /// restarted.
 struct Outage {
     cluster: Cluster,
-    running: BTreeMap<i32, Log>,
+    running: OrdMap<i32, Log>,
     last_incarnation: u128,
 }
 
@@ -52,7 +52,7 @@ impl Outage {
         cluster.has_listeners = true;
         ORDERS[0].into_iter().for_each(|broker| cluster.start(broker));
         cluster.create("orders", &[&[2, 3, 4]]);
-        Self { cluster, running: BTreeMap::new(), last_incarnation: 1000 }
+        Self { cluster, running: OrdMap::new(), last_incarnation: 1000 }
     }
 
     fn crash(&mut self) {

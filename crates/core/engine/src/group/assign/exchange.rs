@@ -12,9 +12,11 @@
 //! local, so the search terminates. If all members have the same subscription and the search stays within `MAX_STEPS`,
 //! the result is optimal.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
 
 /// The maximum amount of work for the search, counted in cohorts and moves examined. Only groups with hundreds of
 /// different subscriptions reach this limit. Some partitions may then stay non-local.
@@ -67,7 +69,7 @@ struct Cohort {
     members: usize,
     load: usize,
     /// The number of items of each kind.
-    counts: BTreeMap<usize, usize>,
+    counts: OrdMap<usize, usize>,
 }
 
 impl Cohort {
@@ -105,9 +107,9 @@ impl Table {
     /// Creates a table with every item at its previous owner. Also returns the kind of each item.
     fn new<T>(members: &[usize], items: &[Item<T>], may_change_loads: bool) -> (Self, Vec<usize>) {
         let cohorts =
-            members.iter().map(|members| Cohort { members: *members, load: 0, counts: BTreeMap::new() }).collect();
+            members.iter().map(|members| Cohort { members: *members, load: 0, counts: OrdMap::new() }).collect();
         let mut table = Self { cohorts, kinds: Vec::new(), may_change_loads };
-        let mut known: BTreeMap<&[Candidate], usize> = BTreeMap::new();
+        let mut known: OrdMap<&[Candidate], usize> = OrdMap::new();
         let mut kinds = Vec::with_capacity(items.len());
         for item in items {
             let kind = *known.entry(&item.candidates).or_insert_with(|| {

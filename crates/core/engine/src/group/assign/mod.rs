@@ -10,10 +10,10 @@ mod simple;
 mod tests;
 mod uniform;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{PartitionId, TopicId};
 
 pub use racks::Racks;
@@ -22,7 +22,7 @@ pub use simple::simple;
 pub use uniform::uniform;
 
 /// Partition sets by topic id.
-pub type Partitions = BTreeMap<TopicId, BTreeSet<PartitionId>>;
+pub type Partitions = OrdMap<TopicId, OrdSet<PartitionId>>;
 
 type TopicIdPartition = (TopicId, PartitionId);
 
@@ -36,7 +36,7 @@ pub struct Subscriber {
     /// The member's rack, if any.
     pub rack: Option<Arc<str>>,
     /// The subscribed topics. Topics that do not exist are ignored.
-    pub topics: BTreeSet<TopicId>,
+    pub topics: OrdSet<TopicId>,
     /// The previous target assignment.
     pub target: Partitions,
 }
@@ -54,8 +54,8 @@ fn partitions_of(topic: TopicId, count: i32) -> impl Iterator<Item = TopicIdPart
 }
 
 /// Returns the indexes of the members subscribed to each topic.
-fn subscribers(members: &[Subscriber]) -> BTreeMap<TopicId, Vec<usize>> {
-    let mut subscribers: BTreeMap<TopicId, Vec<usize>> = BTreeMap::new();
+fn subscribers(members: &[Subscriber]) -> OrdMap<TopicId, Vec<usize>> {
+    let mut subscribers: OrdMap<TopicId, Vec<usize>> = OrdMap::new();
     for (at, member) in members.iter().enumerate() {
         for topic in &member.topics {
             subscribers.entry(*topic).or_default().push(at);

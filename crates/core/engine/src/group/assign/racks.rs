@@ -1,10 +1,10 @@
 //! Rack-aware assignment. Partitions are assigned first to cohorts of members in the same rack, and then to the members
 //! of each cohort.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{PartitionId, TopicId};
 
 use super::exchange::{Candidate, Item, assign_balanced, exchange};
@@ -12,7 +12,7 @@ use super::{Subscriber, TopicIdPartition, partitions_of};
 
 /// The racks that host replicas of each partition, by topic id and partition index. Empty if the assignment is not
 /// rack-aware.
-pub type Racks = BTreeMap<TopicId, Vec<BTreeSet<Arc<str>>>>;
+pub type Racks = OrdMap<TopicId, Vec<OrdSet<Arc<str>>>>;
 
 fn has_replica(racks: &Racks, (topic, partition): TopicIdPartition, rack: &str) -> bool {
     let partitions = racks.get(&topic).zip(usize::try_from(partition.get()).ok());
@@ -21,24 +21,24 @@ fn has_replica(racks: &Racks, (topic, partition): TopicIdPartition, rack: &str) 
 
 /// Returns the rack of each member, or `None` if the member has no rack or its rack hosts no replicas.
 pub(super) fn effective_racks<'a>(members: &'a [Subscriber], racks: &Racks) -> Vec<Option<&'a str>> {
-    let known: BTreeSet<&str> = racks.values().flatten().flatten().map(|rack| &**rack).collect();
+    let known: OrdSet<&str> = racks.values().flatten().flatten().map(|rack| &**rack).collect();
     members.iter().map(|member| member.rack.as_deref().filter(|rack| known.contains(rack))).collect()
 }
 
 /// A set of members (by index) with the same subscription and rack, and the partitions assigned to that set.
 pub(super) struct Cohort {
     pub(super) members: Vec<usize>,
-    pub(super) partitions: BTreeSet<TopicIdPartition>,
+    pub(super) partitions: OrdSet<TopicIdPartition>,
 }
 
 /// Assigns partitions to cohorts. The priorities are balance, then rack locality, then stickiness.
-pub(super) fn cohorts(members: &[Subscriber], topics: &BTreeMap<TopicId, i32>, racks: &Racks) -> Vec<Cohort> {
-    let mut by_subscription_and_rack: BTreeMap<(&BTreeSet<TopicId>, Option<&str>), Vec<usize>> = BTreeMap::new();
+pub(super) fn cohorts(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, racks: &Racks) -> Vec<Cohort> {
+    let mut by_subscription_and_rack: OrdMap<(&OrdSet<TopicId>, Option<&str>), Vec<usize>> = OrdMap::new();
     for (at, (member, rack)) in members.iter().zip(effective_racks(members, racks)).enumerate() {
         by_subscription_and_rack.entry((&member.topics, rack)).or_default().push(at);
     }
-    let mut cohorts_by_topic: BTreeMap<TopicId, Vec<(usize, Option<&str>)>> = BTreeMap::new();
-    let mut previous_owners: BTreeMap<TopicIdPartition, (usize, usize)> = BTreeMap::new();
+    let mut cohorts_by_topic: OrdMap<TopicId, Vec<(usize, Option<&str>)>> = OrdMap::new();
+    let mut previous_owners: OrdMap<TopicIdPartition, (usize, usize)> = OrdMap::new();
     for (cohort, ((subscribed, rack), member_indexes)) in by_subscription_and_rack.iter().enumerate() {
         for topic in *subscribed {
             cohorts_by_topic.entry(*topic).or_default().push((cohort, *rack));
@@ -77,7 +77,7 @@ pub(super) fn exchange_ranges(
     topics: &[TopicId],
     racks: &Racks,
 ) -> Vec<Vec<PartitionId>> {
-    let mut by_rack: BTreeMap<Option<&str>, Vec<usize>> = BTreeMap::new();
+    let mut by_rack: OrdMap<Option<&str>, Vec<usize>> = OrdMap::new();
     for (at, rack) in members.iter().enumerate() {
         by_rack.entry(*rack).or_default().push(at);
     }

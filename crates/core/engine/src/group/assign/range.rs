@@ -4,10 +4,10 @@
 //! For rack-aware assignment, members then exchange partitions, similar to the client-side assignor of KIP-881. This
 //! preserves range sizes and co-partitioning.
 
-use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{PartitionId, TopicId};
 
 use super::racks::{Racks, effective_racks, exchange_ranges};
@@ -16,12 +16,12 @@ use super::{Partitions, Subscriber, subscribers};
 /// Assigns the partitions of `topics`, which maps topic ids to partition counts. Returns one assignment per member, in
 /// the order of `members`.
 #[must_use]
-pub fn range(members: &[Subscriber], topics: &BTreeMap<TopicId, i32>, racks: &Racks) -> Vec<Partitions> {
+pub fn range(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, racks: &Racks) -> Vec<Partitions> {
     // Static members come first, sorted by instance id, so that they keep their ranges after a restart.
     let rank =
         |at: &usize| members.get(*at).map(|m| (m.instance_id.is_none(), m.instance_id.clone(), m.member_id.clone()));
     // Group the topics by subscribers and partition count.
-    let mut copartitioned: BTreeMap<(Vec<usize>, i32), Vec<TopicId>> = BTreeMap::new();
+    let mut copartitioned: OrdMap<(Vec<usize>, i32), Vec<TopicId>> = OrdMap::new();
     for (topic, member_indexes) in subscribers(members) {
         let count = topics.get(&topic).copied().unwrap_or(0);
         copartitioned.entry((member_indexes, count)).or_default().push(topic);

@@ -4,16 +4,17 @@
 //! which is the lowest that leaves no member idle, and the members' partition counts differ by at most one. Members
 //! keep their previous partitions where that balance allows it.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
+
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::{Partitions, Subscriber, TopicIdPartition, subscribers};
 
 /// Assigns the `assignable` partitions of the subscribed topics. Returns the targets in the order of `members`.
 #[must_use]
 pub fn simple(members: &[Subscriber], assignable: &Partitions) -> Vec<Partitions> {
-    let mut pools = BTreeMap::<Vec<usize>, Vec<TopicIdPartition>>::new();
+    let mut pools = OrdMap::<Vec<usize>, Vec<TopicIdPartition>>::new();
     for (topic, subscribers) in subscribers(members) {
         if let Some(partitions) = assignable.get(&topic).filter(|partitions| !partitions.is_empty()) {
             pools.entry(subscribers).or_default().extend(partitions.iter().map(|partition| (topic, *partition)));
@@ -37,7 +38,7 @@ fn assign_pool(members: &[&Subscriber], partitions: &[TopicIdPartition]) -> Vec<
     let slots = sharing * partitions.len();
     let (quota, mut above_quota) = (slots / members.len(), slots % members.len());
     let (mut holders, mut loads) = (vec![Vec::new(); partitions.len()], vec![0; members.len()]);
-    let topics: BTreeSet<_> = partitions.iter().map(|(topic, _)| topic).collect();
+    let topics: OrdSet<_> = partitions.iter().map(|(topic, _)| topic).collect();
     for limit in [quota, quota + 1] {
         for (member, subscriber) in members.iter().enumerate() {
             let previous = topics.iter().filter_map(|topic| subscriber.target.get_key_value(topic));
@@ -54,7 +55,7 @@ fn assign_pool(members: &[&Subscriber], partitions: &[TopicIdPartition]) -> Vec<
             }
         }
     }
-    let mut by_load: BTreeSet<(usize, usize)> = loads.into_iter().zip(0..).collect();
+    let mut by_load: OrdSet<(usize, usize)> = loads.into_iter().zip(0..).collect();
     for holders in &mut holders {
         while holders.len() < sharing {
             let free = by_load.iter().find(|(_, member)| !holders.contains(member));
@@ -89,7 +90,7 @@ mod tests {
         Subscriber { member_id, instance_id: None, rack: None, topics: topics.collect(), target }
     }
 
-    fn flat(target: &Partitions) -> BTreeSet<TopicIdPartition> {
+    fn flat(target: &Partitions) -> OrdSet<TopicIdPartition> {
         target.iter().flat_map(|(topic, ids)| ids.iter().map(|id| (*topic, *id))).collect()
     }
 
@@ -129,9 +130,9 @@ mod tests {
             let all = assignable(&partitions);
             let topics = |mask: u8| all.keys().copied().filter(move |id| mask & (1 << (id.as_u128() - 1)) != 0);
             let members: Vec<_> = masks.iter().zip(0..).map(|(mask, at)| member(at, topics(*mask), &[])).collect();
-            let (mut assigned, mut subscribed) = (BTreeSet::new(), BTreeSet::new());
+            let (mut assigned, mut subscribed) = (OrdSet::new(), OrdSet::new());
             for (member, target) in members.iter().zip(simple(&members, &all)) {
-                let own: BTreeSet<_> = flat(&all).into_iter().filter(|it| member.topics.contains(&it.0)).collect();
+                let own: OrdSet<_> = flat(&all).into_iter().filter(|it| member.topics.contains(&it.0)).collect();
                 prop_assert!(flat(&target).is_subset(&own) && target.is_empty() == own.is_empty());
                 assigned.extend(flat(&target));
                 subscribed.extend(own);

@@ -1,8 +1,8 @@
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use proptest::prelude::*;
 
@@ -32,12 +32,12 @@ impl Subscriber {
     }
 }
 
-fn counts(topics: &[i32]) -> BTreeMap<TopicId, i32> {
+fn counts(topics: &[i32]) -> OrdMap<TopicId, i32> {
     topics.iter().enumerate().map(|(at, count)| (id(u8::try_from(at).unwrap()), *count)).collect()
 }
 
 fn load(partitions: &Partitions) -> usize {
-    partitions.values().map(BTreeSet::len).sum()
+    partitions.values().map(OrdSet::len).sum()
 }
 
 fn numbers(partitions: &Partitions, topic: u8) -> Vec<i32> {
@@ -45,9 +45,9 @@ fn numbers(partitions: &Partitions, topic: u8) -> Vec<i32> {
 }
 
 /// Asserts that every partition of a subscribed topic has exactly one owner, which subscribes to the topic.
-fn check(members: &[Subscriber], topics: &BTreeMap<TopicId, i32>, assigned: &[Partitions]) {
+fn check(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, assigned: &[Partitions]) {
     assert_eq!(members.len(), assigned.len());
-    let mut read = BTreeSet::new();
+    let mut read = OrdSet::new();
     for (member, partitions) in members.iter().zip(assigned) {
         for (topic, partitions) in partitions {
             assert!(member.topics.contains(topic));
@@ -222,7 +222,7 @@ proptest! {
         racks in prop_oneof![Just(Racks::new()), any_racks()],
     ) {
         let topics = counts(&partitions);
-        let subscriber = |(at, (topics, rack)): (usize, &(BTreeSet<u8>, usize))| {
+        let subscriber = |(at, (topics, rack)): (usize, &(alloc::collections::BTreeSet<u8>, usize))| {
             let rack = ["a", "b", "c"].get(*rack).map(|rack| (*rack).into());
             Subscriber { rack, ..member(&format!("m{at}"), &topics.iter().copied().collect::<Vec<_>>()) }
         };

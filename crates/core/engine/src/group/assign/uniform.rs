@@ -8,10 +8,10 @@
 //! For rack-aware assignment, [`racks`](super::racks) first divides the members and partitions into cohorts. The steps
 //! above then run once per cohort.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::TopicId;
 
 use super::racks::{Racks, cohorts};
@@ -23,9 +23,9 @@ use super::{Partitions, Subscriber, TopicIdPartition, partitions_of};
 /// If `racks` is not empty, as many partitions as possible go to a member in the same rack as a replica, without
 /// reducing balance.
 #[must_use]
-pub fn uniform(members: &[Subscriber], topics: &BTreeMap<TopicId, i32>, racks: &Racks) -> Vec<Partitions> {
+pub fn uniform(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, racks: &Racks) -> Vec<Partitions> {
     if racks.is_empty() {
-        let subscribed: BTreeSet<TopicId> = members.iter().flat_map(|member| &member.topics).copied().collect();
+        let subscribed: OrdSet<TopicId> = members.iter().flat_map(|member| &member.topics).copied().collect();
         let partitions =
             subscribed.into_iter().flat_map(|topic| partitions_of(topic, topics.get(&topic).copied().unwrap_or(0)));
         return spread(&members.iter().collect::<Vec<_>>(), partitions.collect());
@@ -43,7 +43,7 @@ pub fn uniform(members: &[Subscriber], topics: &BTreeMap<TopicId, i32>, racks: &
 }
 
 /// Spreads partitions over their subscribers, ignoring racks.
-fn spread(members: &[&Subscriber], mut unassigned: BTreeSet<TopicIdPartition>) -> Vec<Partitions> {
+fn spread(members: &[&Subscriber], mut unassigned: OrdSet<TopicIdPartition>) -> Vec<Partitions> {
     let mut spread = Spread::new(members);
     for (at, member) in members.iter().enumerate() {
         for tp in member.subscribed_targets() {
@@ -74,19 +74,19 @@ struct Share {
 struct Spread {
     shares: Vec<Share>,
     /// The members of each class as `(load, index)`, sorted by load.
-    classes: Vec<BTreeSet<(usize, usize)>>,
+    classes: Vec<OrdSet<(usize, usize)>>,
     /// The classes subscribed to each topic.
-    classes_by_topic: BTreeMap<TopicId, Vec<usize>>,
+    classes_by_topic: OrdMap<TopicId, Vec<usize>>,
 }
 
 impl Spread {
     fn new(members: &[&Subscriber]) -> Self {
-        let mut spread = Self { shares: Vec::new(), classes: Vec::new(), classes_by_topic: BTreeMap::new() };
-        let mut known: BTreeMap<&BTreeSet<TopicId>, usize> = BTreeMap::new();
+        let mut spread = Self { shares: Vec::new(), classes: Vec::new(), classes_by_topic: OrdMap::new() };
+        let mut known: OrdMap<&OrdSet<TopicId>, usize> = OrdMap::new();
         for (at, member) in members.iter().enumerate() {
             let class = *known.entry(&member.topics).or_insert_with(|| {
                 let class = spread.classes.len();
-                spread.classes.push(BTreeSet::new());
+                spread.classes.push(OrdSet::new());
                 for topic in &member.topics {
                     spread.classes_by_topic.entry(*topic).or_default().push(class);
                 }
@@ -130,7 +130,7 @@ impl Spread {
 
     /// Moves at most one partition from each overloaded member, most loaded first. Returns whether any partition moved.
     fn balance(&mut self) -> bool {
-        let Some((min_load, _)) = self.classes.iter().filter_map(BTreeSet::first).min().copied() else { return false };
+        let Some((min_load, _)) = self.classes.iter().filter_map(OrdSet::first).min().copied() else { return false };
         // A member is overloaded only if it has at least two partitions more than the minimum.
         let overloaded = self.classes.iter().flat_map(|class| class.range((min_load + 2, 0)..));
         let mut fullest: Vec<(usize, usize)> = overloaded.copied().collect();

@@ -1,8 +1,9 @@
 //! The member table of a classic group.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use core::ops::RangeBounds;
+
+use ottla_collections::{OrdMap, OrdSet};
 
 use super::member::{Member, MemberKey};
 
@@ -13,9 +14,9 @@ use super::member::{Member, MemberKey};
 #[derive(Debug, Default)]
 pub(super) struct MemberTable {
     /// Boxed, because B-tree nodes have unused slots and most groups are small.
-    members: BTreeMap<MemberKey, Box<Member>>,
+    members: OrdMap<MemberKey, Box<Member>>,
     /// The id suffix and key of each member.
-    index: BTreeSet<(u64, MemberKey)>,
+    index: OrdSet<(u64, MemberKey)>,
 }
 
 fn id_suffix(id: &str) -> u64 {
@@ -92,7 +93,7 @@ mod tests {
         fn every_member_is_found_by_id(steps in prop::collection::vec((0..12_u64, any::<bool>()), 0..60)) {
             let mut table = MemberTable::default();
             let id = |key: MemberKey| format!("{key}-same-end-{}", key % 3);
-            let mut expected: BTreeMap<MemberKey, String> = BTreeMap::new();
+            let mut expected: OrdMap<MemberKey, String> = OrdMap::new();
             for (key, is_insert) in steps {
                 if is_insert && !expected.contains_key(&key) {
                     table.insert(Member::load(key, "", MemberMetadata { member_id: id(key), ..Default::default() }));

@@ -1,9 +1,9 @@
 //! Adding, validating and removing the members of a classic group.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 
 use super::member::{Member, MemberKey};
@@ -39,7 +39,7 @@ impl ClassicGroup {
         if let Some(key) = self.members.find(&member.id) {
             self.extract_member(key);
         }
-        for name in member.protocol_names().collect::<BTreeSet<_>>() {
+        for name in member.protocol_names().collect::<OrdSet<_>>() {
             match self.supported_protocols.get_mut(name) {
                 Some(count) => *count += 1,
                 None => drop(self.supported_protocols.insert(name.into(), 1)),
@@ -53,7 +53,7 @@ impl ClassicGroup {
     pub(super) fn extract_member(&mut self, key: MemberKey) -> Option<Member> {
         let member = self.members.remove(key)?;
         self.held_bytes -= member.held_bytes();
-        for name in member.protocol_names().collect::<BTreeSet<_>>() {
+        for name in member.protocol_names().collect::<OrdSet<_>>() {
             if let Some(count) = self.supported_protocols.get_mut(name) {
                 *count -= 1;
                 if *count == 0 {

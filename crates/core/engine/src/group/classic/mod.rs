@@ -33,11 +33,11 @@ mod tests;
 mod timers;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::{GroupMetadataValue, ResponseBody};
@@ -164,12 +164,12 @@ pub struct ClassicGroup {
     leader: Option<String>,
     members: MemberTable,
     /// The number of members that support each protocol.
-    supported_protocols: BTreeMap<String, usize>,
+    supported_protocols: OrdMap<String, usize>,
     next_key: MemberKey,
     /// Maps each group instance id to its member id.
-    static_members: BTreeMap<String, String>,
+    static_members: OrdMap<String, String>,
     /// Member ids that were issued but have not been used to join yet (KIP-394).
-    pending: BTreeSet<String>,
+    pending: OrdSet<String>,
     /// The approximate memory used by members and pending ids, in bytes.
     held_bytes: usize,
     /// Where `have_all_joined` starts its next search: the member that had not yet rejoined at the previous call.
@@ -177,7 +177,7 @@ pub struct ClassicGroup {
     /// Set during the initial rebalance.
     initial: Option<InitialDelay>,
     timers: Deadlines<Timer>,
-    writes: BTreeMap<WriteToken, Purpose>,
+    writes: OrdMap<WriteToken, Purpose>,
     next_token: u64,
 }
 
@@ -194,15 +194,15 @@ impl ClassicGroup {
             protocol: None,
             leader: None,
             members: MemberTable::default(),
-            supported_protocols: BTreeMap::new(),
+            supported_protocols: OrdMap::new(),
             next_key: 0,
-            static_members: BTreeMap::new(),
-            pending: BTreeSet::new(),
+            static_members: OrdMap::new(),
+            pending: OrdSet::new(),
             held_bytes: 0,
             last_missing: 0,
             initial: None,
             timers: Deadlines::default(),
-            writes: BTreeMap::new(),
+            writes: OrdMap::new(),
             next_token: 0,
         }
     }

@@ -1,8 +1,8 @@
 //! Protocol (assignor) selection, and the topics that the members subscribe to.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::messages::{ConsumerProtocolSubscription, JoinGroupRequest};
 use ottla_protocol::wire::{Message, Reader};
 
@@ -31,8 +31,8 @@ impl ClassicGroup {
     pub(super) fn select_protocol(&self) -> Option<String> {
         let leader = self.leader.as_ref().and_then(|id| self.members.by_id(id));
         let first = leader.or_else(|| self.members.iter().next())?;
-        let candidates: BTreeSet<&str> = first.protocol_names().filter(|name| self.all_support(name)).collect();
-        let mut votes: BTreeMap<&str, usize> = BTreeMap::new();
+        let candidates: OrdSet<&str> = first.protocol_names().filter(|name| self.all_support(name)).collect();
+        let mut votes: OrdMap<&str, usize> = OrdMap::new();
         for vote in self.members.iter().filter_map(|m| m.protocol_names().find(|name| candidates.contains(name))) {
             *votes.entry(vote).or_default() += 1;
         }
@@ -43,11 +43,11 @@ impl ClassicGroup {
     /// Returns the topics that the members subscribe to. `None` means that the subscriptions are unknown and may
     /// include any topic.
     #[must_use]
-    pub fn subscribed_topics(&self) -> Option<BTreeSet<String>> {
+    pub fn subscribed_topics(&self) -> Option<OrdSet<String>> {
         if self.protocol_type.as_deref() != Some(CONSUMER) {
             return None;
         }
-        let mut topics = BTreeSet::new();
+        let mut topics = OrdSet::new();
         for member in self.members.iter() {
             topics.extend(subscription(member, self.protocol.as_deref()?)?.topics);
         }

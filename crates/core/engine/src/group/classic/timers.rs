@@ -1,7 +1,8 @@
 //! The timers of a classic group.
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
+
+use ottla_collections::OrdSet;
 
 use super::member::{Member, MemberKey};
 use super::{ClassicGroup, LeaveReason, Outcome, State, Trigger};
@@ -50,7 +51,7 @@ impl ClassicGroup {
     /// Handles every timer that is due.
     pub fn tick(&mut self, now: Now, out: &mut Outcome) {
         // Collect all expired members before removing them, so that they trigger a single rebalance.
-        let mut expired = BTreeSet::new();
+        let mut expired = OrdSet::new();
         while let Some(timer) = self.timers.pop_due(now.mono) {
             if !matches!(timer, Timer::Session(_)) {
                 self.end_sessions(&core::mem::take(&mut expired), now, out);
@@ -68,7 +69,7 @@ impl ClassicGroup {
         self.end_sessions(&expired, now, out);
     }
 
-    fn end_sessions(&mut self, keys: &BTreeSet<MemberKey>, now: Now, out: &mut Outcome) {
+    fn end_sessions(&mut self, keys: &OrdSet<MemberKey>, now: Now, out: &mut Outcome) {
         let has_expired = |member: &Member| keys.contains(&member.key) && member.has_expired();
         if !keys.is_empty() && self.remove_where(has_expired, LeaveReason::SessionExpired, out) {
             self.on_membership_changed(Trigger::SessionExpired, now, out);

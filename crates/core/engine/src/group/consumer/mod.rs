@@ -13,11 +13,11 @@ mod tests;
 mod validate;
 
 use alloc::borrow::Cow;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::messages::{
@@ -44,20 +44,20 @@ type CurrentAssignment = modern::CurrentAssignment<TopicId>;
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Consumer {
     /// The topics that each pattern matches.
-    resolved: BTreeMap<String, BTreeSet<String>>,
+    resolved: OrdMap<String, OrdSet<String>>,
     // The fields below are derived from the members.
     /// The owner of each partition, including partitions pending revocation.
-    owners: BTreeMap<(TopicId, PartitionId), Arc<str>>,
+    owners: OrdMap<(TopicId, PartitionId), Arc<str>>,
     /// The number of members that subscribe to each topic by name.
-    names: BTreeMap<String, usize>,
+    names: OrdMap<String, usize>,
     /// The number of members that subscribe to each pattern.
-    patterns: BTreeMap<String, usize>,
+    patterns: OrdMap<String, usize>,
     /// The number of members that request each server-side assignor.
-    assignors: BTreeMap<String, usize>,
+    assignors: OrdMap<String, usize>,
     /// The number of members in each rack.
-    racks: BTreeMap<String, usize>,
+    racks: OrdMap<String, usize>,
     /// The number of classic members that support each protocol (assignor).
-    classic_protocols: BTreeMap<String, usize>,
+    classic_protocols: OrdMap<String, usize>,
     /// The number of classic members.
     classic_members: usize,
 }
@@ -101,7 +101,7 @@ impl Protocol for Consumer {
                 if is_added { self.classic_members + 1 } else { self.classic_members.saturating_sub(1) };
             // A JoinGroup request may repeat a protocol. Count it only once, because the count is compared with the
             // number of members.
-            let names: BTreeSet<&String> = classic.supported_protocols.iter().map(|protocol| &protocol.name).collect();
+            let names: OrdSet<&String> = classic.supported_protocols.iter().map(|protocol| &protocol.name).collect();
             for name in names {
                 count(&mut self.classic_protocols, name, is_added);
             }
@@ -163,7 +163,7 @@ impl Protocol for Consumer {
         Some(group.assign(cx))
     }
 
-    fn subscription(group: &ConsumerGroup, member: &Member, cx: &Context<'_>) -> Option<BTreeSet<TopicId>> {
+    fn subscription(group: &ConsumerGroup, member: &Member, cx: &Context<'_>) -> Option<OrdSet<TopicId>> {
         Some(group.topics_of(member, cx))
     }
 

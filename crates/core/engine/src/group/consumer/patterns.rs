@@ -1,11 +1,11 @@
 //! Regular expression subscriptions, in RE2 syntax and matched against whole topic names.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::ops::Bound;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 
 use super::{Change, ConsumerGroup, Context, Outcome, VisibleTopics};
@@ -64,7 +64,7 @@ struct Round {
 /// The topics that a pattern matches.
 #[derive(Debug)]
 pub(super) struct Matches {
-    pub(super) topics: BTreeSet<String>,
+    pub(super) topics: OrdSet<String>,
     /// The cost of compiling the pattern and matching all names, in the same unit as `COMPILE_COST_BYTES`.
     cost_bytes: usize,
 }
@@ -77,7 +77,7 @@ fn invalid_regex(message: String) -> ApiError {
 /// a record.
 pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError> {
     let mut regex = Regex::new(pattern).map_err(|error| invalid_regex(format!("SubscribedTopicRegex {error}")))?;
-    let (mut topics, mut name_bytes, mut found_bytes) = (BTreeSet::new(), 0, 0);
+    let (mut topics, mut name_bytes, mut found_bytes) = (OrdSet::new(), 0, 0);
     // Filter out hidden topics before matching. Otherwise the cost of matching would leak information about their
     // names.
     let is_visible = |name: &str| match cx.visible_topics {
@@ -178,7 +178,7 @@ impl ConsumerGroup {
     pub(super) fn update_resolved(
         &mut self,
         pattern: &str,
-        topics: &BTreeSet<String>,
+        topics: &OrdSet<String>,
         cx: &Context<'_>,
         out: &mut Outcome,
     ) -> bool {

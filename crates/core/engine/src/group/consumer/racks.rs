@@ -1,9 +1,9 @@
 //! Computes the rack information for the assignors.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 
 use super::{Consumer, ConsumerGroup, Context, Protocol as _};
@@ -28,8 +28,8 @@ impl ConsumerGroup {
         if self.durable.protocol.racks.is_empty() {
             return Racks::new();
         }
-        let mut names: BTreeMap<&str, Arc<str>> = BTreeMap::new();
-        let mut of_brokers: BTreeMap<NodeId, Arc<str>> = BTreeMap::new();
+        let mut names: OrdMap<&str, Arc<str>> = OrdMap::new();
+        let mut of_brokers: OrdMap<NodeId, Arc<str>> = OrdMap::new();
         for (node, broker) in cx.brokers {
             if let Some(rack) = broker.rack.as_deref().filter(|rack| self.durable.protocol.racks.contains_key(*rack)) {
                 of_brokers.insert(*node, names.entry(rack).or_insert_with(|| rack.into()).clone());

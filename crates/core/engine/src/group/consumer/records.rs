@@ -1,9 +1,9 @@
 //! Builds and applies a consumer group's records.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{PartitionId, Timestamp, TopicId};
 use ottla_protocol::messages::consumer_group_current_member_assignment_value::TopicPartitions;
@@ -41,8 +41,8 @@ pub(super) fn replay(durable: &mut DurableState, record: &GroupRecord) {
             durable.set_current(&key.member_id, value.as_ref().map(current_from_record));
         }
         GroupRecord::RegularExpression(key, value) => {
-            let size = |topics: &BTreeSet<String>| topics.iter().map(|topic| text_bytes(topic)).sum();
-            let topics: Option<BTreeSet<String>> = value.as_ref().map(|value| value.topics.iter().cloned().collect());
+            let size = |topics: &OrdSet<String>| topics.iter().map(|topic| text_bytes(topic)).sum();
+            let topics: Option<OrdSet<String>> = value.as_ref().map(|value| value.topics.iter().cloned().collect());
             durable.held_bytes += topics.as_ref().map_or(0_usize, size);
             let before = match topics {
                 Some(topics) => durable.protocol.resolved.insert(key.regular_expression.clone(), topics),
@@ -89,7 +89,7 @@ pub(super) fn build(group_id: String, update: Update<'_, Consumer>) -> GroupReco
 }
 
 fn target_to_record(target: &Partitions) -> ConsumerGroupTargetAssignmentMemberValue {
-    let topic = |(topic_id, partitions): (&TopicId, &BTreeSet<PartitionId>)| TopicPartition {
+    let topic = |(topic_id, partitions): (&TopicId, &OrdSet<PartitionId>)| TopicPartition {
         topic_id: *topic_id,
         partitions: partitions.iter().map(|partition| partition.get()).collect(),
         ..Default::default()
@@ -107,7 +107,7 @@ fn target_from_record(record: &ConsumerGroupTargetAssignmentMemberValue) -> Part
 }
 
 fn current_to_record(current: &CurrentAssignment) -> ConsumerGroupCurrentMemberAssignmentValue {
-    let topic = |(topic_id, partitions): (&TopicId, &BTreeMap<PartitionId, i32>)| TopicPartitions {
+    let topic = |(topic_id, partitions): (&TopicId, &OrdMap<PartitionId, i32>)| TopicPartitions {
         topic_id: *topic_id,
         partitions: partitions.keys().map(|partition| partition.get()).collect(),
         assignment_epochs: Some(partitions.values().copied().collect()),
@@ -148,7 +148,7 @@ impl ConsumerGroup {
     pub(super) fn write_pattern(
         &mut self,
         pattern: &str,
-        topics: Option<&BTreeSet<String>>,
+        topics: Option<&OrdSet<String>>,
         version: u64,
         at: Timestamp,
         out: &mut Outcome,

@@ -1,9 +1,9 @@
 //! Computes the target assignment of a consumer group.
 
-use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::TopicId;
 
 use super::{Assignor, ConsumerGroup, Context, Member, Settings};
@@ -21,7 +21,7 @@ impl ConsumerGroup {
     /// Returns the target of every member.
     pub(super) fn assign(&self, cx: &Context<'_>) -> Vec<Partitions> {
         let subscribers = self.subscribers(cx);
-        let topics = subscribers.iter().flat_map(|member| &member.topics).collect::<BTreeSet<_>>();
+        let topics = subscribers.iter().flat_map(|member| &member.topics).collect::<OrdSet<_>>();
         let topics: Vec<_> = topics.into_iter().filter_map(|id| cx.topics.by_id(*id)).collect();
         let racks = self.racks(&topics, cx);
         let count = |topic: &Arc<Topic>| Some((topic.id, i32::try_from(topic.partitions.len()).ok()?));
@@ -59,7 +59,7 @@ impl ConsumerGroup {
     }
 
     /// Returns the existing topics that a member subscribes to.
-    pub(super) fn topics_of(&self, member: &Member, cx: &Context<'_>) -> BTreeSet<TopicId> {
+    pub(super) fn topics_of(&self, member: &Member, cx: &Context<'_>) -> OrdSet<TopicId> {
         let matched =
             member.pattern().and_then(|pattern| self.durable.protocol.resolved.get(pattern)).into_iter().flatten();
         let names = member.metadata.subscribed_topic_names.iter().chain(matched);
@@ -68,7 +68,7 @@ impl ConsumerGroup {
 
     /// Returns the existing topics that any member subscribes to.
     pub(super) fn subscribed<'a>(&self, cx: &Context<'a>) -> Vec<&'a Arc<Topic>> {
-        let names: BTreeSet<_> =
+        let names: OrdSet<_> =
             self.durable.protocol.names.keys().chain(self.durable.protocol.resolved.values().flatten()).collect();
         names.into_iter().filter_map(|name| cx.topics.by_name(name)).collect()
     }

@@ -28,10 +28,10 @@ mod streams;
 mod transactions;
 mod writes;
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::DeleteGroupsResponse;
@@ -64,10 +64,10 @@ pub(crate) struct Shared {
     /// The random source for member ids.
     ids: Random,
     /// The group of each parked JoinGroup or SyncGroup request.
-    parked: BTreeMap<RequestId, Arc<str>>,
+    parked: OrdMap<RequestId, Arc<str>>,
     deletions: PartialResponses<RequestId, DeleteGroupsResponse>,
     reads: PartialResponses<RequestId, DeferredRead>,
-    unverified: BTreeMap<RequestId, UnverifiedCommit>,
+    unverified: OrdMap<RequestId, UnverifiedCommit>,
     /// The results of transaction marker writes, kept until the broker collects them.
     marker_results: Vec<(MarkerSlot, Result<(), ErrorCode>)>,
     memory: MemoryBudget,
@@ -88,10 +88,10 @@ impl GroupCoordinator {
     pub(crate) fn new(seed: u128) -> Self {
         Self::with_shared(Shared {
             ids: Random::stream(seed, "group member ids"),
-            parked: BTreeMap::new(),
+            parked: OrdMap::new(),
             deletions: PartialResponses::default(),
             reads: PartialResponses::default(),
-            unverified: BTreeMap::new(),
+            unverified: OrdMap::new(),
             marker_results: Vec::new(),
             memory: MemoryBudget::default(),
             topics_to_create: None,

@@ -1,10 +1,10 @@
 //! Executes the `Outcome` that a classic group returns for a request or timer. Also keeps the rebalance history of all
 //! group types.
 
-use alloc::collections::BTreeMap;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::GroupMetadataKey;
@@ -78,7 +78,7 @@ impl Groups<'_> {
 
 /// Counts the partitions in `after` that had a different owner or no owner in `before`.
 fn count_moved(before: &Owners, after: &Owners) -> usize {
-    let of_topic = |(topic, after): (&Arc<str>, &BTreeMap<PartitionId, Arc<str>>)| {
+    let of_topic = |(topic, after): (&Arc<str>, &OrdMap<PartitionId, Arc<str>>)| {
         let mut before = before.get(topic).into_iter().flatten().peekable();
         let is_moved = |(partition, owner): &(&PartitionId, &Arc<str>)| {
             while before.next_if(|(earlier, _)| earlier < partition).is_some() {}

@@ -4,8 +4,7 @@
 //! write fails or times out, the client gets COORDINATOR_NOT_AVAILABLE for each such group instead. Groups without
 //! uncommitted changes are not affected.
 
-use alloc::collections::BTreeSet;
-
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::ResponseBody;
@@ -58,7 +57,7 @@ impl GroupCoordinator {
             let (log, shard) = self.find(id, cx.image).ok()?;
             (shard.groups.get(id)?.uncommitted_changes > 0).then_some(log)
         };
-        let logs: BTreeSet<LogId> = groups.into_iter().filter_map(uncommitted_log).collect();
+        let logs: OrdSet<LogId> = groups.into_iter().filter_map(uncommitted_log).collect();
         let fallback = (!logs.is_empty()).then(|| build(self, Visibility::Committed, cx));
         let read = DeferredRead { response: build(self, Visibility::Latest, cx), fallback };
         if let Some(read) = self.shared.reads.insert(request, read, logs.len()) {

@@ -1,10 +1,10 @@
 //! A shard: one partition of `__consumer_offsets`, and the groups in it.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 
 use bytes::Bytes;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::ProducerId;
@@ -25,11 +25,11 @@ use crate::time::Now;
 /// The groups in one partition of `__consumer_offsets`.
 #[derive(Debug, Default)]
 pub(crate) struct GroupShard {
-    pub(super) groups: BTreeMap<Arc<str>, Group>,
+    pub(super) groups: OrdMap<Arc<str>, Group>,
     /// The groups that have pending offsets in each producer's open transaction.
-    pub(super) transactions: BTreeMap<ProducerId, BTreeSet<Arc<str>>>,
+    pub(super) transactions: OrdMap<ProducerId, OrdSet<Arc<str>>>,
     /// The members of each group according to the records replayed so far. Empty once the shard is loaded.
-    pub(super) replayed: BTreeMap<String, ReplayedMembers>,
+    pub(super) replayed: OrdMap<String, ReplayedMembers>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,12 +1,12 @@
 //! Routes the requests of share groups (KIP-932), except for DescribeShareGroupOffsets ([`lag`](super::share_lag)).
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::alter_share_group_offsets_response::{
@@ -115,7 +115,7 @@ pub(super) fn alter_offsets(
     cx: &mut Context<'_>,
 ) -> Result<(), ApiError> {
     let is_new = groups.idle_share_group(&body.group_id)?.is_none();
-    let mut start_offsets = BTreeMap::new();
+    let mut start_offsets = OrdMap::new();
     let topics = body.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
             let log = locate(cx.image, TopicRef::Name(&topic.topic_name), it.partition_index);
@@ -164,7 +164,7 @@ pub(super) fn delete_offsets(
 ) -> Result<(), ApiError> {
     let not_found = || ApiError::new(ErrorCode::GroupIdNotFound, format!("Group {} not found.", body.group_id));
     let (id, group) = groups.idle_share_group(&body.group_id)?.ok_or_else(not_found)?;
-    let (with_state, mut deleted) = (group.topics_with_state(), BTreeSet::new());
+    let (with_state, mut deleted) = (group.topics_with_state(), OrdSet::new());
     let topics = body.topics.iter().map(|topic| {
         let result =
             DeleteShareGroupOffsetsResponseTopic { topic_name: topic.topic_name.clone(), ..Default::default() };

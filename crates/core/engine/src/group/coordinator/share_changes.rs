@@ -1,9 +1,9 @@
 //! Carries out the changes that share groups make to their state at the share coordinators.
 
-use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::log::LogId;
@@ -19,7 +19,7 @@ use crate::persister::{Persister, SharePartitionKey, StateOperation, StateReques
 /// The changes in progress, and the work for the persister.
 #[derive(Debug, Default)]
 pub(super) struct ShareChanges {
-    pending: BTreeMap<u64, PendingChange>,
+    pending: OrdMap<u64, PendingChange>,
     last_number: u64,
     pub(super) unsubmitted: Vec<(StateRequester, SharePartitionKey, StateOperation)>,
     /// The changes whose shard was unloaded.
@@ -35,7 +35,7 @@ struct PendingChange {
     operations: StateOperations,
     remaining: usize,
     /// The result of each topic so far.
-    results: BTreeMap<TopicId, Result<(), ErrorCode>>,
+    results: OrdMap<TopicId, Result<(), ErrorCode>>,
 }
 
 impl GroupCoordinator {

@@ -3,11 +3,12 @@
 //! The lag is the high watermark, minus the start offset, minus the records above it that are done (KIP-1226). The
 //! state is read first, from the share coordinator, and then the high watermark, from the partition's leader.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, LATEST_TIMESTAMP};
 use ottla_protocol::ids::{PartitionId, TopicId};
@@ -131,7 +132,7 @@ impl GroupCoordinator {
 
     /// Handles a leader's ListOffsets response, or the request's failure (`None`).
     pub(crate) fn on_end_offsets(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
-        let mut ends = BTreeMap::new();
+        let mut ends = OrdMap::new();
         if let Some(ResponseBody::ListOffsets(response)) = body {
             for topic in &response.topics {
                 ends.extend(topic.partitions.iter().map(|it| ((topic.name.as_str(), it.partition_index), it)));
@@ -235,7 +236,7 @@ impl CallItem for EndOffsetQuery {
 
     /// Lists each partition once, however many groups consume it.
     fn request(batch: &[Self]) -> RequestBody {
-        let mut topics = BTreeMap::<&str, BTreeSet<i32>>::new();
+        let mut topics = OrdMap::<&str, OrdSet<i32>>::new();
         for query in batch {
             topics.entry(&query.topic).or_default().insert(query.log.partition.get());
         }

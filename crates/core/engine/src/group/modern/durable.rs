@@ -1,10 +1,11 @@
 //! The durable state of a group, which is built only from its records.
 
 use alloc::borrow::ToOwned;
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use core::borrow::Borrow;
+
+use ottla_collections::OrdMap;
 
 use super::Protocol;
 use super::epochs::{Epochs, State};
@@ -17,29 +18,29 @@ use crate::group::text_bytes;
 #[derive(Debug, Clone, PartialEq)]
 pub(in crate::group) struct DurableState<P: Protocol> {
     pub(in crate::group) epochs: Epochs,
-    pub(in crate::group) members: BTreeMap<Arc<str>, Member<P>>,
+    pub(in crate::group) members: OrdMap<Arc<str>, Member<P>>,
     /// The target assignment of each member. A member without an entry has an empty target assignment.
-    pub(in crate::group) targets: BTreeMap<Arc<str>, Assignment<P::Key>>,
+    pub(in crate::group) targets: OrdMap<Arc<str>, Assignment<P::Key>>,
     pub(in crate::group) protocol: P,
     // The fields below are derived from the members, so that requests do not have to scan all members.
     /// Maps each instance id to its member id.
-    pub(in crate::group) static_members: BTreeMap<String, Arc<str>>,
+    pub(in crate::group) static_members: OrdMap<String, Arc<str>>,
     /// The approximate memory used by member metadata, in bytes. The protocol adds what its own records hold.
     pub(in crate::group) held_bytes: usize,
     /// The number of stable members in each epoch.
-    stable_members: BTreeMap<i32, usize>,
+    stable_members: OrdMap<i32, usize>,
 }
 
 impl<P: Protocol> Default for DurableState<P> {
     fn default() -> Self {
         Self {
             epochs: Epochs::default(),
-            members: BTreeMap::new(),
-            targets: BTreeMap::new(),
+            members: OrdMap::new(),
+            targets: OrdMap::new(),
             protocol: P::default(),
-            static_members: BTreeMap::new(),
+            static_members: OrdMap::new(),
             held_bytes: 0,
-            stable_members: BTreeMap::new(),
+            stable_members: OrdMap::new(),
         }
     }
 }
@@ -115,7 +116,7 @@ impl<P: Protocol> DurableState<P> {
 }
 
 /// Increments or decrements a count. Counts of zero are removed.
-pub(in crate::group) fn count<K, Q>(counts: &mut BTreeMap<K, usize>, key: &Q, is_increment: bool)
+pub(in crate::group) fn count<K, Q>(counts: &mut OrdMap<K, usize>, key: &Q, is_increment: bool)
 where
     K: Ord + Borrow<Q>,
     Q: Ord + ToOwned<Owned = K> + ?Sized,
@@ -136,7 +137,7 @@ where
 /// If `is_owner` is true, makes the member the owner of `key`. Otherwise removes the entry, unless another member now
 /// owns it.
 pub(in crate::group) fn set_owner<K: Ord + Clone>(
-    owners: &mut BTreeMap<K, Arc<str>>,
+    owners: &mut OrdMap<K, Arc<str>>,
     key: &K,
     member_id: &Arc<str>,
     is_owner: bool,

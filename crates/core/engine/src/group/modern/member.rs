@@ -1,9 +1,9 @@
 //! The durable state of a member.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use core::fmt::Debug;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::PartitionId;
 
 use super::Protocol;
@@ -12,10 +12,10 @@ use super::Protocol;
 pub(in crate::group) const LEAVE_GROUP_STATIC_MEMBER_EPOCH: i32 = -2;
 
 /// Sets of partitions, by [`Protocol::Key`].
-pub(in crate::group) type Assignment<K> = BTreeMap<K, BTreeSet<PartitionId>>;
+pub(in crate::group) type Assignment<K> = OrdMap<K, OrdSet<PartitionId>>;
 
 /// Partitions, each with the member epoch at which it was assigned (KIP-1251).
-pub(in crate::group) type AssignmentWithEpochs<K> = BTreeMap<K, BTreeMap<PartitionId, i32>>;
+pub(in crate::group) type AssignmentWithEpochs<K> = OrdMap<K, OrdMap<PartitionId, i32>>;
 
 /// The state of a member's reconciliation with its target assignment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -67,7 +67,7 @@ pub(in crate::group) struct CurrentAssignment<K> {
 
 impl<K> Default for CurrentAssignment<K> {
     fn default() -> Self {
-        let (assigned, revoking) = (BTreeMap::new(), BTreeMap::new());
+        let (assigned, revoking) = (OrdMap::new(), OrdMap::new());
         Self { epoch: 0, previous_epoch: 0, state: MemberState::Stable, assigned, revoking }
     }
 }

@@ -35,12 +35,12 @@ mod target;
 mod timers;
 
 use alloc::borrow::Cow;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt::Debug;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{NodeId, PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::messages::ResponseBody;
@@ -133,7 +133,7 @@ pub(super) trait Protocol: Debug + Clone + PartialEq + Default + Send + 'static 
         group: &ModernGroup<Self>,
         member: &Member<Self>,
         cx: &Context<'_, Self>,
-    ) -> Option<BTreeSet<Self::Key>>;
+    ) -> Option<OrdSet<Self::Key>>;
 
     /// Returns whether a member must wait for another member to release a partition.
     fn is_unreleased(group: &ModernGroup<Self>, member_id: &str, key: &Self::Key, partition: PartitionId) -> bool;
@@ -202,7 +202,7 @@ pub(super) struct Context<'a, P: Protocol> {
     /// The topics that regular expressions may match in this step.
     pub(super) visible_topics: VisibleTopics<'a>,
     /// The cluster's brokers, for their racks.
-    pub(super) brokers: &'a BTreeMap<NodeId, Broker>,
+    pub(super) brokers: &'a OrdMap<NodeId, Broker>,
     /// The version of the metadata image (not Kafka's `metadata.version`). It changes whenever a topic or broker may
     /// have changed. While the version stays the same, heartbeats skip checking the subscribed topics.
     pub(super) version: u64,

@@ -1,8 +1,8 @@
 //! Reconciles a member's current assignment with its target, one step per heartbeat.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::PartitionId;
 
 use super::member::{Assignment, AssignmentWithEpochs, CurrentAssignment, MemberState, flatten};
@@ -19,7 +19,7 @@ pub(super) struct Reconciliation<'a, K> {
     /// Whether this heartbeat changed the member's subscription.
     pub(super) has_resubscribed: bool,
     /// See [`Protocol::subscription`](super::Protocol::subscription).
-    pub(super) subscription: Option<&'a BTreeSet<K>>,
+    pub(super) subscription: Option<&'a OrdSet<K>>,
     /// See [`Protocol::standby_key`](super::Protocol::standby_key).
     pub(super) standby_key: fn(&K) -> Option<K>,
     /// See [`Protocol::is_unreleased`](super::Protocol::is_unreleased).
@@ -83,7 +83,7 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
             }
         }
         let previous_epoch = if current.epoch == self.epoch { current.previous_epoch } else { current.epoch };
-        CurrentAssignment { epoch: self.epoch, previous_epoch, state, assigned, revoking: BTreeMap::new() }
+        CurrentAssignment { epoch: self.epoch, previous_epoch, state, assigned, revoking: OrdMap::new() }
     }
 
     /// Keeps a standby replica that is to be promoted until the partition is free. Turns a partition that is to be
@@ -137,10 +137,10 @@ fn split<K: Ord + Clone>(
     held: &AssignmentWithEpochs<K>,
     is_first: impl Fn(&K, PartitionId) -> bool,
 ) -> (AssignmentWithEpochs<K>, AssignmentWithEpochs<K>) {
-    let (mut first, mut second) = (BTreeMap::new(), BTreeMap::new());
+    let (mut first, mut second) = (OrdMap::new(), OrdMap::new());
     for (key, partitions) in held {
         let all = partitions.iter().map(|(partition, epoch)| (*partition, *epoch));
-        let (yes, no): (BTreeMap<_, _>, BTreeMap<_, _>) = all.partition(|(partition, _)| is_first(key, *partition));
+        let (yes, no): (OrdMap<_, _>, OrdMap<_, _>) = all.partition(|(partition, _)| is_first(key, *partition));
         for (side, partitions) in [(&mut first, yes), (&mut second, no)] {
             if !partitions.is_empty() {
                 side.insert(key.clone(), partitions);

@@ -9,10 +9,10 @@ mod fetch;
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, Offset, PartitionId, ProducerId, Timestamp, TopicId};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitValue};
 use ottla_protocol::records::TransactionResult;
@@ -56,12 +56,12 @@ impl Committed {
 }
 
 /// Offsets by topic name and partition. Every topic in the map has at least one partition.
-type Table = BTreeMap<Arc<str>, BTreeMap<PartitionId, Committed>>;
+type Table = OrdMap<Arc<str>, OrdMap<PartitionId, Committed>>;
 
 fn insert(table: &mut Table, topic: &str, partition: PartitionId, committed: Committed) {
     match table.get_mut(topic) {
         Some(partitions) => drop(partitions.insert(partition, committed)),
-        None => drop(table.insert(topic.into(), BTreeMap::from([(partition, committed)]))),
+        None => drop(table.insert(topic.into(), OrdMap::from([(partition, committed)]))),
     }
 }
 
@@ -79,7 +79,7 @@ fn remove(table: &mut Table, topic: &str, partition: PartitionId) {
 pub struct Offsets {
     committed: Table,
     /// The offsets in each producer's open transaction. They take effect when that transaction commits (KIP-98).
-    pending: BTreeMap<ProducerId, Table>,
+    pending: OrdMap<ProducerId, Table>,
 }
 
 impl Offsets {
@@ -152,12 +152,12 @@ impl Offsets {
     }
 
     /// Returns all committed offsets, by topic.
-    pub fn iter(&self) -> impl Iterator<Item = (&Arc<str>, &BTreeMap<PartitionId, Committed>)> {
+    pub fn iter(&self) -> impl Iterator<Item = (&Arc<str>, &OrdMap<PartitionId, Committed>)> {
         self.committed.iter()
     }
 
     /// Returns the committed offsets stored under this topic name, including those of deleted topics.
-    pub fn of_topic(&self, topic: &str) -> Option<&BTreeMap<PartitionId, Committed>> {
+    pub fn of_topic(&self, topic: &str) -> Option<&OrdMap<PartitionId, Committed>> {
         self.committed.get(topic)
     }
 

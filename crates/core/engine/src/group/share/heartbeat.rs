@@ -1,9 +1,9 @@
 //! ShareGroupHeartbeat (API key 76, version 1), with which members join, report their subscription, and receive their
 //! assignment.
 
-use alloc::collections::BTreeSet;
 use alloc::string::ToString as _;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use ottla_protocol::messages::{
@@ -101,7 +101,7 @@ impl ShareGroup {
             return false;
         }
         let targets = self.durable.targets.values().flatten();
-        let assigned: BTreeSet<_> = targets.flat_map(|(topic, ids)| ids.iter().map(move |id| (topic, id))).collect();
+        let assigned: OrdSet<_> = targets.flat_map(|(topic, ids)| ids.iter().map(move |id| (topic, id))).collect();
         self.assignable(cx).iter().any(|(topic, ids)| ids.iter().any(|id| !assigned.contains(&(topic, id))))
     }
 }

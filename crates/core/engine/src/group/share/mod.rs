@@ -9,11 +9,11 @@ mod partitions;
 mod records;
 
 use alloc::borrow::Cow;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::share_group_describe_response as described;
@@ -43,9 +43,9 @@ type Member = modern::Member<Share>;
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct Share {
     /// The topics for which the share coordinator may hold state.
-    topics: BTreeMap<TopicId, TopicState>,
+    topics: OrdMap<TopicId, TopicState>,
     /// The number of members that subscribe to each topic. Derived from the members.
-    names: BTreeMap<String, usize>,
+    names: OrdMap<String, usize>,
 }
 
 /// The state of a share group that is not stored.
@@ -158,7 +158,7 @@ impl Protocol for Share {
         Some(assign::simple(&subscribers.collect::<Vec<_>>(), &group.assignable(cx)))
     }
 
-    fn subscription(_: &ShareGroup, member: &Member, cx: &Context<'_>) -> Option<BTreeSet<TopicId>> {
+    fn subscription(_: &ShareGroup, member: &Member, cx: &Context<'_>) -> Option<OrdSet<TopicId>> {
         Some(member.metadata.subscribed_topic_names.iter().filter_map(|it| Some(cx.topics.by_name(it)?.id)).collect())
     }
 

@@ -6,12 +6,12 @@
 //!
 //! The group epoch serves as the state epoch. A topic changes as a whole, and a group makes one change at a time.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Offset, PartitionId, TopicId};
@@ -33,14 +33,14 @@ const RETRY_BACKOFF_MS: i64 = 5_000;
 /// The operations of one change.
 pub(in crate::group) type StateOperations = Vec<(LogId, StateOperation)>;
 
-type TopicStates = BTreeMap<TopicId, TopicState>;
+type TopicStates = OrdMap<TopicId, TopicState>;
 
 /// The partitions of a topic that have state, or may have. A topic with neither kind of partition is being deleted.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(super) struct TopicState {
     name: String,
-    initializing: BTreeSet<PartitionId>,
-    initialized: BTreeSet<PartitionId>,
+    initializing: OrdSet<PartitionId>,
+    initialized: OrdSet<PartitionId>,
 }
 
 impl TopicState {
@@ -51,17 +51,17 @@ impl TopicState {
 
 impl ShareGroup {
     /// Returns the initialized partitions of each topic.
-    pub(in crate::group) fn initialized(&self) -> impl Iterator<Item = (TopicId, &BTreeSet<PartitionId>)> {
+    pub(in crate::group) fn initialized(&self) -> impl Iterator<Item = (TopicId, &OrdSet<PartitionId>)> {
         let topics = self.durable.protocol.topics.iter().map(|(id, topic)| (*id, &topic.initialized));
         topics.filter(|(_, partitions)| !partitions.is_empty())
     }
 
-    pub(in crate::group) fn initialized_of(&self, topic: TopicId) -> Option<&BTreeSet<PartitionId>> {
+    pub(in crate::group) fn initialized_of(&self, topic: TopicId) -> Option<&OrdSet<PartitionId>> {
         self.durable.protocol.topics.get(&topic).map(|topic| &topic.initialized)
     }
 
     /// Returns the topics for which the share coordinator may hold state.
-    pub(in crate::group) fn topics_with_state(&self) -> BTreeSet<TopicId> {
+    pub(in crate::group) fn topics_with_state(&self) -> OrdSet<TopicId> {
         self.durable.protocol.topics.keys().copied().collect()
     }
 
@@ -78,7 +78,7 @@ impl ShareGroup {
     /// Returns the subscribed topics that have a partition without state.
     fn uninitialized<'a>(&self, cx: &Context<'a>) -> impl Iterator<Item = &'a Arc<Topic>> {
         self.subscribed(cx)
-            .filter(|topic| self.initialized_of(topic.id).map_or(0, BTreeSet::len) < topic.partitions.len())
+            .filter(|topic| self.initialized_of(topic.id).map_or(0, OrdSet::len) < topic.partitions.len())
     }
 
     /// Returns whether an initialization is due or in progress.
@@ -98,7 +98,7 @@ impl ShareGroup {
             self.transient.initialized_epoch = Some(self.epoch());
             return Vec::new();
         }
-        match self.plan_initialization(self.uninitialized(cx), BTreeMap::new(), cx) {
+        match self.plan_initialization(self.uninitialized(cx), OrdMap::new(), cx) {
             Ok((topics, start_offsets)) => self.initialize(&topics, start_offsets, Pending::Subscription, out),
             Err(error) => {
                 self.on_initialization_failed(error.message, cx, out);
@@ -110,11 +110,11 @@ impl ShareGroup {
     /// Begins to set the start offsets of existing partitions, creating the group if needed. The group must be empty.
     pub(in crate::group) fn begin_reset(
         &mut self,
-        start_offsets: BTreeMap<LogId, Option<Offset>>,
+        start_offsets: OrdMap<LogId, Option<Offset>>,
         cx: &Context<'_>,
         out: &mut Outcome,
     ) -> Result<StateOperations, ApiError> {
-        let ids: BTreeSet<TopicId> = start_offsets.keys().map(|log| log.topic_id).collect();
+        let ids: OrdSet<TopicId> = start_offsets.keys().map(|log| log.topic_id).collect();
         let (topics, start_offsets) =
             self.plan_initialization(ids.into_iter().filter_map(|id| cx.topics.by_id(id)), start_offsets, cx)?;
         if self.is_dead() {
@@ -130,9 +130,9 @@ impl ShareGroup {
     fn plan_initialization<'a>(
         &self,
         topics: impl Iterator<Item = &'a Arc<Topic>>,
-        mut start_offsets: BTreeMap<LogId, Option<Offset>>,
+        mut start_offsets: OrdMap<LogId, Option<Offset>>,
         cx: &Context<'_>,
-    ) -> Result<(TopicStates, BTreeMap<LogId, Option<Offset>>), ApiError> {
+    ) -> Result<(TopicStates, OrdMap<LogId, Option<Offset>>), ApiError> {
         let mut states = self.durable.protocol.topics.clone();
         for topic in topics {
             let state = states
@@ -157,7 +157,7 @@ impl ShareGroup {
     fn initialize(
         &mut self,
         topics: &TopicStates,
-        start_offsets: BTreeMap<LogId, Option<Offset>>,
+        start_offsets: OrdMap<LogId, Option<Offset>>,
         pending: Pending,
         out: &mut Outcome,
     ) -> StateOperations {
@@ -171,7 +171,7 @@ impl ShareGroup {
     /// Begins to delete the state of some of the [`Self::topics_with_state`]. The group must be empty.
     pub(in crate::group) fn begin_deletion(
         &mut self,
-        ids: &BTreeSet<TopicId>,
+        ids: &OrdSet<TopicId>,
         cx: &Context<'_>,
         out: &mut Outcome,
     ) -> StateOperations {
@@ -192,7 +192,7 @@ impl ShareGroup {
     /// Ends the pending change, given the result for each of its topics.
     pub(in crate::group) fn end_change(
         &mut self,
-        results: &BTreeMap<TopicId, Result<(), ErrorCode>>,
+        results: &OrdMap<TopicId, Result<(), ErrorCode>>,
         cx: &Context<'_>,
         out: &mut Outcome,
     ) {
@@ -242,7 +242,7 @@ fn size_bytes(states: &TopicStates, of_name: fn(&str) -> usize) -> usize {
 /// Builds the record of a group's topic states, or its tombstone.
 pub(super) fn record(group_id: &str, states: Option<&TopicStates>) -> GroupRecord {
     let value = states.map(|states| {
-        let list = |select: fn(&TopicState) -> &BTreeSet<PartitionId>| {
+        let list = |select: fn(&TopicState) -> &OrdSet<PartitionId>| {
             let topics = states.iter().filter(|(_, state)| !select(state).is_empty());
             let topics = topics.map(|(topic_id, state)| TopicPartitionsInfo {
                 topic_id: *topic_id,

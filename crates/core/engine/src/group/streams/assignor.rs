@@ -4,11 +4,11 @@
 //! is, or else goes to a process that already has its state. Standby tasks then fill up the least loaded members. A
 //! process never gets the same task twice.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::PartitionId;
 
 use super::tasks::{Role, Tasks};
@@ -106,7 +106,7 @@ pub(super) fn assign(members: &[Candidate<'_>], sets: &[TaskSet<'_>]) -> Vec<Tas
 }
 
 fn list_tasks<'a>(members: &[Candidate<'_>], sets: &[TaskSet<'a>], processes: usize) -> Vec<Task<'a>> {
-    let (mut tasks, mut ranges) = (Vec::new(), BTreeMap::new());
+    let (mut tasks, mut ranges) = (Vec::new(), OrdMap::new());
     for TaskSet { subtopology, count, standbys } in sets {
         let (start, standbys) = (tasks.len(), (*standbys).min(processes - 1));
         let task = |partition| Task { subtopology, partition, standbys, claims: Vec::new(), holders: Vec::new() };
@@ -139,7 +139,7 @@ type Rank = (usize, usize, usize);
 struct Process {
     zone: usize,
     /// The task count and index of each member.
-    members: BTreeSet<(usize, usize)>,
+    members: OrdSet<(usize, usize)>,
     tasks: usize,
 }
 
@@ -160,7 +160,7 @@ struct Loads<'a> {
     members: Vec<(usize, usize)>,
     processes: Vec<Process>,
     /// The tag values and the processes of each zone.
-    zones: Vec<(&'a [Option<&'a str>], BTreeSet<Rank>)>,
+    zones: Vec<(&'a [Option<&'a str>], OrdSet<Rank>)>,
     /// The number of tasks that every member should get.
     quota: usize,
     /// The number of members that may still get one task more than `quota`.
@@ -170,13 +170,13 @@ struct Loads<'a> {
 impl<'a> Loads<'a> {
     fn new(members: &'a [Candidate<'a>]) -> Self {
         let mut loads = Self::default();
-        let has_zones = members.iter().map(|member| &member.tags).collect::<BTreeSet<_>>().len() <= MAX_ZONES;
-        let (mut processes, mut zones) = (BTreeMap::new(), BTreeMap::new());
+        let has_zones = members.iter().map(|member| &member.tags).collect::<OrdSet<_>>().len() <= MAX_ZONES;
+        let (mut processes, mut zones) = (OrdMap::new(), OrdMap::new());
         for (index, member) in members.iter().enumerate() {
             let process = *processes.entry(member.process_id).or_insert_with(|| {
                 let tags = if has_zones { &member.tags[..] } else { &[] };
                 let zone = *zones.entry(tags).or_insert_with(|| {
-                    loads.zones.push((tags, BTreeSet::new()));
+                    loads.zones.push((tags, OrdSet::new()));
                     loads.zones.len() - 1
                 });
                 loads.processes.push(Process { zone, ..Process::default() });

@@ -1,12 +1,12 @@
 //! Matches a topology against the cluster's topics, which gives the number of tasks of each subtopology and the number
 //! of partitions of each internal topic. The work is O(n log n) in the size of the topology.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::group::java_hash;
 use ottla_protocol::messages::streams_group_topology_value::{CopartitionGroup, Subtopology};
 
@@ -19,7 +19,7 @@ use crate::metadata::image::Topics;
 pub(super) const MAX_INPUT_PARTITIONS: usize = 100_000;
 
 /// Partition counts by topic name.
-type Counts<'a> = BTreeMap<&'a str, i32>;
+type Counts<'a> = OrdMap<&'a str, i32>;
 
 /// Why a topology cannot run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub(super) enum Problem {
     MissingSourceTopics(String),
     IncorrectlyPartitioned(String),
     /// The partition count of each internal topic that has to be created.
-    MissingInternalTopics(BTreeMap<String, i32>),
+    MissingInternalTopics(OrdMap<String, i32>),
 }
 
 impl Problem {
@@ -49,7 +49,7 @@ pub(super) struct Configuration {
     /// The hash of the topics from which this configuration was computed.
     pub(super) metadata_hash: i64,
     /// The number of tasks of each subtopology.
-    pub(super) tasks: Result<BTreeMap<Arc<str>, i32>, Problem>,
+    pub(super) tasks: Result<OrdMap<Arc<str>, i32>, Problem>,
 }
 
 impl Configuration {
@@ -69,17 +69,16 @@ pub(super) fn partition_count(topics: &Topics, name: &str) -> Option<i32> {
 }
 
 /// Lists the first three items, and counts the rest.
-pub(super) fn summarize<'a>(items: impl ExactSizeIterator<Item = &'a str>) -> String {
-    const SHOWN: usize = 3;
-    let rest = items.len().saturating_sub(SHOWN);
-    let shown = items.take(SHOWN).collect::<Vec<_>>().join(", ");
+pub(super) fn summarize<'a>(mut items: impl Iterator<Item = &'a str>) -> String {
+    let shown = items.by_ref().take(3).collect::<Vec<_>>().join(", ");
+    let rest = items.count();
     if rest == 0 { shown } else { format!("{shown} and {rest} additional topics") }
 }
 
-fn configure(topology: &Topology, topics: &Topics) -> Result<BTreeMap<Arc<str>, i32>, Problem> {
+fn configure(topology: &Topology, topics: &Topics) -> Result<OrdMap<Arc<str>, i32>, Problem> {
     let subtopologies = in_kafka_order(&topology.record.subtopologies);
     let sources = subtopologies.iter().flat_map(|it| &it.source_topics).map(String::as_str);
-    let missing: BTreeSet<_> = sources.filter(|name| topics.by_name(name).is_none()).collect();
+    let missing: OrdSet<_> = sources.filter(|name| topics.by_name(name).is_none()).collect();
     if !missing.is_empty() {
         let detail = format!("Source topics {} are missing.", summarize(missing.into_iter()));
         return Err(Problem::MissingSourceTopics(detail));
@@ -90,7 +89,7 @@ fn configure(topology: &Topology, topics: &Topics) -> Result<BTreeMap<Arc<str>, 
             copartition(subtopology, group, topics, &mut counts)?;
         }
     }
-    let (mut tasks, mut input_partitions) = (BTreeMap::new(), 0_usize);
+    let (mut tasks, mut input_partitions) = (OrdMap::new(), 0_usize);
     for subtopology in &subtopologies {
         let id = subtopology.subtopology_id.as_str();
         let sizes: Vec<i32> = inputs(subtopology).filter_map(|name| effective_count(name, topics, &counts)).collect();
@@ -129,7 +128,7 @@ fn in_kafka_order(subtopologies: &[Subtopology]) -> Vec<&Subtopology> {
 /// The result is that of repeated passes over the subtopologies, in which each one is decided as soon as the count of
 /// any of its inputs is known. A queue ordered by pass and position avoids the quadratic cost of making those passes.
 fn repartition_counts<'a>(subtopologies: &[&'a Subtopology], topics: &Topics) -> Result<Counts<'a>, Problem> {
-    let (mut counts, mut readers) = (Counts::new(), BTreeMap::<&str, Vec<usize>>::new());
+    let (mut counts, mut readers) = (Counts::new(), OrdMap::<&str, Vec<usize>>::new());
     for (position, subtopology) in subtopologies.iter().enumerate() {
         for topic in &subtopology.repartition_source_topics {
             readers.entry(&topic.name).or_default().push(position);
@@ -138,7 +137,7 @@ fn repartition_counts<'a>(subtopologies: &[&'a Subtopology], topics: &Topics) ->
             }
         }
     }
-    let mut queue: BTreeSet<_> = (0..subtopologies.len()).map(|position| (0_usize, position)).collect();
+    let mut queue: OrdSet<_> = (0..subtopologies.len()).map(|position| (0_usize, position)).collect();
     let mut is_decided = alloc::vec![false; subtopologies.len()];
     while let Some((pass, position)) = queue.pop_first() {
         if is_decided[position] {
@@ -210,7 +209,7 @@ fn effective_count(name: &str, topics: &Topics, counts: &Counts<'_>) -> Option<i
 }
 
 fn check_internal_topics(topology: &Topology, topics: &Topics, counts: &Counts<'_>) -> Result<(), Problem> {
-    let mut missing = BTreeMap::new();
+    let mut missing = OrdMap::new();
     for (name, expected) in topology.internal_topics().filter_map(|topic| counts.get_key_value(topic.name.as_str())) {
         match partition_count(topics, name) {
             None => drop(missing.insert((*name).to_string(), *expected)),

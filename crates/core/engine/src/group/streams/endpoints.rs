@@ -1,9 +1,9 @@
 //! Tells each member which instance holds which partitions, so that it can route interactive queries.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::ToString as _;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::messages::streams_group_heartbeat_response::{Endpoint, EndpointToPartitions, TopicPartition};
 
 use super::configure::partition_count;
@@ -13,7 +13,7 @@ use super::{Context, Member, StreamsGroup};
 use crate::group::modern::hash_bytes;
 
 /// Partitions by topic name.
-type Partitions<'a> = BTreeMap<&'a str, BTreeSet<i32>>;
+type Partitions<'a> = OrdMap<&'a str, OrdSet<i32>>;
 
 /// Hashes a member's endpoint and tasks. Returns 0 for a member without an endpoint.
 pub(super) fn fingerprint(member: &Member) -> u64 {
@@ -43,7 +43,7 @@ impl StreamsGroup {
     /// Returns the input partitions of the tasks at each endpoint. The threads of an instance share one entry, because
     /// clients before Kafka 4.4 keep only the last entry for an endpoint.
     pub(super) fn partitions_by_endpoint(&self, cx: &Context<'_>) -> Vec<EndpointToPartitions> {
-        let mut endpoints = BTreeMap::<_, [Partitions<'_>; 2]>::new();
+        let mut endpoints = OrdMap::<_, [Partitions<'_>; 2]>::new();
         for member in self.durable.members.values() {
             let Some(endpoint) = &member.metadata.user_endpoint else { continue };
             let lists = endpoints.entry((&endpoint.host, endpoint.port)).or_default();
@@ -59,7 +59,7 @@ impl StreamsGroup {
                 }
             }
         }
-        let topic = |(topic, partitions): (&str, BTreeSet<i32>)| TopicPartition {
+        let topic = |(topic, partitions): (&str, OrdSet<i32>)| TopicPartition {
             topic: topic.to_string(),
             partitions: partitions.into_iter().collect(),
             ..Default::default()

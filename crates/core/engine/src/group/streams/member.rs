@@ -1,10 +1,10 @@
 //! What a member of a streams group reports about itself, and the memory that this takes.
 
-use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::messages::streams_group_heartbeat_request::{self as request, TaskOffset};
 use ottla_protocol::messages::streams_group_member_metadata_value::{Endpoint, KeyValue};
@@ -87,7 +87,7 @@ pub(super) fn updated_metadata(
 ) -> StreamsGroupMemberMetadataValue {
     let endpoint = |it: &request::Endpoint| Endpoint { host: it.host.clone(), port: it.port, ..Default::default() };
     let tags = |tags: &Vec<request::KeyValue>| {
-        let sorted: BTreeMap<_, _> = tags.iter().map(|tag| (tag.key.clone(), tag.value.clone())).collect();
+        let sorted: OrdMap<_, _> = tags.iter().map(|tag| (tag.key.clone(), tag.value.clone())).collect();
         sorted.into_iter().map(|(key, value)| KeyValue { key, value, ..Default::default() }).collect()
     };
     // A join replaces the endpoint even with null, because a restarted static member may no longer have one.

@@ -20,11 +20,11 @@ mod topology;
 mod validate;
 
 use alloc::borrow::Cow;
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::{
@@ -58,7 +58,7 @@ pub(super) struct Streams {
     metadata: Option<StreamsGroupMetadataValue>,
     // The fields below are derived from the members.
     /// The subtopology, partition, member id and role of each task that is assigned or pending revocation.
-    holders: BTreeSet<(Arc<str>, PartitionId, Arc<str>, Role)>,
+    holders: OrdSet<(Arc<str>, PartitionId, Arc<str>, Role)>,
     /// The wrapping sum of every member's [`endpoints::fingerprint`].
     endpoints: u64,
 }
@@ -70,7 +70,7 @@ pub(super) struct Transient {
     configuration: Option<(Arc<Configuration>, u64)>,
     /// The configs that the assignor depends on, as of the last check.
     assignment_configs: Vec<(&'static str, String)>,
-    task_offsets: BTreeMap<Arc<str>, TaskOffsets>,
+    task_offsets: OrdMap<Arc<str>, TaskOffsets>,
     /// The memory used by `task_offsets`, in bytes.
     task_offset_bytes: usize,
     /// The first member that requested a shutdown of the whole application.
@@ -169,7 +169,7 @@ impl Protocol for Streams {
         (!group.timers.is_set(&Timer::Protocol)).then(|| group.assign(cx))
     }
 
-    fn subscription(_: &StreamsGroup, _: &Member, _: &Context<'_>) -> Option<BTreeSet<TaskKey>> {
+    fn subscription(_: &StreamsGroup, _: &Member, _: &Context<'_>) -> Option<OrdSet<TaskKey>> {
         None
     }
 

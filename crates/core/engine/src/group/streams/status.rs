@@ -1,11 +1,11 @@
 //! The status list of a heartbeat response, and the creation of the internal topics that it reports as missing.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use ottla_access::acl::{Operation, ResourceType};
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use ottla_protocol::messages::streams_group_heartbeat_response::Status;
@@ -99,12 +99,7 @@ impl StreamsGroup {
     }
 
     /// Requests the creation of missing topics if the sender may create all of them. Returns what prevents it.
-    fn create_topics(
-        &mut self,
-        missing: &BTreeMap<String, i32>,
-        cx: &Context<'_>,
-        out: &mut Outcome,
-    ) -> Option<String> {
+    fn create_topics(&mut self, missing: &OrdMap<String, i32>, cx: &Context<'_>, out: &mut Outcome) -> Option<String> {
         let is_denied = |name: &&str| match cx.visible_topics {
             VisibleTopics::All => false,
             VisibleTopics::Describable(it) => {
@@ -125,7 +120,7 @@ impl StreamsGroup {
     }
 
     /// Returns as many of the missing topics as the controller should create in one step, and at least one.
-    fn next_topics(&self, missing: &BTreeMap<String, i32>) -> Vec<CreatableTopic> {
+    fn next_topics(&self, missing: &OrdMap<String, i32>) -> Vec<CreatableTopic> {
         let (mut topics, mut cost) = (Vec::<CreatableTopic>::new(), 0);
         for topic in self.durable.protocol.topology.iter().flat_map(|topology| topology.internal_topics()) {
             let is_listed = || topics.iter().any(|listed| listed.name == topic.name);

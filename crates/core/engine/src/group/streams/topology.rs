@@ -1,10 +1,10 @@
 //! The topology of a Kafka Streams application: its subtopologies, and the topics that they read and write.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::messages::streams_group_topology_value::{CopartitionGroup, Subtopology, TopicConfig, TopicInfo};
 use ottla_protocol::messages::{StreamsGroupTopologyValue, streams_group_heartbeat_request as request};
 
@@ -16,7 +16,7 @@ pub(super) struct Topology {
     /// The topology's record, with the subtopologies sorted by id.
     pub(super) record: StreamsGroupTopologyValue,
     /// The id of the subtopology that reads each source topic or repartition topic.
-    pub(super) readers: BTreeMap<String, Arc<str>>,
+    pub(super) readers: OrdMap<String, Arc<str>>,
     /// The approximate memory used, in bytes.
     pub(super) held_bytes: usize,
 }
@@ -24,7 +24,7 @@ pub(super) struct Topology {
 impl Topology {
     pub(super) fn new(mut record: StreamsGroupTopologyValue) -> Self {
         record.subtopologies.sort_by(|a, b| a.subtopology_id.cmp(&b.subtopology_id));
-        let mut readers = BTreeMap::new();
+        let mut readers = OrdMap::new();
         for subtopology in &record.subtopologies {
             let id: Arc<str> = subtopology.subtopology_id.as_str().into();
             readers.extend(inputs(subtopology).map(|topic| (topic.into(), id.clone())));

@@ -1,10 +1,10 @@
 //! Heartbeat validation that does not depend on group state.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::messages::StreamsGroupHeartbeatRequest;
 use ottla_protocol::messages::streams_group_heartbeat_request::Topology;
@@ -55,7 +55,7 @@ pub(super) fn validate(request: &StreamsGroupHeartbeatRequest, settings: &Settin
         if offsets.len() > MAX_INPUT_PARTITIONS {
             return Err(invalid("The heartbeat lists too many task offsets."));
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = OrdSet::new();
         if let Some(it) = offsets.iter().find(|it| !seen.insert((&it.subtopology_id, it.partition))) {
             return Err(invalid(&format!(
                 "Task offsets contain a duplicate entry for subtopology {} and partition {}.",
@@ -76,7 +76,7 @@ fn validate_topology(topology: &Topology, settings: &Settings) -> Result<(), Api
         )));
     }
     let listed = |is_bad: fn(&str) -> bool| {
-        let bad: BTreeSet<&str> = topology_topics(topology).filter(|name| is_bad(name)).collect();
+        let bad: OrdSet<&str> = topology_topics(topology).filter(|name| is_bad(name)).collect();
         (!bad.is_empty()).then(|| Vec::from_iter(bad).join(","))
     };
     if let Some(names) = listed(names::is_internal) {

@@ -1,9 +1,9 @@
 //! A registered broker (KIP-631).
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{BrokerEpoch, Uuid};
 use ottla_protocol::messages::RegisterBrokerRecord;
 use ottla_protocol::messages::register_broker_record::{BrokerEndpoint, BrokerFeature};
@@ -35,9 +35,9 @@ pub struct Broker {
     /// The broker epoch, which is the offset of the registration record.
     pub epoch: BrokerEpoch,
     /// Endpoints by listener name.
-    pub endpoints: BTreeMap<String, Endpoint>,
+    pub endpoints: OrdMap<String, Endpoint>,
     /// The minimum and maximum supported level of each feature.
-    pub features: BTreeMap<String, (i16, i16)>,
+    pub features: OrdMap<String, (i16, i16)>,
     /// `broker.rack`.
     pub rack: Option<String>,
     /// Whether the broker is fenced.

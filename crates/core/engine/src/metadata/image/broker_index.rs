@@ -1,25 +1,25 @@
 //! An index of the partitions by broker. With it, the controller can fence a broker or place a replica without visiting
 //! every partition of the cluster.
 
-use alloc::collections::BTreeMap;
-use alloc::collections::btree_map::Entry;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
+use ottla_collections::entry::Entry;
 use ottla_protocol::ids::{NodeId, PartitionId, Uuid};
 
 use super::Partition;
 
 /// Sorted partition ids by topic name.
-type PartitionsByTopic = BTreeMap<Arc<str>, Vec<PartitionId>>;
+type PartitionsByTopic = OrdMap<Arc<str>, Vec<PartitionId>>;
 
 /// The replicas and leaderships of each broker. Empty entries are removed, so equal metadata has equal indexes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(super) struct BrokerIndex {
     /// Clones of an image share these maps, because leader and ISR changes do not modify them.
-    replicas: BTreeMap<NodeId, Arc<PartitionsByTopic>>,
-    replicas_by_log_dir: BTreeMap<(NodeId, Uuid), usize>,
-    leaderships: BTreeMap<NodeId, usize>,
+    replicas: OrdMap<NodeId, Arc<PartitionsByTopic>>,
+    replicas_by_log_dir: OrdMap<(NodeId, Uuid), usize>,
+    leaderships: OrdMap<NodeId, usize>,
 }
 
 impl BrokerIndex {
@@ -79,11 +79,11 @@ fn log_dirs(partition: &Partition) -> impl Iterator<Item = (NodeId, Uuid)> {
     partition.replicas.iter().copied().zip(partition.directories.iter().copied())
 }
 
-fn increment<K: Ord>(counts: &mut BTreeMap<K, usize>, key: K) {
+fn increment<K: Ord>(counts: &mut OrdMap<K, usize>, key: K) {
     *counts.entry(key).or_default() += 1;
 }
 
-fn decrement<K: Ord>(counts: &mut BTreeMap<K, usize>, key: K) {
+fn decrement<K: Ord>(counts: &mut OrdMap<K, usize>, key: K) {
     let Entry::Occupied(mut count) = counts.entry(key) else { unreachable!("every partition is in the index") };
     *count.get_mut() -= 1;
     if *count.get() == 0 {

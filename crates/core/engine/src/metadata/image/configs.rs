@@ -1,8 +1,8 @@
 //! Dynamic configurations by resource.
 
-use alloc::collections::BTreeMap;
 use alloc::string::{String, ToString as _};
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 
 use crate::config::ConfigMap;
@@ -88,7 +88,7 @@ impl ConfigResource {
 /// Config overrides by resource. Resources without overrides have no entry.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Configs {
-    resources: BTreeMap<ConfigResource, ConfigMap>,
+    resources: OrdMap<ConfigResource, ConfigMap>,
 }
 
 impl Configs {

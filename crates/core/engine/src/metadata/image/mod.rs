@@ -15,9 +15,9 @@ mod snapshot;
 mod tests;
 mod topics;
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
@@ -44,13 +44,13 @@ pub struct Image {
     /// The quorum epoch of the last applied record.
     pub epoch: i32,
     /// Finalized features by name (KIP-584), without `kraft.version`.
-    pub features: BTreeMap<String, i16>,
+    pub features: OrdMap<String, i16>,
     /// The level of `kraft.version`, which is stored in control records.
     pub kraft_version: i16,
     /// Registered brokers.
-    pub brokers: BTreeMap<NodeId, Broker>,
+    pub brokers: OrdMap<NodeId, Broker>,
     /// Registered controllers.
-    pub controllers: BTreeMap<NodeId, RegisterControllerRecord>,
+    pub controllers: OrdMap<NodeId, RegisterControllerRecord>,
     /// Topics and their partitions.
     pub topics: Topics,
     /// Dynamic configurations.

@@ -1,6 +1,5 @@
 //! The ACLs, SCRAM credentials and client quotas in the metadata log, and their records.
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -8,6 +7,7 @@ use alloc::vec::Vec;
 use ottla_access::acl::{Acl, Acls, Operation, PatternType, Permission, ResourceType};
 use ottla_access::quota::{QuotaEntity, Quotas};
 use ottla_access::scram::{ScramCredential, ScramMechanism};
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::client_quota_record::EntityData;
 use ottla_protocol::messages::{
@@ -21,10 +21,10 @@ type Credentials = Vec<ScramCredential>;
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct SecurityMetadata {
     acls: Arc<Acls>,
-    users: Arc<BTreeMap<String, Credentials>>,
+    users: Arc<OrdMap<String, Credentials>>,
     quotas: Arc<Quotas>,
     /// Delegation tokens by id. Ottla does not accept them, but preserves them for Apache Kafka nodes.
-    tokens: Arc<BTreeMap<String, DelegationTokenRecord>>,
+    tokens: Arc<OrdMap<String, DelegationTokenRecord>>,
 }
 
 impl SecurityMetadata {

@@ -1,10 +1,10 @@
 //! Topics and partitions.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::PartitionChangeRecord;
 
@@ -55,10 +55,10 @@ fn normalize(name: &str) -> Option<String> {
 /// two images differ in only a few topics at any time, so they share topics through `Arc`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Topics {
-    by_name: BTreeMap<Arc<str>, TopicId>,
-    by_id: BTreeMap<TopicId, Arc<Topic>>,
+    by_name: OrdMap<Arc<str>, TopicId>,
+    by_id: OrdMap<TopicId, Arc<Topic>>,
     /// The normalized name (`.` replaced with `_`) and id of each topic whose name contains `.` or `_`.
-    normalized: BTreeSet<(String, TopicId)>,
+    normalized: OrdSet<(String, TopicId)>,
     by_broker: BrokerIndex,
     partition_count: usize,
     counts: PartitionCounts,

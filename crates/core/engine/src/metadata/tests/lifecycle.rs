@@ -153,7 +153,7 @@ fn in_flight_operations_see_earlier_ones_and_complete_in_order() {
 #[test]
 fn producer_ids_are_never_reused() {
     let mut node = Node::new();
-    let mut seen = alloc::collections::BTreeSet::new();
+    let mut seen = ottla_collections::OrdSet::new();
     for round in 0..4 {
         for _ in 0..1500 {
             assert!(seen.insert(producer_id(&mut node)));

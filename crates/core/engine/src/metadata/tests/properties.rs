@@ -6,11 +6,11 @@
 //! - acknowledged changes survive crashes;
 //! - partitions are well-formed.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, PartitionId, TopicId};
 use ottla_protocol::messages::create_partitions_request::{CreatePartitionsRequest, CreatePartitionsTopic};
 use ottla_protocol::messages::delete_topics_request::DeleteTopicsRequest;
@@ -62,9 +62,9 @@ fn steps() -> impl Strategy<Value = Vec<Step>> {
 /// is in flight.
 #[derive(Default)]
 struct Client {
-    known: BTreeMap<&'static str, Option<(usize, Option<String>)>>,
+    known: OrdMap<&'static str, Option<(usize, Option<String>)>>,
     in_flight: Vec<(RequestId, Step)>,
-    producer_ids: BTreeSet<i64>,
+    producer_ids: OrdSet<i64>,
 }
 
 impl Client {
@@ -169,10 +169,10 @@ fn body(step: &Step) -> Option<(i16, RequestBody)> {
 /// The topic ids, leaders and epochs observed so far.
 #[derive(Default)]
 struct Observer {
-    ids: BTreeMap<TopicId, String>,
-    deleted: BTreeSet<TopicId>,
-    leaders: BTreeMap<(TopicId, PartitionId, i32), Option<NodeId>>,
-    epochs: BTreeMap<(TopicId, PartitionId), i32>,
+    ids: OrdMap<TopicId, String>,
+    deleted: OrdSet<TopicId>,
+    leaders: OrdMap<(TopicId, PartitionId, i32), Option<NodeId>>,
+    epochs: OrdMap<(TopicId, PartitionId), i32>,
     broker_epoch: i64,
 }
 
@@ -197,7 +197,7 @@ impl Observer {
                 assert_eq!(partition.leader, Some(NodeId::new(1)));
             }
         }
-        let live: BTreeSet<TopicId> = image.topics.iter().map(|topic| topic.id).collect();
+        let live: OrdSet<TopicId> = image.topics.iter().map(|topic| topic.id).collect();
         self.deleted = self.ids.keys().copied().filter(|id| !live.contains(id)).collect();
         // The two colliding names never exist at the same time.
         assert!(image.topics.by_name("c.d").is_none() || image.topics.by_name("c_d").is_none());

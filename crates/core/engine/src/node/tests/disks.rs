@@ -1,9 +1,10 @@
 //! The logs of a [`TestNode`](super::driver::TestNode), with injected faults.
 
-use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::log::{
     AppendReport, CleanReport, DiskJob, DiskReport, LogClean, LogDirUsage, LogId, LogOpen, LogState, LogWrite,
@@ -15,11 +16,11 @@ use crate::raft::tests::disk::{Disk, LOG_DIR, end_of};
 /// The state that survives a restart.
 #[derive(Debug, Default)]
 pub(super) struct Disks {
-    pub(super) logs: BTreeMap<LogId, Disk>,
+    pub(super) logs: OrdMap<LogId, Disk>,
     /// Whether appends, snapshots and log creation fail with a full disk.
     pub(super) is_full: bool,
     /// Logs that reject appends until they are reopened.
-    needs_reopen: BTreeSet<LogId>,
+    needs_reopen: OrdSet<LogId>,
     /// Jobs on these logs fail.
     pub(super) broken: Vec<(LogId, StorageErrorKind)>,
     pub(super) strays: Vec<LogId>,

@@ -2,7 +2,6 @@
 //! order within each queue. Each log has one queue for flushes and one for its other jobs.
 #![allow(clippy::wildcard_enum_match_arm, reason = "every effect other than a response is a job")]
 
-use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec;
@@ -10,6 +9,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_access::Principal;
+use ottla_collections::OrdMap;
 use ottla_protocol::frame::encode_response;
 use ottla_protocol::ids::{LeaderEpoch, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{DiskJob, LogId};
@@ -38,8 +38,8 @@ pub(super) struct TestNode {
     jobs: Vec<Effect>,
     /// Jobs that match this predicate do not run until `release` is called.
     held: Option<fn(&Effect) -> bool>,
-    responses: BTreeMap<RequestId, Response>,
-    versions: BTreeMap<RequestId, i16>,
+    responses: OrdMap<RequestId, Response>,
+    versions: OrdMap<RequestId, i16>,
     pub(super) events: Vec<Event>,
     /// Every effect emitted since the last restart, in order, except `RespondLater` and `EncodeSnapshot`.
     pub(super) seen: Vec<Effect>,
@@ -70,8 +70,8 @@ impl TestNode {
             config,
             jobs: Vec::new(),
             held: None,
-            responses: BTreeMap::new(),
-            versions: BTreeMap::new(),
+            responses: OrdMap::new(),
+            versions: OrdMap::new(),
             events: Vec::new(),
             seen: Vec::new(),
             deferred_responses: 0,

@@ -1,10 +1,10 @@
 //! Tests with more partitions than one step should visit.
 
-use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::log::{DiskJob, LogId};
 
 use super::driver::{TestNode, batch};
@@ -47,7 +47,7 @@ fn logs_with_the_same_overrides_share_their_configuration() {
         let Effect::Disk(DiskJob::Open(open)) = effect else { return None };
         (open.log != LogId::METADATA).then(|| (Arc::as_ptr(&open.config), open.config.retention_ms == Some(5)))
     };
-    let configs: BTreeSet<_> = node.seen.iter().filter_map(config).collect();
+    let configs: OrdSet<_> = node.seen.iter().filter_map(config).collect();
     let overridden = configs.iter().filter(|(_, is_overridden)| *is_overridden).count();
     assert_eq!((configs.len(), overridden), (2, 1));
 }

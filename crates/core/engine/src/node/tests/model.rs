@@ -5,12 +5,12 @@
 //! produced record must be in the log exactly once, in order, and at its acknowledged offset if it has one. Consumers
 //! must have seen only records that are in the log.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence};
 use ottla_protocol::records::ProducerBatch;
 use proptest::prelude::*;
@@ -88,11 +88,11 @@ struct Fetch {
 
 #[derive(Default)]
 struct Clients {
-    sent: BTreeMap<RequestId, Sent>,
-    fetches: BTreeMap<RequestId, Fetch>,
+    sent: OrdMap<RequestId, Sent>,
+    fetches: OrdMap<RequestId, Fetch>,
     /// For each connection and partition, the producer's next sequence number and its last batch.
-    sequences: BTreeMap<(u64, i32), (i32, Vec<String>)>,
-    disconnected: BTreeSet<RequestId>,
+    sequences: OrdMap<(u64, i32), (i32, Vec<String>)>,
+    disconnected: OrdSet<RequestId>,
     count: u32,
 }
 
@@ -164,10 +164,10 @@ impl Clients {
         for log in &logs {
             let offsets: Vec<_> = log.iter().map(|(offset, _)| *offset).collect();
             assert_eq!(offsets, (0..i64::try_from(log.len()).unwrap()).collect::<Vec<_>>(), "offsets are contiguous");
-            let distinct: BTreeSet<_> = log.iter().map(|(_, value)| value).collect();
+            let distinct: OrdSet<_> = log.iter().map(|(_, value)| value).collect();
             assert_eq!(distinct.len(), log.len(), "no record is duplicated");
         }
-        let mut last_offsets: BTreeMap<(u64, i32), i64> = BTreeMap::new();
+        let mut last_offsets: OrdMap<(u64, i32), i64> = OrdMap::new();
         for (id, sent) in &self.sent {
             let log = &logs[usize::try_from(sent.partition).unwrap()];
             let at = log.iter().position(|(_, value)| *value == sent.values[0]);

@@ -1,10 +1,10 @@
 //! Share groups (KIP-932) in the group coordinator, and the administration of their offsets.
 
-use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::alter_share_group_offsets_request::{
@@ -182,7 +182,7 @@ fn a_compacted_log_yields_the_same_group() {
         let bytes = core::mem::take(&mut m.disk.logs.get_mut(&log).unwrap().log).concat();
         let views: Vec<_> = ottla_protocol::records::batches(&bytes).map(Result::unwrap).collect();
         let records: Vec<_> = views.iter().flat_map(|view| view.records().unwrap().map(Result::unwrap)).collect();
-        let mut keys = BTreeSet::new();
+        let mut keys = OrdSet::new();
         let latest: Vec<_> = records.iter().rev().filter(|record| keys.insert(record.key)).collect();
         latest.iter().rev().for_each(|record| m.plant_record(OFFSETS_TOPIC, record.key.unwrap(), record.value));
         m.restart();

@@ -3,12 +3,12 @@
 //! and requests that are too large to serve.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::messages::create_topics_request::CreatableTopic;
@@ -472,7 +472,7 @@ fn offset_fetch_with_many_partitions_per_group_is_split() {
     m.request(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
     let member = ConsumerGroupHeartbeatRequest { group_id: "readers".into(), ..join_heartbeat_request("a") };
     m.request(1, member);
-    let ids = BTreeMap::from(["orders", "returns"].map(|name| (name, m.log_id(name, 0).topic_id)));
+    let ids = OrdMap::from(["orders", "returns"].map(|name| (name, m.log_id(name, 0).topic_id)));
     for version in [9, 10] {
         let large = |group_id: &str| OffsetFetchRequestGroup {
             group_id: group_id.into(),

@@ -3,10 +3,10 @@
 //! Every step checks that no epoch has two leaders, and that all members receive the same committed records in the same
 //! order.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, StartupScan, StorageError, StorageErrorKind};
 use ottla_protocol::messages::api_versions_response::SupportedFeatureKey;
@@ -38,7 +38,7 @@ pub(super) struct Member {
     /// The epoch from the last `Elected` event, or `None` if the member is not the leader.
     pub(super) leader_epoch: Option<i32>,
     /// The delivered metadata records, by offset.
-    pub(super) applied: BTreeMap<Offset, MetadataRecord>,
+    pub(super) applied: OrdMap<Offset, MetadataRecord>,
     /// The offset after the last delivered record.
     pub(super) end: Offset,
     epoch: i32,
@@ -61,29 +61,29 @@ enum Event {
 
 /// The simulated quorum.
 pub(super) struct Cluster {
-    pub(super) members: BTreeMap<i32, Member>,
-    queue: BTreeMap<(u64, u64), (i32, u32, Event)>,
+    pub(super) members: OrdMap<i32, Member>,
+    queue: OrdMap<(u64, u64), (i32, u32, Event)>,
     pub(super) micros: u64,
     last: u64,
     random: Random,
     /// Requests in flight: the requester, its incarnation, the call id and the target.
-    requesters: BTreeMap<RequestId, (i32, u32, CallId, i32)>,
+    requesters: OrdMap<RequestId, (i32, u32, CallId, i32)>,
     /// Blocked network links, as `(from, to)`.
-    pub(super) blocked_links: BTreeSet<(i32, i32)>,
+    pub(super) blocked_links: OrdSet<(i32, i32)>,
     /// One in this many messages is lost; 0 disables loss.
     pub(super) loss: u64,
     /// Whether the leader rejects voter changes. A real leader rejects them until its controller is active.
     pub(super) rejects_voter_changes: bool,
     /// One in this many disk jobs stalls for up to four seconds; 0 disables stalls.
     pub(super) stalls: u64,
-    leaders: BTreeMap<i32, i32>,
+    leaders: OrdMap<i32, i32>,
     /// The record first delivered at each offset on any member; `None` for a control record.
-    committed: BTreeMap<Offset, Option<MetadataRecord>>,
+    committed: OrdMap<Offset, Option<MetadataRecord>>,
     log: MetadataLogConfig,
     /// The number of static voters; 0 for a dynamic quorum.
     voters: i32,
     /// The error code of each finished voter change that the test submitted, by change id.
-    pub(super) changes: BTreeMap<u64, i16>,
+    pub(super) changes: OrdMap<u64, i16>,
     next_record: u128,
 }
 
@@ -106,21 +106,21 @@ impl Cluster {
 
     pub(super) fn with_voters(seed: u64, voters: i32, observers: i32, log: MetadataLogConfig) -> Self {
         let mut cluster = Self {
-            members: BTreeMap::new(),
-            queue: BTreeMap::new(),
+            members: OrdMap::new(),
+            queue: OrdMap::new(),
             micros: 0,
             last: 0,
             random: Random::stream(seed.into(), "cluster"),
-            requesters: BTreeMap::new(),
-            blocked_links: BTreeSet::new(),
+            requesters: OrdMap::new(),
+            blocked_links: OrdSet::new(),
             loss: 0,
             rejects_voter_changes: false,
             stalls: 0,
-            leaders: BTreeMap::new(),
-            committed: BTreeMap::new(),
+            leaders: OrdMap::new(),
+            committed: OrdMap::new(),
             log,
             voters,
-            changes: BTreeMap::new(),
+            changes: OrdMap::new(),
             next_record: 1 << 64,
         };
         for id in 1..=voters + observers {
@@ -130,7 +130,7 @@ impl Cluster {
                 disk: Disk { log_dir, ..Disk::default() },
                 incarnation: 0,
                 leader_epoch: None,
-                applied: BTreeMap::new(),
+                applied: OrdMap::new(),
                 end: Offset::ZERO,
                 epoch: 0,
                 jobs_at: 0,
@@ -541,7 +541,7 @@ fn to_snapshot((offset, record): (&Offset, &MetadataRecord)) -> [MetadataRecord;
     [at.into(), record.clone()]
 }
 
-fn from_snapshot(entries: &[Entry]) -> BTreeMap<Offset, MetadataRecord> {
+fn from_snapshot(entries: &[Entry]) -> OrdMap<Offset, MetadataRecord> {
     let records: Vec<&MetadataRecord> = entries
         .iter()
         .filter_map(|entry| match &entry.content {

@@ -1,8 +1,8 @@
 //! Property test with random faults: committed records are never lost, and all members eventually converge.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::messages::MetadataRecord;
 use proptest::prelude::*;
@@ -44,7 +44,7 @@ fn small_log(max_record_bytes_between_snapshots: u64) -> MetadataLogConfig {
 /// Runs the steps, heals all faults, and checks that the members converge without losing a committed record.
 fn run(seed: u64, steps: &[Step], max_record_bytes_between_snapshots: u64) {
     let mut cluster = Cluster::with_log(seed, 1, small_log(max_record_bytes_between_snapshots));
-    let mut known: BTreeMap<Offset, MetadataRecord> = BTreeMap::new();
+    let mut known: OrdMap<Offset, MetadataRecord> = OrdMap::new();
     for step in steps {
         match *step {
             Step::Append(count) => {

@@ -7,11 +7,11 @@
 mod record;
 mod write;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::ResponseBody;
@@ -44,8 +44,8 @@ const MAX_RETRY_MS: i64 = 5000;
 pub(super) struct DeadLetters {
     reads: IdMap<Ticket, Job>,
     calls: LeaderCalls<Write>,
-    topics_to_create: BTreeSet<String>,
-    pub(super) problems: BTreeMap<SharePartitionKey, DeadLetterProblem>,
+    topics_to_create: OrdSet<String>,
+    pub(super) problems: OrdMap<SharePartitionKey, DeadLetterProblem>,
 }
 
 /// Letters of the load with this ticket, in the order of their offsets.

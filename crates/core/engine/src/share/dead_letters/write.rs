@@ -1,12 +1,13 @@
 //! Finds a group's dead-letter topic, and sends batches to its leaders.
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::{LogId, Ticket};
@@ -113,7 +114,7 @@ impl CallItem for Write {
 
     /// Takes at most one write per partition, because a Produce request carries one batch for each (KAFKA-20771).
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
-        let (mut batch, mut logs, mut size_bytes) = (Vec::new(), BTreeSet::new(), 0);
+        let (mut batch, mut logs, mut size_bytes) = (Vec::new(), OrdSet::new(), 0);
         for write in core::mem::take(queue) {
             if size_bytes < MAX_REQUEST_BYTES && logs.insert(write.target.log) {
                 size_bytes += write.batch.len();

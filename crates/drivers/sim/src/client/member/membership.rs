@@ -1,9 +1,9 @@
 //! Records the coordinator's responses to a member, and the periods in which the member owned each partition.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use ottla_client_core::{Consumer, TopicPartition};
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::{
@@ -20,7 +20,7 @@ pub(super) struct Membership {
     process: u32,
     setup: MemberSetup,
     /// The owned partitions, each with its topic id, the time at which it was acquired, and the assigning coordinator.
-    owned: BTreeMap<TopicPartition, (Option<TopicId>, u64, Option<Server>)>,
+    owned: OrdMap<TopicPartition, (Option<TopicId>, u64, Option<Server>)>,
     /// The last generation or member epoch recorded in the history.
     epoch: Option<i32>,
     /// The send time of the last request that renewed the member's session.
@@ -28,7 +28,7 @@ pub(super) struct Membership {
     /// The coordinator that handled that request; `None` without replication.
     last_coordinator: Option<Server>,
     /// The last assignment received under the consumer protocol.
-    assigned: BTreeSet<(TopicId, i32)>,
+    assigned: OrdSet<(TopicId, i32)>,
     /// If a revocation is still unacknowledged, the earliest time at which the coordinator may have started waiting for
     /// the acknowledgement.
     revoking_since: Option<u64>,
@@ -39,11 +39,11 @@ impl Membership {
         Self {
             process,
             setup,
-            owned: BTreeMap::new(),
+            owned: OrdMap::new(),
             epoch: None,
             last_contact_at: 0,
             last_coordinator: None,
-            assigned: BTreeSet::new(),
+            assigned: OrdSet::new(),
             revoking_since: None,
         }
     }

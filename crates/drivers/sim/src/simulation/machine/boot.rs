@@ -3,9 +3,9 @@
 //! The first `voters` machines are both brokers and controllers. In a manual simulation, they are controllers only. The
 //! remaining machines are brokers only.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::input::Input;
 use ottla_engine::node::{Node, NodeSetup};
@@ -52,8 +52,8 @@ impl Machine {
             started_at: now,
             admission: Admission::new(config.security.quota_burst_seconds, config.max_request_partition_size_limit),
             config,
-            sessions: BTreeMap::new(),
-            requests: BTreeMap::new(),
+            sessions: OrdMap::new(),
+            requests: OrdMap::new(),
             log_queues: LogQueues::default(),
             flushes: Flushes::default(),
             // Write ids count up from the seed, so leave them room.
@@ -63,8 +63,8 @@ impl Machine {
             busy_until: 0,
             is_serving: false,
             is_stopping: false,
-            opened: BTreeMap::new(),
-            hit_disk_full: BTreeSet::new(),
+            opened: OrdMap::new(),
+            hit_disk_full: OrdSet::new(),
         });
         self.tasks.push((now + HOUSEKEEPING_US, Task::Housekeeping));
         self.step(now, epoch_ms, [Input::Start(found.into())]);

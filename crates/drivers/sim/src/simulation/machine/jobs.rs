@@ -1,7 +1,6 @@
 //! Executes disk jobs on the real storage, where an injected bug may alter the job or its report.
 
-use std::collections::btree_map::Entry;
-
+use ottla_collections::entry::Entry;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{CleanReport, DiskJob, DiskReport, LogClean, LogId, MoveReport};
 

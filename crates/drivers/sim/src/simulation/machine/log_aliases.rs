@@ -1,16 +1,16 @@
 //! Implements the injected bug in which a re-created topic inherits its predecessor's log.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::PartitionId;
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, LogOpen};
 
 /// Redirects the jobs of one log to another. Without the bug it stays empty and nothing is redirected.
 #[derive(Debug, Default)]
 pub(super) struct LogAliases {
-    first: BTreeMap<(Arc<str>, PartitionId), LogId>,
-    aliases: BTreeMap<LogId, LogId>,
+    first: OrdMap<(Arc<str>, PartitionId), LogId>,
+    aliases: OrdMap<LogId, LogId>,
 }
 
 impl LogAliases {

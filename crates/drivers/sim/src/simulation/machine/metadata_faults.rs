@@ -1,9 +1,9 @@
 //! Damages the files of a machine's metadata log, and restores an outdated image of its disk.
 
-use std::collections::BTreeMap;
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, DiskReport, LogId};
 use ottla_storage::{Disk as _, FileMode, MemDisk, Operation};
@@ -33,7 +33,7 @@ impl FileDamage {
 #[derive(Debug, Default)]
 pub(super) struct MetadataFaults {
     /// The disk as it was at an earlier boot, and where its logs had been damaged by then.
-    old_disk: Option<(MemDisk, BTreeMap<LogId, Offset>)>,
+    old_disk: Option<(MemDisk, OrdMap<LogId, Offset>)>,
     /// The file that cannot be read, until the node has noticed.
     unreadable: Option<String>,
     /// Whether a segment or snapshot was damaged since the last boot.

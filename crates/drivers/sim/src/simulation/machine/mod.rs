@@ -17,10 +17,10 @@ mod sessions;
 mod steps;
 mod uncommitted;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::{NodeConfig, Properties};
 use ottla_engine::effect::{Effect, SecurityChange};
 use ottla_engine::input::{ConnectionId, Input, RequestId};
@@ -109,9 +109,9 @@ struct NodeProcess {
     manager: LogManager,
     started_at: u64,
     admission: Admission,
-    sessions: BTreeMap<ConnectionId, Session>,
+    sessions: OrdMap<ConnectionId, Session>,
     /// The pending requests, each with its connection and its number in that connection's pipeline.
-    requests: BTreeMap<RequestId, (ConnectionId, u64)>,
+    requests: OrdMap<RequestId, (ConnectionId, u64)>,
     log_queues: LogQueues,
     flushes: Flushes,
     registry: Registry,
@@ -123,9 +123,9 @@ struct NodeProcess {
     /// Whether the node has become ready. It stays set during shutdown.
     is_serving: bool,
     is_stopping: bool,
-    opened: BTreeMap<LogId, OpenedLog>,
+    opened: OrdMap<LogId, OpenedLog>,
     /// Logs that hit a full disk in this incarnation. Used by the `FreeSpaceIsNotSeen` bug.
-    hit_disk_full: BTreeSet<LogId>,
+    hit_disk_full: OrdSet<LogId>,
 }
 
 impl NodeProcess {
@@ -188,7 +188,7 @@ pub(crate) struct Machine {
     truncations: Vec<(LogId, Offset, Offset)>,
     /// The highest end offset and the most uncommitted offsets that each log had when retention was applied, across
     /// incarnations.
-    retention_ends: BTreeMap<LogId, (Offset, i64)>,
+    retention_ends: OrdMap<LogId, (Offset, i64)>,
     /// The logs that were emptied, each with the offset at which it restarted.
     pub(super) resets: Vec<(LogId, i64)>,
     /// The logs that the node deleted, each with this machine's index and the time.
@@ -235,7 +235,7 @@ impl Machine {
             metadata_faults: MetadataFaults::default(),
             transactional_batches: UncommittedBatches::default(),
             truncations: Vec::new(),
-            retention_ends: BTreeMap::new(),
+            retention_ends: OrdMap::new(),
             resets: Vec::new(),
             deleted_replicas: Vec::new(),
             elections: Vec::new(),

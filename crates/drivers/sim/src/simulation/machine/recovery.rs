@@ -3,10 +3,10 @@
 //!
 //! A log is checked as soon as it is opened, because a follower may truncate and append to it shortly afterwards.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{Offset, Uuid};
 use ottla_protocol::log::{LogId, LogState, StorageError, StorageErrorKind};
 use ottla_storage::LogManager;
@@ -19,24 +19,24 @@ use super::Machine;
 #[derive(Debug, Default)]
 pub(super) struct LogHistory {
     /// The contents of each log when its node exited, kept until the log is reopened.
-    before_restart: BTreeMap<LogId, LogBeforeRestart>,
+    before_restart: OrdMap<LogId, LogBeforeRestart>,
     /// The flushed offset (exclusive) of each log.
-    pub(super) flushed: BTreeMap<LogId, Offset>,
+    pub(super) flushed: OrdMap<LogId, Offset>,
     /// The lowest offset ever lost to a dropped fsync, per log.
-    fsync_losses: BTreeMap<LogId, Offset>,
+    fsync_losses: OrdMap<LogId, Offset>,
     /// The lowest offset to which each log was truncated while fsyncs were being dropped. A power loss may restore the
     /// truncated data and hide later appends.
-    unsafe_truncations: BTreeMap<LogId, Offset>,
+    unsafe_truncations: OrdMap<LogId, Offset>,
     /// The offsets that recovery kept in each log although a dropped fsync may have corrupted them.
-    suspect: BTreeMap<LogId, Range<Offset>>,
+    suspect: OrdMap<LogId, Range<Offset>>,
     /// The fsync losses found since the last `take_losses`, as (log, first lost offset, recovered log end offset).
     losses: Vec<(LogId, Offset, Offset)>,
     /// The lowest offset at which the files of each log were ever damaged.
-    pub(super) damaged: BTreeMap<LogId, Offset>,
+    pub(super) damaged: OrdMap<LogId, Offset>,
     /// Logs that were compacted.
-    pub(super) cleaned: BTreeSet<LogId>,
+    pub(super) cleaned: OrdSet<LogId>,
     /// Logs whose last compaction round failed. The next startup may complete that round.
-    pub(super) half_cleaned: BTreeSet<LogId>,
+    pub(super) half_cleaned: OrdSet<LogId>,
 }
 
 impl LogHistory {

@@ -1,8 +1,8 @@
 //! Drives the node's schema registry, and validates produced batches against it.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ottla_collections::OrdMap;
 use ottla_engine::peer::Endpoint;
 use ottla_registry::{Request, Response, State};
 use ottla_runtime::registry::{CALL_TIMEOUT_MS, Effect, Job, Metadata, Replica, RequestId, Service};
@@ -20,9 +20,9 @@ pub(super) struct Registry {
     replica: Replica,
     last_id: RequestId,
     /// The checks that wait for the replica to catch up.
-    checks: BTreeMap<RequestId, PendingChecks>,
+    checks: OrdMap<RequestId, PendingChecks>,
     /// The caller's token for each request.
-    tokens: BTreeMap<RequestId, u64>,
+    tokens: OrdMap<RequestId, u64>,
     poll_at: Option<u64>,
 }
 

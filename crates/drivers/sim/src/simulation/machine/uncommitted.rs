@@ -1,14 +1,13 @@
 //! Holds the transactional batches that a machine has appended until its high watermark passes them.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch};
 
 #[derive(Debug, Default)]
 pub(super) struct UncommittedBatches {
     /// Each log's batches, in offset order. They are kept across a crash, because they may still be in the recovered
     /// log.
-    logs: BTreeMap<LogId, Vec<PendingBatch>>,
+    logs: OrdMap<LogId, Vec<PendingBatch>>,
     /// The batches that the high watermark has passed.
     pub(super) committed: Vec<(LogId, PendingBatch)>,
 }

@@ -1,8 +1,9 @@
 //! The directory tree of an in-memory disk, both as written and as it would survive a power loss.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Component, Path};
+
+use ottla_collections::OrdMap;
 
 use super::faults::Rng;
 use crate::disk::Entry;
@@ -24,8 +25,8 @@ enum Change {
 
 #[derive(Debug, Clone, Default)]
 struct Dir {
-    entries: BTreeMap<String, Node>,
-    durable: BTreeMap<String, Node>,
+    entries: OrdMap<String, Node>,
+    durable: OrdMap<String, Node>,
     unflushed: Vec<Change>,
 }
 
@@ -171,7 +172,7 @@ impl Tree {
 }
 
 impl Change {
-    fn apply(&self, entries: &mut BTreeMap<String, Node>) {
+    fn apply(&self, entries: &mut OrdMap<String, Node>) {
         match self {
             Self::Put(name, node) => {
                 entries.insert(name.clone(), *node);

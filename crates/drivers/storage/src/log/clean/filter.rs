@@ -1,8 +1,7 @@
 //! Filters the records of a batch during compaction.
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::records::{
     BatchBuilder, BatchHeader, BatchView, NewRecord, Record, RecordHeader, RecordIter, empty_batch,
@@ -32,7 +31,7 @@ pub(super) struct RecordFilter {
     delete_horizon: Timestamp,
     /// The offsets at which one leader epoch ends and the next starts. The start of epoch 0 is omitted, because no
     /// epoch ends there.
-    epoch_starts: BTreeSet<Offset>,
+    epoch_starts: OrdSet<Offset>,
 }
 
 impl RecordFilter {

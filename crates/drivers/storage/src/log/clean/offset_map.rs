@@ -1,7 +1,6 @@
 //! The offset map used by compaction.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::records::BatchHeader;
 
@@ -17,14 +16,14 @@ pub(super) struct OffsetMap {
     /// The end of the mapped range (exclusive).
     pub(super) end: Offset,
     /// Stores whole keys instead of hashes, so that a collision cannot delete a record.
-    offsets: BTreeMap<Box<[u8]>, Offset>,
+    offsets: OrdMap<Box<[u8]>, Offset>,
     used_bytes: usize,
     max_bytes: usize,
 }
 
 impl OffsetMap {
     pub(super) const fn new(end: Offset, max_bytes: usize) -> Self {
-        Self { end, offsets: BTreeMap::new(), used_bytes: 0, max_bytes }
+        Self { end, offsets: OrdMap::new(), used_bytes: 0, max_bytes }
     }
 
     pub(super) const fn is_full(&self) -> bool {

@@ -3,8 +3,7 @@
 //! A round covers only transactions that have ended. The scan can therefore use the transaction indexes to find out
 //! whether a batch is aborted, before it reaches the transaction's marker.
 
-use std::collections::BTreeMap;
-
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::StorageError;
 use ottla_protocol::records::{BatchHeader, TransactionResult};
@@ -37,13 +36,13 @@ pub(super) enum BatchKind {
 #[derive(Debug, Default)]
 pub(super) struct TransactionTracker {
     /// The aborted transactions that overlap the current segment, by producer and marker offset.
-    aborted: BTreeMap<(ProducerId, Offset), AbortedEntry>,
+    aborted: OrdMap<(ProducerId, Offset), AbortedEntry>,
     /// The producers that have written a transactional batch since their last marker, each with its transaction's
     /// outcome: `Abort` if a transaction index lists the transaction, and `Commit` otherwise.
     ///
     /// Empty batches count too. A replica that replays an empty transactional batch opens a transaction, so the marker
     /// that ends the transaction must be retained.
-    ongoing: BTreeMap<ProducerId, TransactionResult>,
+    ongoing: OrdMap<ProducerId, TransactionResult>,
 }
 
 impl TransactionTracker {

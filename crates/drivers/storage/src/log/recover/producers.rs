@@ -1,11 +1,11 @@
 //! Rebuilds the producer state at an offset from the latest snapshot and the batches after it.
 
 use std::borrow::Borrow;
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::{ProducerState, ProducerTable, StorageError};
 
@@ -53,7 +53,7 @@ impl Recovery<'_> {
     /// syncing the directory.
     pub(in crate::log) fn states_at(
         &mut self,
-        ids: BTreeSet<ProducerId>,
+        ids: OrdSet<ProducerId>,
         segments: &[Arc<Segment>],
         to: Offset,
     ) -> Result<Vec<(ProducerId, Option<ProducerState>)>, StorageError> {
@@ -103,7 +103,7 @@ pub(in crate::log) fn replay(
 /// Like `replay`, but skips the batches of all producers except `ids`.
 pub(super) fn replay_selected(
     producers: &mut ProducerTable,
-    ids: &BTreeSet<ProducerId>,
+    ids: &OrdSet<ProducerId>,
     segments: &[impl Borrow<Segment>],
     range: Range<Offset>,
 ) -> Result<(), StorageError> {

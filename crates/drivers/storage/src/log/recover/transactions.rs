@@ -1,8 +1,8 @@
 //! Recovers the transaction state that producer snapshots do not hold.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, ProducerId};
 use ottla_protocol::log::{ProducerTable, StorageError};
 
@@ -56,7 +56,7 @@ impl Recovery<'_> {
     /// range is early enough too, because an open transaction began after its producer's last marker.
     fn replay_start(
         &self,
-        ids: &BTreeSet<ProducerId>,
+        ids: &OrdSet<ProducerId>,
         segments: &[Segment],
         offset: Offset,
     ) -> Result<Replayed, StorageError> {
@@ -104,8 +104,8 @@ impl Recovery<'_> {
 }
 
 /// Returns the producers that have a marker in `range`. Reads only the batch headers.
-fn producers_with_markers(segments: &[Segment], range: Range<Offset>) -> Result<BTreeSet<ProducerId>, StorageError> {
-    let mut found = BTreeSet::new();
+fn producers_with_markers(segments: &[Segment], range: Range<Offset>) -> Result<OrdSet<ProducerId>, StorageError> {
+    let mut found = OrdSet::new();
     for_each_batch(segments, range, |_, batch| {
         if batch.header.attributes.is_control() && batch.header.record_count > 0 {
             found.extend(batch.header.producer_id);

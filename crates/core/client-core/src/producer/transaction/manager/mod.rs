@@ -2,10 +2,10 @@
 
 mod steps;
 
-use alloc::collections::BTreeSet;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 
 pub(in crate::producer) use self::steps::TransactionRequest;
@@ -23,7 +23,7 @@ use crate::topic::TopicPartition;
 #[derive(Debug, Clone, Default)]
 struct Transaction {
     /// Original protocol: the partitions that the coordinator has added.
-    partitions: BTreeSet<TopicPartition>,
+    partitions: OrdSet<TopicPartition>,
     offsets: Option<PendingOffsets>,
     /// Whether a request was sent that may have opened the transaction at the coordinator.
     may_be_started: bool,

@@ -78,15 +78,15 @@ struct Simulation {
     harness: Harness,
     clients: Vec<Client>,
     /// The client index and version of each request that has no response yet.
-    in_flight: BTreeMap<RequestId, (usize, i16)>,
+    in_flight: OrdMap<RequestId, (usize, i16)>,
     writes: VecDeque<Write>,
     /// The last group record that was written.
     log: Option<GroupMetadataValue>,
     /// An upper bound on when each member was last known to be alive, in ms.
-    last_contact: BTreeMap<String, u64>,
+    last_contact: OrdMap<String, u64>,
     /// The members that have a parked request.
-    waiting: BTreeSet<String>,
-    formed: BTreeMap<i32, Generation>,
+    waiting: OrdSet<String>,
+    formed: OrdMap<i32, Generation>,
     generation: i32,
 }
 
@@ -97,12 +97,12 @@ impl Simulation {
         Self {
             harness,
             clients: vec![Client::default(); CLIENTS.len()],
-            in_flight: BTreeMap::new(),
+            in_flight: OrdMap::new(),
             writes: VecDeque::new(),
             log: None,
-            last_contact: BTreeMap::new(),
-            waiting: BTreeSet::new(),
-            formed: BTreeMap::new(),
+            last_contact: OrdMap::new(),
+            waiting: OrdSet::new(),
+            formed: OrdMap::new(),
             generation: 0,
         }
     }
@@ -272,20 +272,20 @@ impl Simulation {
         assert!(group.generation() >= self.generation, "the generation decreased");
         self.generation = group.generation();
         let waiting = group.members.iter().filter(|m| m.join.is_some() || m.sync.is_some());
-        let waiting: BTreeSet<_> = waiting.map(|m| m.id.clone()).collect();
+        let waiting: OrdSet<_> = waiting.map(|m| m.id.clone()).collect();
         for member_id in self.waiting.difference(&waiting) {
             self.last_contact.insert(member_id.clone(), self.harness.ms);
         }
         self.waiting = waiting;
-        let mut supported_protocols = BTreeMap::new();
-        for name in group.members.iter().flat_map(|m| m.protocol_names().collect::<BTreeSet<_>>()) {
+        let mut supported_protocols = OrdMap::new();
+        for name in group.members.iter().flat_map(|m| m.protocol_names().collect::<OrdSet<_>>()) {
             *supported_protocols.entry(name.to_string()).or_default() += 1;
         }
         assert_eq!(group.supported_protocols, supported_protocols, "the protocol counts must match the members");
         let of_pending = group.pending.iter().map(|id| join::pending_bytes(id));
         let held_bytes = group.members.iter().map(Member::held_bytes).chain(of_pending).sum::<usize>();
         assert_eq!(group.held_bytes(), held_bytes, "the total must be the sum over all members");
-        let parked: BTreeSet<_> =
+        let parked: OrdSet<_> =
             group.members.iter().flat_map(|m| m.join.iter().chain(&m.sync)).map(|parked| parked.request).collect();
         assert!(parked.iter().eq(self.in_flight.keys()), "parked {parked:?}, open {:?}", self.in_flight);
         let ends = group.timers.is_set(&Timer::Join) || group.timers.is_set(&Timer::Sync) || !self.writes.is_empty();

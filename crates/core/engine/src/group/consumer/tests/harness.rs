@@ -1,9 +1,9 @@
 //! A test harness with one group, a metadata image and a virtual clock.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, Timestamp, TopicId, Uuid};
 use ottla_protocol::messages::consumer_group_describe_response::DescribedGroup;
@@ -20,7 +20,7 @@ use crate::metadata::image::Image;
 use crate::time::{Mono, Now};
 
 /// Partitions by topic name.
-pub(in super::super) type Owned = BTreeMap<String, BTreeSet<i32>>;
+pub(in super::super) type Owned = OrdMap<String, OrdSet<i32>>;
 
 pub(in super::super) fn owned(topics: &[(&str, &[i32])]) -> Owned {
     topics.iter().map(|(name, ids)| ((*name).to_string(), ids.iter().copied().collect())).collect()
@@ -240,7 +240,7 @@ impl Harness {
     }
 
     pub(in super::super) fn owned_on_wire(&self, owned: &Owned) -> Vec<TopicPartitions> {
-        let topic = |(name, ids): (&String, &BTreeSet<i32>)| TopicPartitions {
+        let topic = |(name, ids): (&String, &OrdSet<i32>)| TopicPartitions {
             topic_id: topic_id(name),
             partitions: ids.iter().copied().collect(),
             ..Default::default()

@@ -2,12 +2,12 @@
 
 mod classic;
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
@@ -104,12 +104,12 @@ struct Client {
     epoch: i32,
     subscription: usize,
     rack: Option<&'static str>,
-    owns: BTreeSet<TopicIdPartition>,
+    owns: OrdSet<TopicIdPartition>,
     /// The assignment from the last response.
-    assigned: BTreeSet<TopicIdPartition>,
+    assigned: OrdSet<TopicIdPartition>,
     /// The owned partitions in the last acknowledged heartbeat. `None` after a lost response, so that the next
     /// heartbeat sets all fields.
-    reported: Option<BTreeSet<TopicIdPartition>>,
+    reported: Option<OrdSet<TopicIdPartition>>,
     /// The next request, if the client uses the classic protocol.
     next: Next,
 }
@@ -130,7 +130,7 @@ struct Simulation {
     log: Vec<GroupRecord>,
     /// The partitions that each member may consider its own. A partition is added when a response assigns it. It is
     /// removed when the member confirms the revocation or leaves.
-    may_own: BTreeMap<String, BTreeSet<TopicIdPartition>>,
+    may_own: OrdMap<String, OrdSet<TopicIdPartition>>,
     epoch: i32,
 }
 
@@ -141,7 +141,7 @@ impl Simulation {
             topics: [(1, 4), (2, 3), (3, 1)],
             clients: vec![Client::default(); CLIENTS.len()],
             log: Vec::new(),
-            may_own: BTreeMap::new(),
+            may_own: OrdMap::new(),
             epoch: 0,
         };
         sim.publish_topics();
@@ -362,7 +362,7 @@ impl Simulation {
         assert!(group.epoch() >= self.epoch, "the group epoch decreased");
         self.epoch = group.epoch();
         let topics = self.harness.context().topics;
-        let mut owners: BTreeMap<TopicIdPartition, &String> = BTreeMap::new();
+        let mut owners: OrdMap<TopicIdPartition, &String> = OrdMap::new();
         for (member_id, tps) in &self.may_own {
             // Ownership of a deleted topic's partitions is irrelevant.
             for tp in tps.iter().filter(|(topic, _)| topics.by_id(*topic).is_some()) {
@@ -399,7 +399,7 @@ impl Simulation {
         // The final assignment must reflect the current topics, racks and subscriptions.
         self.check_assignment();
         let cx = self.harness.context();
-        let mut read = BTreeSet::new();
+        let mut read = OrdSet::new();
         for client in &self.clients {
             let (names, pattern) = SUBSCRIPTIONS[client.subscription];
             for tp in &client.owns {
@@ -413,7 +413,7 @@ impl Simulation {
     }
 }
 
-fn assigned_in(response: &ConsumerGroupHeartbeatResponse) -> Option<BTreeSet<TopicIdPartition>> {
+fn assigned_in(response: &ConsumerGroupHeartbeatResponse) -> Option<OrdSet<TopicIdPartition>> {
     let topics = &response.assignment.as_ref()?.topic_partitions;
     Some(topics.iter().flat_map(|t| t.partitions.iter().map(|id| (t.topic_id, PartitionId::new(*id)))).collect())
 }
@@ -421,7 +421,7 @@ fn assigned_in(response: &ConsumerGroupHeartbeatResponse) -> Option<BTreeSet<Top
 /// Returns the last record for each key, in log order.
 fn compacted(log: &[GroupRecord]) -> Vec<GroupRecord> {
     let keys: Vec<_> = log.iter().map(|record| record.to_key_value().unwrap().0).collect();
-    let last: BTreeMap<_, _> = keys.iter().zip(0..).collect();
+    let last: OrdMap<_, _> = keys.iter().zip(0..).collect();
     (0..).zip(log).zip(&keys).filter(|((at, _), key)| last[key] == *at).map(|((_, record), _)| record.clone()).collect()
 }
 

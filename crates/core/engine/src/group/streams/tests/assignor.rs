@@ -1,9 +1,9 @@
 //! Properties of the sticky assignor.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use proptest::prelude::*;
 
 use super::super::assignor::{Candidate, TaskSet, assign};
@@ -23,7 +23,7 @@ fn run(processes: &[usize], previous: &[Tasks], counts: &[i32], standbys: usize)
     assign(&members.collect::<Vec<_>>(), &sets.collect::<Vec<_>>())
 }
 
-fn active(tasks: &Tasks) -> BTreeSet<(&str, i32)> {
+fn active(tasks: &Tasks) -> OrdSet<(&str, i32)> {
     let active = tasks.iter().filter(|(key, _)| key.role == Role::Active);
     active.flat_map(|(key, ids)| ids.iter().map(|id| (&*key.subtopology, id.get()))).collect()
 }
@@ -38,17 +38,17 @@ proptest! {
     ) {
         let before = run(&processes[..processes.len() - 1], &[], &counts, standbys);
         let after = run(&processes, &before, &counts, standbys);
-        let mut holders = BTreeMap::<_, Vec<_>>::new();
+        let mut holders = OrdMap::<_, Vec<_>>::new();
         for (process, tasks) in processes.iter().zip(&after) {
             for (key, ids) in tasks {
                 ids.iter().for_each(|id| holders.entry((&key.subtopology, id)).or_default().push((process, key.role)));
             }
         }
         prop_assert_eq!(holders.len(), usize::try_from(counts.iter().sum::<i32>()).unwrap());
-        let replicas = (1 + standbys).min(BTreeSet::from_iter(&processes).len());
+        let replicas = (1 + standbys).min(OrdSet::from_iter(&processes).len());
         for list in holders.values() {
             prop_assert_eq!(list.iter().filter(|(_, role)| *role == Role::Active).count(), 1);
-            let distinct: BTreeSet<_> = list.iter().map(|(process, _)| process).collect();
+            let distinct: OrdSet<_> = list.iter().map(|(process, _)| process).collect();
             prop_assert_eq!((list.len(), distinct.len()), (replicas, replicas));
         }
         let sizes = || after.iter().map(|tasks| active(tasks).len());

@@ -1,10 +1,10 @@
 //! A test harness with one group, its members, a metadata image and a virtual clock.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_collections::OrdMap;
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::ids::{Timestamp, Uuid};
 use ottla_protocol::messages::streams_group_describe_response::DescribedGroup;
@@ -54,7 +54,7 @@ pub(super) struct Harness {
     pub(super) settings: Settings,
     /// The topology with which members join. At first it reads `in`, and has the changelog `store`.
     pub(super) topology: Topology,
-    pub(super) clients: BTreeMap<String, Client>,
+    pub(super) clients: OrdMap<String, Client>,
     pub(super) log: Vec<GroupRecord>,
     /// The outcome of the last step, without its records and responses.
     pub(super) last: Outcome,
@@ -78,7 +78,7 @@ impl Harness {
                 rack_aware_tags: Vec::new(),
             },
             topology: Topology { subtopologies: [stateful].into(), ..Default::default() },
-            clients: BTreeMap::new(),
+            clients: OrdMap::new(),
             log: Vec::new(),
             last: Outcome::default(),
             image: Image::default(),

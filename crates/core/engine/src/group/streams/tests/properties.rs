@@ -1,8 +1,8 @@
 //! Property tests with random joins, leaves, timeouts, lost responses, topic and config changes, and coordinator moves.
 
-use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::group::GroupRecord;
 use ottla_protocol::messages::StreamsGroupHeartbeatRequest;
 use proptest::prelude::*;
@@ -46,7 +46,7 @@ fn ops() -> impl Strategy<Value = Vec<Op>> {
 
 /// Keeps only the last record of each key before `end`, and none if that is a tombstone.
 fn compacted(log: &[GroupRecord], end: usize) -> Vec<GroupRecord> {
-    let mut seen = BTreeSet::new();
+    let mut seen = OrdSet::new();
     let is_kept = |record: &&GroupRecord| {
         let (key, value) = record.to_key_value().unwrap();
         seen.insert(key) && value.is_some()
@@ -81,7 +81,7 @@ fn apply(h: &mut Harness, op: &Op) {
 
 /// Asserts that the tasks which the members run have at most one active owner, and one role per process.
 fn check_ownership(h: &Harness) {
-    let (mut active, mut by_process) = (BTreeMap::new(), BTreeMap::new());
+    let (mut active, mut by_process) = (OrdMap::new(), OrdMap::new());
     for (id, client) in h.clients.iter().filter(|(id, _)| h.group.durable.members.contains_key(id.as_str())) {
         for (key, task) in client.tasks.iter().flat_map(|(key, tasks)| tasks.iter().map(move |task| (key, task))) {
             assert_eq!(by_process.insert((&id[..1], task), id), None, "{id} runs {task} too: {:?}", h.clients);

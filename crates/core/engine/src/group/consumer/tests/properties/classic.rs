@@ -90,7 +90,7 @@ impl Simulation {
         let ResponseBody::SyncGroup(response) = response else { panic!("{response:?}") };
         if response.error_code == 0 {
             let assigned = embedded::assignment(&response.assignment, self.harness.context().topics).unwrap();
-            let assigned: BTreeSet<TopicIdPartition> =
+            let assigned: OrdSet<TopicIdPartition> =
                 assigned.iter().flat_map(|(topic, ids)| ids.iter().map(|id| (*topic, *id))).collect();
             self.may_own.entry(request.member_id).or_default().extend(assigned.iter().copied());
             if !is_lost {
