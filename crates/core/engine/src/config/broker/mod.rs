@@ -11,6 +11,8 @@ mod network;
 mod ottla;
 mod replication;
 mod security;
+mod share_groups;
+mod streams_groups;
 mod tiered;
 mod transactions;
 
@@ -37,6 +39,8 @@ const TABLES: &[&[ConfigKey]] = &[
     replication::KEYS,
     controller::KEYS,
     groups::KEYS,
+    share_groups::KEYS,
+    streams_groups::KEYS,
     transactions::KEYS,
     tiered::KEYS,
     metrics::KEYS,
