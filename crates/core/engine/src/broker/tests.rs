@@ -28,8 +28,8 @@ use ottla_protocol::messages::fetch_response::{EpochEndOffset, FetchableTopicRes
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{
-    BrokerRegistrationRequest, FetchRequest, FetchResponse, ListOffsetsResponse, ProduceRequest, RequestBody,
-    ResponseBody, broker_registration_request,
+    BrokerHeartbeatRequest, BrokerRegistrationRequest, FetchRequest, FetchResponse, ListOffsetsResponse,
+    ProduceRequest, RequestBody, ResponseBody, broker_registration_request,
 };
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
@@ -292,6 +292,22 @@ fn delete_records_does_not_wait_for_fenced_follower() {
     assert_eq!(f.low_watermark(id), None, "broker 2 still has the records");
     f.fence(2);
     assert_eq!(f.low_watermark(id), Some(5));
+}
+
+#[test]
+fn follower_that_delete_records_does_not_wait_for_serves_no_consumer() {
+    for (replicas, want_shut_down, expected) in
+        [([2, 1], false, ErrorCode::None), ([1, 2], true, ErrorCode::NotLeaderOrFollower)]
+    {
+        let mut f = Fixture::new(&replicas);
+        let broker_epoch = f.cluster.node.broker_epoch().unwrap().get();
+        f.cluster.request(BrokerHeartbeatRequest { broker_id: 1, broker_epoch, want_shut_down, ..Default::default() });
+        assert_eq!(f.cluster.state("orders", 0).0, Some(2));
+        let fetch = follower_request(&f.cluster, 2, f.log.topic_id, 0..0);
+        let fetch = FetchRequest { replica_state: ReplicaState::default(), ..fetch };
+        let ResponseBody::Fetch(response) = f.cluster.node.request(17, fetch) else { panic!() };
+        assert_eq!(response.responses[0].partitions[0].error_code, expected.code());
+    }
 }
 
 /// The reassignment adds a second replica without changing the leader or the leader epoch.

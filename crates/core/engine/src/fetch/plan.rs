@@ -118,14 +118,16 @@ impl FetchRequester {
         let replica = self
             .replica_for(log, request.current_leader_epoch, view.replicas)
             .map_err(|code| if is_unknown(code) { ErrorCode::NotLeaderOrFollower } else { code })?;
-        // Do not serve reads from a follower that is withdrawn because its disk is full or its log is corrupt.
-        // DeleteRecords does not wait for such a follower, so until it is in sync again, it could return deleted
-        // records. Apache Kafka does not serve an offline replica either. A repair may need such a follower, and drops
-        // deleted records itself.
+        // Do not serve reads from a follower that is fenced, shutting down, or withdrawn because its disk is full or
+        // its log is corrupt. DeleteRecords does not wait for such a follower, so it could return deleted records. A
+        // repair may need such a follower, and drops deleted records itself.
         let partition = || view.image.partition(log);
         let is_withdrawn = || partition().is_some_and(|partition| partition.is_lost(view.config.node_id));
         let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&view.config.node_id));
-        if !replica.is_leader() && !self.is_repair && (is_withdrawn() || (replica.was_withdrawn && is_out_of_sync())) {
+        let is_left_out = || {
+            !view.image.is_active(view.config.node_id) || is_withdrawn() || (replica.was_withdrawn && is_out_of_sync())
+        };
+        if !replica.is_leader() && !self.is_repair && is_left_out() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let from = Offset::from_wire(request.fetch_offset).ok_or(ErrorCode::OffsetOutOfRange)?;
