@@ -90,6 +90,13 @@ pub(crate) const KINDS: &[Kind] = &[
                     retries meanwhile.",
     },
     Kind {
+        name: "share_state_missing",
+        check: "share_state",
+        problem: "cannot deliver records to a share group",
+        next_step: "The group's progress in this partition is lost, for example after `ottla log repair`. Stop its \
+                    members, and choose where it continues with `ottla group seek GROUP`.",
+    },
+    Kind {
         name: "offline_replica",
         check: "offline_replicas",
         problem: "offline",

@@ -27,12 +27,14 @@ pub enum Problem {
     /// The replica cannot serve these records (ADR 0019).
     Damage(DamageProblem),
     /// A share group's dead letters cannot be written, so its window in this partition cannot advance.
-    DeadLettersFailing(DeadLetterProblem),
+    DeadLettersFailing(ShareProblem),
+    /// Members of a share group fetch from a partition for which the share coordinator has no state.
+    ShareStateMissing(ShareProblem),
 }
 
-/// A share-partition whose dead letters cannot be written.
+/// A share-partition that has a problem.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct DeadLetterProblem {
+pub struct ShareProblem {
     /// The share group.
     pub group: Arc<str>,
     /// The partition that the group consumes.
@@ -82,9 +84,9 @@ impl Problem {
     pub const fn fails_requests(&self) -> bool {
         match self {
             Self::NoController | Self::LogDirFull(_) | Self::CoordinatorFailed(_) => true,
-            Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) | Self::DeadLettersFailing(_) => {
-                false
-            }
+            Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) => false,
+            // These concern one group. Taking the node out of service would only affect the others too.
+            Self::DeadLettersFailing(_) | Self::ShareStateMissing(_) => false,
             Self::ReplicaOffline(replica) => replica.is_leader,
             Self::Damage(damage) => damage.is_leader || !matches!(damage.outlook, Outlook::Repairing),
         }

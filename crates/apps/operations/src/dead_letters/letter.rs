@@ -5,12 +5,15 @@ use std::str::FromStr;
 
 use bytes::Bytes;
 use ottla_client::{ConsumerRecord, Header, TopicPartition};
+use ottla_protocol::ids::TopicId;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::records::{Match, TransactionOutcome};
 
 const HEADER_PREFIX: &[u8] = b"__dlq.errors.";
+/// Only Ottla's brokers write this header.
+const TOPIC_ID_HEADER: &str = "ottla.source.topic.id";
 /// The default of `message.timestamp.after.max.ms`, by which a timestamp can be ahead of the broker's clock.
 const CLOCK_SKEW_MS: i64 = 3_600_000;
 /// How much of a key, a value or a message is shown.
@@ -35,6 +38,9 @@ pub struct DeadLetter {
     pub status: Status,
     /// Whether an earlier redrive has handled it.
     pub is_handled: bool,
+    /// Whether only its timestamp suggests that the record at the source's position is the one that failed.
+    pub(super) is_unverified: bool,
+    pub(super) source_topic_id: Option<TopicId>,
     pub(super) key: Option<Bytes>,
     pub(super) value: Option<Bytes>,
     pub(super) headers: Vec<Header>,
@@ -80,6 +86,7 @@ impl DeadLetter {
             let partition = TopicPartition::new(parse::<String>(&record, "topic")?, parse(&record, "partition")?);
             Some(Source { partition, offset: parse(&record, "offset").filter(|offset| *offset >= 0)? })
         };
+        let topic_id = record.headers.iter().find(|it| it.key == TOPIC_ID_HEADER);
         Some(Self {
             partition: record.partition.partition.get(),
             offset: record.offset.get(),
@@ -89,6 +96,8 @@ impl DeadLetter {
             message: header(&record, "message").map(text),
             status: Status::Invalid,
             is_handled: false,
+            is_unverified: false,
+            source_topic_id: topic_id.and_then(|it| TopicId::parse(str::from_utf8(it.value.as_deref()?).ok()?)),
             key: record.key,
             value: record.value,
             headers: Vec::new(),
@@ -107,18 +116,23 @@ impl DeadLetter {
         self.value.as_deref().map(text)
     }
 
-    /// Sets the status and the content from the record that is now at the source's position.
-    pub(super) fn resolve(&mut self, found: Option<Match>) {
+    /// Sets the status and the content from the record that is now at the source's position, in the topic with the id
+    /// `topic_id`.
+    pub(super) fn resolve(&mut self, found: Option<Match>, topic_id: Option<TopicId>) {
         let has_copy = self.key.is_some() || self.value.is_some();
         // If the topic was re-created, another record may have the offset.
-        let is_source = |it: &Match| match has_copy {
-            true => (&it.record.key, &it.record.value) == (&self.key, &self.value),
-            false => it.record.timestamp.get() <= self.timestamp_ms.saturating_add(CLOCK_SKEW_MS),
+        let is_same_topic = self.source_topic_id.zip(topic_id).map(|(then, now)| then == now);
+        let is_source = |it: &Match| match (is_same_topic, has_copy) {
+            (Some(false), _) => false,
+            (_, true) => (&it.record.key, &it.record.value) == (&self.key, &self.value),
+            (Some(true), false) => true,
+            (None, false) => it.record.timestamp.get() <= self.timestamp_ms.saturating_add(CLOCK_SKEW_MS),
         };
         let Some(Match { record, transaction }) = found.filter(is_source) else {
             self.status = if has_copy { Status::Copy } else { Status::Missing };
             return;
         };
+        self.is_unverified = is_same_topic.is_none() && !has_copy;
         (self.key, self.value, self.headers) = (record.key, record.value, record.headers);
         self.status = match transaction {
             None | Some(TransactionOutcome::Committed) => Status::Original,
@@ -222,6 +236,7 @@ mod tests {
             let mut letter = DeadLetter::parse(record(copy, 0, &[("group", "g")]), "g").unwrap();
             letter.resolve(
                 found.map(|(value, ms, transaction)| Match { record: record(Some(value), ms, &[]), transaction }),
+                None,
             );
             assert_eq!((letter.status, letter.value_text().as_deref()), (status, value), "{copy:?} {found:?}");
         }

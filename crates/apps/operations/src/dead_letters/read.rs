@@ -1,14 +1,16 @@
 //! Finds a group's dead letters, and the records that they stand for.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use ottla_client::admin::{ConfigResource, GroupType};
 use ottla_client::{Admin, ErrorCode, IsolationLevel, TopicPartition};
+use ottla_protocol::ids::TopicId;
 
 use super::letter::{DeadLetter, Source, Status};
 use crate::failure::{Error, Failure, Rejection};
 use crate::groups;
-use crate::records::{Filter, Formats, Lookup, Match, Order, Origin, Query, Scan, Step};
+use crate::records::{Filter, Formats, Lookup, Match, Order, Origin, Query, ReadError, Scan, Step};
 use crate::registry::Decoder;
 
 const TOPIC_CONFIG: &str = "errors.deadletterqueue.topic.name";
@@ -59,8 +61,9 @@ struct Resolver<'a> {
     admin: &'a Admin,
     consumed: BTreeSet<TopicPartition>,
     lookup: Lookup,
+    topic_ids: BTreeMap<Arc<str>, Option<TopicId>>,
     /// The timestamp of the last dead letter of each record, or `None` if that dead letter is selected.
-    seen: BTreeMap<Source, Option<i64>>,
+    seen: BTreeMap<(Source, Option<TopicId>), Option<i64>>,
 }
 
 /// Returns the consumer group whose committed offsets record how far the dead letters of `group` have been handled. It
@@ -94,7 +97,8 @@ impl DeadLetters {
             let Some(mut letter) = DeadLetter::parse(found.record, &letters.group) else { continue };
             letter.is_handled = letters.handled.get(&letter.partition).is_some_and(|end| letter.offset < *end);
             if letter.is_handled && !all {
-                resolver.seen.extend(letter.source.map(|source| (source, Some(letter.timestamp_ms))));
+                let record = letter.source.map(|source| (source, letter.source_topic_id));
+                resolver.seen.extend(record.map(|record| (record, Some(letter.timestamp_ms))));
             } else if letters.items.len() == limit || size_bytes >= SIZE_BYTES_MAX {
                 next = Some(letter);
             } else {
@@ -126,7 +130,13 @@ impl<'a> Resolver<'a> {
             return Err(Rejection::new(Failure::Invalid, message).why("only share groups have dead letters").into());
         }
         let consumed = groups::offsets(admin, group, group_type).await?.share.into_keys().collect();
-        Ok(Self { admin, consumed, lookup: Lookup::new(admin.clone()), seen: BTreeMap::new() })
+        Ok(Self {
+            admin,
+            consumed,
+            lookup: Lookup::new(admin.clone()),
+            topic_ids: BTreeMap::new(),
+            seen: BTreeMap::new(),
+        })
     }
 
     /// Sets the status and the content of a dead letter. Returns the size of its source record.
@@ -140,20 +150,30 @@ impl<'a> Resolver<'a> {
                 Err(error) if error.code() == Some(ErrorCode::TopicAuthorizationFailed) => Err(error.into()),
                 _ => return 0,
             }
-        } else if self.seen.insert(source.clone(), None).is_some_and(is_duplicate) {
+        } else if self.seen.insert((source.clone(), letter.source_topic_id), None).is_some_and(is_duplicate) {
             letter.status = Status::Duplicate;
             return 0;
         } else {
-            self.lookup.get(&source.partition, source.offset).await
+            self.find(&source).await
         };
-        let size_bytes = found.iter().flatten().map(Match::size_bytes).sum();
-        let why = found.map(|found| letter.resolve(found)).err().map(|error| error.to_string());
+        let size_bytes = found.iter().flat_map(|(found, _)| found).map(Match::size_bytes).sum();
+        let why = found.map(|(found, topic_id)| letter.resolve(found, topic_id)).err().map(|error| error.to_string());
         if why.is_some() || letter.status == Status::Unreadable {
             letter.status = Status::Unreadable;
             let why = why.unwrap_or_else(|| "a transaction is still open".into());
             warnings.insert(format!("cannot read the source records in {}: {why}", source.partition));
         }
         size_bytes
+    }
+
+    /// Returns the record that is now at a position, and the id of its topic.
+    async fn find(&mut self, source: &Source) -> Result<(Option<Match>, Option<TopicId>), ReadError> {
+        let found = self.lookup.get(&source.partition, source.offset).await?;
+        let topic = &source.partition.topic;
+        if found.is_some() && !self.topic_ids.contains_key(topic) {
+            self.topic_ids.insert(topic.clone(), self.admin.describe_topic(topic).await?.id);
+        }
+        Ok((found, self.topic_ids.get(topic).copied().flatten()))
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use ottla_client::admin::ConfigResource;
 use ottla_client::{Admin, ErrorCode, Offset, Producer, ProducerBuilder, Record, RecordHeader, TopicPartition};
 use schemars::JsonSchema;
@@ -18,6 +19,9 @@ use crate::{DETAIL_TIMEOUT, now_ms};
 const GROUP_HEADER: &str = "ottla.redrive.group";
 /// The number of dead letters between commits of the progress, and so the most that an interruption can repeat.
 const COMMIT_INTERVAL: usize = 500;
+/// A redrive waits for the outcome of each record above this size. It is the default of `batch.size`, so a topic whose
+/// `max.message.bytes` is lower would reject ordinary batches too.
+const LARGE_RECORD_BYTES: usize = 16_384;
 /// The default of `offsets.retention.minutes`.
 const DEFAULT_OFFSETS_RETENTION_MINUTES: i64 = 7 * 24 * 60;
 
@@ -59,6 +63,14 @@ impl DeadLetters {
             });
             warnings = impact.warnings;
         }
+        let unverified = self.items.iter().filter(|it| it.is_unverified && it.status.is_sent()).count();
+        warnings.extend((unverified > 0).then(|| {
+            format!(
+                "cannot verify {}: without a copy or a topic id in the dead letter, this sends another record if the \
+                 topic has been re-created",
+                plural(unverified, "record")
+            )
+        }));
         let configs =
             admin.limited_to(DETAIL_TIMEOUT).describe_configs(topics.into_iter().map(ConfigResource::Topic)).await;
         for (topic, entries) in configs {
@@ -162,8 +174,22 @@ impl DeadLetters {
         summary
     }
 
-    /// Returns the outcome for each dead letter, up to the first that the producer does not accept.
+    /// Returns the outcome for each dead letter, at least up to the first failure.
     async fn send(&self, producer: &Producer, letters: &[DeadLetter]) -> Vec<ottla_client::Result<()>> {
+        // A record that is too large fails every time, so each redrive would repeat the records sent after it.
+        let is_large =
+            |it: &DeadLetter| it.key.iter().chain(&it.value).map(Bytes::len).sum::<usize>() > LARGE_RECORD_BYTES;
+        let mut results = Vec::new();
+        for letters in letters.split_inclusive(is_large) {
+            results.extend(self.send_concurrently(producer, letters).await);
+            if results.iter().any(Result::is_err) {
+                break;
+            }
+        }
+        results
+    }
+
+    async fn send_concurrently(&self, producer: &Producer, letters: &[DeadLetter]) -> Vec<ottla_client::Result<()>> {
         let (mut deliveries, mut rejected) = (Vec::new(), None);
         for letter in letters {
             let Some(to) = destination(letter) else {

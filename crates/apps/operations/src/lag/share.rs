@@ -31,7 +31,14 @@ pub(super) fn describe(lag: &GroupLag, partition: &PartitionLag) -> Option<(Stri
         }
         Some(Verdict::NoStartOffset) => (
             format!("The group has no start offset in {name} yet, so its backlog depends on share.auto.offset.reset."),
-            format!("Start a share consumer, or choose the offset with `ottla group seek {group}`."),
+            if partition.share.as_ref().is_some_and(|it| it.members > 0) {
+                format!(
+                    "A member's first fetch chooses the offset. If `ottla cluster health` reports lost state, stop the \
+                     members and run `ottla group seek {group}`."
+                )
+            } else {
+                format!("Start a share consumer, or choose the offset with `ottla group seek {group}`.")
+            },
         ),
         Some(Verdict::OffsetBeyondEnd) => (
             format!("The start offset of {name} is {start}, which is beyond the end of its log."),
@@ -77,7 +84,9 @@ pub(super) fn describe(lag: &GroupLag, partition: &PartitionLag) -> Option<(Stri
         ),
         Some(Verdict::NotFetching) => (
             format!("{oldest}, but no member has acquired it."),
-            "Check whether the consumers are busy, paused or hung.".into(),
+            "Check whether the consumers are busy, paused or hung, and whether `ottla cluster health` reports damaged \
+             records that the leader cannot deliver."
+                .into(),
         ),
         Some(Verdict::Stalled) => (
             format!("{oldest}."),

@@ -84,6 +84,8 @@ struct Supply {
     bytes: u64,
     /// Whether records may become available without any change to the log or to the locks.
     is_imminent: bool,
+    /// When the member last acquired records that it still holds in a partition with a backlog.
+    held_since: Option<Mono>,
 }
 
 impl Shares {
@@ -144,6 +146,12 @@ impl Shares {
             true => now,
             false => fetch.deadline,
         };
+        // A client that fetches ahead cannot acknowledge while its fetch waits, so its records would keep the window
+        // full. It waits for as long as it has held them, which doubles the wait with each empty response.
+        let deadline = supply.held_since.filter(|_| supply.records == 0).map_or(deadline, |since| {
+            let held_ms = i64::try_from(fetch.arrived.since_us(since) / 1000).unwrap_or(i64::MAX);
+            deadline.min(fetch.arrived.plus_ms(held_ms.max(is_imminent.into())))
+        });
         if deadline <= now {
             return true;
         }
@@ -223,6 +231,9 @@ impl Shares {
                 supply.cached.push(log);
             } else if records == 0 || partition.is_reading {
                 supply.is_imminent |= partition.is_reading;
+                if partition.window.end() < bound(replica, settings) {
+                    supply.held_since = supply.held_since.max(partition.held_since(&pending.member.id, settings));
+                }
                 continue;
             } else {
                 let wanted = (wanted.saturating_mul(others as u64 + 1), fetch.budget.bytes);

@@ -21,6 +21,7 @@ use crate::effect::Effect;
 use crate::event::{Cause, EventKind, PartitionName, ShareChange};
 use crate::input::RequestId;
 use crate::persister::{Persister, SharePartitionKey, ShareState, StateOperation, StateRequester};
+use crate::problem::ShareProblem;
 use crate::random::Random;
 use crate::replica::{Replica, Replicas};
 use crate::time::Mono;
@@ -132,13 +133,20 @@ impl Shares {
             Err(code) => {
                 // A load fails with INVALID_REQUEST if the state has been lost, which only an operator can repair.
                 let is_lost = code == ErrorCode::InvalidRequest && !is_active;
-                if (is_lost || !is_final(code)) && !self.is_stopping {
+                // A consumer retries such a load at once, so only the first failure is logged.
+                let is_new = if is_lost { !self.missing_state.contains_key(&key) } else { !is_final(code) };
+                if is_new && !self.is_stopping {
                     report(&key, &replica.name, ShareChange::StateFailed { code }, cx);
                 }
                 // After a failed load, the next attempt waits for a client's next request.
                 if is_final(code) || !is_active {
                     self.unload(&key);
                     self.fail_waiting(&key, &fetch_error(code));
+                }
+                if is_lost {
+                    let (group, name) = (key.group.clone(), replica.name.clone());
+                    let reason = "the share coordinator has no state".into();
+                    self.missing_state.insert(key.clone(), ShareProblem { group, name, reason });
                 }
             }
         }
@@ -220,6 +228,7 @@ impl Shares {
             .extend((end_offset > log_end_offset).then_some(ShareChange::Ahead { end_offset, log_end_offset }));
         entry.phase = Phase::Active(load, Box::new(partition));
         self.ready.extend(&entry.waiting);
+        self.missing_state.remove(key);
     }
 
     /// Must be called when a partition goes offline, changes leader or is deleted.
@@ -248,6 +257,7 @@ impl Shares {
         }
         self.deadlines.cancel(&Deadline::Partition(key.clone()));
         self.dead_letters.problems.remove(key);
+        self.missing_state.remove(key);
     }
 
     /// Reports the result of the requests' acknowledgements for one partition.

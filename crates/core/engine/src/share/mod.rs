@@ -37,7 +37,7 @@ use crate::id_map::IdMap;
 use crate::input::RequestId;
 use crate::metadata::{ConfigResource, Image, ResourceType};
 use crate::persister::{Persister, SharePartitionKey};
-use crate::problem::DeadLetterProblem;
+use crate::problem::{Problem, ShareProblem};
 use crate::random::Random;
 use crate::replica::{Replica, Replicas};
 use crate::time::Mono;
@@ -67,6 +67,8 @@ pub(crate) struct Shares {
     changed: OrdSet<SharePartitionKey>,
     /// The share-partitions that have kept a chunk for later requests, the oldest first.
     cached: VecDeque<SharePartitionKey>,
+    /// The share-partitions that sessions refer to, and whose last load found no state.
+    missing_state: OrdMap<SharePartitionKey, ShareProblem>,
     state_jobs: IdMap<Ticket, StateJob>,
     reads: IdMap<Ticket, Read>,
     dead_letters: DeadLetters,
@@ -92,6 +94,7 @@ impl Shares {
             rejected: OrdSet::new(),
             changed: OrdSet::new(),
             cached: VecDeque::new(),
+            missing_state: OrdMap::new(),
             state_jobs: IdMap::default(),
             reads: IdMap::default(),
             dead_letters: DeadLetters::default(),
@@ -162,9 +165,10 @@ impl Shares {
         self.table.loaded().filter_map(describe).collect()
     }
 
-    /// Lists the share-partitions whose dead letters cannot be written.
-    pub(crate) fn problems(&self) -> impl Iterator<Item = DeadLetterProblem> {
-        self.dead_letters.problems.values().cloned()
+    /// Lists the problems of the share-partitions, up to `max_per_kind` of each kind.
+    pub(crate) fn problems(&self, max_per_kind: usize) -> impl Iterator<Item = Problem> {
+        let failing = self.dead_letters.problems.values().take(max_per_kind).cloned().map(Problem::DeadLettersFailing);
+        failing.chain(self.missing_state.values().take(max_per_kind).cloned().map(Problem::ShareStateMissing))
     }
 
     /// Notes that the state of a share-partition's records has changed.

@@ -148,6 +148,15 @@ impl SharePartition {
         selection
     }
 
+    /// Returns when a member last acquired or renewed a record that it still holds.
+    pub(super) fn held_since(&self, member: &str, settings: &Settings<'_>) -> Option<Mono> {
+        let held = self.window.spans().iter().filter(|span| span.state.is_acquired_by(member));
+        let until = held.filter_map(|span| span.state.deadline()).max()?;
+        Some(Mono::from_micros(
+            until.as_micros().saturating_sub(u64::from(settings.lock_duration_ms.unsigned_abs()) * 1000),
+        ))
+    }
+
     /// Applies all of a member's acknowledgements, or none. Returns whether they must be persisted.
     ///
     /// Apache Kafka ignores acknowledgements below the start offset, and reports success. They fail here, because
@@ -159,10 +168,10 @@ impl SharePartition {
         settings: &Settings<'_>,
         now: Mono,
     ) -> Result<bool, ApiError> {
+        // After a pause of the process, requests are handled before the timers that became due meanwhile.
+        let is_held = |span: Span| span.state.is_acquired_by(member) && span.state.deadline() > Some(now);
         for (offsets, kind) in acknowledgements {
-            if offsets.start < self.window.start()
-                || !self.window.range(offsets.clone()).all(|span| span.state.is_acquired_by(member))
-            {
+            if offsets.start < self.window.start() || !self.window.range(offsets.clone()).all(is_held) {
                 return Err(not_acquired());
             }
             if *kind == AcknowledgeType::Renew && !settings.allows_renewal {

@@ -6,7 +6,7 @@ use ottla_client::admin::Diagnostic;
 use ottla_engine::effect::Response;
 use ottla_engine::group::Rebalance;
 use ottla_engine::input::{ConnectionId, Origin, Request};
-use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem};
+use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem, ShareProblem};
 use ottla_engine::share::SharePartitionStatus;
 use ottla_lag::{DeliveredRecord, Delivery, Holder, SharePartitionReport};
 use ottla_protocol::ErrorCode;
@@ -111,6 +111,8 @@ fn share_partition_report(status: SharePartitionStatus) -> SharePartitionReport 
 
 fn problem_to_json(problem: &Problem, net: &Net) -> Value {
     let of_replica = |kind, it: &ReplicaProblem| (kind, Some(it.name.clone()), Some(it.reason.to_string()));
+    let of_share_partition =
+        |kind, it: &ShareProblem| (kind, Some(it.name.clone()), Some(format!("group {}: {}", it.group, it.reason)));
     let (kind, name, detail) = match problem {
         Problem::NoController => ("no_controller", None, None),
         Problem::VoterRecovering => ("voter_recovering", None, None),
@@ -121,9 +123,8 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
         Problem::CoordinatorFailed(it) => of_replica("coordinator_failed", it),
         Problem::ReplicaOffline(it) => of_replica("offline_replica", it),
         Problem::ReplicaWithdrawn(it) => of_replica("withdrawn_replica", it),
-        Problem::DeadLettersFailing(it) => {
-            ("dead_letters_failing", Some(it.name.clone()), Some(format!("group {}: {}", it.group, it.reason)))
-        }
+        Problem::DeadLettersFailing(it) => of_share_partition("dead_letters_failing", it),
+        Problem::ShareStateMissing(it) => of_share_partition("share_state_missing", it),
         Problem::Damage(DamageProblem { name, offsets, outlook, .. }) => {
             let kind = match outlook {
                 Outlook::Repairing => "damaged_records",

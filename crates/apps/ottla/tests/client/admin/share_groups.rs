@@ -168,11 +168,47 @@ async fn a_redrive_stops_at_a_record_that_it_cannot_send() {
     let queue = Queue::new(Cluster::start(), "a");
     let (cluster, group, topic) = (&queue.cluster, &*queue.group, &*queue.topic);
     queue.create_dead_letter_topic();
-    queue.write_dead_letter(group, (topic, "0"), None).await;
-    cluster.run(&format!("config set --topic {topic} max.message.bytes=70")).success();
+    cluster.run(&format!("produce {topic} {} c", "b".repeat(20_000))).success();
+    for offset in ["0", "1", "2"] {
+        queue.write_dead_letter(group, (topic, offset), None).await;
+    }
+    cluster.run(&format!("config set --topic {topic} max.message.bytes=19000")).success();
     cluster.await_metadata();
-    assert!(queue.redrive("--yes").stderr.contains("cannot send the dead letter at offset 0"));
-    assert_eq!(column(&queue.dead_letters(""), "status"), json!(["original"]));
+    assert!(queue.redrive("--dry-run").stderr.contains("cannot verify 3 records"));
+    for _ in 0..2 {
+        let error = queue.redrive("--yes").stderr;
+        assert!(error.contains("cannot send the dead letter at offset 1") && error.contains("zstd"), "{error}");
+    }
+    assert_eq!(column(&queue.dead_letters(""), "status"), json!(["original", "original"]));
+    assert_eq!(column(&queue.records_from(3), "value"), json!(["a"]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_redrive_tells_the_records_of_a_re_created_topic_apart() {
+    let queue = Queue::new(Cluster::own(1), "old");
+    let (cluster, group, topic) = (&queue.cluster, &queue.group, &queue.topic);
+    queue.create_dead_letter_topic();
+    let reject_next = async || {
+        let mut worker = queue.worker().await;
+        finish_next(&mut worker, AcknowledgeType::Reject).await;
+        worker.close().await.unwrap();
+    };
+    let await_statuses = |statuses: Value| {
+        eventually(|| (column(&queue.dead_letters(""), "status") == statuses).then_some(()));
+    };
+    reject_next().await;
+    await_statuses(json!(["original"]));
+    for line in [
+        format!("topic delete {topic} --yes"),
+        format!("topic create {topic} -p 1"),
+        format!("produce {topic} --timestamp=-1h new"),
+        format!("group seek {group} --to @earliest -t {topic} --yes"),
+    ] {
+        cluster.run(&line).success();
+    }
+    await_statuses(json!(["missing"]));
+    reject_next().await;
+    await_statuses(json!(["missing", "original"]));
 }
 
 #[test]

@@ -102,7 +102,7 @@ impl Broker {
             .chain(self.describe(offline).map(Problem::ReplicaOffline))
             .chain(self.describe(self.withdrawals.reasons()).map(Problem::ReplicaWithdrawn))
             .chain(iter::once_with(|| self.worst_damage()).flatten())
-            .chain(self.shares.problems().take(MAX_PER_KIND).map(Problem::DeadLettersFailing))
+            .chain(self.shares.problems(MAX_PER_KIND))
     }
 
     fn worst_damage(&self) -> impl Iterator<Item = Problem> {

@@ -171,6 +171,11 @@ impl TestNode {
         self.micros = self.micros.max(until);
     }
 
+    /// Advances time by `ms` without firing timers, as a pause of the process does.
+    pub(super) const fn pause(&mut self, ms: u64) {
+        self.micros += ms * 1000;
+    }
+
     /// Holds the jobs that match `kind` until `release` is called.
     pub(super) fn hold(&mut self, kind: fn(&Effect) -> bool) {
         self.held = Some(kind);

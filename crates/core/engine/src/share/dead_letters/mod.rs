@@ -26,7 +26,7 @@ use crate::id_map::IdMap;
 use crate::leader_calls::LeaderCalls;
 use crate::peer::CallId;
 use crate::persister::SharePartitionKey;
-use crate::problem::DeadLetterProblem;
+use crate::problem::ShareProblem;
 use crate::replica::Replicas;
 
 use record::{Builder, Letter};
@@ -45,7 +45,7 @@ pub(super) struct DeadLetters {
     reads: IdMap<Ticket, Job>,
     calls: LeaderCalls<Write>,
     topics_to_create: OrdSet<String>,
-    pub(super) problems: OrdMap<SharePartitionKey, DeadLetterProblem>,
+    pub(super) problems: OrdMap<SharePartitionKey, ShareProblem>,
 }
 
 /// Letters of the load with this ticket, in the order of their offsets.
@@ -153,8 +153,9 @@ impl Shares {
         let Job { key, load, target, letters, copies_from } = job;
         let partition = self.table.of_load(&key, load).and_then(|it| it.active());
         let Some(partition) = partition.filter(|_| !self.is_stopping) else { return };
-        let max_bytes = target.max_bytes as usize;
-        let builder = Builder { source: &partition.name, group: &key.group, now: cx.now.wall, max_bytes };
+        let (source_topic_id, max_bytes) = (key.log.topic_id, target.max_bytes as usize);
+        let builder =
+            Builder { source: &partition.name, source_topic_id, group: &key.group, now: cx.now.wall, max_bytes };
         let (batch, count) = match builder.build(&letters, originals) {
             Ok(built) => built,
             Err(reason) => return self.retry_dead_letters(&key, load, reason, cx),
@@ -218,7 +219,7 @@ impl Shares {
             let (group, name) = (key.group.clone(), partition.name.clone());
             self.dead_letters
                 .problems
-                .insert(key.clone(), DeadLetterProblem { group, name, reason: reason.as_str().into() });
+                .insert(key.clone(), ShareProblem { group, name, reason: reason.as_str().into() });
             if failures == DEAD_LETTER_ALARM_FAILURES || reason != earlier_reason {
                 partition.changes.push(ShareChange::DeadLettersFailed { reason });
             }

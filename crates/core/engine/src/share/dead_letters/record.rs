@@ -5,12 +5,14 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{Offset, Timestamp, TopicId};
 use ottla_protocol::records::{BatchBuilder, HEADER_BYTES, NewRecord, RecordHeader, RecordIter, batches};
 
 use crate::event::PartitionName;
 use crate::share::window::ArchiveCause;
 
+/// Kafka's headers name the source topic only by name, which does not tell it from a re-created topic.
+const TOPIC_ID_HEADER: &str = "ottla.source.topic.id";
 /// An upper bound for the bytes that the lengths, deltas and attributes of a dead letter take.
 const RECORD_OVERHEAD_BYTES: usize = 64;
 /// The size to which a source batch may decompress, unless the dead-letter topic accepts larger batches.
@@ -27,6 +29,7 @@ pub(super) struct Letter {
 /// Builds one batch of dead letters for a share-partition.
 pub(super) struct Builder<'a> {
     pub(super) source: &'a PartitionName,
+    pub(super) source_topic_id: TopicId,
     pub(super) group: &'a str,
     pub(super) now: Timestamp,
     /// The `max.message.bytes` of the dead-letter topic.
@@ -76,7 +79,7 @@ impl Builder<'_> {
             ArchiveCause::Rejected => "Offset rejected by client.",
             ArchiveCause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
         };
-        let headers = [
+        let mut headers: Vec<_> = [
             ("topic", self.source.topic.to_string()),
             ("partition", self.source.partition.to_string()),
             ("offset", letter.offset.to_string()),
@@ -84,7 +87,9 @@ impl Builder<'_> {
             ("delivery.count", letter.delivery_count.to_string()),
             ("message", message.into()),
         ]
-        .map(|(name, value)| (format!("__dlq.errors.{name}"), value));
+        .map(|(name, value)| (format!("__dlq.errors.{name}"), value))
+        .into();
+        headers.push((TOPIC_ID_HEADER.into(), self.source_topic_id.to_string()));
         let header_bytes: usize = headers.iter().map(|it| it.0.len() + it.1.len()).sum();
         let content_bytes: usize = content.iter().flatten().map(|bytes| bytes.len()).sum();
         let size_bytes = builder.size_bytes().max(HEADER_BYTES) + RECORD_OVERHEAD_BYTES + header_bytes + content_bytes;

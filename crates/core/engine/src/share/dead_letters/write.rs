@@ -90,9 +90,15 @@ impl Write {
         match own.flat_map(|it| &it.partition_responses).find(|it| it.index == log.partition.get()) {
             Some(result) if result.error_code == 0 => Ok(()),
             Some(result) => {
-                let code = ErrorCode::from_code(result.error_code).unwrap_or(ErrorCode::UnknownServerError).name();
+                let code = ErrorCode::from_code(result.error_code).unwrap_or(ErrorCode::UnknownServerError);
                 let detail = result.error_message.as_ref().map(|message| format!(": {message}")).unwrap_or_default();
-                Err(format!("the leader of {topic}/{} returned {code}{detail}", log.partition))
+                let advice = if code == ErrorCode::InvalidRecord {
+                    "; a dead-letter topic must neither be compacted nor validate schemas"
+                } else {
+                    ""
+                };
+                let detail = detail.trim_end_matches('.');
+                Err(format!("the leader of {topic}/{} returned {}{detail}{advice}", log.partition, code.name()))
             }
             None => Err(format!("the leader of {topic}/{} is unavailable", log.partition)),
         }

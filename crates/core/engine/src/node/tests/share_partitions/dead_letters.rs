@@ -9,20 +9,21 @@ use ottla_protocol::ids::Timestamp;
 use ottla_protocol::records::{BatchBuilder, BatchView, Compression, NewRecord};
 
 use super::*;
-use crate::problem::Problem;
 
 const TOPIC: (&str, &str) = ("errors.deadletterqueue.topic.name", "dlq.jobs");
 const COPY: (&str, &str) = ("errors.deadletterqueue.copy.record.enable", "true");
 const ALLOWED: (&str, &str) = ("errors.deadletterqueue.group.enable", "true");
 
-/// Returns the value and the headers of each dead letter.
+/// Returns the value and Kafka's headers of each dead letter.
 fn letters(m: &TestNode) -> Vec<(Option<String>, Vec<String>)> {
     let text = |bytes: &[u8]| String::from_utf8(bytes.into()).unwrap();
     let records = m.log("dlq.jobs", 0).log.iter().flat_map(|it| BatchView::parse(it).unwrap().records().unwrap());
     let letters = records.map(Result::unwrap).map(|record| {
         assert!(record.timestamp >= Timestamp::new(1_700_000_000_000), "apache/kafka#22849");
         let headers = record.headers().map(|it| format!("{}={}", text(it.key), text(it.value.unwrap())));
-        (record.value.map(text), headers.collect())
+        let mut headers = Vec::from_iter(headers);
+        assert_eq!(headers.pop(), Some(format!("ottla.source.topic.id={}", m.log_id("jobs", 0).topic_id)));
+        (record.value.map(text), headers)
     });
     letters.collect()
 }
@@ -83,6 +84,18 @@ fn a_record_is_archived_only_after_its_dead_letter_even_across_a_restart() {
     m.advance(10_000);
     assert_eq!(letters(&m), [letter(0, Some("0"), 1, "rejected by client")]);
     assert_eq!((stored(&mut m, log), problem(&m)), ((2, 0), None));
+}
+
+#[test]
+fn a_compacted_dead_letter_topic_is_named_as_the_cause() {
+    let (mut m, log) = start(&[], &[TOPIC]);
+    m.create_topic("dlq.jobs", 1, &[ALLOWED, ("cleanup.policy", "compact")]);
+    append(&mut m, 0, 1);
+    let mut member = Member::new(1, log);
+    member.fetch(&mut m);
+    member.ack(&mut m, &[(0, 0, REJECT)]);
+    m.advance(10_000);
+    assert!(problem(&m).unwrap().contains("neither be compacted"), "{:?}", problem(&m));
 }
 
 #[test]

@@ -86,6 +86,41 @@ fn one_unfinished_record_holds_the_window_until_it_is_acknowledged() {
     assert_eq!(acquired(&mut m, waiting), [(100, 149, 1)]);
 }
 
+#[test]
+fn a_member_that_holds_back_the_window_waits_only_as_long_as_it_has_held_its_records() {
+    let (mut m, log) = start(&[], &[SMALL_WINDOW]);
+    (0..10).for_each(|_| append(&mut m, 0, 10));
+    let (mut holder, mut other) = (Member::new(1, log), Member::new(2, log));
+    assert_eq!(holder.fetch(&mut m), [(0, 99, 1)]);
+    let without_backlog = holder.wait(&mut m, &[]);
+    m.advance(10);
+    assert!(m.take_response(without_backlog).is_none());
+    append(&mut m, 0, 10);
+    let of_other = other.wait(&mut m, &[]);
+    for held_ms in [10, 20, 40] {
+        let id = holder.wait(&mut m, &[]);
+        m.advance(held_ms - 1);
+        assert!(m.take_response(id).is_none());
+        m.advance(1);
+        assert_eq!(acquired(&mut m, id), []);
+    }
+    assert!(m.take_response(of_other).is_none());
+}
+
+#[test]
+fn a_lock_expires_on_time_even_if_its_timer_is_late() {
+    for kind in [ACCEPT, RELEASE, REJECT] {
+        let (mut m, log) = start(&[], &[]);
+        append(&mut m, 0, 1);
+        let mut member = Member::new(1, log);
+        member.fetch(&mut m);
+        m.pause(LOCK_MS);
+        assert_eq!(member.ack(&mut m, &[(0, 0, kind)]), ErrorCode::InvalidRecordState);
+        m.advance(1);
+        assert_eq!(member.fetch(&mut m), [(0, 0, 2)]);
+    }
+}
+
 /// KAFKA-17541, KAFKA-19972.
 #[test]
 fn a_record_that_crashes_its_consumer_uses_up_only_its_own_attempts() {

@@ -27,6 +27,7 @@ use super::{produce, produced, share_state};
 use crate::effect::Effect;
 use crate::input::{ConnectionId, Input, RequestId};
 use crate::metadata::tests::driver::alter_config_request;
+use crate::problem::Problem;
 use crate::share::SharePartitionStatus;
 use crate::share_state::StateOperation;
 
@@ -195,4 +196,27 @@ fn acquired(m: &mut TestNode, id: RequestId) -> Vec<Acquired> {
         }
     }
     all
+}
+
+#[test]
+fn missing_state_is_a_problem_until_it_is_created_or_its_members_leave() {
+    let (mut m, log) = start(&[], &[]);
+    let is_reported = |m: &TestNode| m.node.problems().any(|it| matches!(it, Problem::ShareStateMissing(_)));
+    share_state::run(&mut m, log, StateOperation::Delete).unwrap();
+    for leaves in [true, false] {
+        let mut member = Member::new(1, log);
+        for _ in 0..3 {
+            let id = member.wait(&mut m, &[]);
+            let error = response(&mut m, id).responses[0].partitions[0].error_code;
+            assert_eq!((code(error), is_reported(&m)), (ErrorCode::UnknownServerError, true));
+        }
+        assert_eq!(m.take_events().iter().filter(|name| **name == "share.state.failed").count(), 1);
+        if leaves {
+            member.disconnect(&mut m);
+        } else {
+            initialize(&mut m, log, 2, 0);
+            member.fetch(&mut m);
+        }
+        assert!(!is_reported(&m));
+    }
 }
