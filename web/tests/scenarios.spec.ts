@@ -41,7 +41,7 @@ async function chooseByKeys(page: Page, opener: string, ...moves: string[]) {
   for (const key of [...moves, "Enter"]) await page.keyboard.press(key);
 }
 
-for (const slug of FIRST) {
+for (const slug of [...FIRST, "work-queue"]) {
   test(`${slug} plays to the end and meets its expectations`, async ({ page }) => {
     await open(page, `explore/run/${slug}?t=0`);
     await playToEnd(page);

@@ -5,7 +5,7 @@ import type { ActiveFault, Id, Part } from "../contract";
 import { curve } from "../marks/geometry";
 import { DisconnectMark } from "../marks/shapes";
 import { endsProcess } from "../text/names";
-import { isCutOff, memberId } from "./entities";
+import { assigneesOf, isCutOff, memberId } from "./entities";
 import type { Layer } from "./layer";
 import { columnOf, rowOf, type ClusterLayout } from "./layout";
 
@@ -85,11 +85,13 @@ export function ConnectionLines({ layout }: Layer) {
   const once = (paths: (string | undefined)[]) => [...new Set(paths)].join("");
   const columnsOf = (topic: string | null) => layout.columns.filter((column) => column.topic.id === topic);
   const reads = layout.groups.flatMap(({ group }) =>
-    group.offsets.map(({ id, owner, from }) => {
-      const [part, consumer] = [`${group.topic}/${id}`, `cons:${group.id}/${owner}`];
-      const leader = columnOf(layout, part)?.partition.leader ?? null;
-      return readPath(layout, from, consumer, part) ?? readPath(layout, leader, consumer, part);
-    }),
+    group.offsets.flatMap((offsets) =>
+      assigneesOf(group, offsets).map((member) => {
+        const [part, consumer] = [`${group.topic}/${offsets.id}`, `cons:${group.id}/${member}`];
+        const leader = columnOf(layout, part)?.partition.leader ?? null;
+        return readPath(layout, offsets.from, consumer, part) ?? readPath(layout, leader, consumer, part);
+      }),
+    ),
   );
   const outputs = layout.groups.flatMap(({ group }) =>
     group.members.flatMap((member) =>

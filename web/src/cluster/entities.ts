@@ -207,3 +207,9 @@ export function registryCaption(registry: Registry): string {
   const schemas = new Set(registry.subjects.flatMap(({ versions }) => versions.map(({ id }) => id)));
   return registryProblem(registry) ?? count(schemas.size, "Avro schema");
 }
+
+export const groupType = ({ is_share }: Group) => (is_share ? "Share group" : "Consumer group");
+
+/** Returns the ids of the consumers that a partition is assigned to. Only a share group can have several. */
+export const assigneesOf = ({ is_share, members }: Group, { id, owner }: GroupOffset): string[] =>
+  is_share ? members.filter(({ assigned }) => assigned.includes(id)).map(({ id }) => id) : owner ? [owner] : [];

@@ -111,6 +111,7 @@ function effectOnConsumer(group: Group, member: Member, fault: Fault, { transact
   if (fault === "stop" && !group.is_static)
     return "A clean shutdown leaves the group without waiting for a session timeout.";
   if (open) return "Its open transaction holds back the LSO until the coordinator aborts it.";
+  if (group.is_share) return "If it does not acknowledge its record, the leader delivers that record again.";
   if (group.members.every(({ state, assigned }) => state === "dead" && assigned.length === 0))
     return `No consumer of ${group.id} is running, and its lag is ${number(group.lag)}.`;
   if (member.assigned.length === 0 || !group.offsets.some(({ owner }) => owner === member.id))

@@ -186,7 +186,7 @@ function GroupBelow({ place: { group, y, width }, ...layer }: Layer & { place: G
         if (!member)
           return (
             <text x={x} y={y + 19}>
-              {fit(["unassigned", "none"], layout.columnWidth - 4)}
+              {fit(group.is_share ? ["shared"] : ["unassigned", "none"], layout.columnWidth - 4)}
             </text>
           );
         const name = fitMemberId(member.id, layout.columnWidth - 12);

@@ -133,11 +133,12 @@ function narrateHealing(target: Id, state: State): Narration | null {
     return faulty.length > 0
       ? null
       : makeNarration(null, "All faults are cleared.", "Stopped processes restart, and network partitions end.");
-  const { broker, voter, producer, member } = lookUp(state, target);
+  const { broker, voter, producer, group, member } = lookUp(state, target);
   if (faulty.includes(target) || !(broker ?? voter ?? producer ?? member ?? target === "registry")) return null;
   const back = (effect: string) => makeNarration(target, `${titleOf(state, target)} is back.`, effect);
   if (broker) return back("A replica outside the ISR must catch up before it can rejoin.");
   if (voter) return back("A controller becomes active only with the votes of a majority.");
+  if (member && group?.is_share) return back("It takes the next record that no other consumer has locked.");
   if (member) return back("If it has to rejoin its group, it starts from the committed offsets.");
   if (producer?.source) return back("If it had crashed, it resumes from its stored source offset.");
   if (producer) return back("It can send records again.");

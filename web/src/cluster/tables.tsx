@@ -5,6 +5,8 @@ import { SelectionContext } from "../marks/drawing";
 import { number } from "../text/format";
 import { faultCaption, nameOf } from "../text/names";
 import {
+  assigneesOf,
+  groupType,
   brokerProblem,
   controllerCaption,
   lagCaption,
@@ -124,16 +126,17 @@ function GroupTable({ group }: { group: Group }) {
       <Table
         caption={
           <>
-            {group.role ? roleNote(group.role) : "Consumer group"} <Name id={`group:${group.id}`} />,{" "}
+            {group.role ? roleNote(group.role) : groupType(group)} <Name id={`group:${group.id}`} />,{" "}
             {lagCaption(group)}
             {destination && `, writes to ${destination}`}
           </>
         }
         head={[group.topic, ...group.offsets.map(({ id }) => `P${id}`)]}
         rows={[
-          ["Consumer", ...group.offsets.map(({ owner }) => owner ?? "none")],
-          row("Committed offset", "committed"),
-          row("Position", "position"),
+          ["Consumer", ...group.offsets.map((offsets) => assigneesOf(group, offsets).join(", ") || "none")],
+          ...(group.is_share
+            ? [row("Start offset", "committed")]
+            : [row("Committed offset", "committed"), row("Position", "position")]),
           row("Lag", "lag"),
           ...(group.commits.length > 0
             ? [["Latest commits", ...group.offsets.map(({ id }) => keptCommits(group, id))]]

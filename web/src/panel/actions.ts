@@ -109,7 +109,9 @@ function changes(id: Id, state: State): CommandOption[] {
     return [
       ...skipping(group),
       { label: "Add a consumer", cmd: { type: "add", what: "member", group: group.id } },
-      { label: "Replay from earliest", cmd: { type: "seek", target: id, to: "earliest" } },
+      ...(group.is_share
+        ? []
+        : [{ label: "Replay from earliest", cmd: { type: "seek", target: id, to: "earliest" } } as const]),
     ];
   if (log) return elections(log);
   if (!topic) return [];

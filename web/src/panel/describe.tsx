@@ -1,6 +1,7 @@
 // Describes the selected entity for the panel: a one-line summary followed by its values.
 
 import {
+  assigneesOf,
   brokerProblem,
   ledBy,
   lookUp,
@@ -172,16 +173,18 @@ function describeGroup(group: Group, state: State): Description {
   // Collect all entries of the group. In the live cluster, a group has one entry per topic that it consumes.
   const entries = state.groups.filter(({ id }) => id === group.id);
   const lags = entries.flatMap(({ topic, offsets }) =>
-    offsets.map(({ id, owner, lag }) => ({
-      name: `${entries.length > 1 ? `${topic} ` : ""}P${id}`,
-      note: owner ?? "unassigned",
-      value: lag === null ? "unknown" : `lag ${number(lag)}`,
+    offsets.map((at) => ({
+      name: `${entries.length > 1 ? `${topic} ` : ""}P${at.id}`,
+      note: assigneesOf(group, at).join(", ") || "unassigned",
+      value: at.lag === null ? "unknown" : `lag ${number(at.lag)}`,
     })),
   );
   const total = entries.reduce<number | null>((sum, { lag }) => (sum === null || lag === null ? null : sum + lag), 0);
   return {
     title: groupTitle(group),
-    what: summarizeRole(group) ?? "A consumer group. Each partition is assigned to at most one of its consumers.",
+    what: group.is_share
+      ? "A share group. Its consumers take records from the same partitions, and acknowledge each record separately."
+      : (summarizeRole(group) ?? "A consumer group. Each partition is assigned to at most one of its consumers."),
     facts: [
       ...lags,
       { name: "Total lag", value: total ?? "unknown", appearance: "sum" },
@@ -192,6 +195,8 @@ function describeGroup(group: Group, state: State): Description {
     ],
     more: group.role ? (
       <StandIn of={group.role === "sink" ? "real Kafka Connect" : "real Kafka Streams"} />
+    ) : group.is_share ? (
+      "Lag is the number of records that no consumer has accepted yet."
     ) : (
       `Lag is the log end offset minus the committed offset.${group.commit === "auto" ? " Auto-commit makes it rise and fall." : ""}`
     ),
@@ -201,16 +206,19 @@ function describeGroup(group: Group, state: State): Description {
 function describeMember(group: Group, member: Member, t_us: number): Description {
   const offsets = group.offsets.filter(({ id }) => member.assigned.includes(id));
   const condition = memberStatus(member);
+  const progress = group.is_share
+    ? "It locks one record at a time."
+    : "The committed offset is where reading resumes after a restart.";
   return {
     title: `${member.id} of ${group.id}`,
     what:
       condition === "idle"
         ? "An idle consumer. It has no partition, but may get one in a rebalance."
-        : `A consumer${condition && ` (${condition})`}. The committed offset is where reading resumes after a restart.`,
+        : `A consumer${condition && ` (${condition})`}. ${progress}`,
     facts: [
       ...offsets.map(({ id, committed, lag }) => ({
         name: `P${id}`,
-        note: `committed ${number(committed)}`,
+        note: `${group.is_share ? "start offset" : "committed"} ${number(committed)}`,
         value: `lag ${number(lag)}`,
       })),
       ...heartbeat(t_us, member.last_heartbeat_us, group.session_us),

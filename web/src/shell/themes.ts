@@ -5,7 +5,7 @@ export const THEMES = [
     slugs: ["kafka-101", "consumer-crash", "broker-crash", "hot-partition", "scaling-consumers", "many-groups"],
   },
   { name: "Producers and keys", slugs: ["idempotent-retry", "add-partitions", "mixed-partitioners"] },
-  { name: "Consumers", slugs: ["rebalance-storm", "slow-consumer", "rack-aware"] },
+  { name: "Consumers", slugs: ["rebalance-storm", "slow-consumer", "work-queue", "rack-aware"] },
   {
     name: "Replication and durability",
     slugs: ["isr-of-one", "min-insync", "unclean-election", "zombie-leader", "self-repair"],

@@ -265,6 +265,12 @@ const TERMS = {
     also: ["queue", "pub/sub"],
     note: "Groups are independent: each one receives every record and commits its own offsets.",
   },
+  "Share group": {
+    meaning: "Consumers that share partitions, and acknowledge each record.",
+    chapter: "groups",
+    also: ["work queue", "KIP-932"],
+    note: "The leader locks each record for one consumer. There is no order, not even per key.",
+  },
   "Group coordinator": {
     meaning: "The broker that tracks a group’s members and stores its offsets.",
     chapter: "rebalancing",

@@ -21,6 +21,7 @@ const FILES: &[(&str, &str)] = files!["scenarios":
     "mixed-partitioners",
     "rebalance-storm",
     "slow-consumer",
+    "work-queue",
     "rack-aware",
     "isr-of-one",
     "min-insync",

@@ -1,6 +1,7 @@
 import { GroupPositions } from "../../closeups/group-positions";
 import { Members } from "../../closeups/members";
 import { PartitionLoad } from "../../closeups/partition-load";
+import { WorkQueue } from "../../closeups/work-queue";
 import { lookUp } from "../../cluster/entities";
 import type { Id } from "../../contract";
 import { ofKind, type PlaybackConfig, type StageProps, type View } from "../../simulation/view";
@@ -18,9 +19,10 @@ const propsOf = ({ view, highlight }: StageProps) => ({
   past: view.pastEvents,
 });
 
-/** Chooses the drawing that suits a scenario: key skew, independent groups, or one group's assignment. */
+/** Chooses a scenario's drawing: a share group, key skew, independent groups, or one group's assignment. */
 export default function Stage(props: StageProps) {
   const { producers, groups } = props.view.state;
+  if (groups.some(({ is_share }) => is_share)) return <WorkQueue {...propsOf(props)} />;
   const producer = producers.find(({ keys }) => keys.dist === "hot");
   const group = groups.find(({ topic }) => topic === producer?.topic);
   if (producer && group) return <PartitionLoad {...propsOf(props)} producer={producer} group={group} />;

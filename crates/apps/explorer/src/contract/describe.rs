@@ -111,6 +111,15 @@ impl Event {
                 format!("{node} could not deserialize offset {} of {subject}", format_thousands(*offset))
             }
             Processed { .. } => format!("{node} processed {records}"),
+            Acknowledged { code: None, .. } => format!("{node} accepted {records}"),
+            Acknowledged { code: Some(code), .. } => format!("{node} could not accept {records}: {code}"),
+            ShareSampled { part, start, .. } => {
+                format!(
+                    "The start offset of {subject} in {} is {}",
+                    Id::Partition(part.clone()).label(),
+                    format_thousands(*start)
+                )
+            }
             CommitRequested { offset, is_transactional: true, .. } => {
                 format!("{node} added offset {} of {subject} to its transaction", format_thousands(*offset))
             }

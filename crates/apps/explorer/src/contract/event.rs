@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::command::{Author, Command, Fault, Peers};
-use super::group::PartitionMove;
+use super::group::{PartitionMove, RecordLock};
 use super::id::{Id, Name, Part, Rec, Seq};
 use super::script::Script;
 use super::spec::{Compatibility, Config, ErrorPolicy, GroupSpec, OrderSchema, ProducerSpec};
@@ -268,6 +268,10 @@ details! {
     "consumer.processed" Info Processed {
         group: Name, member: Name, part: Part, offset: i64, is_again: bool, is_out_of_order: bool, is_overtaken: bool,
     }
+    /// A consumer of a share group has accepted a record. `code` is the error, if the leader did not confirm that.
+    "share.acknowledged" Info Acknowledged { group: Name, member: Name, part: Part, offset: i64, code: Option<&'static str> }
+    /// The leader's start offset or locks for a share group have changed.
+    "share.sampled" Trace ShareSampled { group: Name, part: Part, start: i64, locks: Vec<RecordLock> }
     /// With `is_transactional`, the offset was sent to the open transaction.
     "commit.requested" Info CommitRequested {
         group: Name, member: Name, part: Part, offset: i64, is_transactional: bool,
@@ -369,11 +373,13 @@ impl Event {
             | Advanced { part, .. }
             | Poisoned { part, .. }
             | Processed { part, .. }
+            | Acknowledged { part, .. }
             | CommitRequested { part, .. } => Id::Partition(part.clone()),
             CoordinatorMoved { group, .. }
             | GroupState { group, .. }
             | RebalanceStarted { group, .. }
             | RebalanceFinished { group, .. }
+            | ShareSampled { group, .. }
             | CommitsCompacted { group, .. }
             | CommitStored { group, .. } => Id::Group(group.clone()),
             MemberJoined { group, member } | MemberLeft { group, member, .. } | MemberExpired { group, member, .. } => {

@@ -8,16 +8,18 @@ use super::result::GroupResult;
 use super::spec::{CommitMode, Config, ErrorPolicy, GroupRole, OrderSchema};
 use super::transaction::BlockingTransaction;
 
-/// A consumer group on one topic.
+/// A consumer group or a share group on one topic.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Group {
     pub id: Name,
     pub topic: Name,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_share: bool,
     /// Kafka's group state, such as `Stable`. `Unknown` if a live group's coordinator does not respond.
     pub state: String,
-    /// The generation (classic protocol) or the group epoch (consumer protocol). -1 for a live classic group, because
-    /// no API exposes its generation.
+    /// The generation (classic protocol) or the group epoch (consumer protocol). -1 for a share group, and for a live
+    /// classic group, whose generation no API exposes.
     #[serde(rename = "gen")]
     pub generation: i32,
     pub commit: Option<CommitMode>,
@@ -153,6 +155,7 @@ pub enum MemberState {
 pub struct GroupOffset {
     /// The partition index.
     pub id: i32,
+    /// Always `None` in a share group, where every member whose `assigned` has the partition reads it.
     pub owner: Option<Name>,
     /// The current or most recent owner.
     pub last_owner: Option<Name>,
@@ -162,7 +165,8 @@ pub struct GroupOffset {
     pub from: Option<i32>,
     /// The offset at which the group started consuming.
     pub began_at: i64,
-    /// The next offset to read after a restart.
+    /// The next offset to read after a restart. In a share group, the start offset: that of the oldest unfinished
+    /// record.
     pub committed: Option<i64>,
     /// The next offset that a poll returns.
     pub position: Option<i64>,
@@ -185,6 +189,20 @@ pub struct GroupOffset {
     /// The open transaction that blocks the group's next record. Only the live cluster reports it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blocked_by: Option<Box<BlockingTransaction>>,
+    /// The records that the consumers of a share group have acquired.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub locks: Vec<RecordLock>,
+    /// The offsets from `committed` on that the consumers of a share group have accepted. `lag` excludes them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accepted: Vec<i64>,
+}
+
+/// A record that a consumer of a share group has acquired.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct RecordLock {
+    pub offset: i64,
+    pub member: Name,
 }
 
 /// The offsets from `from` to `to` (exclusive).

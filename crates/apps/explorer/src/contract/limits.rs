@@ -176,7 +176,9 @@ impl GroupSpec {
         check_range("The processing time per record in µs", self.process_us, 0..=LIMITS.duration_us)?;
         check_range("The commit interval in µs", self.commit_interval_us, 0..=LIMITS.duration_us)?;
         self.external.iter().try_for_each(|name| check_text("a name", name))?;
-        let conflict = if self.is_transactional && !matches!(self.commit, CommitMode::Sync | CommitMode::Manual) {
+        let conflict = if self.is_share && self.has_consumer_group_settings() {
+            "A share group has no commit mode, static members, transactions, schema, output or client configs."
+        } else if self.is_transactional && !matches!(self.commit, CommitMode::Sync | CommitMode::Manual) {
             "A transactional consumer commits its offsets in its transaction. Use the commit mode sync or manual."
         } else if self.commit == CommitMode::Manual && self.schemas().next().is_some() {
             "A consumer in manual mode cannot use a schema."
@@ -188,6 +190,16 @@ impl GroupSpec {
             return Ok(());
         };
         Err(Code::Rejected.error(conflict))
+    }
+
+    fn has_consumer_group_settings(&self) -> bool {
+        (self.commit, self.on_error, self.commit_interval_us) != Default::default()
+            || self.is_static
+            || self.is_transactional
+            || self.role.is_some()
+            || self.schema.is_some()
+            || self.written_topics().next().is_some()
+            || !self.config.is_empty()
     }
 }
 

@@ -34,7 +34,9 @@ pub use error::{Code, RequestError};
 pub use event::{Detail, Event, EventView, Level, RecordHeader};
 pub use filter::Filter;
 pub use frame::{FaultSpan, Flag, Frame, Run, StepMark, StopReason};
-pub use group::{CommitRecord, Group, GroupOffset, Member, MemberState, OffsetRange, PartitionMove, Rebalance};
+pub use group::{
+    CommitRecord, Group, GroupOffset, Member, MemberState, OffsetRange, PartitionMove, Rebalance, RecordLock,
+};
 pub use id::{Id, Name, Part, Rec, Seq, Target};
 pub(crate) use limits::{LATENCY_MAX_US, SCHEMAS_TOPIC, check_range, check_text, check_topic_config};
 pub use limits::{LIMITS, Limits};

@@ -99,7 +99,7 @@ pub enum Keys {
     },
 }
 
-/// A consumer group that consumes one topic.
+/// A consumer group or a share group that consumes one topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct GroupSpec {
@@ -107,6 +107,10 @@ pub struct GroupSpec {
     pub topic: Name,
     /// The number of consumers, which are named C1, C2, ...
     pub members: u32,
+    /// Makes it a share group (KIP-932), whose consumers each take one record at a time and accept it once it is
+    /// processed. Of the fields below, only `process_us`, `is_idempotent`, `result` and `external` apply to it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_share: bool,
     #[serde(default)]
     pub commit: CommitMode,
     /// The processing time per record.

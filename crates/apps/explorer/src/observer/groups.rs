@@ -51,8 +51,13 @@ impl Observer {
             let state = if matches!(change, GroupChange::Classic(_)) { classic } else { consumer };
             Detail::GroupState { group: id.clone(), state, generation }
         };
-        // A member id is the consumer's name, a hyphen and a random suffix.
-        let (group, member) = (id.clone(), Name::from(member_id.split('-').next()?));
+        let member = match known.is_share {
+            // The members of a share group join and leave without a rebalance.
+            true => self.share_members.get(&member_id).filter(|_| kind.name().starts_with("member."))?.clone(),
+            // A member id is the consumer's name, a hyphen and a random suffix.
+            false => Name::from(member_id.split('-').next()?),
+        };
+        let group = id.clone();
         let from = Id::Consumer(group.clone(), member.clone());
         let is_joining = known.member(&member).is_some_and(|it| it.state == MemberState::Joining);
         let is_former = is_joining || self.member_ids.get(&from) != Some(&member_id);

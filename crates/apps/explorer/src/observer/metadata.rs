@@ -1,6 +1,6 @@
 //! Derives events from the controller's decisions, as soon as any node has applied those decisions.
 
-use ottla_engine::metadata::{self, ConfigResource, Image, OFFSETS_TOPIC, TRANSACTION_TOPIC, Topic};
+use ottla_engine::metadata::{self, ConfigResource, Image, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC, Topic};
 use ottla_protocol::ids::{NodeId, TopicId};
 use ottla_sim::simulation::ManualSimulation;
 
@@ -10,7 +10,7 @@ use crate::recording::Recording;
 
 /// Returns whether a topic is internal. The explorer's state omits internal topics.
 pub(super) fn is_internal(topic: &str) -> bool {
-    [OFFSETS_TOPIC, TRANSACTION_TOPIC, SCHEMAS_TOPIC].contains(&topic)
+    [OFFSETS_TOPIC, TRANSACTION_TOPIC, SHARE_STATE_TOPIC, SCHEMAS_TOPIC].contains(&topic)
 }
 
 /// Returns the newest metadata image of any running node, with that node's machine.
@@ -38,6 +38,7 @@ impl Observer {
             match &*topic.name {
                 OFFSETS_TOPIC => (self.offsets_topic, self.coordinators) = (Some(topic.id), leaders()),
                 TRANSACTION_TOPIC => self.transaction_coordinators = leaders(),
+                SHARE_STATE_TOPIC => {}
                 SCHEMAS_TOPIC => self.read_schemas_topic(topic, recording),
                 _ => self.read_topic(topic, image, recording),
             }

@@ -10,6 +10,7 @@ mod groups;
 mod logs;
 mod metadata;
 mod metadata_log;
+mod share_groups;
 
 use std::collections::BTreeMap;
 
@@ -45,6 +46,8 @@ pub(crate) struct Observer {
     schemas_topic: Option<TopicId>,
     /// The latest member id of each consumer.
     member_ids: BTreeMap<Id, String>,
+    /// The consumer behind each member id of a share group. Unlike in a consumer group, the id is only a UUID.
+    share_members: BTreeMap<String, Name>,
     metadata_log: MetadataLog,
     commits: Commits,
     logs: Logs,

@@ -34,6 +34,11 @@ pub(super) fn apply(state: &mut State, event: &Event) {
         if let Id::Consumer(_, member) = &subject {
             apply_to_member(group, member, event);
             group.idle = group.members.iter().filter(|member| member.state == MemberState::Idle).count();
+            if group.is_share {
+                let is_empty = group.members.iter().all(|member| member.assigned.is_empty());
+                (if is_empty { "Empty" } else { "Stable" }).clone_into(&mut group.state);
+                group.generation = -1;
+            }
         }
     }
     update_lag(state);
@@ -43,7 +48,8 @@ fn apply_to_group(group: &mut Group, event: &Event) {
     match &event.detail {
         GroupConfigured { spec, offsets_partition, session_us } => {
             (group.topic, group.config, group.is_static) = (spec.topic.clone(), spec.config.clone(), spec.is_static);
-            (group.commit, group.process_us) = (Some(spec.commit), Some(spec.process_us));
+            (group.is_share, group.process_us) = (spec.is_share, Some(spec.process_us));
+            group.commit = Some(spec.commit).filter(|_| !spec.is_share);
             (group.is_idempotent, group.role, group.external) = (spec.is_idempotent, spec.role, spec.external.clone());
             group.output = spec.output.as_ref().map(|output| output.topic.clone());
             (group.is_transactional, group.commit_interval_us) = (spec.is_transactional, spec.commit_interval_us);
@@ -111,6 +117,20 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
                 _ => {}
             }
         }
+        ShareSampled { part, start, locks, .. } => {
+            let at = group.offset_mut(part.partition)?;
+            at.accepted.retain(|offset| offset >= start);
+            (at.committed, at.locks) = (Some(*start), locks.clone());
+        }
+        Acknowledged { part, offset, code: None, .. } => {
+            let at = group.offset_mut(part.partition)?;
+            at.locks.retain(|lock| lock.offset != *offset);
+            if Some(*offset) >= at.committed && !at.accepted.contains(offset) {
+                at.accepted.push(*offset);
+            }
+        }
+        // The consumers of a share group have no position, and finish records in any order.
+        Polled { .. } | Processed { .. } if group.is_share => {}
         Polled { part, from, offset, next, again, .. } => {
             let at = group.offset_mut(part.partition)?;
             if *again > 0 {
@@ -136,7 +156,7 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
 }
 
 fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
-    let t_us = event.t_us;
+    let (t_us, is_share) = (event.t_us, group.is_share);
     let member = group.member_mut(id)?;
     match &event.detail {
         HeartbeatReceived { .. } => member.last_heartbeat_us = Some(t_us),
@@ -152,7 +172,11 @@ fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
         }
         Assigned { partitions, .. } => {
             member.state = if partitions.is_empty() { MemberState::Idle } else { MemberState::Active };
-            assign(group, id, partitions, t_us);
+            if is_share {
+                member.assigned.clone_from(partitions);
+            } else {
+                assign(group, id, partitions, t_us);
+            }
         }
         Revoked { partitions, .. } => {
             if member.state == MemberState::Active && member.assigned.iter().all(|it| partitions.contains(it)) {
@@ -195,6 +219,9 @@ fn assign(group: &mut Group, to: &Name, partitions: &[i32], t_us: u64) {
 
 /// Removes the selected partitions from a member's assignment.
 fn release(group: &mut Group, member: &Name, t_us: u64, is_released: impl Fn(i32) -> bool) {
+    if group.is_share {
+        return group.member_mut(member).into_iter().for_each(|it| it.assigned.retain(|it| !is_released(*it)));
+    }
     for at in group.offsets.iter_mut().filter(|at| at.owner.as_ref() == Some(member) && is_released(at.id)) {
         at.owner = None;
         stop_reading(at, t_us);
@@ -222,7 +249,8 @@ fn update_lag(state: &mut State) {
         group.offsets.resize_with(topic.partitions.len(), GroupOffset::default);
         for (at, partition) in group.offsets.iter_mut().zip(&topic.partitions) {
             at.id = partition.id;
-            at.lag = Some((partition.leo - at.committed.unwrap_or(at.began_at.max(partition.start))).max(0));
+            let behind = partition.leo - at.committed.unwrap_or(at.began_at.max(partition.start));
+            at.lag = Some((behind - i64::try_from(at.accepted.len()).unwrap_or(i64::MAX)).max(0));
         }
         group.lag = group.offsets.iter().map(|at| at.lag).sum();
     }

@@ -55,6 +55,10 @@ impl Recording {
             Processed { group: own, .. } | Poisoned { group: own, .. } | CommitRequested { group: own, .. } => {
                 before(&|it| matches!(it, Polled { group, .. } | Processed { group, .. } if group == own))
             }
+            Acknowledged { .. } => {
+                let mut earlier = self.record_events(rec).filter(|it| it.node == event.node);
+                earlier.rfind(|it| is!(Processed)(&it.detail)).map(|it| it.seq)
+            }
             CommitStored { group: own, .. } => {
                 before(&|it| matches!(it, CommitRequested { group, .. } if group == own))
             }

@@ -126,10 +126,10 @@ pub(super) fn create_partitions(topic: &Topic, count: u32, state: &State) -> Req
     })
 }
 
-pub(super) fn alter_config(topic: &str, key: &str, value: String) -> RequestBody {
+pub(super) fn alter_config(kind: ResourceType, name: &str, key: &str, value: String) -> RequestBody {
     let resource = AlterConfigsResource {
-        resource_type: ResourceType::Topic.code(),
-        resource_name: topic.to_owned(),
+        resource_type: kind.code(),
+        resource_name: name.to_owned(),
         configs: vec![AlterableConfig { name: key.to_owned(), value: Some(value), ..Default::default() }],
         ..Default::default()
     };

@@ -1,16 +1,18 @@
 //! Starts, reconfigures, restarts and removes producers and consumers.
 
-use ottla_client_core::{Consumer, ConsumerConfig, GroupProtocol, Producer, ProducerConfig};
+use ottla_client_core::{Consumer, ConsumerConfig, GroupProtocol, Producer, ProducerConfig, ShareConsumer};
+use ottla_engine::metadata::ResourceType;
 use ottla_protocol::group::coordinator_partition;
 
-use super::Simulation;
 use super::actions::addresses;
-use super::app::ClientApp as _;
-use super::consumer::{AfterStop, ConsumerApp};
+use super::consumer::ConsumerApp;
+use super::member::{AfterStop, Member};
 use super::producer::ProducerApp;
-use super::settings::{OFFSETS_PARTITIONS, TRANSACTION_PARTITIONS, displayed_config};
+use super::settings::{OFFSETS_PARTITIONS, TRANSACTION_PARTITIONS, displayed_config, share_config};
+use super::share_consumer::ShareConsumerApp;
 use super::workload::Workload;
-use crate::contract::{Detail, Fault, GroupSpec, Id, Name, ProducerSpec};
+use super::{Simulation, admin};
+use crate::contract::{Detail, Fault, GroupSpec, Id, Name, ProducerSpec, Rec};
 use crate::observer::finish_rebalance;
 
 const VALIDATED: &str = "the config was checked when the command was validated";
@@ -70,13 +72,16 @@ impl Simulation {
 
     pub(super) fn configure_group(&mut self, config: &ConsumerConfig, spec: GroupSpec) {
         let (name, id, target_count) = (spec.id.clone(), Id::Group(spec.id.clone()), spec.members as usize);
-        let displayed = GroupSpec { config: displayed_config(config.entries()), ..spec.clone() };
+        let shown = if spec.is_share { Default::default() } else { displayed_config(config.entries()) };
+        let displayed = GroupSpec { config: shown, ..spec.clone() };
         let before = self.recording.state().group(&name);
-        let keeps_clients = before.is_none_or(|it| {
+        let is_new_share_group = spec.is_share && before.is_none();
+        let keeps_clients = before.filter(|it| !it.is_share).is_none_or(|it| {
             (&it.config, it.commit, it.is_static) == (&displayed.config, Some(displayed.commit), displayed.is_static)
                 && (it.is_transactional, it.schema) == (displayed.is_transactional, displayed.schema)
         });
         let session_us = match config.group_protocol {
+            _ if spec.is_share => self.cluster.micros("group.share.session.timeout.ms"),
             GroupProtocol::Classic => u64::from(config.session_timeout_ms) * 1000,
             GroupProtocol::Consumer => self.cluster.micros("group.consumer.session.timeout.ms"),
         };
@@ -85,11 +90,15 @@ impl Simulation {
             .record(id.clone(), Detail::GroupConfigured { spec: displayed.into(), offsets_partition, session_us });
         self.observer.find_coordinators(&mut self.recording);
         self.groups.insert(name.clone(), spec);
-        self.with_consumers(&id, |consumer, _| {
-            if !keeps_clients {
-                consumer.stop(AfterStop::Restart)
-            }
-        });
+        if is_new_share_group {
+            let request = admin::alter_config(ResourceType::Group, &name, "share.auto.offset.reset", "earliest".into());
+            self.send_admin_request(request);
+        }
+        if keeps_clients {
+            self.with_consumers(&id, |_, _| {});
+        } else {
+            self.stop_consumers(&id, AfterStop::Restart);
+        }
 
         let members = self.current_members(&name);
         for member in members.iter().skip(target_count) {
@@ -104,28 +113,50 @@ impl Simulation {
 
     /// Returns a group's consumers, running or not, except those being removed.
     pub(super) fn current_members(&self, group: &Name) -> Vec<Name> {
-        let leaving = self
-            .processes
-            .consumers
-            .values()
-            .filter(|it| it.group == *group && it.after_stop == Some(AfterStop::Remove));
+        let running = self.processes.members().map(|(_, it)| it);
+        let leaving = running.filter(|it| it.group == *group && it.after_stop == Some(AfterStop::Remove));
         let members = self.recording.state().group(group).into_iter().flat_map(|it| &it.members);
-        members.map(|it| it.id.clone()).filter(|id| !leaving.clone().any(|it| it.member == *id)).collect()
+        members.map(|it| it.id.clone()).filter(|id| !leaving.clone().any(|it| it.name == *id)).collect()
     }
 
     pub(super) fn start_consumer(&mut self, group: &Name, member: &Name) {
-        let Some(spec) = self.groups.get(group) else { return };
+        let Some(spec) = self.groups.get(group).cloned() else { return };
+        let member = Member { group: group.clone(), name: member.clone(), after_stop: None };
+        self.recording
+            .record(member.id(), Detail::ConsumerStarted { group: group.clone(), member: member.name.clone() });
+        let process = self.processes.next_id();
+        if spec.is_share {
+            let consumer = self.new_share_consumer(&spec, member);
+            self.processes.share_consumers.insert(process, consumer);
+        } else {
+            let consumer = self.new_consumer(&spec, member);
+            self.processes.consumers.insert(process, consumer);
+        }
+        self.update_network();
+        self.run(process);
+    }
+
+    fn new_share_consumer(&mut self, spec: &GroupSpec, member: Member) -> ShareConsumerApp {
+        let mut config = share_config(&spec.id);
+        config.client.bootstrap_servers = addresses(&self.sim);
+        config.client.client_id = member.name.to_string();
+        let mut client = ShareConsumer::new(config, self.random.next()).expect("the explorer's share config is valid");
+        client.subscribe(self.clock(), [&spec.topic]);
+        self.observer.joined_share_group(&spec.id, &member.name, client.member_id());
+        ShareConsumerApp::new(client, member)
+    }
+
+    fn new_consumer(&mut self, spec: &GroupSpec, member: Member) -> ConsumerApp {
         let mut config = spec.client_config().expect(VALIDATED);
         config.client.bootstrap_servers = addresses(&self.sim);
-        config.client.client_id = member.to_string();
-        config.group_instance_id = spec.is_static.then(|| member.to_string());
+        config.client.client_id = member.name.to_string();
+        config.group_instance_id = spec.is_static.then(|| member.name.to_string());
         let client = Consumer::new(config, self.random.next()).expect(VALIDATED);
-        let producer = spec.producer_config(member).map(|mut config| {
+        let producer = spec.producer_config(&member.name).map(|mut config| {
             config.client.bootstrap_servers = addresses(&self.sim);
             Producer::new(config, self.random.next()).expect("the explorer's producer config is valid")
         });
-        let owner = Id::Consumer(group.clone(), member.clone());
-        self.recording.record(owner.clone(), Detail::ConsumerStarted { group: group.clone(), member: member.clone() });
+        let owner = member.id();
         if let Some(config) = producer.as_ref().map(Producer::config)
             && let Some(id) = config.transactional_id.as_deref()
         {
@@ -134,16 +165,12 @@ impl Simulation {
             self.recording.record(owner.clone(), Detail::TxnConfigured { id, owner, state_partition, timeout_us });
             self.observer.find_coordinators(&mut self.recording);
         }
-        let consumer = ConsumerApp::new(client, producer, spec, member.clone(), self.clock());
-        let process = self.processes.next_id();
-        self.processes.consumers.insert(process, consumer);
-        self.update_network();
-        self.run(process);
+        ConsumerApp::new(client, producer, spec, member, self.clock())
     }
 
-    pub(super) fn on_consumer_exit(&mut self, consumer: &ConsumerApp) {
-        let (id, group, member) = (consumer.id(), consumer.group.clone(), consumer.member.clone());
-        let mut skipped = consumer.committed_unprocessed(self.recording.state());
+    /// `skipped` has the records that the consumer has committed but not processed.
+    pub(super) fn on_consumer_exit(&mut self, consumer: &Member, mut skipped: Vec<Rec>) {
+        let (id, (group, member)) = (consumer.id(), consumer.names());
         // After a seek, the consumer may hold records that were already processed. Those do not count as skipped.
         skipped.retain(|rec| !self.sinks.get(&group).is_some_and(|sink| sink.contains(self.recording.origin_of(*rec))));
         self.recording.record_about(
@@ -153,10 +180,10 @@ impl Simulation {
         );
         match consumer.after_stop {
             Some(AfterStop::Remove) => self.remove(id),
-            Some(AfterStop::Restart) => self.restart_consumer(&consumer.group, &consumer.member),
+            Some(AfterStop::Restart) => self.restart_consumer(&consumer.group, &consumer.name),
             Some(AfterStop::RestartLater) => {
                 let at = self.now() + RESTART_DELAY_US;
-                self.failed_consumers.insert((consumer.group.clone(), consumer.member.clone()), at);
+                self.failed_consumers.insert(consumer.names(), at);
             }
             None => {}
         }
@@ -199,6 +226,6 @@ impl Simulation {
                 self.sim.stop(machine);
             }),
         }
-        self.with_consumers(&id, |consumer, _| consumer.stop(AfterStop::Remove));
+        self.stop_consumers(&id, AfterStop::Remove);
     }
 }

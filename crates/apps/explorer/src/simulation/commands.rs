@@ -1,5 +1,6 @@
 //! Validates commands without side effects, so a rejected command leaves no trace in the run.
 
+use ottla_engine::metadata::ResourceType;
 use ottla_protocol::ids::NodeId;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -127,7 +128,7 @@ impl Simulation {
             }
             Id::Topic(topic) if key == "partitions" => self.validate_partition_increase(topic, parse(key, &text)?),
             Id::Topic(topic) => check_topic_config(key, &text)
-                .map(|()| Action::AdminRequest(admin::alter_config(topic, key, text).into())),
+                .map(|()| Action::AdminRequest(admin::alter_config(ResourceType::Topic, topic, key, text).into())),
             Id::Producer(name) => {
                 let mut spec = self.producer_spec(name)?.clone();
                 if key == "acks" && text != "all" {
@@ -257,8 +258,11 @@ impl Simulation {
         let (Id::Group(group) | Id::Consumer(group, _)) = &id else {
             return Err(Code::InvalidTarget.error("Only consumers poll, seek and commit."));
         };
-        let mode = self.group_spec(group)?.commit;
-        self.require_running(&id).map(|()| (id, mode))
+        let spec = self.group_spec(group)?;
+        if spec.is_share {
+            return Err(Code::Rejected.error("The consumers of a share group have no position, and do not commit."));
+        }
+        self.require_running(&id).map(|()| (id, spec.commit))
     }
 
     pub(super) fn require_running(&self, id: &Id) -> Result<(), RequestError> {

@@ -7,7 +7,7 @@ use ottla_sim::simulation::{Host, LinkFault};
 
 use super::Simulation;
 use super::actions::Action;
-use super::consumer::AfterStop;
+use super::member::AfterStop;
 use crate::contract::{ActiveFault, Author, Code, Detail, Fault, Id, Part, Peers, RequestError, Target, check_range};
 
 const SLOW_NODE_US: u64 = 2_000_000;
@@ -76,7 +76,7 @@ impl Simulation {
                 Id::Producer(name) => self.crash_producer(name),
                 _ => self.processes.consumers_of(id).into_iter().for_each(|it| self.terminate(it)),
             },
-            (None, Fault::Stop) => self.with_consumers(id, |consumer, _| consumer.stop(AfterStop::Restart)),
+            (None, Fault::Stop) => self.stop_consumers(id, AfterStop::Restart),
             // The remaining faults take effect through the state: `update_network` derives the link faults from it, and
             // a consumer reads its own faults once it is woken up.
             _ => self.with_consumers(id, |_, _| {}),

@@ -11,6 +11,7 @@ mod commands;
 mod consumer;
 mod context;
 mod faults;
+mod member;
 mod messages;
 mod processes;
 mod producer;
@@ -20,6 +21,7 @@ mod registry_calls;
 mod registry_server;
 mod settings;
 mod setup;
+mod share_consumer;
 mod sink;
 mod workload;
 mod writer;
@@ -177,6 +179,7 @@ impl Simulation {
         self.tick_at += TICK_US;
         self.restart_failed_consumers();
         self.observer.find_losses(&self.sim, &mut self.recording);
+        self.observer.sample_share_groups(&self.sim, &mut self.recording);
         if self.now().is_multiple_of(SAMPLE_US) {
             self.drain_brokers();
             self.observer.sample_leaders(&self.sim, self.started_at.unwrap_or(0), &mut self.recording);

@@ -13,8 +13,10 @@ use super::admin::AdminApp;
 use super::app::ClientApp;
 use super::consumer::ConsumerApp;
 use super::context::Context;
+use super::member::{AfterStop, Member};
 use super::producer::ProducerApp;
 use super::registry_server::RegistryApp;
+use super::share_consumer::ShareConsumerApp;
 use crate::contract::Id;
 
 pub(super) const ADMIN_PROCESS: usize = 0;
@@ -35,6 +37,7 @@ pub(super) struct Processes {
     pub(super) registry: RegistryApp,
     pub(super) producers: BTreeMap<usize, ProducerApp>,
     pub(super) consumers: BTreeMap<usize, ConsumerApp>,
+    pub(super) share_consumers: BTreeMap<usize, ShareConsumerApp>,
     last: usize,
     sockets: BTreeMap<Owner, Socket>,
     owners: BTreeMap<Socket, Owner>,
@@ -49,6 +52,7 @@ impl Processes {
             registry: RegistryApp::default(),
             producers: BTreeMap::new(),
             consumers: BTreeMap::new(),
+            share_consumers: BTreeMap::new(),
             last: REGISTRY_PROCESS,
             sockets: BTreeMap::new(),
             owners: BTreeMap::new(),
@@ -62,14 +66,20 @@ impl Processes {
     }
 
     pub(super) fn ids(&self) -> impl Iterator<Item = usize> {
-        self.producers.keys().chain(self.consumers.keys()).copied().chain([ADMIN_PROCESS, REGISTRY_PROCESS])
+        self.producers
+            .keys()
+            .copied()
+            .chain(self.members().map(|(process, _)| process))
+            .chain([ADMIN_PROCESS, REGISTRY_PROCESS])
     }
 
     pub(super) fn id_of(&self, process: usize) -> Option<Id> {
         match process {
             ADMIN_PROCESS => Some(self.admin.id()),
             REGISTRY_PROCESS => Some(self.registry.id()),
-            _ => self.producers.get(&process).map(ClientApp::id).or_else(|| Some(self.consumers.get(&process)?.id())),
+            _ => (self.producers.get(&process).map(ClientApp::id))
+                .or_else(|| self.consumers.get(&process).map(ClientApp::id))
+                .or_else(|| self.share_consumers.get(&process).map(ClientApp::id)),
         }
     }
 
@@ -79,9 +89,15 @@ impl Processes {
         self.producers.iter().rfind(|(_, it)| &*it.spec().id == name).map(|(process, it)| (*process, it))
     }
 
+    /// Returns the processes in groups of both types.
+    pub(super) fn members(&self) -> impl Iterator<Item = (usize, &Member)> + Clone {
+        let consumers = self.consumers.iter().map(|(process, it)| (*process, &it.member));
+        consumers.chain(self.share_consumers.iter().map(|(process, it)| (*process, &it.member)))
+    }
+
     /// Returns the processes of a consumer or of a whole group.
     pub(super) fn consumers_of(&self, id: &Id) -> Vec<usize> {
-        self.consumers.iter().filter(|(_, it)| id.contains(&it.id())).map(|(process, _)| *process).collect()
+        self.members().filter(|(_, it)| id.contains(&it.id())).map(|(process, _)| process).collect()
     }
 
     pub(super) fn owner_of(&self, socket: Socket) -> Option<Owner> {
@@ -101,7 +117,7 @@ impl Processes {
             (_, Some(consumer)) => Some(consumer),
             _ if process == ADMIN_PROCESS => Some(&mut self.admin),
             _ if process == REGISTRY_PROCESS => Some(&mut self.registry),
-            _ => None,
+            _ => Some(self.share_consumers.get_mut(&process)?),
         }
     }
 
@@ -138,6 +154,10 @@ impl Simulation {
     /// Delivers an input to the client that owns a connection, and runs its application.
     pub(super) fn deliver(&mut self, to: Owner, input: Input) {
         let now = self.clock();
+        if self.processes.share_consumers.contains_key(&to.process) {
+            // A record's lock must be visible by the time that its consumer receives it.
+            self.observer.sample_share_groups(&self.sim, &mut self.recording);
+        }
         if let Some(client) = self.processes.app(to.process).and_then(|app| app.clients().into_iter().nth(to.client)) {
             client.step(now, input);
             self.run_application(to.process);
@@ -190,7 +210,16 @@ impl Simulation {
         }
     }
 
-    /// Applies `action` to each consumer that `id` covers, then runs that consumer.
+    /// Requests a stop of each consumer that `id` covers.
+    pub(super) fn stop_consumers(&mut self, id: &Id, after_stop: AfterStop) {
+        for process in self.processes.consumers_of(id) {
+            self.processes.consumers.entry(process).and_modify(|it| it.member.stop(after_stop));
+            self.processes.share_consumers.entry(process).and_modify(|it| it.member.stop(after_stop));
+            self.run(process);
+        }
+    }
+
+    /// Runs each consumer that `id` covers. First applies `action` to it, unless it is in a share group.
     pub(super) fn with_consumers(&mut self, id: &Id, action: impl Fn(&mut ConsumerApp, &mut Context<'_>)) {
         for process in self.processes.consumers_of(id) {
             let (processes, mut cx) = self.context();
@@ -216,7 +245,9 @@ impl Simulation {
         self.processes.alarms.remove(&process);
         self.processes.producers.remove(&process);
         if let Some(consumer) = self.processes.consumers.remove(&process) {
-            self.on_consumer_exit(&consumer);
+            self.on_consumer_exit(&consumer.member, consumer.committed_unprocessed(self.recording.state()));
+        } else if let Some(consumer) = self.processes.share_consumers.remove(&process) {
+            self.on_consumer_exit(&consumer.member, Vec::new());
         }
     }
 

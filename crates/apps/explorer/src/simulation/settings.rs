@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use ottla_client_core::{ConfigError, ConsumerConfig, ProducerConfig};
+use ottla_client_core::{ConfigError, ConsumerConfig, ProducerConfig, ShareConsumerConfig};
 use ottla_engine::config::{Properties, broker};
 use ottla_protocol::records::Compression;
 
@@ -24,13 +24,22 @@ const NODES: &[(&str, &str)] = &[
     ("group.consumer.min.session.timeout.ms", "100"),
     ("group.consumer.session.timeout.ms", "10000"),
     ("group.min.session.timeout.ms", "100"),
+    ("group.share.heartbeat.interval.ms", "1000"),
+    ("group.share.min.heartbeat.interval.ms", "100"),
+    ("group.share.min.record.lock.duration.ms", "1000"),
+    ("group.share.min.session.timeout.ms", "100"),
+    ("group.share.record.lock.duration.ms", "5000"),
+    ("group.share.session.timeout.ms", "10000"),
     ("log.cleaner.backoff.ms", "1000"),
     ("log.cleaner.dedupe.buffer.size", "100000"),
     ("log.retention.check.interval.ms", "1000"),
+    ("share.coordinator.state.topic.num.partitions", "1"),
 ];
 
 const CLIENTS: &[(&str, &str)] = &[("metadata.max.age.ms", "5000"), ("request.timeout.ms", "10000")];
 const CONSUMERS: &[(&str, &str)] = &[("auto.offset.reset", "earliest"), ("session.timeout.ms", "10000")];
+const SHARE_CONSUMERS: &[(&str, &str)] =
+    &[("share.acknowledgement.mode", "explicit"), ("share.acquire.mode", "record_limit")];
 /// Overrides for manual consumers. They poll only on command, so they need a long poll interval to stay in the group.
 const MANUAL_CONSUMERS: &[(&str, &str)] = &[("max.poll.interval.ms", "3600000")];
 /// Properties that the explorer sets itself and that a spec cannot override.
@@ -57,6 +66,8 @@ impl ClusterSpec {
             ("transaction.state.log.num.partitions", TRANSACTION_PARTITIONS.to_string()),
             ("transaction.state.log.replication.factor", replicas.to_string()),
             ("transaction.state.log.min.isr", min_isr.to_string()),
+            ("share.coordinator.state.topic.replication.factor", replicas.to_string()),
+            ("share.coordinator.state.topic.min.isr", min_isr.to_string()),
         ];
         properties.extend(internal_topics.map(|(key, value)| (key.to_owned(), value)));
         properties.extend(self.config.clone());
@@ -115,6 +126,14 @@ impl GroupSpec {
         configure(&[CLIENTS], &Config::new(), |key, value| config.set(key, value)).expect("the defaults are valid");
         Some(config)
     }
+}
+
+/// Returns the config of a share group's consumers.
+pub(super) fn share_config(group: &str) -> ShareConsumerConfig {
+    let mut config = ShareConsumerConfig { group_id: group.to_owned(), ..Default::default() };
+    configure(&[CLIENTS, SHARE_CONSUMERS], &Config::new(), |key, value| config.set(key, value))
+        .expect("the defaults are valid");
+    config
 }
 
 /// Returns the client properties to show in the UI.

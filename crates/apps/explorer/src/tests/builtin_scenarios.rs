@@ -14,6 +14,7 @@ const ROOTS: &[&str] = &[
     "heartbeat.received",
     "follower.caught_up",
     "lag.sampled",
+    "share.sampled",
     "source.read",
     "source.stored",
     "log.rolled",

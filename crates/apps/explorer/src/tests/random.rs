@@ -97,6 +97,30 @@ fn cluster_recovers_from_random_commands_and_replay_is_deterministic() {
 }
 
 #[test]
+fn share_group_accepts_every_record_after_random_commands() {
+    for seed in seeds(4) {
+        let mut random = Random::stream(seed, "clicks");
+        let mut spec = spec_with("/producers/0/rate", 2);
+        (spec["seed"], spec["groups"][0]["is_share"]) = (seed.into(), true.into());
+        let mut player = player(spec);
+        for _ in 0..25 {
+            _ = player.command(serde_json::from_value(random_command(&mut random)).unwrap());
+            player.run_for(*random.pick(&[0, 3_000, SECOND, 6 * SECOND]));
+        }
+        player.execute(set("prod:shop", "rate", 0));
+        player.execute(heal("cluster"));
+        player.execute(set("group:billing", "members", 4));
+        player.run_for(70 * SECOND);
+        let (group, run) = (player.group("billing"), json!(player.saved()));
+        assert!(group.members.iter().all(|it| it.state == MemberState::Active), "{run}");
+        assert!(group.offsets.iter().all(|at| at.locks.is_empty() && at.accepted.is_empty()), "{run}");
+        assert_eq!((group.state.as_str(), group.lag), ("Stable", Some(0)), "{run}");
+        let records: usize = player.state().partitions().map(|(_, partition)| partition.records).sum();
+        assert_eq!(group.processed - group.applied_twice, records, "{run}");
+    }
+}
+
+#[test]
 fn pipeline_output_is_exactly_once_under_random_faults() {
     for seed in seeds(4) {
         let mut random = Random::stream(seed, "faults");

@@ -4,18 +4,15 @@ use ottla_client_core::{ConsumerEvent, ConsumerRecord, PositionReason, TopicPart
 use ottla_protocol::ids::Offset;
 
 use super::{ConsumerApp, Polled};
-use crate::contract::{CommitMode, Detail, MemberState, Rec};
-use crate::observer::{finish_rebalance, rec_of};
+use crate::contract::{CommitMode, Detail, MemberState};
+use crate::observer::finish_rebalance;
 use crate::simulation::app::{ClientApp as _, part_of};
 use crate::simulation::context::Context;
 
 impl ConsumerApp {
     pub(super) fn receive(&mut self, records: &[ConsumerRecord], cx: &mut Context<'_>) {
-        let (Some(first), Some(last)) = (records.first(), records.last()) else { return };
-        let number = |record: &ConsumerRecord| rec_of(record.headers.first()?.value.as_ref()?);
-        let recs: Vec<Rec> =
-            records.iter().map(|it| number(it).expect("simulated producers set the record number header")).collect();
-        let (group, member, part) = (self.group.clone(), self.member.clone(), part_of(&first.partition));
+        let Some(first) = records.first() else { return };
+        let (recs, part) = (self.member.record_poll(records, cx), part_of(&first.partition));
         self.unprocessed.extend(records.iter().zip(&recs).map(|(record, rec)| Polled {
             part: part.clone(),
             offset: record.offset.get(),
@@ -24,23 +21,19 @@ impl ConsumerApp {
             deserialized: None,
         }));
         self.uncommitted_from.entry(first.partition.clone()).or_insert(first.offset);
-        let is_own = |detail: &Detail| matches!(detail, Detail::Polled { group, .. } if *group == self.group);
-        let again = recs.iter().filter(|rec| cx.recording.record_events(**rec).any(|it| is_own(&it.detail))).count();
-        let (from, offset, next) = (first.broker.get(), first.offset.get(), last.offset.next().get());
-        cx.recording.record_about(self.id(), &recs, Detail::Polled { group, member, part, from, offset, next, again });
     }
 
     pub(super) fn drain_events(&mut self, cx: &mut Context<'_>) {
         while let Some(event) = self.consumer.poll_event() {
             if let Some(detail) = self.handle(event, cx) {
                 cx.recording.record(self.id(), detail);
-                finish_rebalance(&self.group, cx.recording);
+                finish_rebalance(&self.member.group, cx.recording);
             }
         }
     }
 
     fn handle(&mut self, event: ConsumerEvent, cx: &mut Context<'_>) -> Option<Detail> {
-        let (group, member) = (self.group.clone(), self.member.clone());
+        let (group, member) = self.member.names();
         let numbers = |all: &[TopicPartition]| all.iter().map(|it| it.partition.get()).collect::<Vec<_>>();
         if let ConsumerEvent::Committed { commit } | ConsumerEvent::CommitFailed { commit, .. } = event {
             self.commit.take_if(|awaited| *awaited == commit);
@@ -100,11 +93,11 @@ impl ConsumerApp {
         let mut has_advanced = false;
         for position in self.consumer.positions() {
             let (part, next) = (part_of(&position.partition), position.offset.get());
-            let known = cx.recording.state().group(&self.group).and_then(|it| it.offset(part.partition));
-            if known
-                .is_some_and(|at| at.owner.as_ref() == Some(&self.member) && at.position.is_some_and(|at| at < next))
-            {
-                let (group, member) = (self.group.clone(), self.member.clone());
+            let known = cx.recording.state().group(&self.member.group).and_then(|it| it.offset(part.partition));
+            if known.is_some_and(|at| {
+                at.owner.as_ref() == Some(&self.member.name) && at.position.is_some_and(|at| at < next)
+            }) {
+                let (group, member) = self.member.names();
                 cx.recording.record(self.id(), Detail::Advanced { group, member, part, next });
                 has_advanced = true;
             }
@@ -119,7 +112,7 @@ impl ConsumerApp {
         cx: &mut Context<'_>,
     ) {
         for (part, offset) in offsets.map(|(partition, offset)| (part_of(partition), offset.get())) {
-            let (group, member) = (self.group.clone(), self.member.clone());
+            let (group, member) = self.member.names();
             let recs = cx.observer.committed_by(&group, &part, offset, cx.recording.state());
             let detail = Detail::CommitRequested { group, member, part, offset, is_transactional };
             cx.recording.record_about(self.id(), &recs, detail);

@@ -25,11 +25,10 @@ use ottla_protocol::ids::Offset;
 
 use super::app::{ClientApp, part_of};
 use super::context::Context;
+use super::member::Member;
 use super::registry::{RegistryClient, SerdeError};
 use super::writer::Writer;
-use crate::contract::{
-    ActiveFault, CommitMode, Fault, GroupSpec, Id, Name, OrderSchema, OutputSpec, Part, Rec, SeekTo, State,
-};
+use crate::contract::{CommitMode, GroupSpec, Id, OrderSchema, OutputSpec, Part, Rec, SeekTo, State};
 
 /// How long a manual poll waits for records.
 const POLL_TIMEOUT_US: u64 = 200_000;
@@ -37,10 +36,7 @@ const POLL_TIMEOUT_US: u64 = 200_000;
 const QUEUED_MAX: usize = 500;
 
 pub(super) struct ConsumerApp {
-    pub(super) group: Name,
-    pub(super) member: Name,
-    /// Set once a stop has been requested.
-    pub(super) after_stop: Option<AfterStop>,
+    pub(super) member: Member,
     consumer: Consumer,
     /// Writes the output and the dead letters, and runs the transactions.
     writer: Option<Writer>,
@@ -83,22 +79,12 @@ struct Polled {
     deserialized: Option<Result<(), SerdeError>>,
 }
 
-/// What happens to a consumer after it has stopped.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum AfterStop {
-    /// Restart, unless a fault keeps the consumer down.
-    Restart,
-    /// Like `Restart`, but only after the supervisor's restart delay.
-    RestartLater,
-    Remove,
-}
-
 impl ConsumerApp {
     pub(super) fn new(
         mut consumer: Consumer,
         producer: Option<Producer>,
         spec: &GroupSpec,
-        member: Name,
+        member: Member,
         now: Now,
     ) -> Self {
         consumer.subscribe(now, [spec.topic.clone()]);
@@ -107,12 +93,10 @@ impl ConsumerApp {
             if spec.is_transactional {
                 producer.init_transactions(now).expect("the producer is new and has a transactional id");
             }
-            Writer::new(producer, Id::Consumer(spec.id.clone(), member.clone()), spec.id.clone())
+            Writer::new(producer, member.id(), spec.id.clone())
         });
         Self {
-            group: spec.id.clone(),
             member,
-            after_stop: None,
             consumer,
             writer,
             registry: RegistryClient::default(),
@@ -135,13 +119,6 @@ impl ConsumerApp {
         }
     }
 
-    /// Requests a stop. Except in manual mode, the consumer first processes the records that it has already polled.
-    pub(super) fn stop(&mut self, after_stop: AfterStop) {
-        if self.after_stop != Some(AfterStop::Remove) {
-            self.after_stop = Some(after_stop);
-        }
-    }
-
     pub(super) fn has_records(&self) -> bool {
         !self.unprocessed.is_empty()
     }
@@ -149,7 +126,7 @@ impl ConsumerApp {
     /// Returns the unprocessed records that lie below the group's committed offset. They are skipped if the consumer
     /// dies.
     pub(super) fn committed_unprocessed(&self, state: &State) -> Vec<Rec> {
-        let committed = |part: &Part| state.group(&self.group)?.offset(part.partition)?.committed;
+        let committed = |part: &Part| state.group(&self.member.group)?.offset(part.partition)?.committed;
         self.unprocessed.iter().filter(|it| Some(it.offset) < committed(&it.part)).map(|it| it.rec).collect()
     }
 
@@ -221,20 +198,21 @@ impl ConsumerApp {
         let has_work = self.has_records() && self.mode != CommitMode::Manual && !is_waiting && !self.has_failed;
         let is_busy = has_work && self.deserialize(cx);
         self.busy_since = is_busy.then(|| self.busy_since.unwrap_or(now));
-        if has_work && !is_busy && self.after_stop.is_some() {
+        if has_work && !is_busy && self.member.after_stop.is_some() {
             // The deserializer is waiting for the registry. Exit now, so that an unavailable registry cannot delay the
             // requested stop.
             self.fail();
         } else if self.busy_since.take_if(|since| now >= *since + process_us).is_some() {
             self.process(cx);
-        } else if is_waiting || (has_work && (self.mode != CommitMode::Background || self.after_stop.is_some())) {
+        } else if is_waiting || (has_work && (self.mode != CommitMode::Background || self.member.after_stop.is_some()))
+        {
             return false;
         } else if self.is_commit_due(now) {
             if self.writer.as_ref().is_some_and(|writer| !writer.unacknowledged().is_empty()) {
                 return false;
             }
             self.commit(cx);
-        } else if self.after_stop.is_some() {
+        } else if self.member.after_stop.is_some() {
             self.close(cx.now);
         } else {
             let (capacity, wants) = (self.capacity(now), self.consumer.wants_poll());
@@ -249,7 +227,7 @@ impl ConsumerApp {
     }
 
     fn is_commit_due(&self, now: u64) -> bool {
-        let cannot_wait = self.after_stop.is_some() || self.consumer.wants_poll().rebalance;
+        let cannot_wait = self.member.after_stop.is_some() || self.consumer.wants_poll().rebalance;
         self.must_commit && self.commit.is_none() && (cannot_wait || self.commit_due_us.is_none_or(|at| at <= now))
     }
 
@@ -257,7 +235,8 @@ impl ConsumerApp {
     /// the loop never blocks. In sync mode, the loop keeps polling during a cooperative rebalance, because the commit
     /// cannot complete until the rebalance ends. The newly polled records are committed after the rebalance.
     fn awaits_commit(&self) -> bool {
-        let keeps_polling = self.mode == CommitMode::Sync && self.consumer.is_joining() && self.after_stop.is_none();
+        let keeps_polling =
+            self.mode == CommitMode::Sync && self.consumer.is_joining() && self.member.after_stop.is_none();
         self.commit.is_some() && self.mode != CommitMode::Manual && !keeps_polling
     }
 
@@ -265,7 +244,7 @@ impl ConsumerApp {
     fn awaits_producer(&self) -> bool {
         use TransactionState::{Aborting, Committing, Initializing};
         let awaits_coordinator = match self.transaction_state() {
-            Some(Initializing) => self.after_stop.is_none(),
+            Some(Initializing) => self.member.after_stop.is_none(),
             state => matches!(state, Some(Committing | Aborting)),
         };
         awaits_coordinator || self.writer.as_ref().is_some_and(Writer::awaits_serializer)
@@ -328,19 +307,11 @@ impl ConsumerApp {
             writer.work(&mut self.registry, cx);
         }
     }
-
-    /// Returns the processing time per record, or `None` while the application is frozen.
-    fn processing_time_us(&self, state: &State) -> Option<u64> {
-        let Some(group) = state.group(&self.group) else { return Some(0) };
-        let faults: &[ActiveFault] = group.member(&self.member).map_or(&[], |it| &it.faults);
-        let hangs = self.after_stop.is_none() && faults.iter().any(|it| it.fault == Fault::Freeze);
-        faults.iter().find_map(|it| it.delay_us).or(group.process_us).filter(|_| !hangs)
-    }
 }
 
 impl ClientApp for ConsumerApp {
     fn id(&self) -> Id {
-        Id::Consumer(self.group.clone(), self.member.clone())
+        self.member.id()
     }
 
     fn clients(&mut self) -> Vec<&mut dyn Client> {
@@ -354,7 +325,7 @@ impl ClientApp for ConsumerApp {
 
     fn work(&mut self, cx: &mut Context<'_>) -> Option<u64> {
         self.drain_clients(cx);
-        let Some(process_us) = self.processing_time_us(cx.recording.state()) else {
+        let Some(process_us) = self.member.processing_time_us(cx.recording.state()) else {
             if std::mem::take(&mut self.is_polling) {
                 self.consumer.wakeup(cx.now);
             }

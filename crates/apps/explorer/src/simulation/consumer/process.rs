@@ -2,12 +2,12 @@
 
 use std::task::Poll;
 
-use super::{AfterStop, ConsumerApp, Polled};
+use super::{ConsumerApp, Polled};
 use crate::contract::{Cell, Detail, ErrorPolicy, Rec};
 use crate::simulation::app::ClientApp as _;
 use crate::simulation::context::Context;
+use crate::simulation::member::AfterStop;
 use crate::simulation::registry::SerdeError;
-use crate::simulation::sink::Arrival;
 use crate::simulation::writer::{Outgoing, Provenance};
 
 /// How long a consumer waits before it calls an unavailable registry again.
@@ -36,17 +36,13 @@ impl ConsumerApp {
             return;
         }
         let Some(record) = self.unprocessed.pop_front() else { return };
-        let interval_us = cx.recording.state().group(&self.group).map_or(0, |group| group.commit_interval_us);
+        let interval_us = cx.recording.state().group(&self.member.group).map_or(0, |group| group.commit_interval_us);
         self.commit_due_us.get_or_insert(cx.now.mono_us + interval_us);
         if let Some(Err(error)) = record.deserialized.clone() {
             return self.reject(record, &error, cx);
         }
         let Polled { part, offset, rec, .. } = record;
-        let (group, member, origin) = (self.group.clone(), self.member.clone(), cx.recording.origin_of(rec));
-        let Arrival { is_again, is_out_of_order, is_overtaken } =
-            cx.sinks.entry(group.clone()).or_default().accept(origin, cx.recording.key_of(rec), part.partition);
-        let detail = Detail::Processed { group, member, part, offset, is_again, is_out_of_order, is_overtaken };
-        cx.recording.record_about(self.id(), &[rec], detail);
+        self.member.apply(part, offset, rec, cx);
         self.begin_transaction(cx.now);
         if let Some(output) = self.output.clone() {
             let Cell { value, is_tombstone, .. } = cx.recording.cell_of(rec);
@@ -58,9 +54,9 @@ impl ConsumerApp {
 
     /// Applies the group's policy to a record that cannot be deserialized.
     fn reject(&mut self, record: Polled, error: &SerdeError, cx: &mut Context<'_>) {
-        let settings = cx.recording.state().group(&self.group).map(|it| (it.on_error, it.dead_letters.clone()));
+        let settings = cx.recording.state().group(&self.member.group).map(|it| (it.on_error, it.dead_letters.clone()));
         let (policy, dead_letters) = settings.unwrap_or_default();
-        let (group, member, part, rec) = (self.group.clone(), self.member.clone(), record.part.clone(), record.rec);
+        let ((group, member), part, rec) = (self.member.names(), record.part.clone(), record.rec);
         let detail = Detail::Poisoned { group, member, part, offset: record.offset, reason: error.to_string(), policy };
         cx.recording.record_about(self.id(), &[rec], detail);
         match (policy, dead_letters) {
@@ -80,7 +76,7 @@ impl ConsumerApp {
     /// Makes the application exit with an error, without processing any further record.
     pub(super) fn fail(&mut self) {
         self.has_failed = true;
-        self.after_stop.get_or_insert(AfterStop::RestartLater);
+        self.member.after_stop.get_or_insert(AfterStop::RestartLater);
     }
 
     fn write(&mut self, input: Rec, record: Outgoing, cx: &mut Context<'_>) {

@@ -74,7 +74,7 @@ impl ConsumerApp {
                 }
                 TransactionEvent::Aborted => self.rewind(cx.now),
                 TransactionEvent::AbortRequired(error) | TransactionEvent::Fatal(error) => {
-                    let (group, member, code) = (self.group.clone(), self.member.clone(), error.name());
+                    let (group, member, code) = (self.member.group.clone(), self.member.name.clone(), error.name());
                     let is_fatal = matches!(event, TransactionEvent::Fatal(_));
                     cx.recording.record(self.id(), Detail::TxnFailed { group, member, code, is_fatal });
                     if is_fatal { self.fail() } else { self.abort(cx.now) }

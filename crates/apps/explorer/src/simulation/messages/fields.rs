@@ -80,6 +80,9 @@ impl Decoded {
             Body::Response(ResponseBody::Fetch(it)) => {
                 it.responses.iter().flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref()).collect()
             }
+            Body::Response(ResponseBody::ShareFetch(it)) => {
+                it.responses.iter().flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref()).collect()
+            }
             _ => Vec::new(),
         }
     }
