@@ -197,7 +197,10 @@ fn conformance(workspace: &Workspace) -> Result<()> {
 fn soak_conformance(workspace: &Workspace) -> Result<()> {
     run_conformance(
         workspace,
-        &[("run", &["--nodes", "3"]), ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "1000"])],
+        &[
+            ("run", &["--nodes", "3"]),
+            ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "1000", "--share-group"]),
+        ],
     )
 }
 

@@ -3,10 +3,12 @@
 import argparse
 import os
 import random
+import re
+import subprocess
 import sys
 import time
 
-from .. import install
+from .. import brokers, install
 from ..paths import WORK_DIR, HarnessError
 from . import faults, network, replicas
 from .driver import Driver
@@ -18,6 +20,8 @@ DESCRIPTION = """Injects faults into a cluster of Ottla and Apache Kafka nodes u
 By default, every broker is killed once, and so is every controller if there are several. Some nodes are also shut
 down gracefully or lose their disk. With --faults or --minutes, faults are random and also include process pauses
 and network partitions."""
+# Captures the topic, the partition and the leader epoch.
+DISPUTE = re.compile(r"recovery\.disputed.*?part:([^/\s]+)/(\d+).*?leader_epoch=(\d+)")
 SETTINGS = {
     "plain": [],
     "flushed": ["flush.messages=1"],
@@ -95,6 +99,7 @@ class Runner(Driver):
     def __init__(self, options, directory, cluster, net, has_share_group=False):
         super().__init__(directory, cluster)
         self.options, self.network, self.has_share_group = options, net, has_share_group
+        self.disputes, self.next_dispute_check = set(), 0
 
     def test(self):
         self.start()
@@ -137,11 +142,26 @@ class Runner(Driver):
         self.load.history.has_stale_node = fault in faults.STALE_NODE_FAULTS
         fault(self, node)
         description = f"{fault.__name__.replace('_', ' ')} {'' if fault is faults.kill_all else node}".strip()
-        self.wait(check, f"after {description}")
+        self.wait(lambda: check() and (self.resolve_disputes() or check()), f"after {description}")
         self.load.history.has_stale_node = False
         if self.load.history.violations():
             raise ClusterFailure(f"consistency violation detected after {description}")
         self.log(f"{description}: all in sync again after {time.monotonic() - start_time:.1f} s")
+
+    def resolve_disputes(self):
+        """Follows docs/durability.md if crashes have left logs that only an operator can choose between (ADR 0009).
+
+        No fault restores an old disk, so the checks still require that the election loses no acknowledged record.
+        """
+        if time.monotonic() < self.next_dispute_check:
+            return
+        self.next_dispute_check = time.monotonic() + 2
+        found = {dispute for node in self.cluster.nodes for dispute in DISPUTE.findall(node.log())}
+        for topic, partition, epoch in sorted(found - self.disputes):
+            self.disputes.add((topic, partition, epoch))
+            self.log(f"the recovery of {topic}-{partition} is disputed; requesting an unclean election")
+            command = ["partition", "elect", topic, "-p", partition, "--unclean", "--yes", "-b", self.cluster.bootstrap]
+            subprocess.run([brokers.ottla_binary(), *command], env=brokers.ENVIRONMENT, check=False, timeout=60)
 
     def inject_faults(self):
         if not self.options.minutes and not self.options.faults:
