@@ -196,7 +196,7 @@ def share(members, partitions):
 
     def queue(broker, seconds):
         broker.create_topic("share", partitions)
-        records = int(seconds * 200_000)
+        records = min(int(seconds * 200_000), 1_000_000)
         flags = {"brokers": f"127.0.0.1:{broker.port}", "topic": "share", "partitions": partitions, "clients": members}
         flags |= {"records": records, "rate": 5000, "seconds": seconds, "warmup": 7}
         command = ["timeout", "240", WORK_DIR / "load", "share", *(f"-{k}={v}" for k, v in flags.items())]

@@ -54,8 +54,12 @@ func share(o options) {
 				}
 				lock.Unlock()
 				member.MarkAcks(kgo.AckAccept)
+				// A flush waits behind the member's pending fetch, so it would add to the latency of later records.
+				if backlog == 0 {
+					continue
+				}
 				_ = member.FlushAcks(context.Background())
-				if backlog > 0 && remaining.Add(-backlog) == 0 {
+				if remaining.Add(-backlog) == 0 {
 					close(drained)
 				}
 			}
