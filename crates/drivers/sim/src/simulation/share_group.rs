@@ -60,7 +60,15 @@ impl Simulation {
             ..Default::default()
         };
         let request = DescribeShareGroupOffsetsRequest { groups: vec![group], ..Default::default() };
-        let is_final = self.is_writing_done() && !self.ledger.has_open_transaction();
+        // The lag counts only records below the high watermark.
+        let is_committed = |(log, ..): (LogId, _, _)| {
+            let leader = self.leader_of(log.topic_id, log.partition.get()).map(|at| &self.machines[at]);
+            leader.is_some_and(|it| it.end_of(log).is_some_and(|end| it.node_high_watermark(log) >= end))
+        };
+        let is_consumed = |(log, ..): &(LogId, _, _)| self.topics.iter().any(|topic| topic.id == log.topic_id);
+        let is_final = self.is_writing_done()
+            && !self.ledger.has_open_transaction()
+            && self.metadata.partitions().filter(is_consumed).all(is_committed);
         self.probe(at, ADMIN, Purpose::ShareOffsets { sent_at: self.now, is_final }, 1, &request.into());
     }
 

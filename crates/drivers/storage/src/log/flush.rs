@@ -106,6 +106,19 @@ impl Log {
         Ok(moved)
     }
 
+    /// Advances the checkpoint past the known damage, and returns whether it moved. Beyond the checkpoint, crash
+    /// recovery would take a lost write for a torn one, and truncate the acknowledged records after it.
+    pub(crate) fn checkpoint_damage(&self) -> Result<bool, StorageError> {
+        let _flushing = self.flushing.read();
+        let checkpoint = self.checkpoint_offset();
+        let is_exposed = checkpoint < self.offsets().end
+            && self.derived().damage().ranges.iter().any(|range| range.offsets.end > checkpoint);
+        if is_exposed {
+            self.advance_checkpoint(Timestamp::default())?;
+        }
+        Ok(is_exposed)
+    }
+
     /// Returns whether the checkpoint is below the recovery point or the active segment's base offset.
     pub(crate) fn is_checkpoint_behind(&self) -> bool {
         let checkpoint = self.recovery_checkpoint.lock().offset;

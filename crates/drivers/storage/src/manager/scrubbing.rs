@@ -120,6 +120,10 @@ impl LogManager {
         ignore_closed(self.modify_log(log, |log_dir, log| {
             let rebuilt = log.examine(&|| self.checkpoint_log(log_dir, log));
             self.track_suspicion(log);
+            // The producer snapshot of a checkpoint must not use up the reserve.
+            if rebuilt.is_ok() && !log_dir.reserve.is_short() && log.checkpoint_damage()? {
+                self.checkpoint_log(log_dir, log)?;
+            }
             rebuilt
         }))
     }

@@ -385,6 +385,29 @@ fn recovery_keeps_what_it_truncates_after_a_torn_write() {
 }
 
 #[test]
+fn a_lost_write_that_was_found_before_a_crash_is_not_taken_for_a_torn_write() {
+    let path = Path::new("/data/d0/t-0/00000000000000000000.log");
+    for is_at_the_end in [false, true] {
+        let disk = MemDisk::new(1);
+        let node = Harness::on(&disk).start();
+        let state = open(&node, LogConfig { segment_bytes: 1 << 20, ..config() });
+        fill(&node, 0, 36);
+        let zeros =
+            vec![0; if is_at_the_end { usize::try_from(disk.file_len(path).unwrap()).unwrap() - 512 } else { 512 }];
+        disk.open(path, FileMode::Write).unwrap().write_at(512, &[IoSlice::new(&zeros)]).unwrap();
+        let job = LogScrub { now: Timestamp::new(0), max_bytes: 1 << 20, interval_ms: 1000 };
+        (0..3).for_each(|_| drop(node.scrub(&job).unwrap()));
+        let found = state.derived.damage().ranges;
+        assert_eq!(found.len(), 1);
+        for kind in [CrashKind::Process, CrashKind::Power { reorders_dir_entries: true }] {
+            let state = open(&Harness::on(&disk.crash(kind)).start(), config());
+            assert_eq!(state.log_end_offset, at(72), "{kind:?}");
+            assert_eq!(state.derived.damage().ranges[0].offsets, found[0].offsets, "{kind:?}");
+        }
+    }
+}
+
+#[test]
 fn the_background_pass_is_paced_and_continues_after_a_restart() {
     let replica = Replica::new(Topic::Plain);
     let step = |replica: &Replica, now_ms| {

@@ -252,7 +252,9 @@ impl Recovery<'_> {
         let by_headers = (is_last && !is_torn && next_base.is_none()).then(|| self.follow_headers(segment, damage));
         let end = next_base.or(by_headers.transpose()?.flatten().max(Some(self.recovery_point())));
         let end = end.filter(|end| *end > damage.offsets.start);
-        if let Some(next_offset) = end.filter(|_| is_last && (!is_torn || (is_flushed && is_one_batch))) {
+        let marker = FileKind::DamageMarker.path(self.dir, segment.base);
+        let is_known = is_one_batch || self.shared.disk.file_len(&marker).is_ok();
+        if let Some(next_offset) = end.filter(|_| is_last && (!is_torn || (is_flushed && is_known))) {
             segment.extend_over_damage(len, next_offset);
             return Ok(true);
         }
