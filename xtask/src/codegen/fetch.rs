@@ -16,13 +16,14 @@ const PACKAGES: &[&str] = &[
     "kafka-group-coordinator",
     "kafka-transaction-coordinator",
     "kafka-share-coordinator",
+    "kafka-storage",
 ];
 
 /// Unpacks the definitions into a subdirectory of `dir`, once per release, and returns that subdirectory.
 pub(crate) fn definitions(dir: &Path) -> Result<PathBuf> {
     let dir = dir.join(KAFKA_VERSION);
     let done = dir.join("complete");
-    if done.exists() {
+    if fs::read_to_string(&done).is_ok_and(|packages| packages == PACKAGES.join(" ")) {
         return Ok(dir);
     }
     fs::create_dir_all(&dir)?;
@@ -31,7 +32,7 @@ pub(crate) fn definitions(dir: &Path) -> Result<PathBuf> {
         println!("fetching the message definitions of {package} {KAFKA_VERSION}");
         unpack(package, &dir)?;
     }
-    fs::write(done, "")?;
+    fs::write(done, PACKAGES.join(" "))?;
     Ok(dir)
 }
 
@@ -39,7 +40,7 @@ fn unpack(package: &str, dir: &Path) -> Result<()> {
     let status = Command::new("mvn")
         .args(["-q", "-B", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:unpack"])
         .arg(format!("-Dartifact=org.apache.kafka:{package}:{KAFKA_VERSION}"))
-        .arg("-Dmdep.unpack.includes=common/**/*.json")
+        .arg("-Dmdep.unpack.includes=common/**/*.json,message/RemoteLogSegmentMetadataRecord.json,message/*UpdateRecord.json")
         .arg(format!("-DoutputDirectory={}", dir.display()))
         // Run in `dir`, because the Maven plugin writes marker files into its working directory.
         .current_dir(dir)

@@ -14,7 +14,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, bail};
 
-use self::model::Message;
+use self::model::{Kind, Message};
 use crate::workspace::Workspace;
 
 /// The path of the file that lists the definitions as Rust tables. Only the codec tests use it.
@@ -49,15 +49,19 @@ pub(crate) fn run(workspace: &Workspace, options: &Options) -> Result<()> {
 /// Loads the definitions that have at least one valid version, sorted by name.
 fn load(definitions: &Path) -> Result<Vec<Message>> {
     let mut messages = Vec::new();
-    for part in ["message", "metadata"] {
-        let dir = definitions.join("common").join(part);
+    for part in ["common/message", "common/metadata", "message"] {
+        let dir = definitions.join(part);
         let entries = fs::read_dir(&dir).with_context(|| format!("reading the definitions in {}", dir.display()))?;
         for entry in entries {
             let path = entry?.path();
             if path.extension().is_some_and(|e| e == "json") {
                 let text = fs::read_to_string(&path)?;
                 let message = Message::parse(&text).with_context(|| format!("reading {}", path.display()))?;
-                messages.extend(message);
+                // The records of tiered storage are framed like metadata records, but are not in the metadata log.
+                let is_remote = part == "message";
+                messages.extend(
+                    message.map(|it| if is_remote { Message { kind: Kind::Data, api_key: None, ..it } } else { it }),
+                );
             }
         }
     }

@@ -14,6 +14,7 @@ use ottla_access::quota::Quotas;
 use ottla_protocol::log::{DiskJob, Ticket};
 use ottla_protocol::messages::{ApiKey, ResponseBody};
 use ottla_protocol::records::{SchemaRules, ValidationRules};
+use ottla_protocol::remote::RemoteJob;
 
 use crate::config::ConfigMap;
 use crate::input::{Input, RequestId};
@@ -88,10 +89,12 @@ pub enum Effect {
     /// Validate record batches. CRC checks and decompression are too slow to run inside a step. The result arrives as
     /// `Input::RecordsChecked`.
     CheckRecords(Ticket, Vec<CheckJob>),
-    /// Encode a metadata snapshot. The driver passes the resulting [`Input::SnapshotEncoded`] to the node.
+    /// Encode a metadata snapshot. The driver passes the resulting input to the node.
     EncodeSnapshot(Deferred<Input>),
     /// Run a disk job. The result arrives as [`Input::Disk`].
     Disk(DiskJob),
+    /// Run a job on remote storage. The result arrives as [`Input::Remote`].
+    Remote(Ticket, Box<RemoteJob>),
     /// Send a request to another node. A result always arrives, as either [`Input::PeerResponse`] or
     /// [`Input::ConnectionRefused`].
     Call(Box<Call>),

@@ -30,6 +30,14 @@ pub enum Problem {
     DeadLettersFailing(ShareProblem),
     /// Members of a share group fetch from a partition for which the share coordinator has no state.
     ShareStateMissing(ShareProblem),
+    /// Requests to remote storage fail for this reason.
+    RemoteStorageFailing(Arc<str>),
+    /// The broker neither uploads nor backs up, because `ottla.remote.storage.read.only` is set.
+    RemoteStorageReadOnly,
+    /// The replica's segments cannot be uploaded, read or deleted, or some of its records are in neither tier.
+    Tiering(ReplicaProblem),
+    /// A restore would lose more than `ottla.backup.interval.ms`, for this reason.
+    BackupOverdue(Arc<str>),
 }
 
 /// A share-partition that has a problem.
@@ -87,6 +95,10 @@ impl Problem {
             Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) => false,
             // These concern one group. Taking the node out of service would only affect the others too.
             Self::DeadLettersFailing(_) | Self::ShareStateMissing(_) => false,
+            // The store is the same for all nodes, so the others would not do better.
+            Self::RemoteStorageFailing(_) | Self::RemoteStorageReadOnly | Self::Tiering(_) | Self::BackupOverdue(_) => {
+                false
+            }
             Self::ReplicaOffline(replica) => replica.is_leader,
             Self::Damage(damage) => damage.is_leader || !matches!(damage.outlook, Outlook::Repairing),
         }

@@ -11,6 +11,10 @@ pub const DEBUGGING_REPLICA_ID: i32 = -2;
 pub const LATEST_TIMESTAMP: i64 = -1;
 /// The ListOffsets timestamp of [`OffsetSpec::Earliest`].
 pub const EARLIEST_TIMESTAMP: i64 = -2;
+/// The ListOffsets timestamp of the local log start offset (KIP-405).
+pub const EARLIEST_LOCAL_TIMESTAMP: i64 = -4;
+/// The ListOffsets timestamp of the highest offset in remote storage (KIP-1005).
+pub const LATEST_TIERED_TIMESTAMP: i64 = -5;
 
 /// Which transactional records a consumer receives (`isolation.level`, KIP-98).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

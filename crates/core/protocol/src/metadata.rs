@@ -32,10 +32,7 @@ impl MetadataRecord {
     /// # Errors
     /// A field cannot be represented in `version`.
     pub fn to_value(&self, version: i16) -> Result<Bytes, EncodeError> {
-        let mut w = Writer::new();
-        w.unsigned_varint(FRAME_VERSION);
-        w.unsigned_varint(u32::from(self.api_key().unsigned_abs()));
-        w.unsigned_varint(u32::from(version.unsigned_abs()));
+        let mut w = write_frame(self.api_key(), version);
         self.encode(&mut w, version)?;
         Ok(w.into_bytes())
     }
@@ -47,17 +44,28 @@ impl MetadataRecord {
     /// bytes in metadata records.
     pub fn from_value(value: Bytes) -> Result<(Self, i16), MetadataRecordError> {
         let mut r = Reader::new(value);
-        let frame = r.unsigned_varint()?;
-        if frame != FRAME_VERSION {
-            return Err(MetadataRecordError::Frame(frame));
-        }
-        let kind = r.unsigned_varint()?;
-        let version = r.unsigned_varint()?;
-        let version = i16::try_from(version).unwrap_or(i16::MAX);
+        let (kind, version) = read_frame(&mut r)?;
         let key = i16::try_from(kind).map_err(|_| MetadataRecordError::Type(kind))?;
         let record = Self::decode(key, &mut r, version)?.ok_or(MetadataRecordError::Type(kind))?;
         r.finish()?;
         Ok((record, version))
+    }
+}
+
+/// Starts a record of this type and version.
+pub(crate) fn write_frame(kind: i16, version: i16) -> Writer {
+    let mut w = Writer::new();
+    for field in [FRAME_VERSION, kind.unsigned_abs().into(), version.unsigned_abs().into()] {
+        w.unsigned_varint(field);
+    }
+    w
+}
+
+/// Reads a record's type and version.
+pub(crate) fn read_frame(r: &mut Reader) -> Result<(u32, i16), MetadataRecordError> {
+    match r.unsigned_varint()? {
+        FRAME_VERSION => Ok((r.unsigned_varint()?, i16::try_from(r.unsigned_varint()?).unwrap_or(i16::MAX))),
+        frame => Err(MetadataRecordError::Frame(frame)),
     }
 }
 

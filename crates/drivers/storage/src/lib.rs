@@ -5,6 +5,7 @@
 //!   which faults occur.
 //! - `Log` is one partition's log: segments and indexes, appends, reads, recovery and retention.
 //! - [`LogManager`] manages all logs of a node across its log directories, and executes the engine's disk jobs.
+//! - [`remote`] executes the engine's jobs for tiered storage and backups, on any [`Bucket`](remote::Bucket).
 //!
 //! Apart from [`RealDisk`], the crate uses no clock, threads or randomness; `clippy.toml` enforces this. Time is passed
 //! in as an argument. All methods take `&self`. The caller serializes the appends to each log, while reads and flushes
@@ -21,6 +22,7 @@ mod lazy_file;
 mod log;
 mod manager;
 mod open_files;
+pub mod remote;
 mod segment;
 mod slice;
 pub mod stopped;

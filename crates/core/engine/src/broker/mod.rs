@@ -21,6 +21,7 @@ mod log_dirs;
 mod logs;
 mod markers;
 mod moves;
+mod remote;
 mod repairs;
 mod retention;
 mod router;
@@ -32,4 +33,5 @@ mod tiered;
 mod warning_limiter;
 mod withdrawals;
 
+pub use remote::{RemoteCounters, RemoteStatus, TieredPartition};
 pub(crate) use router::Broker;

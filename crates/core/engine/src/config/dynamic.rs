@@ -9,6 +9,7 @@ use super::error::ConfigError;
 use super::layers::{ConfigMap, Layers};
 use super::node::NodeConfig;
 use super::reader::Reader;
+use super::remote_storage::REMOTE_STORAGE_READ_ONLY;
 use super::security::SecurityConfig;
 use super::security_keys;
 use super::share_partition::{DEAD_LETTER_AUTO_CREATE, DEAD_LETTER_PREFIX};
@@ -24,6 +25,8 @@ pub(crate) const OFFSETS_AUTO_REPLICATION: &str = "ottla.offsets.topic.auto.repl
 pub(crate) const TRANSACTIONS_AUTO_REPLICATION: &str = "ottla.transaction.state.log.auto.replication.enable";
 /// The property that sets whether the controller adds replicas to `__share_group_state` as brokers join.
 pub(crate) const SHARE_STATE_AUTO_REPLICATION: &str = "ottla.share.coordinator.state.topic.auto.replication.enable";
+/// The property that sets whether the controller adds replicas to `__remote_log_metadata` as brokers join.
+pub(crate) const REMOTE_LOG_AUTO_REPLICATION: &str = "ottla.remote.log.metadata.topic.auto.replication.enable";
 /// The property that sets whether the controller adds replicas to the schema registry's topic as brokers join.
 pub(crate) const SCHEMAS_AUTO_REPLICATION: &str = "ottla.registry.topic.auto.replication.enable";
 
@@ -31,6 +34,7 @@ const RECONFIGURABLE: &[&str] = &[
     CORDONED_LOG_DIRS,
     DEAD_LETTER_AUTO_CREATE,
     DEAD_LETTER_PREFIX,
+    "follower.fetch.last.tiered.offset.enable",
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
     "group.share.assignment.interval.ms",
@@ -42,9 +46,16 @@ const RECONFIGURABLE: &[&str] = &[
     "log.cleaner.threads",
     "num.replica.fetchers",
     OFFSETS_AUTO_REPLICATION,
+    "ottla.backup.interval.ms",
     "ottla.log.scrub.bytes.per.second",
     "ottla.log.scrub.interval.ms",
     "producer.id.expiration.ms",
+    "remote.fetch.max.wait.ms",
+    "remote.list.offsets.request.timeout.ms",
+    "remote.log.manager.copy.max.bytes.per.second",
+    "remote.log.manager.fetch.max.bytes.per.second",
+    REMOTE_LOG_AUTO_REPLICATION,
+    REMOTE_STORAGE_READ_ONLY,
     "replica.alter.log.dirs.io.max.bytes.per.second",
     SCHEMAS_AUTO_REPLICATION,
     SHARE_STATE_AUTO_REPLICATION,
@@ -79,6 +90,7 @@ impl NodeConfig {
         changed.replication.follower_throttled_rate = reader.integer("follower.replication.throttled.rate");
         changed.replication.log_dir_move_rate =
             reader.integer("replica.alter.log.dirs.io.max.bytes.per.second").unsigned_abs();
+        changed.remote_storage = reader.remote_storage(self.remote_storage.store.clone());
         changed.share_partitions = reader.share_partitions();
         changed.transactions.is_verification_enabled = reader.transactions().is_verification_enabled;
         changed

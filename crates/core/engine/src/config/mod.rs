@@ -25,6 +25,7 @@ pub(crate) mod offset_reset;
 mod outbound;
 mod reader;
 mod registry;
+mod remote_storage;
 mod security;
 mod security_keys;
 pub(crate) mod share_partition;
@@ -41,8 +42,8 @@ pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationCon
 pub use connections::{Capacity, ConnectionLimits, is_connection_property};
 pub use dynamic::DYNAMIC_SECURITY;
 pub(crate) use dynamic::{
-    OFFSETS_AUTO_REPLICATION, SCHEMAS_AUTO_REPLICATION, SHARE_STATE_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION,
-    is_reconfigurable,
+    OFFSETS_AUTO_REPLICATION, REMOTE_LOG_AUTO_REPLICATION, SCHEMAS_AUTO_REPLICATION, SHARE_STATE_AUTO_REPLICATION,
+    TRANSACTIONS_AUTO_REPLICATION, is_reconfigurable,
 };
 pub use error::ConfigError;
 pub use group::GROUP;
@@ -53,6 +54,7 @@ pub use listener::Listener;
 pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use registry::RegistryConfig;
+pub use remote_storage::{REMOTE_STORAGE_READ_ONLY, REMOTE_STORAGE_URL, RemoteStorageConfig, Store};
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
 pub use security_keys::{is_security_property, prefixed, unprefixed};
 pub use share_partition::SharePartitionConfig;
@@ -62,7 +64,6 @@ pub use transactions::TransactionsConfig;
 pub use value::ConfigValue;
 
 pub use crate::peer::host_with_port;
-pub(crate) use topic_config::check_consistency;
 pub use topic_config::{ElectionConfig, TopicConfig};
 
 /// Maximum length of a config value, in bytes.

@@ -21,6 +21,7 @@ use super::layers::{ConfigMap, Layers, Properties};
 use super::listener::{self, Listener, controller_names};
 use super::reader::Reader;
 use super::registry::RegistryConfig;
+use super::remote_storage::{RemoteStorageConfig, is_plugin_property};
 use super::security::SecurityConfig;
 use super::security_keys::{self, is_security_property};
 use super::share_partition::SharePartitionConfig;
@@ -49,7 +50,7 @@ pub fn check_properties(properties: &Properties) -> PropertyReport {
             if is_security_property(name) && !broker::is_not_applicable(unprefixed) {
                 let message = "is not a security property that Ottla supports, and ignoring it could be unsafe";
                 report.errors.push(error(format!("{name} {message}; correct or remove it")));
-            } else if !name.starts_with("config.providers.") {
+            } else if !name.starts_with("config.providers.") && !is_plugin_property(name) {
                 report.warnings.push(error(unknown(name)));
             }
             continue;
@@ -68,7 +69,9 @@ fn unknown(name: &str) -> String {
         format!("{name} is a topic or group config and is ignored here; to change the default, set {default}")
     } else if names().any(|known| known == name) {
         format!("{name} is a topic, group or client metrics config and is ignored here")
-    } else if broker::is_not_applicable(name) || name.starts_with("listener.name.") {
+    } else if broker::is_not_applicable(name)
+        || ["listener.name.", "rlmm.config.", "rsm.config."].iter().any(|it| name.starts_with(it))
+    {
         format!("{name} does not apply to Ottla and is ignored")
     } else {
         format!("{name} is not a Kafka 4.4 or Ottla property and is ignored")
@@ -200,6 +203,8 @@ pub struct NodeConfig {
     pub transactions: TransactionsConfig,
     /// Share coordinator settings.
     pub share_state: ShareStateConfig,
+    /// Tiered storage and backup settings.
+    pub remote_storage: RemoteStorageConfig,
     /// Schema registry settings.
     pub registry: RegistryConfig,
     /// Authentication, authorization and quota settings.
@@ -247,6 +252,7 @@ impl NodeConfig {
         let registry = reader.registry(&listeners, http_listener.as_ref().map(|(_, port)| *port));
         let registry = registry.map_err(|error| errors.push(error)).unwrap_or_default();
         let http_allowed_hosts = reader.http_allowed_hosts().map_err(|error| errors.push(error)).unwrap_or_default();
+        let store = reader.store().map_err(|error| errors.push(error)).unwrap_or_default();
         let (is_broker, is_controller) = (reader.has_role("broker"), reader.has_role("controller"));
         if errors.is_empty() {
             let checked = listener::check_roles(&listeners, is_broker, is_controller);
@@ -312,6 +318,7 @@ impl NodeConfig {
             share_partitions: reader.share_partitions(),
             transactions: reader.transactions(),
             share_state: reader.share_state(),
+            remote_storage: reader.remote_storage(store),
             registry,
             security,
             properties,

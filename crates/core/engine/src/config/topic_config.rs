@@ -6,10 +6,11 @@ use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::log::{CleanupPolicy, LogConfig};
+use ottla_protocol::log::{CleanupPolicy, LogConfig, Tiering};
 use ottla_protocol::records::{Compression, SchemaRule, SubjectNameStrategy, TargetCompression, TimestampType};
 
 use super::layers::{ConfigMap, Layers, Source};
+use super::remote_storage::REMOTE_STORAGE_URL;
 use super::topic::schema_validation;
 use super::value::ConfigValue;
 use super::{ThrottledReplicas, topic};
@@ -23,8 +24,6 @@ pub struct TopicConfig {
     pub min_insync_replicas: u32,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election_enable: bool,
-    /// `remote.storage.enable`, which only an Apache Kafka controller can set.
-    pub is_tiered: bool,
     /// `max.decompressed.message.bytes`.
     pub max_decompressed_message_bytes: u32,
     /// How keys are validated against the schema registry, if at all.
@@ -93,18 +92,66 @@ impl TopicReader<'_> {
             segment_index_bytes: self.unsigned("segment.index.bytes"),
             segment_jitter_ms: self.integer("segment.jitter.ms"),
             segment_ms: self.integer("segment.ms").min(segment_ms_max),
+            tiering: (self.boolean("remote.storage.enable") && !policy.compact).then(|| self.tiering()),
         };
         TopicConfig {
             log: Arc::new(log),
             min_insync_replicas: self.unsigned("min.insync.replicas"),
             unclean_leader_election_enable: self.boolean("unclean.leader.election.enable"),
-            is_tiered: self.boolean("remote.storage.enable"),
             max_decompressed_message_bytes: self.unsigned("max.decompressed.message.bytes"),
             key_schema: self.schema_rule(schema_validation::FOR_KEYS),
             value_schema: self.schema_rule(schema_validation::FOR_VALUES),
             leader_throttled_replicas: self.throttled_replicas("leader.replication.throttled.replicas"),
             follower_throttled_replicas: self.throttled_replicas("follower.replication.throttled.replicas"),
         }
+    }
+
+    fn tiering(&self) -> Tiering {
+        let [(local_ms, lag_ms), (local_bytes, lag_bytes)] = ["ms", "bytes"].map(|unit| {
+            let [_, local, lag] = self.limits(unit).map(|limit| Some(limit).filter(|limit| *limit >= 0));
+            (local, lag.or(local))
+        });
+        Tiering {
+            local_retention_bytes: local_bytes.map(i64::unsigned_abs),
+            local_retention_ms: local_ms,
+            copy_lag_bytes: lag_bytes.map(i64::unsigned_abs),
+            copy_lag_ms: lag_ms,
+            is_copy_disabled: self.boolean("remote.log.copy.disable"),
+        }
+    }
+
+    /// Returns the retention, the local retention with -2 resolved, and the copy lag, in `ms` or in `bytes`.
+    fn limits(&self, unit: &str) -> [i64; 3] {
+        let names = ["retention", "local.retention", "remote.copy.lag"];
+        let [total, local, lag] = names.map(|name| self.integer(&format!("{name}.{unit}")));
+        [total, if local == -2 { total } else { local }, lag]
+    }
+
+    /// Checks the rules of KIP-405, KIP-950 and KIP-1241.
+    fn check_tiering(&self, has_store: bool) -> Result<(), String> {
+        if !has_store {
+            return Err(format!(
+                "Tiered Storage functionality is disabled in the broker. Set {REMOTE_STORAGE_URL} on all brokers and controllers first."
+            ));
+        }
+        if self.list("cleanup.policy").iter().any(|policy| policy == "compact") {
+            return Err("Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.".into());
+        }
+        for unit in ["ms", "bytes"] {
+            let [total, local, lag] = self.limits(unit);
+            if total >= 0 && !(0..=total).contains(&local) {
+                return Err(format!("local.retention.{unit} ({local}) must not exceed retention.{unit} ({total})"));
+            }
+            if local >= 0 && lag > local {
+                return Err(format!("remote.copy.lag.{unit} ({lag}) must not exceed the local retention ({local})"));
+            }
+            if local != total && self.boolean("remote.log.copy.disable") {
+                return Err(format!(
+                    "With remote.log.copy.disable=true, local.retention.{unit} must be -2 or equal retention.{unit}"
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn throttled_replicas(&self, name: &str) -> Option<Arc<ThrottledReplicas>> {
@@ -188,24 +235,34 @@ impl TopicReader<'_> {
     }
 }
 
-/// Checks a topic's configs for conflicts with each other.
-///
-/// # Errors
-///
-/// Returns a message for the client if `min.compaction.lag.ms` exceeds `max.compaction.lag.ms`.
-pub(crate) fn check_consistency(config: &TopicConfig) -> Result<(), String> {
-    let log = &config.log;
-    if log.max_compaction_lag_ms.is_some_and(|max| log.min_compaction_lag_ms > max) {
-        return Err(format!(
-            "min.compaction.lag.ms ({}) must not exceed max.compaction.lag.ms ({})",
-            log.min_compaction_lag_ms,
-            log.max_compaction_lag_ms.unwrap_or(i64::MAX)
-        ));
-    }
-    Ok(())
-}
-
 impl Layers<'_> {
+    /// Checks the configs of a topic with these overrides for conflicts with each other. `previous` are the overrides
+    /// that they replace, and `has_store` is whether the node has remote storage.
+    ///
+    /// # Errors
+    ///
+    /// Returns a message for the client.
+    pub(crate) fn check_topic(
+        &self,
+        overrides: &ConfigMap,
+        previous: &ConfigMap,
+        has_store: bool,
+    ) -> Result<(), String> {
+        let [topic, previous] = [overrides, previous].map(|overrides| TopicReader { layers: self, overrides });
+        let [min, max] = ["min.compaction.lag.ms", "max.compaction.lag.ms"].map(|name| topic.integer(name));
+        if min > max {
+            return Err(format!("min.compaction.lag.ms ({min}) must not exceed max.compaction.lag.ms ({max})"));
+        }
+        let was_tiered = previous.boolean("remote.storage.enable");
+        if topic.boolean("remote.storage.enable") {
+            topic.check_tiering(has_store || was_tiered)
+        } else if was_tiered && !topic.boolean("remote.log.delete.on.disable") {
+            Err("It is invalid to disable remote storage without deleting remote data. To keep the records and stop uploading, set remote.log.copy.disable=true. To delete them, also set remote.log.delete.on.disable=true.".into())
+        } else {
+            Ok(())
+        }
+    }
+
     /// Returns the effective configuration of a topic with these overrides.
     #[must_use]
     pub fn topic_config(&self, overrides: &ConfigMap) -> TopicConfig {

@@ -21,7 +21,7 @@ use crate::time::Now;
 
 pub(crate) use requests::{LocalMessage, Requests};
 pub(crate) use responses::PartialResponses;
-pub(crate) use timers::{Timer, Timers};
+pub(crate) use timers::{RemoteTimer, Timer, Timers};
 
 /// Allocates the tickets that match job results to their jobs.
 #[derive(Debug, Default)]

@@ -50,8 +50,8 @@ pub(crate) enum Timer {
     Produce(RequestId),
     /// Complete a Fetch request whose `max_wait_ms` has elapsed.
     Fetch(RequestId),
-    /// Time out a DeleteRecords request.
-    DeleteRecords(RequestId),
+    /// Time out a DeleteRecords or ListOffsets request.
+    Query(RequestId),
     /// Time out a WriteTxnMarkers request.
     WriteTxnMarkers(RequestId),
     /// Retry or reroute the transaction coordinator's markers.
@@ -62,6 +62,25 @@ pub(crate) enum Timer {
     ShareState,
     /// Retry or reroute the group coordinator's queries for the lag of share groups.
     ShareLag,
+    /// Drop the results of remote reads that no fetch has taken.
+    RemoteReads,
+    /// Continue the work on remote storage.
+    Remote(RemoteTimer),
+}
+
+/// What to continue when a [`Timer::Remote`] fires.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RemoteTimer {
+    /// Retry or reroute the reads of `__remote_log_metadata`.
+    MetadataReads,
+    /// Retry or reroute the writes to it.
+    MetadataWrites,
+    /// Retry the uploads and deletions of one partition.
+    Partition(LogId),
+    /// Start the jobs that have waited for a backoff or for the quota.
+    Jobs,
+    /// Look for the partitions whose backup is out of date.
+    Backup,
 }
 
 /// The pending timers, ordered by deadline.

@@ -18,8 +18,8 @@ use super::features::MIN_INSYNC_REPLICAS;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::cordoned::CORDONED_LOG_DIRS;
 use crate::config::{
-    CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, NodeConfig, Source,
-    Status, UpdateMode, broker, check_consistency, is_reconfigurable, is_security_property, topic, unprefixed,
+    CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, NodeConfig,
+    REMOTE_STORAGE_URL, Source, Status, UpdateMode, broker, is_reconfigurable, is_security_property, topic, unprefixed,
 };
 use crate::metadata::{self, ConfigResource, Image, ResourceType, names};
 
@@ -178,7 +178,6 @@ impl Controller {
         self.check_combination(&resource, &result)?;
         if resource.kind == ResourceType::Topic {
             self.protect_registry_records(&resource.name, &result)?;
-            self.protect_remote_records(current, &result)?;
         }
         let removed = current.keys().filter(|name| !result.contains_key(*name)).map(|name| (name.clone(), None));
         let set = result.iter().filter(|(name, value)| current.get(*name) != Some(*value));
@@ -204,16 +203,6 @@ impl Controller {
             if affects_elections {
                 self.apply_election_config((resource.kind == ResourceType::Topic).then_some(&*resource.name));
             }
-        }
-        Ok(())
-    }
-
-    /// Rejects turning off tiered storage, which would make a topic's remote records unreachable (KIP-950).
-    fn protect_remote_records(&self, current: &ConfigMap, next: &ConfigMap) -> Outcome {
-        let is_tiered = |overrides| self.layers().topic_config(overrides).is_tiered;
-        if is_tiered(current) && !is_tiered(next) {
-            let message = "Only an Apache Kafka controller can turn off remote.storage.enable.";
-            return Err(ApiError::new(ErrorCode::InvalidConfig, message));
         }
         Ok(())
     }
@@ -271,19 +260,21 @@ impl Controller {
     fn check_combination(&self, resource: &ConfigResource, overrides: &ConfigMap) -> Outcome {
         let layers = self.layers();
         let none = ConfigMap::new();
-        let config = match resource.kind {
-            ResourceType::Topic => layers.topic_config(overrides),
+        let has_store = self.config.remote_storage.is_enabled();
+        let wants_backups = overrides.get("ottla.backup.interval.ms").is_some_and(|ms| ms.trim() != "0");
+        let checked = match resource.kind {
+            ResourceType::Topic => layers.check_topic(overrides, self.image.configs.get(resource), has_store),
+            ResourceType::Broker if wants_backups && !has_store => {
+                Err(format!("Backups need a store. Set {REMOTE_STORAGE_URL} on all brokers and controllers first."))
+            }
             ResourceType::Broker if resource.name.is_empty() => {
-                Layers { cluster: overrides, ..layers }.topic_config(&none)
+                Layers { cluster: overrides, ..layers }.check_topic(&none, &none, has_store)
             }
-            ResourceType::Broker => Layers { broker: overrides, ..layers }.topic_config(&none),
-            ResourceType::Group => {
-                let checked = self.config.groups.check_sessions(overrides);
-                return checked.map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message));
-            }
+            ResourceType::Broker => Layers { broker: overrides, ..layers }.check_topic(&none, &none, has_store),
+            ResourceType::Group => self.config.groups.check_sessions(overrides),
             ResourceType::BrokerLogger | ResourceType::ClientMetrics => return Ok(()),
         };
-        check_consistency(&config).map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
+        checked.map_err(|message| ApiError::new(ErrorCode::InvalidConfig, message))
     }
 }
 

@@ -63,8 +63,8 @@ impl Controller {
         }
         if let Some(topic) = CoordinatorTopic::by_name(&requested.name).filter(|_| count > current) {
             return reject(format!(
-                "The partition count of {} cannot be changed, because it determines which partition stores each group \
-                 or transactional id. Set {} before the topic is first used.",
+                "The partition count of {} cannot be changed, because it determines which partition stores each \
+                 entry. Set {} before the topic is first used.",
                 topic.name(),
                 topic.partitions_property()
             ));

@@ -16,12 +16,13 @@ use ottla_protocol::messages::create_topics_response::{
 use ottla_protocol::messages::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
 use ottla_protocol::messages::delete_topics_response::{DeletableTopicResult, DeleteTopicsResponse};
 use ottla_protocol::messages::{ConfigRecord, RemoveTopicRecord, TopicRecord};
+use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
-use crate::config::{ConfigMap, check_consistency, topic as topic_keys};
+use crate::config::{ConfigMap, topic as topic_keys};
 use crate::describe::topic_entries;
 use crate::metadata::{ResourceType, names};
 
@@ -121,7 +122,8 @@ impl Controller {
             overrides.insert(config.name.clone(), value.clone());
         }
         if checked.as_ref() != Some(&overrides) {
-            check_consistency(&self.layers().topic_config(&overrides)).map_err(reject)?;
+            let has_store = self.config.remote_storage.is_enabled();
+            self.layers().check_topic(&overrides, &ConfigMap::new(), has_store).map_err(reject)?;
             *checked = Some(overrides.clone());
         }
         Ok(overrides)
@@ -351,6 +353,10 @@ impl Controller {
         let id = self.resolve(state);
         if let Some(topic) = id.and_then(|id| self.image.topics.by_id(id)) {
             self.protect_registry_topic(&topic.name, "delete it", disabled)?;
+            if &*topic.name == REMOTE_LOG_METADATA_TOPIC && self.config.remote_storage.is_enabled() {
+                let message = "This topic lists the records in tiered storage, so it cannot be deleted while the cluster has a store.";
+                return Err(ApiError::new(disabled, message));
+            }
         }
         match (&state.name, state.topic_id.is_zero()) {
             (Some(_), false) => {

@@ -93,6 +93,7 @@ impl EventKind {
             Self::UnderMinIsr { .. } => "isr.insufficient",
             Self::FetchedRecordsRejected { .. } => "fetch.rejected",
             Self::ReplicaMove { change, .. } => change.name(),
+            Self::Remote { change, .. } => change.name(),
             Self::Share { change, .. } => change.name(),
             Self::LogAppended { .. } => "log.appended",
             Self::LogRolled { .. } => "log.rolled",
@@ -209,6 +210,7 @@ impl EventKind {
             Self::Transaction { change, .. } => change.level(),
             Self::LogDamage { change, .. } => change.level(),
             Self::ReplicaMove { change, .. } => change.level(),
+            Self::Remote { change, .. } => change.level(),
             Self::LogsScrubbed { .. } => Level::Trace,
         }
     }
@@ -223,6 +225,7 @@ impl EventKind {
             | Self::BrokerRegistrationPending { node, .. }
             | Self::LogsScrubbed { node, .. }
             | Self::GroupMemoryExhausted { node, .. }
+            | Self::Remote { part: None, node, .. }
             | Self::GroupMemoryAvailable { node } => {
                 format!("broker:{node}")
             }
@@ -234,6 +237,7 @@ impl EventKind {
             | Self::LogCompacted { part, node, .. }
             | Self::LogDamage { part, node, .. }
             | Self::ReplicaMove { part, node, .. }
+            | Self::Remote { part: Some(part), node, .. }
             | Self::LogUncleanable { part, node, .. }
             | Self::LogFlushed { part, node, .. } => format!("rep:{part}@{node}"),
             Self::HighWatermarkAdvanced { part, .. }
@@ -346,6 +350,7 @@ impl EventKind {
                 visit("leader", Integer(leader.get().into()));
                 visit("reason", Text(reason));
             }
+            Self::Remote { change, .. } => change.fields(visit),
             Self::Share { part, change, .. } => {
                 visit("topic", Text(&part.topic));
                 visit("partition", Integer(part.partition.get().into()));

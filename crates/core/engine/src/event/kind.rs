@@ -11,6 +11,7 @@ use ottla_protocol::log::RemovalReason;
 use super::damage::DamageChange;
 use super::metadata::MetadataEventKind;
 use super::moves::MoveChange;
+use super::remote::RemoteChange;
 use super::transaction::TransactionChange;
 use super::{classic_group, modern_group};
 
@@ -119,6 +120,15 @@ pub enum EventKind {
         leader: NodeId,
         /// An explanation for the operator.
         reason: String,
+    },
+    /// A broker has used remote storage, or has failed to.
+    Remote {
+        /// The partition, or `None` if the event concerns the store as a whole.
+        part: Option<PartitionName>,
+        /// The broker.
+        node: NodeId,
+        /// What has happened.
+        change: RemoteChange,
     },
     /// Something keeps records of a partition from reaching a share group.
     Share {

@@ -14,6 +14,7 @@ mod loggers;
 pub(crate) mod metadata;
 pub mod modern_group;
 mod moves;
+mod remote;
 mod share;
 mod transaction;
 
@@ -38,6 +39,7 @@ pub use kind::{EventKind, ExpiryReason, GroupChange, Isolation, PartitionName};
 pub use level::Level;
 pub use loggers::{LogLevel, Logger, Loggers};
 pub use moves::MoveChange;
+pub use remote::RemoteChange;
 pub use share::ShareChange;
 pub use transaction::TransactionChange;
 

@@ -17,6 +17,7 @@ mod idle;
 mod partition;
 mod plan;
 mod readers;
+mod remote;
 mod request;
 mod requester;
 mod response;
@@ -43,6 +44,7 @@ pub(crate) use plan::View;
 
 use partition::{PartitionKey, PartitionRequest, Slot, TopicKey};
 use readers::{Reader, Readers};
+use remote::RemoteReads;
 use request::{Fetch, Read};
 use requester::FetchRequester;
 use session_cache::{SessionCache, SessionUse};
@@ -62,6 +64,7 @@ pub(crate) struct Fetches {
     awaiting: OrdMap<LogId, OrdSet<RequestId>>,
     sessions: SessionCache,
     readers: Readers,
+    pub(crate) remote: RemoteReads,
     /// Limits the bytes that throttled replicas send to followers: `leader.replication.throttled.rate`.
     pub(crate) throttle: Throttle,
 }
@@ -75,6 +78,7 @@ impl Fetches {
             awaiting: OrdMap::new(),
             sessions: SessionCache::new(session_slots, seed),
             readers: Readers::default(),
+            remote: RemoteReads::default(),
             throttle: Throttle::default(),
         }
     }
@@ -139,11 +143,13 @@ impl Fetches {
         }
         let is_empty = fetch.slots.is_empty() && fetch.session == SessionUse::None;
         let is_final = is_final || is_empty || fetch.slots.iter().any(Slot::is_urgent);
+        let is_final = (reads.has_remote && self.remote.poll(fetch, is_final, replicas, cx)) || is_final;
         if !reads.jobs.is_empty() {
             let ticket = cx.tickets.next();
             fetch.read = Some(Read { slots: reads.slots, is_final });
             self.by_ticket.insert(ticket, id);
-            cx.effects.push(Effect::Disk(DiskJob::Read(ticket, reads.jobs, fetch.max_bytes)));
+            let job = if fetch.requester.is_local() { DiskJob::Load } else { DiskJob::Read };
+            cx.effects.push(Effect::Disk(job(ticket, reads.jobs, fetch.max_bytes)));
         } else if is_final || fetch.min_bytes == 0 {
             self.finish(id, replicas, cx);
         } else {
@@ -176,6 +182,8 @@ impl Fetches {
                 }
             }
         }
+        // A remote read may have ended in the meantime, and has not woken this request.
+        let is_final = self.remote.poll(fetch, is_final, replicas, cx) || is_final;
         let size_bytes = fetch.size_bytes();
         let is_expired = fetch.deadline.is_none_or(|deadline| deadline <= cx.now.mono);
         if is_final || failed || is_expired || size_bytes >= fetch.min_bytes {
@@ -285,7 +293,7 @@ impl Fetches {
     fn finish(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) {
         let mut fetch = self.pending.remove(&id).expect("a request is finished only once");
         fetch.trim();
-        if fetch.requester.follower.is_none() {
+        if fetch.requester.follower.is_none() && !fetch.requester.is_local() {
             fetch.report(id, cx);
         }
         for slot in fetch.slots.iter().filter(|slot| slot.read.is_some()) {

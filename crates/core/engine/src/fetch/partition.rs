@@ -1,10 +1,11 @@
 //! One partition of a Fetch request: what was requested, and what the lookup found.
 
+use alloc::boxed::Box;
 use alloc::sync::Arc;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, TopicId};
-use ottla_protocol::log::{LogId, OffsetAndEpoch, ReadSlice};
+use ottla_protocol::log::{LogId, LogRead, OffsetAndEpoch, ReadSlice};
 
 use crate::metadata::TopicRef;
 
@@ -59,6 +60,8 @@ pub(super) struct Slot {
     /// the request.
     pub(super) awaits: Option<LogId>,
     pub(super) read: Option<ReadSlice>,
+    /// The read from remote storage whose result the slot lacks. Boxed, because few slots have one.
+    pub(super) remote_read: Option<Box<LogRead>>,
     /// What `lookup` held before a follower's read met damage.
     pub(super) before_damage: Option<PartitionLookup>,
 }

@@ -1,5 +1,6 @@
 //! Validates the partitions of a Fetch request and plans their reads.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use ottla_protocol::ErrorCode;
@@ -20,8 +21,6 @@ use crate::time::Mono;
 
 /// The first version with `LastFetchedEpoch` and `DivergingEpoch` (KIP-595).
 const FIRST_VERSION_WITH_LAST_EPOCH: i16 = 12;
-/// The last version that does not support `KAFKA_STORAGE_ERROR`.
-const LAST_VERSION_WITHOUT_STORAGE_ERROR: i16 = 5;
 
 /// The state of the broker that a lookup reads.
 #[derive(Debug, Clone, Copy)]
@@ -47,6 +46,8 @@ pub(super) struct Reads {
     pub(super) slots: Vec<usize>,
     /// Whether the replication throttle held back a read.
     pub(super) is_throttled: bool,
+    /// Whether any slot has a remote read.
+    pub(super) has_remote: bool,
 }
 
 impl Fetch {
@@ -65,7 +66,7 @@ impl Fetch {
             })
         };
         for (index, slot) in self.slots.iter_mut().enumerate() {
-            slot.read = None;
+            (slot.read, slot.remote_read) = (None, None);
             slot.lookup = slot.denial.map_or_else(|| requester.look_up(&slot.request, view), Err);
             let error = slot.lookup.as_ref().err();
             slot.awaits = error.and_then(|code| requester.awaited_log(&slot.request, *code, view.replicas));
@@ -74,15 +75,22 @@ impl Fetch {
                 reads.is_throttled = true;
                 continue;
             }
-            reads.jobs.push(LogRead {
+            let replica = view.replicas.get(found.log).expect("the lookup has found the replica");
+            let read = LogRead {
                 log: found.log,
                 from: found.from,
                 upper: found.bound,
                 max_bytes: slot.request.max_bytes.min(u32::try_from(self.max_bytes).unwrap_or(u32::MAX)),
                 at_least_one: true,
                 with_aborted: requester.isolation == Isolation::ReadCommitted && requester.follower.is_none(),
-                is_recent: view.replicas.get(found.log).is_some_and(|replica| replica.is_recent(found.from, now)),
-            });
+                is_recent: replica.is_recent(found.from, now),
+            };
+            if replica.is_remote(found.from) {
+                let upper = found.bound.min(replica.local_log_start_offset());
+                (slot.remote_read, reads.has_remote) = (Some(Box::new(LogRead { upper, ..read })), true);
+                continue;
+            }
+            reads.jobs.push(read);
             reads.slots.push(index);
         }
         reads
@@ -113,11 +121,9 @@ impl FetchRequester {
     /// Validates the request for one partition and returns the partition's current offsets.
     pub(super) fn look_up(&self, request: &PartitionRequest, view: View<'_>) -> Result<PartitionLookup, ErrorCode> {
         let log = locate(view.image, request.topic.to_ref(), request.partition)?;
-        let is_unknown =
-            |code| code == ErrorCode::KafkaStorageError && self.version <= LAST_VERSION_WITHOUT_STORAGE_ERROR;
         let replica = self
             .replica_for(log, request.current_leader_epoch, view.replicas)
-            .map_err(|code| if is_unknown(code) { ErrorCode::NotLeaderOrFollower } else { code })?;
+            .map_err(|code| if code == ErrorCode::KafkaStorageError { self.storage_error() } else { code })?;
         // Do not serve reads from a follower that is fenced, shutting down, or withdrawn because its disk is full or
         // its log is corrupt. DeleteRecords does not wait for such a follower, so it could return deleted records. A
         // repair may need such a follower, and drops deleted records itself.
@@ -131,7 +137,7 @@ impl FetchRequester {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let from = Offset::from_wire(request.fetch_offset).ok_or(ErrorCode::OffsetOutOfRange)?;
-        if self.is_repair && from >= replica.log_end_offset() {
+        if self.is_repair && (from >= replica.log_end_offset() || replica.is_remote(from)) {
             return Err(ErrorCode::OffsetOutOfRange);
         }
         // A consumer that sends no leader epoch may mistake a follower for the leader, and fetch an offset that only
@@ -160,6 +166,9 @@ impl FetchRequester {
                 None => self.preferred_read_replica(replica, from, view).map(Redirect::PreferredReplica),
             },
         };
+        if self.follower.is_some() && redirect.is_none() && replica.is_remote(from) {
+            return Err(ErrorCode::OffsetMovedToTieredStorage);
+        }
         Ok(PartitionLookup {
             log,
             from,
@@ -218,16 +227,14 @@ pub(super) fn read_error_code(
         StorageErrorKind::Corrupt if requester.is_repair || replica.is_some_and(|it| it.has_unrepairable_damage) => {
             ErrorCode::CorruptMessage
         }
-        StorageErrorKind::Corrupt if requester.version <= LAST_VERSION_WITHOUT_STORAGE_ERROR => {
-            ErrorCode::NotLeaderOrFollower
+        StorageErrorKind::Corrupt | StorageErrorKind::Remote | StorageErrorKind::RemoteCorrupt => {
+            requester.storage_error()
         }
         // The replica was deleted during the read. The client's next metadata shows whether the topic still exists.
         StorageErrorKind::Missing if replica.is_none() => ErrorCode::NotLeaderOrFollower,
-        StorageErrorKind::Corrupt
-        | StorageErrorKind::Missing
-        | StorageErrorKind::Full
-        | StorageErrorKind::Io
-        | StorageErrorKind::Offline => ErrorCode::KafkaStorageError,
+        StorageErrorKind::Missing | StorageErrorKind::Full | StorageErrorKind::Io | StorageErrorKind::Offline => {
+            ErrorCode::KafkaStorageError
+        }
     }
 }
 

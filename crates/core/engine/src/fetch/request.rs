@@ -45,7 +45,15 @@ impl Fetch {
         }
         let first = self.slots.len();
         let lookup = Err(ErrorCode::UnknownServerError);
-        let slot = |request| Slot { request, denial: None, lookup, awaits: None, read: None, before_damage: None };
+        let slot = |request| Slot {
+            request,
+            denial: None,
+            lookup,
+            awaits: None,
+            read: None,
+            remote_read: None,
+            before_damage: None,
+        };
         self.slots.extend(partitions.into_iter().map(slot));
         self.requester.authorize(&mut self.slots[first..], cx);
     }

@@ -14,12 +14,14 @@ use super::followers::Follower;
 use crate::authorization::{Access, Guard};
 use crate::context::Context;
 use crate::event::Isolation;
-use crate::input::{Origin, Request};
+use crate::input::{ConnectionId, Origin, Request};
 use crate::peer::is_repair;
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
 /// The first version that lets consumers read from a follower (KIP-392).
 const FIRST_VERSION_WITH_RACK: i16 = 11;
+/// The last version that does not support `KAFKA_STORAGE_ERROR`.
+const LAST_VERSION_WITHOUT_STORAGE_ERROR: i16 = 5;
 
 /// The parameters of a request that affect the result for each of its partitions.
 #[derive(Debug, Clone)]
@@ -79,6 +81,7 @@ impl FetchRequester {
             slots.iter_mut().for_each(|slot| slot.denial = Some(ErrorCode::TopicAuthorizationFailed));
         } else if self.follower.is_none()
             && !self.is_repair
+            && !self.is_local()
             && let Some(access) = Access::of(&self.origin, cx.config, cx.image)
         {
             let mut guard = Guard::new(access, cx.grants, ApiKey::Fetch);
@@ -88,6 +91,20 @@ impl FetchRequester {
             }
             guard.finish(cx.effects);
         }
+    }
+
+    /// Returns the retriable error for records that cannot be read.
+    pub(super) const fn storage_error(&self) -> ErrorCode {
+        if self.version <= LAST_VERSION_WITHOUT_STORAGE_ERROR {
+            ErrorCode::NotLeaderOrFollower
+        } else {
+            ErrorCode::KafkaStorageError
+        }
+    }
+
+    /// Returns whether the broker has sent the request to itself.
+    pub(super) fn is_local(&self) -> bool {
+        self.origin.connection == ConnectionId::LOCAL
     }
 
     /// Returns the fetch isolation. Followers read up to the log end offset, and consumers read only committed records.

@@ -13,6 +13,7 @@ use ottla_access::Principal;
 use ottla_protocol::log::{DiskReport, StartupScan, Ticket};
 use ottla_protocol::messages::RequestBody;
 use ottla_protocol::records::{CheckedBatch, ValidationError};
+use ottla_protocol::remote::{MetadataBackup, RemoteReport};
 use ottla_protocol::wire::EncodeError;
 
 pub use self::peer_response::VerifiedResponse;
@@ -26,6 +27,11 @@ pub struct RequestId(pub u64);
 /// Identifies a client connection. Assigned by the driver and unique within a node's incarnation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnectionId(pub u64);
+
+impl ConnectionId {
+    /// The origin of the requests that a broker sends to itself.
+    pub(crate) const LOCAL: Self = Self(u64::MAX);
+}
 
 /// The connection details that all requests of one connection share.
 #[derive(Debug, Clone)]
@@ -76,6 +82,10 @@ pub enum Input {
     ConfigsChecked(RequestId, Result<(), String>),
     /// The result of [`Effect::EncodeSnapshot`](crate::Effect::EncodeSnapshot): the snapshot's batches.
     SnapshotEncoded(SnapshotId, Result<Bytes, EncodeError>),
+    /// The result of [`Effect::EncodeSnapshot`](crate::Effect::EncodeSnapshot) for a backup.
+    BackupEncoded(Result<Box<MetadataBackup>, EncodeError>),
+    /// The result of [`Effect::Remote`](crate::Effect::Remote).
+    Remote(Box<RemoteReport>),
     /// The result of [`Effect::Disk`](crate::Effect::Disk). Results for one log arrive in the order of their jobs,
     /// except that of a flush.
     Disk(DiskReport),

@@ -1,11 +1,14 @@
-//! The internal topics in which coordinators store their state.
+//! The internal topics in which coordinators and tiered storage keep their state.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
+use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
+
 use super::names::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
 use crate::config::{
-    NodeConfig, OFFSETS_AUTO_REPLICATION, SHARE_STATE_AUTO_REPLICATION, TRANSACTIONS_AUTO_REPLICATION,
+    NodeConfig, OFFSETS_AUTO_REPLICATION, REMOTE_LOG_AUTO_REPLICATION, SHARE_STATE_AUTO_REPLICATION,
+    TRANSACTIONS_AUTO_REPLICATION,
 };
 
 /// The internal topic of a coordinator. It is created when a client first looks for that kind of coordinator.
@@ -14,6 +17,8 @@ pub(crate) enum CoordinatorTopic {
     Offsets,
     Transactions,
     ShareState,
+    /// Has no coordinator, and is created for the first tiered topic. All brokers read it.
+    RemoteLog,
 }
 
 /// The settings with which a coordinator's topic is created.
@@ -26,7 +31,7 @@ pub(crate) struct TopicDefinition {
 }
 
 impl CoordinatorTopic {
-    pub(crate) const ALL: [Self; 3] = [Self::Offsets, Self::Transactions, Self::ShareState];
+    pub(crate) const ALL: [Self; 4] = [Self::Offsets, Self::Transactions, Self::ShareState, Self::RemoteLog];
 
     pub(crate) fn by_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|topic| topic.name() == name)
@@ -47,6 +52,7 @@ impl CoordinatorTopic {
             Self::Offsets => OFFSETS_TOPIC,
             Self::Transactions => TRANSACTION_TOPIC,
             Self::ShareState => SHARE_STATE_TOPIC,
+            Self::RemoteLog => REMOTE_LOG_METADATA_TOPIC,
         }
     }
 
@@ -56,6 +62,7 @@ impl CoordinatorTopic {
             Self::Offsets => "offsets.topic.num.partitions",
             Self::Transactions => "transaction.state.log.num.partitions",
             Self::ShareState => "share.coordinator.state.topic.num.partitions",
+            Self::RemoteLog => "rlmm.config.remote.log.metadata.topic.num.partitions",
         }
     }
 
@@ -65,6 +72,7 @@ impl CoordinatorTopic {
             Self::Offsets => OFFSETS_AUTO_REPLICATION,
             Self::Transactions => TRANSACTIONS_AUTO_REPLICATION,
             Self::ShareState => SHARE_STATE_AUTO_REPLICATION,
+            Self::RemoteLog => REMOTE_LOG_AUTO_REPLICATION,
         }
     }
 
@@ -102,6 +110,19 @@ impl CoordinatorTopic {
                     ("min.insync.replicas", share_state.topic_min_isr.to_string()),
                     ("retention.ms", "-1".into()),
                     ("segment.bytes", share_state.topic_segment_bytes.to_string()),
+                ]),
+            },
+            Self::RemoteLog => TopicDefinition {
+                partitions: config.remote_storage.topic_partitions,
+                replication_factor: config.remote_storage.topic_replication_factor,
+                // Replicas delete their local segments once they read a record, so no power loss may undo it.
+                configs: Vec::from([
+                    ("cleanup.policy", "delete".into()),
+                    ("flush.messages", "1".into()),
+                    ("min.insync.replicas", config.remote_storage.topic_min_isr.to_string()),
+                    ("retention.bytes", "-1".into()),
+                    ("retention.ms", "-1".into()),
+                    ("unclean.leader.election.enable", "false".into()),
                 ]),
             },
         }

@@ -1,10 +1,13 @@
 //! Computes effective configurations from the metadata image and the node's static properties.
 
+use alloc::sync::Arc;
+
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::TopicId;
 
 use crate::config::{ConfigMap, Layers, NodeConfig, TopicConfig};
 
+use super::coordinator_topics::CoordinatorTopic;
 use super::image::{ConfigResource, Image, Topic};
 
 /// Returns this node's broker-level config layers.
@@ -19,7 +22,16 @@ pub(crate) fn layers<'a>(image: &'a Image, config: &'a NodeConfig) -> Layers<'a>
 /// Returns a topic's effective configuration.
 #[must_use]
 pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicConfig {
-    layers(image, config).topic_config(image.configs.get(&ConfigResource::topic(&topic.name)))
+    let mut config = layers(image, config).topic_config(image.configs.get(&ConfigResource::topic(&topic.name)));
+    if config.log.tiering.is_some() && is_never_tiered(topic) {
+        Arc::make_mut(&mut config.log).tiering = None;
+    }
+    config
+}
+
+/// Brokers load these topics from their local logs, so `remote.storage.enable` has no effect on them.
+fn is_never_tiered(topic: &Topic) -> bool {
+    CoordinatorTopic::by_name(&topic.name).is_some()
 }
 
 /// Computes the configurations of many topics from one image. Topics with equal overrides share one computation and its
@@ -27,7 +39,7 @@ pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicC
 #[derive(Debug)]
 pub(crate) struct TopicConfigs<'a> {
     image: &'a Image,
-    by_overrides: OrdMap<&'a ConfigMap, TopicConfig>,
+    by_overrides: OrdMap<(&'a ConfigMap, bool), TopicConfig>,
 }
 
 impl<'a> TopicConfigs<'a> {
@@ -41,6 +53,10 @@ impl<'a> TopicConfigs<'a> {
         let image = self.image;
         let topic = image.topics.by_id(topic_id)?;
         let overrides = image.configs.get(&ConfigResource::topic(&topic.name));
-        Some(self.by_overrides.entry(overrides).or_insert_with(|| topic_config(image, config, topic)))
+        Some(
+            self.by_overrides
+                .entry((overrides, is_never_tiered(topic)))
+                .or_insert_with(|| topic_config(image, config, topic)),
+        )
     }
 }

@@ -62,6 +62,7 @@ use connection_configs::ConnectionConfigs;
 use leaderless::Leaderless;
 use remote_controller::RemoteController;
 
+pub use crate::broker::{RemoteCounters, RemoteStatus, TieredPartition};
 pub use crate::replica::{LeaderReport, ReplicaReport, ReplicationReport};
 pub use crate::transaction::TransactionReport;
 pub use catch_up::{CatchUp, CatchUpStatus};
@@ -154,7 +155,7 @@ impl Node {
             requests: Requests::default(),
             grants: GrantCache::default(),
             local_origin: Arc::new(Origin {
-                connection: ConnectionId(u64::MAX),
+                connection: ConnectionId::LOCAL,
                 listener: config.replication.listener.as_str().into(),
                 dialled: ("localhost".into(), 0),
                 peer: "localhost".into(),
@@ -265,6 +266,14 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_disk_report(report, &mut cx);
             }
+            Input::Remote(report) => {
+                let (broker, mut cx) = self.broker(io);
+                broker.on_remote_report(*report, &mut cx);
+            }
+            Input::BackupEncoded(backup) => {
+                let (broker, mut cx) = self.broker(io);
+                broker.on_backup_encoded(backup, &mut cx);
+            }
             Input::Tick => {
                 self.raft.tick(io.now, io.effects);
                 self.route_between_roles(io)?;
@@ -345,6 +354,12 @@ impl Node {
     #[must_use]
     pub fn share_partitions(&self, now: Mono) -> Vec<SharePartitionStatus> {
         self.broker.share_partitions(&self.config, self.metadata.image(), now)
+    }
+
+    /// Describes this node's use of remote storage.
+    #[must_use]
+    pub fn remote_storage(&self) -> RemoteStatus {
+        self.broker.remote_status()
     }
 
     /// Returns whether a group member's client has recently received records of a partition from this node.

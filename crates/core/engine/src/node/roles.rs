@@ -32,7 +32,7 @@ impl Node {
     fn is_only_for_broker(&self, input: &Input) -> bool {
         match input {
             Input::Request(request) => !self.is_on_controller_listener(request),
-            Input::RecordsChecked(..) | Input::Disconnected(_) => true,
+            Input::RecordsChecked(..) | Input::Disconnected(_) | Input::Remote(_) | Input::BackupEncoded(_) => true,
             Input::Disk(report) => !Raft::owns(report),
             Input::PeerResponse(call, _) => matches!(call.link, Link::Replicas(_)),
             Input::Start(_)
@@ -156,6 +156,10 @@ impl Node {
                 let (broker, mut cx) = self.broker(io);
                 broker.on_share_lag_response(id, body.as_ref(), &mut cx);
             }
+            Link::RemoteLogReads | Link::RemoteLogWrites => {
+                let (broker, mut cx) = self.broker(io);
+                broker.on_remote_log_response(id, body.as_ref(), &mut cx);
+            }
             Link::Recovery => self.on_log_response(id, body.as_ref(), io),
             Link::Liveness => self.broker_connections.on_response(id, body.is_some(), io.now.mono),
         }
@@ -176,6 +180,8 @@ impl Node {
             | Link::Markers
             | Link::ShareState
             | Link::ShareLag
+            | Link::RemoteLogReads
+            | Link::RemoteLogWrites
             | Link::Verification => self.on_peer_response(id, None, io),
             Link::Liveness => {
                 if let (Some(broker), Some(controller)) =
@@ -375,7 +381,7 @@ impl Node {
         let layers = metadata::layers(self.metadata.image(), &self.static_config);
         self.config = Arc::new(self.static_config.with_dynamic_config(layers));
         self.connection_configs.announce(self.static_config.connection_overrides(layers), io.effects);
-        self.broker.configure_replication(&self.config.replication);
+        self.broker.configure_rates(&self.config);
     }
 
     pub(super) fn report(&mut self, kind: MetadataEventKind, io: &mut Io<'_>) {

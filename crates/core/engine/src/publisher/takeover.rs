@@ -22,7 +22,7 @@ const MAX_NAMED_TOPICS: usize = 10;
 /// # Errors
 ///
 /// Returns instructions for the operator if the `metadata.version` is not supported, or if the node has a replica of a
-/// tiered topic.
+/// tiered topic but no store.
 pub fn check_takeover(config: &NodeConfig, stored: &StoredMetadata) -> Result<(), String> {
     let mut publisher = Publisher::new(config.node_id);
     // Unreadable metadata is left to the normal startup, which reports or repairs it.
@@ -32,14 +32,14 @@ pub fn check_takeover(config: &NodeConfig, stored: &StoredMetadata) -> Result<()
         releases::check(level)?;
     }
     let hosted = image.topics.iter().filter(|it| it.partitions.iter().any(|it| it.replicas.contains(&config.node_id)));
-    let tiered = hosted.filter(|topic| topic_config(image, config, topic).is_tiered);
+    let tiered = hosted.filter(|topic| topic_config(image, config, topic).log.tiering.is_some());
     let names: Vec<&str> = tiered.map(|topic| &*topic.name).take(MAX_NAMED_TOPICS).collect();
-    if names.is_empty() {
+    if names.is_empty() || config.remote_storage.is_enabled() {
         return Ok(());
     }
     Err(format!(
-        "this broker has replicas of topics with tiered storage, which Ottla does not support: {}. Start Apache Kafka \
-         again, and reassign those replicas to other Kafka brokers or turn off remote.storage.enable",
+        "this broker has replicas of topics with tiered storage, but no store: {}. Keep the rsm.config.* properties of \
+         Aiven's plugin, or set ottla.remote.storage.url",
         names.join(", ")
     ))
 }

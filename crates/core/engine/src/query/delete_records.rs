@@ -110,7 +110,7 @@ impl Queries {
     /// Times out the partitions that are waiting for followers. If the leader's disk job for a partition is still in
     /// flight, that partition gets its result when the job completes. As in Apache Kafka, the timeout limits only the
     /// wait for followers.
-    pub(crate) fn on_delete_records_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
+    pub(super) fn on_delete_records_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
         let mut late = Vec::new();
         self.awaiting_followers.retain(|_, awaiting_followers| {
             late.extend(awaiting_followers.extract_if(.., |deletion| deletion.request == id));

@@ -5,18 +5,21 @@
 //! | -1, latest | 1 | the end offset for the client's isolation level |
 //! | -2, earliest | 1 | the log start offset |
 //! | -3, max timestamp (KIP-734) | 7 | the first record with the largest timestamp |
-//! | -4, earliest local (KIP-405) | 8 | the log start offset, since nothing is tiered |
-//! | -5, latest tiered (KIP-1005) | 9 | none |
-//! | -6, earliest pending upload (KIP-1023) | 11 | none |
+//! | -4, earliest local (KIP-405) | 8 | the first offset on the broker's disk |
+//! | -5, latest tiered (KIP-1005) | 9 | the last offset in remote storage, if any |
+//! | -6, earliest pending upload (KIP-1023) | 11 | in a tiered log, the first offset that is not uploaded |
 //! | 0 and above | 1 | the first record at or after that time |
 //!
 //! A partition that is listed twice in the same topic entry gets a single `INVALID_REQUEST` result.
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
-use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
+use ottla_protocol::fetch::{
+    CONSUMER_REPLICA_ID, DEBUGGING_REPLICA_ID, EARLIEST_LOCAL_TIMESTAMP, EARLIEST_TIMESTAMP, LATEST_TIERED_TIMESTAMP,
+    LATEST_TIMESTAMP,
+};
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, LogId, OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
+use ottla_protocol::log::{OffsetQuery, StorageError, StorageErrorKind, TimestampAndOffset};
 use ottla_protocol::messages::list_offsets_request::ListOffsetsPartition;
 use ottla_protocol::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
 use ottla_protocol::messages::{ListOffsetsRequest, ListOffsetsResponse, ResponseBody};
@@ -31,13 +34,13 @@ use crate::replica::{FetchIsolation, Replica, Replicas};
 
 // The other special timestamps in the table above.
 const MAX_TIMESTAMP: i64 = -3;
-const EARLIEST_LOCAL_TIMESTAMP: i64 = -4;
-const LATEST_TIERED_TIMESTAMP: i64 = -5;
 const EARLIEST_PENDING_UPLOAD_TIMESTAMP: i64 = -6;
 
-/// A timestamp lookup in flight on the disk.
+/// A timestamp lookup in flight.
 #[derive(Debug)]
 pub(super) struct Search {
+    /// Whether it may wait for remote storage, in which case the request has a timeout.
+    pub(super) is_remote: bool,
     position: ResponseIndex,
     /// The exclusive upper bound of the offsets that this client may see.
     upper: Offset,
@@ -49,10 +52,10 @@ pub(super) struct Search {
 }
 
 /// The result of looking up one partition in memory.
-enum Lookup {
+enum Lookup<'a> {
     Offset { offset: Offset, epoch: Option<LeaderEpoch> },
     None,
-    Search { log: LogId, query: OffsetQuery, upper: Offset, error_if_not_found: ErrorCode },
+    Search { replica: &'a Replica, query: OffsetQuery, upper: Offset, error_if_not_found: ErrorCode },
 }
 
 impl Queries {
@@ -73,7 +76,9 @@ impl Queries {
             is_debugging: body.replica_id == DEBUGGING_REPLICA_ID,
         };
         let mut response = ListOffsetsResponse::default();
-        let mut remaining = 0;
+        let (mut remaining, mut has_remote) = (0, false);
+        let timeout_ms =
+            if body.timeout_ms > 0 { body.timeout_ms.into() } else { cx.config.remote_storage.list_offsets_timeout_ms };
         for (topic_index, topic) in body.topics.into_iter().enumerate() {
             let mut topic_response = ListOffsetsTopicResponse { name: topic.name, ..Default::default() };
             let mut occurrences = OrdMap::<i32, u32>::new();
@@ -97,20 +102,30 @@ impl Queries {
                         entry.leader_epoch =
                             epoch.filter(|_| options.supports_leader_epoch()).map_or(-1, LeaderEpoch::get);
                     }
-                    Ok(Lookup::Search { log, query, upper, error_if_not_found }) => {
+                    Ok(Lookup::Search { replica, query, upper, error_if_not_found }) => {
                         let ticket = cx.tickets.next();
                         let (position, include_epoch) = ((topic_index, index), options.supports_leader_epoch());
-                        self.searches
-                            .insert(ticket, (id, Search { position, upper, error_if_not_found, include_epoch }));
-                        remaining += 1;
-                        cx.effects.push(Effect::Disk(DiskJob::FindOffset { ticket, log, query, upper }));
+                        let job = replica.find_offset(ticket, query, upper);
+                        let is_remote = matches!(job, Effect::Remote(..));
+                        self.searches.insert(
+                            ticket,
+                            (id, Search { is_remote, position, upper, error_if_not_found, include_epoch }),
+                        );
+                        (remaining, has_remote) = (remaining + 1, has_remote || is_remote);
+                        cx.effects.push(job);
                     }
                 }
                 topic_response.partitions.push(entry);
             }
             response.topics.push(topic_response);
         }
-        self.wait(id, ResponseBody::ListOffsets(response), remaining, None, cx);
+        self.wait(
+            id,
+            ResponseBody::ListOffsets(response),
+            remaining,
+            has_remote.then(|| cx.now.mono.plus_ms(timeout_ms)),
+            cx,
+        );
     }
 }
 
@@ -128,13 +143,13 @@ impl LookupOptions {
         self.version >= 4
     }
 
-    fn find(
+    fn find<'a>(
         &self,
         topic: &str,
         partition: &ListOffsetsPartition,
-        replicas: &Replicas,
+        replicas: &'a Replicas,
         cx: &Context<'_>,
-    ) -> Result<Lookup, ErrorCode> {
+    ) -> Result<Lookup<'a>, ErrorCode> {
         let log = locate(cx.image, TopicRef::Name(topic), partition.partition_index)?;
         let epoch = LeaderEpoch::from_wire(partition.current_leader_epoch);
         let replica =
@@ -149,30 +164,27 @@ impl LookupOptions {
         let since =
             |version: i16, found| if self.version >= version { Ok(found) } else { Err(ErrorCode::UnsupportedVersion) };
         let error_if_not_found = if is_behind { not_available } else { ErrorCode::None };
-        let search = |query| Lookup::Search { log, query, upper, error_if_not_found };
+        let search = |query| Lookup::Search { replica, query, upper, error_if_not_found };
+        let at = |offset| Lookup::Offset { offset, epoch: replica.epoch_at(offset) };
+        let pending = || replica.lineage().filter(|_| replica.is_tiered()).map(|_| replica.uploaded_end());
         match partition.timestamp {
             LATEST_TIMESTAMP | MAX_TIMESTAMP if is_behind => Err(not_available),
             LATEST_TIMESTAMP => Ok(Lookup::Offset { offset: upper, epoch: Some(replica.leader_epoch()) }),
-            EARLIEST_TIMESTAMP => Ok(earliest(replica)),
+            EARLIEST_TIMESTAMP => Ok(at(replica.log_start_offset())),
             MAX_TIMESTAMP => since(7, search(OffsetQuery::MaxTimestamp)),
-            EARLIEST_LOCAL_TIMESTAMP => since(8, earliest(replica)),
-            LATEST_TIERED_TIMESTAMP => since(9, Lookup::None),
-            EARLIEST_PENDING_UPLOAD_TIMESTAMP => since(11, Lookup::None),
+            EARLIEST_LOCAL_TIMESTAMP => since(8, at(replica.local_log_start_offset())),
+            LATEST_TIERED_TIMESTAMP => since(9, replica.highest_remote_offset().map_or(Lookup::None, at)),
+            EARLIEST_PENDING_UPLOAD_TIMESTAMP => since(11, pending().map_or(Lookup::None, at)),
             time if time >= 0 => Ok(search(OffsetQuery::AtOrAfter(Timestamp::new(time)))),
             _ => Err(ErrorCode::UnsupportedVersion),
         }
     }
 }
 
-fn earliest(replica: &Replica) -> Lookup {
-    let offset = replica.log_start_offset();
-    Lookup::Offset { offset, epoch: replica.epoch_at(offset) }
-}
-
 impl Search {
     pub(super) fn set_result(
         &self,
-        result: Result<Option<TimestampAndOffset>, StorageError>,
+        result: Result<Option<TimestampAndOffset>, ErrorCode>,
         response: &mut ListOffsetsResponse,
     ) {
         let (topic, partition) = self.position;
@@ -186,16 +198,11 @@ impl Search {
                 }
             }
             Ok(_) => entry.error_code = self.error_if_not_found.code(),
-            Err(error) => entry.error_code = storage_error_code(error.kind).code(),
+            Err(code) => entry.error_code = code.code(),
         }
     }
 }
 
-const fn storage_error_code(kind: StorageErrorKind) -> ErrorCode {
-    match kind {
-        StorageErrorKind::Missing => ErrorCode::NotLeaderOrFollower,
-        StorageErrorKind::Corrupt | StorageErrorKind::Full | StorageErrorKind::Io | StorageErrorKind::Offline => {
-            ErrorCode::KafkaStorageError
-        }
-    }
+pub(super) fn error_code(error: &StorageError) -> ErrorCode {
+    if error.kind == StorageErrorKind::Missing { ErrorCode::NotLeaderOrFollower } else { ErrorCode::KafkaStorageError }
 }

@@ -33,7 +33,7 @@ use list_offsets::Search;
 #[derive(Debug)]
 struct PendingQuery {
     body: ResponseBody,
-    /// When the timer of a DeleteRecords request fires.
+    /// When the request times out.
     deadline: Option<Mono>,
 }
 
@@ -65,6 +65,33 @@ impl Queries {
         &mut self,
         ticket: Ticket,
         result: Result<Option<TimestampAndOffset>, StorageError>,
+        cx: &mut Context<'_>,
+    ) {
+        self.complete_search(ticket, result.map_err(|error| list_offsets::error_code(&error)), cx);
+    }
+
+    /// Times out a request.
+    pub(crate) fn on_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
+        self.on_delete_records_timeout(id, cx);
+        self.fail_remote_searches(|request| request == id, ErrorCode::RequestTimedOut, cx);
+    }
+
+    /// Fails the searches that wait for remote storage, so that they do not delay a shutdown.
+    pub(crate) fn stop(&mut self, cx: &mut Context<'_>) {
+        self.fail_remote_searches(|_| true, ErrorCode::NotLeaderOrFollower, cx);
+    }
+
+    fn fail_remote_searches(&mut self, is_affected: impl Fn(RequestId) -> bool, code: ErrorCode, cx: &mut Context<'_>) {
+        let affected = self.searches.iter().filter(|(_, (id, search))| search.is_remote && is_affected(*id));
+        for ticket in affected.map(|(ticket, _)| *ticket).collect::<Vec<_>>() {
+            self.complete_search(ticket, Err(code), cx);
+        }
+    }
+
+    fn complete_search(
+        &mut self,
+        ticket: Ticket,
+        result: Result<Option<TimestampAndOffset>, ErrorCode>,
         cx: &mut Context<'_>,
     ) {
         let Some((id, search)) = self.searches.remove(&ticket) else { return };
@@ -149,7 +176,7 @@ impl Queries {
         if let Some(query) = self.waiting.insert(id, PendingQuery { body, deadline }, remaining) {
             cx.respond(id, query.body);
         } else if let Some(deadline) = deadline {
-            cx.timers.set(deadline, Timer::DeleteRecords(id));
+            cx.timers.set(deadline, Timer::Query(id));
         }
     }
 
@@ -165,7 +192,7 @@ impl Queries {
 impl PendingQuery {
     fn cancel_timer(&self, id: RequestId, cx: &mut Context<'_>) {
         if let Some(deadline) = self.deadline {
-            cx.timers.cancel(deadline, Timer::DeleteRecords(id));
+            cx.timers.cancel(deadline, Timer::Query(id));
         }
     }
 }

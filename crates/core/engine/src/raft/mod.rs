@@ -282,6 +282,7 @@ impl Raft {
             DiskReport::Read(..)
             | DiskReport::OffsetFound(..)
             | DiskReport::LogStartAdvanced(..)
+            | DiskReport::UploadFound(..)
             | DiskReport::RetentionApplied(..)
             | DiskReport::Cleaned(..)
             | DiskReport::Scrubbed(_)

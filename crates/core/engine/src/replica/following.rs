@@ -48,6 +48,7 @@ impl Replica {
             && self.in_flight.is_empty()
             && self.ackable_offset == self.next_offset
             && !self.is_reopening()
+            && self.restart_epoch != Some(self.leader_epoch)
             && !self.is_truncation_postponed;
         is_ready.then(|| FetchPosition {
             from: self.next_offset,

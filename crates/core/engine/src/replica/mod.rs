@@ -42,6 +42,7 @@ mod log_start;
 mod parked_reads;
 mod progress;
 mod recent;
+mod remote;
 mod reopen;
 mod replicas;
 mod report;
@@ -59,6 +60,7 @@ use alloc::vec::Vec;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionEpoch, Uuid};
 use ottla_protocol::log::{DerivedState, LogConfig, LogId, LogOpen, LogState, StorageError, StorageErrorKind};
+use ottla_protocol::remote::Lineage;
 
 use crate::config::TopicConfig;
 use crate::effect::Effects;
@@ -130,6 +132,12 @@ pub(crate) struct Replica {
     /// The `directory.id` of the log directory, once known.
     log_dir: Option<Uuid>,
     log_start_offset: Offset,
+    /// The base offset of the first segment on this disk, or a lower offset if that is below `log_start_offset`.
+    local_start: Offset,
+    /// The log's remote segments; `None` until the broker has loaded their metadata.
+    lineage: Option<Lineage>,
+    /// The leader epoch in which this follower waits for the state at the end of the remote records.
+    restart_epoch: Option<LeaderEpoch>,
     log_start_target: LogStartTarget,
     log_end_offset: Offset,
     /// The base offset for the next batch.
@@ -205,6 +213,9 @@ impl Replica {
             lag_time_max_ms,
             log_dir: hosted.log_dir,
             log_start_offset: Offset::ZERO,
+            local_start: Offset::ZERO,
+            lineage: None,
+            restart_epoch: None,
             log_start_target: LogStartTarget::default(),
             log_end_offset: Offset::ZERO,
             next_offset: Offset::ZERO,
@@ -243,6 +254,7 @@ impl Replica {
         self.is_disk_full = false;
         self.log_dir = Some(state.log_dir);
         self.log_start_offset = state.log_start_offset;
+        self.local_start = state.local_log_start_offset;
         self.log_end_offset = state.log_end_offset;
         self.next_offset = state.log_end_offset;
         self.ackable_offset = state.log_end_offset;

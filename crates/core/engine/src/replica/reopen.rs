@@ -39,7 +39,7 @@ impl Replica {
         self.start_truncation(DiskJob::TruncateFully(self.log, at), effects);
     }
 
-    fn start_truncation(&mut self, job: DiskJob, effects: &mut Effects) {
+    pub(super) fn start_truncation(&mut self, job: DiskJob, effects: &mut Effects) {
         if !self.postpone_truncation() {
             self.reopening = Some(ReopenReason::Truncation);
             effects.push(Effect::Disk(job));
@@ -93,10 +93,11 @@ impl Replica {
         let was_empty = self.log_start_offset == previous_end;
         let end = state.log_end_offset;
         self.log_start_offset = state.log_start_offset;
+        (self.local_start, self.lineage) = (state.local_log_start_offset, None);
         self.log_end_offset = end;
         self.ackable_offset = end;
         self.flushed_offset = self.flushed_offset.min(end).max(state.recovery_point);
-        self.high_watermark = self.high_watermark.min(end).max(state.log_start_offset);
+        self.high_watermark = self.high_watermark.min(end).max(state.local_log_start_offset);
         self.last_stable_offset = self.compute_last_stable_offset();
         self.awaiting_flush.clear();
         self.awaiting_commit.clear();

@@ -45,6 +45,8 @@ pub struct ReplicaReport {
     pub is_online: bool,
     /// The first offset that a client may read.
     pub log_start_offset: Offset,
+    /// The first offset on this broker's disk. The records below it are in remote storage.
+    pub local_log_start_offset: Offset,
     /// The end of the committed records, exclusive.
     pub high_watermark: Offset,
     /// The end of the written records, exclusive.
@@ -74,6 +76,7 @@ impl Replica {
             name: self.name.clone(),
             is_online: self.is_online(),
             log_start_offset: self.log_start_offset,
+            local_log_start_offset: self.local_log_start_offset(),
             high_watermark: self.high_watermark,
             log_end_offset: self.log_end_offset,
             follower_lag: is_following.then(|| self.leader_high_watermark.distance_from(self.log_end_offset)),

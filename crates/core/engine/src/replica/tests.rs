@@ -53,6 +53,7 @@ fn empty_log() -> LogState {
     LogState {
         log_dir: Uuid::from_u128(1000),
         log_start_offset: Offset::ZERO,
+        local_log_start_offset: Offset::ZERO,
         log_end_offset: Offset::ZERO,
         high_watermark: Offset::ZERO,
         recovery_point: Offset::ZERO,
@@ -89,7 +90,6 @@ impl Harness {
             log: Arc::new(LogConfig { flush_messages, ..LogConfig::default() }),
             min_insync_replicas,
             unclean_leader_election_enable: false,
-            is_tiered: false,
             max_decompressed_message_bytes: 1 << 30,
             key_schema: None,
             value_schema: None,

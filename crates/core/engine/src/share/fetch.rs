@@ -167,9 +167,23 @@ impl Shares {
                 let partition = self.table.get_mut(read.log, &member.group).and_then(|it| it.active());
                 partition.expect("only an active share-partition is read").is_reading = true;
             }
-            let (ticket, reads) = (cx.tickets.next(), supply.reads.iter().map(|(read, _)| *read).collect());
-            cx.effects.push(Effect::Disk(DiskJob::Load(ticket, reads, fetch.budget.bytes.min(MAX_JOB_BYTES))));
-            self.reads.insert(ticket, Read { requester: id, group: member.group, reads: supply.reads });
+            // A remote read is a job of its own, so that the other partitions do not wait for it.
+            let mut local = Vec::new();
+            for (read, load) in supply.reads {
+                let Some(replica) = replicas.get(read.log).filter(|replica| replica.is_remote(read.from)) else {
+                    local.push((read, load));
+                    continue;
+                };
+                let ticket = cx.tickets.next();
+                cx.effects.push(replica.load(ticket, read));
+                self.reads
+                    .insert(ticket, Read { requester: id, group: member.group.clone(), reads: [(read, load)].into() });
+            }
+            if !local.is_empty() {
+                let (ticket, reads) = (cx.tickets.next(), local.iter().map(|(read, _)| *read).collect());
+                cx.effects.push(Effect::Disk(DiskJob::Load(ticket, reads, fetch.budget.bytes.min(MAX_JOB_BYTES))));
+                self.reads.insert(ticket, Read { requester: id, group: member.group, reads: local });
+            }
         }
         false
     }

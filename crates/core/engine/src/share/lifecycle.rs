@@ -7,7 +7,7 @@ use core::mem::take;
 
 use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{DiskJob, LogId, OffsetQuery, StorageError, Ticket, TimestampAndOffset};
+use ottla_protocol::log::{LogId, OffsetQuery, StorageError, Ticket, TimestampAndOffset};
 
 use super::partition::SharePartition;
 use super::table::Phase;
@@ -17,7 +17,6 @@ use super::{Deadline, Shares, settings};
 use crate::api::ApiError;
 use crate::config::offset_reset::OffsetReset;
 use crate::context::Context;
-use crate::effect::Effect;
 use crate::event::{Cause, EventKind, PartitionName, ShareChange};
 use crate::input::RequestId;
 use crate::persister::{Persister, SharePartitionKey, ShareState, StateOperation, StateRequester};
@@ -171,7 +170,7 @@ impl Shares {
                 let ticket = cx.tickets.next();
                 self.state_jobs
                     .insert(ticket, StateJob { key: key.clone(), load, kind: JobKind::Search(state, upper) });
-                return cx.effects.push(Effect::Disk(DiskJob::FindOffset { ticket, log: key.log, query, upper }));
+                return cx.effects.push(replica.find_offset(ticket, query, upper));
             }
         });
         self.activate(key, &state, None, replica, cx);

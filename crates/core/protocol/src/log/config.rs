@@ -11,6 +11,21 @@ pub struct CleanupPolicy {
     pub compact: bool,
 }
 
+/// The configs of a log whose closed segments are uploaded to remote storage (KIP-405, KIP-1241). `None` means no limit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Tiering {
+    /// `local.retention.bytes`, with -2 resolved.
+    pub local_retention_bytes: Option<u64>,
+    /// `local.retention.ms`, with -2 resolved.
+    pub local_retention_ms: Option<i64>,
+    /// `remote.copy.lag.bytes`, with -1 resolved.
+    pub copy_lag_bytes: Option<u64>,
+    /// `remote.copy.lag.ms`, with -1 resolved.
+    pub copy_lag_ms: Option<i64>,
+    /// `remote.log.copy.disable`.
+    pub is_copy_disabled: bool,
+}
+
 /// The topic configs that apply to a single log. Sizes are in bytes and times in ms. `None` means no limit.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogConfig {
@@ -56,6 +71,8 @@ pub struct LogConfig {
     pub segment_jitter_ms: i64,
     /// `segment.ms`.
     pub segment_ms: i64,
+    /// Set if `remote.storage.enable` is.
+    pub tiering: Option<Tiering>,
 }
 
 impl Default for LogConfig {
@@ -83,6 +100,7 @@ impl Default for LogConfig {
             segment_index_bytes: 10_485_760,
             segment_jitter_ms: 0,
             segment_ms: 604_800_000,
+            tiering: None,
         }
     }
 }

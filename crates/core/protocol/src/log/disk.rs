@@ -6,8 +6,8 @@ use bytes::Bytes;
 
 use super::{
     AppendReport, CleanReport, FlushReport, LogClean, LogConfig, LogDirUsage, LogId, LogMove, LogOpen, LogRead,
-    LogRepair, LogScrub, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport, MoveStep, OffsetQuery,
-    ReadSlice, RemovedSegments, ScrubReport, StorageError, TimestampAndOffset,
+    LogRepair, LogRestart, LogScrub, LogState, LogWrite, MetadataFile, MetadataRebuild, MoveReport, MoveStep,
+    OffsetQuery, ReadSlice, RemovedSegments, ScrubReport, StorageError, TimestampAndOffset, UploadBacklog, UploadQuery,
 };
 use crate::ids::{Offset, Timestamp};
 
@@ -59,6 +59,7 @@ pub enum DiskJob {
     /// | at or above the log end offset | unchanged |
     /// | on a batch boundary | the truncation offset |
     /// | inside a batch | that batch's base offset, or the log start offset if that is higher |
+    /// | below the local log start offset | the log start offset |
     /// | below the log start offset | the truncation offset, which also becomes the log start offset |
     ///
     /// If the disk is full, the log is unchanged and rejects appends until a retry of this job, or a [`DiskJob::Open`],
@@ -68,6 +69,10 @@ pub enum DiskJob {
     /// Reported by [`DiskReport::Opened`], like [`DiskJob::Truncate`]. If the disk is full, the log is left either
     /// unchanged or empty.
     TruncateFully(LogId, Offset),
+    /// Like [`DiskJob::TruncateFully`], but the log keeps a start offset below its first local record.
+    Restart(Box<LogRestart>),
+    /// Find the next records to upload. Not ordered with other jobs. Reported by [`DiskReport::UploadFound`].
+    FindUpload(Ticket, UploadQuery),
     /// Raise a log's start offset. Reported by [`DiskReport::LogStartAdvanced`].
     AdvanceLogStart(LogId, Offset),
     /// Record the log's high watermark. It is checkpointed, and retention deletes no records at or above it. Not
@@ -83,6 +88,8 @@ pub enum DiskJob {
         now: Timestamp,
         /// `producer.id.expiration.ms`.
         producer_id_expiration_ms: i64,
+        /// The records below this offset are in remote storage, so local retention may delete them.
+        uploaded_end: Offset,
     },
     /// Compact a log if it is due. Compaction can be slow, so it runs concurrently with the log's other jobs and is not
     /// ordered with them. Reported by [`DiskReport::Cleaned`].
@@ -151,6 +158,7 @@ impl DiskJob {
         match self {
             Self::Open(open) => Some(open.log),
             Self::Append(write) => Some(write.log),
+            Self::Restart(restart) => Some(restart.log),
             Self::Flush(log, _)
             | Self::Truncate(log, _)
             | Self::TruncateFully(log, _)
@@ -172,6 +180,7 @@ impl DiskJob {
             Self::Read(..)
             | Self::Load(..)
             | Self::FindOffset { .. }
+            | Self::FindUpload(..)
             | Self::Clean(_)
             | Self::Scrub(_)
             | Self::Repair(_)
@@ -193,7 +202,7 @@ pub struct SnapshotBytes {
 /// The result of a [`DiskJob`].
 #[derive(Debug, Clone)]
 pub enum DiskReport {
-    /// Completes [`DiskJob::Open`], [`DiskJob::Truncate`] or [`DiskJob::TruncateFully`].
+    /// Completes [`DiskJob::Open`], [`DiskJob::Truncate`], [`DiskJob::TruncateFully`] or [`DiskJob::Restart`].
     Opened(LogId, Result<LogState, StorageError>),
     /// Completes [`DiskJob::Append`].
     Appended(LogId, Result<AppendReport, StorageError>),
@@ -205,6 +214,8 @@ pub enum DiskReport {
     RecordsLoaded(LogId, Result<Bytes, StorageError>),
     /// Completes [`DiskJob::FindOffset`].
     OffsetFound(Ticket, Result<Option<TimestampAndOffset>, StorageError>),
+    /// Completes [`DiskJob::FindUpload`].
+    UploadFound(Ticket, Result<UploadBacklog, StorageError>),
     /// Completes [`DiskJob::AdvanceLogStart`].
     LogStartAdvanced(LogId, Result<Offset, StorageError>),
     /// Completes [`DiskJob::ApplyRetention`], with one entry per retention pass that deleted segments.

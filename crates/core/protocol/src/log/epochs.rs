@@ -107,6 +107,32 @@ impl EpochCache {
         offsets.is_empty() || (self.epoch_at(offsets.start) == Some(epoch) && self.epoch_at(last) == Some(epoch))
     }
 
+    /// Returns the entries of the records at `offsets`.
+    #[must_use]
+    pub fn slice(&self, offsets: &Range<Offset>) -> Self {
+        let mut slice = self.clone();
+        slice.truncate_end(offsets.end);
+        slice.truncate_start(offsets.start);
+        slice
+    }
+
+    /// Returns the first of `offsets` at which `other` describes a different record than this cache, or the end of
+    /// `offsets`. Below this cache's first entry, only a later epoch counts as different.
+    #[must_use]
+    pub fn first_difference(&self, other: &Self, offsets: &Range<Offset>) -> Offset {
+        let differs = |offset: &Offset| match (self.epoch_at(*offset), other.epoch_at(*offset)) {
+            (Some(own), Some(theirs)) => own != theirs,
+            (None, theirs) => self.entries.first().is_some_and(|(first, _)| theirs > Some(*first)),
+            (Some(_), None) => false,
+        };
+        let within = |cache: &Self| {
+            let first = cache.entries.partition_point(|(_, start)| *start < offsets.start);
+            let starts = cache.entries.get(first..).unwrap_or_default().iter().map(|(_, start)| *start);
+            [offsets.start].into_iter().chain(starts).take_while(|start| *start < offsets.end).find(differs)
+        };
+        within(self).into_iter().chain(within(other)).min().unwrap_or(offsets.end)
+    }
+
     /// Records that `offsets` belong to `epoch`, and removes the entries that contradict this. Applying this to every
     /// batch of a log, in order, repairs any damage to the cache.
     pub fn correct(&mut self, epoch: LeaderEpoch, offsets: &Range<Offset>) {

@@ -37,6 +37,8 @@ pub struct LogState {
     pub log_dir: Uuid,
     /// The first offset a client may read.
     pub log_start_offset: Offset,
+    /// The first offset on this disk. It is above `log_start_offset` only if the log is tiered.
+    pub local_log_start_offset: Offset,
     /// The offset of the next record to be appended.
     pub log_end_offset: Offset,
     /// The last checkpointed high watermark, inside `[log_start_offset, log_end_offset]`.
@@ -173,9 +175,9 @@ pub struct TimestampAndOffset {
 /// The reason segments were deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum RemovalReason {
-    /// `retention.ms`.
+    /// `retention.ms` or `local.retention.ms`.
     Time,
-    /// `retention.bytes`.
+    /// `retention.bytes` or `local.retention.bytes`.
     Size,
     /// The segments are below the log start offset (DeleteRecords, KIP-107).
     LogStart,
@@ -192,6 +194,8 @@ pub struct RemovedSegments {
     pub size_bytes: u64,
     /// The log start offset after the deletion.
     pub log_start_offset: Offset,
+    /// The first offset on this disk after the deletion.
+    pub local_log_start_offset: Offset,
 }
 
 /// A request to compact a log if it is due for compaction (KIP-58).
@@ -270,6 +274,10 @@ pub enum StorageErrorKind {
     Offline,
     /// The log does not exist.
     Missing,
+    /// A request to remote storage has failed, or cannot be made yet. The job can be retried.
+    Remote,
+    /// An object in remote storage is missing or damaged.
+    RemoteCorrupt,
 }
 
 /// A failed disk job. For the kinds `Io` and `Offline`, the log directory is offline from then on.

@@ -15,8 +15,9 @@ mod metadata_damage;
 mod moves;
 mod producers;
 mod startup_scan;
+mod tiering;
 
-pub use config::{CleanupPolicy, LogConfig};
+pub use config::{CleanupPolicy, LogConfig, Tiering};
 pub use damage::{DamagedRange, LogDamage, LogRepair, LogScrub, ScrubReport};
 pub use derived::{DerivedState, DerivedStateWriter};
 pub use disk::{DiskJob, DiskReport, SnapshotBytes, Ticket};
@@ -31,3 +32,4 @@ pub use metadata_damage::{MetadataDamage, MetadataFile, MetadataLoss, MetadataRe
 pub use moves::{LogMove, MoveProgress, MoveReport, MoveStep, ScannedFuture};
 pub use producers::{AppendedBatch, NUM_BATCHES_TO_RETAIN, ProducerError, ProducerState, ProducerTable, SequenceCheck};
 pub use startup_scan::{ScannedLog, StartupScan, StoredMetadata};
+pub use tiering::{LogPrefix, LogRestart, Upload, UploadBacklog, UploadQuery};

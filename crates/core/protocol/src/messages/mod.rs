@@ -194,6 +194,8 @@ pub mod read_share_group_state_summary_request;
 pub mod read_share_group_state_summary_response;
 pub mod register_broker_record;
 pub mod register_controller_record;
+pub mod remote_log_segment_metadata_record;
+pub mod remote_log_segment_metadata_update_record;
 pub mod remove_access_control_entry_record;
 pub mod remove_delegation_token_record;
 pub mod remove_raft_voter_request;
@@ -469,6 +471,8 @@ pub use read_share_group_state_summary_request::ReadShareGroupStateSummaryReques
 pub use read_share_group_state_summary_response::ReadShareGroupStateSummaryResponse;
 pub use register_broker_record::RegisterBrokerRecord;
 pub use register_controller_record::RegisterControllerRecord;
+pub use remote_log_segment_metadata_record::RemoteLogSegmentMetadataRecord;
+pub use remote_log_segment_metadata_update_record::RemoteLogSegmentMetadataUpdateRecord;
 pub use remove_access_control_entry_record::RemoveAccessControlEntryRecord;
 pub use remove_delegation_token_record::RemoveDelegationTokenRecord;
 pub use remove_raft_voter_request::RemoveRaftVoterRequest;

@@ -34,7 +34,7 @@ pub(crate) fn read_offsets(disk: &dyn Disk, path: &Path) -> io::Result<Offsets> 
     let mut entries = Vec::new();
     // Reuse one allocation of the topic name for consecutive entries of the same topic.
     let mut name: Arc<str> = Arc::from("");
-    for line in read_lines(disk, path)? {
+    for line in read_file(disk, path, MAX_BYTES)?.map_or(Ok(Vec::new()), |content| decode_lines(&content))? {
         let mut fields = line.rsplitn(3, ' ');
         let (Some(offset), Some(partition), Some(topic)) = (fields.next(), fields.next(), fields.next()) else {
             return Err(malformed(&line));
@@ -64,25 +64,34 @@ pub(crate) fn encode_offsets(offsets: &Offsets) -> String {
 
 /// Reads a leader epoch checkpoint. Returns an empty list if the file does not exist.
 pub(crate) fn read_epochs(disk: &dyn Disk, path: &Path) -> io::Result<Vec<(LeaderEpoch, Offset)>> {
+    read_file(disk, path, MAX_BYTES)?.map_or(Ok(Vec::new()), |content| decode_epochs(&content))
+}
+
+/// Decodes the content of a leader epoch checkpoint.
+pub(crate) fn decode_epochs(content: &[u8]) -> io::Result<Vec<(LeaderEpoch, Offset)>> {
     let entry = |line: String| {
         let fields = line.split_once(' ').and_then(|(epoch, start)| Some((epoch.parse().ok()?, start.parse().ok()?)));
         fields.map(|(epoch, start)| (LeaderEpoch::new(epoch), Offset::new(start))).ok_or_else(|| malformed(&line))
     };
-    read_lines(disk, path)?.into_iter().map(entry).collect()
+    decode_lines(content)?.into_iter().map(entry).collect()
 }
 
 /// Replaces a leader epoch checkpoint, durably.
 pub(crate) fn write_epochs(disk: &dyn Disk, path: &Path, epochs: &[(LeaderEpoch, Offset)]) -> io::Result<()> {
+    replace_file(disk, path, encode_epochs(epochs).as_bytes())
+}
+
+/// Returns the content of a leader epoch checkpoint.
+pub(crate) fn encode_epochs(epochs: &[(LeaderEpoch, Offset)]) -> String {
     let mut text = format!("0\n{}\n", epochs.len());
     for (epoch, start) in epochs {
         let _ = writeln!(text, "{epoch} {start}");
     }
-    replace_file(disk, path, text.as_bytes())
+    text
 }
 
-fn read_lines(disk: &dyn Disk, path: &Path) -> io::Result<Vec<String>> {
-    let Some(content) = read_file(disk, path, MAX_BYTES)? else { return Ok(Vec::new()) };
-    let text = String::from_utf8(content).map_err(|_| malformed("invalid UTF-8"))?;
+fn decode_lines(content: &[u8]) -> io::Result<Vec<String>> {
+    let text = str::from_utf8(content).map_err(|_| malformed("invalid UTF-8"))?;
     let mut lines = text.lines();
     if lines.next() != Some("0") {
         return Err(malformed("the version is not 0"));

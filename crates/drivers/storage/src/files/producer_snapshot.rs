@@ -116,7 +116,8 @@ pub(crate) fn read(disk: &dyn Disk, path: &Path) -> io::Result<Option<ProducerTa
     }
 }
 
-fn decode(bytes: &[u8]) -> Option<ProducerTable> {
+/// Decodes the content of a snapshot. Returns `None` if it is corrupt.
+pub(crate) fn decode(bytes: &[u8]) -> Option<ProducerTable> {
     let mut fields = Fields(bytes);
     if i16::from_be_bytes(fields.take()?) != VERSION {
         return None;

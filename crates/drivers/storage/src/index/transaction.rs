@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 
 use ottla_protocol::ids::{Offset, ProducerId};
+use ottla_protocol::log::AbortedTransaction;
 
 use super::entries::{Entries, EntryFile};
 use crate::files::names::FileKind;
@@ -104,6 +105,16 @@ impl TransactionIndex {
 }
 
 impl AbortedEntry {
+    /// Decodes a whole index. Returns `None` if it is malformed.
+    pub(crate) fn decode_all(index: &[u8]) -> Option<Vec<Self>> {
+        let (entries, []) = index.as_chunks() else { return None };
+        entries.iter().map(decode).collect()
+    }
+
+    pub(crate) const fn to_transaction(self) -> AbortedTransaction {
+        AbortedTransaction { producer_id: self.producer_id, first_offset: self.first_offset }
+    }
+
     /// Returns the entry as it is stored in the file.
     pub(crate) fn encode(&self) -> [u8; ENTRY_BYTES] {
         let fields =

@@ -14,6 +14,7 @@ mod append;
 mod clean;
 mod control;
 mod damage;
+mod export;
 mod flush;
 mod future;
 mod listing;
@@ -42,6 +43,7 @@ use crate::files::names::FileKind;
 use crate::segment::{Segment, Shared};
 
 pub(crate) use damage::LogScrubber;
+pub(crate) use export::{Export, ExportedIndexes};
 pub(crate) use future::FutureLog;
 pub(crate) use open::OpenedLog;
 pub(crate) use read::Destination;
@@ -127,8 +129,14 @@ impl Log {
         *self.config.write() = config;
     }
 
+    /// Returns the first offset in the segments. Tiered logs have earlier records in remote storage (KIP-405).
+    pub(crate) fn local_start(&self) -> Offset {
+        let (offsets, segments) = (self.offsets(), self.segments.read());
+        segments.first().map_or(offsets.start, |first| first.base.max(offsets.start))
+    }
+
     /// Returns whether there may be offset gaps between batches.
-    fn allows_gaps(&self) -> bool {
+    pub(crate) fn allows_gaps(&self) -> bool {
         self.was_compacted.load(Ordering::Acquire) || self.config().cleanup_policy.compact
     }
 
@@ -162,7 +170,7 @@ impl Log {
     }
 
     /// Returns the leader epochs. Waits for an append in progress, which may still be rolled back.
-    fn epochs(&self) -> EpochCache {
+    pub(crate) fn epochs(&self) -> EpochCache {
         let _writer = self.writer.lock();
         self.derived().epochs()
     }
@@ -300,7 +308,7 @@ impl Log {
     }
 
     /// Returns the counts of truncations and of segment removals.
-    fn changes(&self) -> (u64, u64) {
+    pub(crate) fn changes(&self) -> (u64, u64) {
         (self.truncations.load(Ordering::Acquire), self.removals.load(Ordering::Acquire))
     }
 

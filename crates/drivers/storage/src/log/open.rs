@@ -64,7 +64,7 @@ impl Log {
         config: Arc<LogConfig>,
         mut checkpointed: Checkpointed,
     ) -> Result<OpenedLog, StorageError> {
-        let listing = prepare_dir(shared, id, &dir, &mut checkpointed)?;
+        let listing = prepare_dir(shared, id, &dir, config.tiering.is_some(), &mut checkpointed)?;
         let bases = Vec::from_iter(listing.bases.iter().copied());
         let recovered = Recovery::new(shared, &dir, &config, checkpointed, &bases).run()?;
         let (offsets, derived) = (recovered.offsets, Arc::new(recovered.derived));
@@ -150,6 +150,7 @@ fn prepare_dir(
     shared: &Shared,
     id: LogId,
     dir: &Path,
+    is_tiered: bool,
     checkpointed: &mut Checkpointed,
 ) -> Result<Listing, StorageError> {
     let disk = shared.disk.as_ref();
@@ -160,17 +161,26 @@ fn prepare_dir(
         // After a clean shutdown, the first leader epoch starts at the log start offset. Neither file has a checksum.
         // If they differ, the lower offset cannot delete records by mistake.
         let first_base = listing.bases.first().copied().unwrap_or(Offset::ZERO);
-        let is_in_doubt = checkpointed.is_clean && checkpointed.start.unwrap_or(Offset::ZERO) != first_base;
+        let is_unknown = is_tiered && checkpointed.start.is_none();
+        let is_in_doubt =
+            (checkpointed.is_clean || is_unknown) && checkpointed.start.unwrap_or(Offset::ZERO) != first_base;
         let epochs = is_in_doubt.then(|| checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)));
         let by_epochs = epochs.and_then(Result::ok).and_then(|epochs| epochs.first().map(|(_, start)| *start));
         // A log that was emptied also keeps the epoch of the record before its first segment.
         let is_deleted = |start: Offset| start.next() == first_base && checkpointed.start != Some(start);
         let by_epochs = by_epochs.map(|start| if is_deleted(start) { first_base } else { start });
-        if by_epochs.is_some_and(|start| start >= first_base) {
+        if is_unknown {
+            checkpointed.start = by_epochs.map(|start| start.min(first_base));
+        } else if by_epochs.is_some_and(|start| start >= first_base || is_tiered) {
             checkpointed.start = checkpointed.start.min(by_epochs);
         }
         let start = checkpointed.start.max(by_epochs).unwrap_or(Offset::ZERO);
-        listing.restore_missing(disk, dir, (start, &mut checkpointed.recovery_point), by_epochs.is_some())?;
+        let is_start_exact = by_epochs.is_some() && !is_tiered;
+        listing.restore_missing(disk, dir, (start, &mut checkpointed.recovery_point), is_start_exact)?;
+        if is_tiered {
+            // Recovery keeps only the leader epochs below the recovery point, and cannot rebuild the remote ones.
+            checkpointed.recovery_point = checkpointed.recovery_point.max(listing.bases.first().copied());
+        }
     }
     listing.remove_orphans(disk, dir)?;
     Ok(listing)

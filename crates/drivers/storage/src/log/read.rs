@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{AbortedTransaction, LogRead, ReadSlice, StorageError};
+use ottla_protocol::log::{LogRead, ReadSlice, StorageError};
 use ottla_protocol::records::{HEADER_BYTES, Records};
 
 use super::transaction_check::TransactionCheck;
@@ -78,7 +78,7 @@ impl Log {
         let (offsets, segments) = self.offsets_and_segments_from(|_| read.from);
         // Return nothing if the offset was deleted after the read was issued. Returning later batches would hide the
         // deletion from the reader. The reader's next fetch gets `OFFSET_OUT_OF_RANGE`.
-        let is_deleted = read.from < offsets.start;
+        let is_deleted = read.from < offsets.start || segments.first().is_some_and(|first| read.from < first.base);
         let located = if is_deleted { Located::Nothing(None) } else { self.locate(read, offsets.end, &segments)? };
         let (segment, mut range) = match located {
             Located::Batches(segment, range) => (segment, range),
@@ -115,11 +115,22 @@ impl Log {
         } else {
             aborted
         }?;
-        let aborted = aborted
-            .iter()
-            .map(|entry| AbortedTransaction { producer_id: entry.producer_id, first_offset: entry.first_offset })
-            .collect();
+        let aborted = aborted.into_iter().map(AbortedEntry::to_transaction).collect();
         Ok(ReadSlice { records, next_offset: range.next_offset, first_timestamp: range.time, aborted })
+    }
+
+    /// Returns the aborted transactions that overlap remote records `[from, upper)` and have their marker in this log,
+    /// and the offset from which it has the markers.
+    pub(crate) fn aborted(&self, from: Offset, upper: Offset) -> Result<(Vec<AbortedEntry>, Offset), StorageError> {
+        self.with_segments(|| {
+            if self.derived().damage().rebuild_from.is_some() {
+                return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
+            }
+            let segments = self.segments_from(from);
+            let first = segments.first().expect("an open log always has a segment").base;
+            let entries = aborted_in(&segments, from, upper).or_else(|error| self.on_corrupt_txn_index(from, error))?;
+            Ok((entries, first))
+        })
     }
 
     /// Reads whole batches into memory, starting with the batch that contains `from`. Returns at least one batch if
@@ -221,7 +232,7 @@ impl Log {
         let is_too_large = !read.at_least_one && (read.max_bytes as usize) < HEADER_BYTES;
         // If retention deleted the offset after the read was issued, return nothing instead of a gap. The next fetch
         // gets `OFFSET_OUT_OF_RANGE`.
-        if is_too_large || read.from < self.offsets().start {
+        if is_too_large || read.from < self.local_start() {
             return Ok(Located::Nothing(None));
         }
         let max_end = read.from.checked_add(MAX_BATCH_OFFSETS).unwrap_or(upper);
@@ -264,7 +275,7 @@ impl Log {
     /// Called when no batch at `position` contains `from`. Succeeds if compaction or retention may have removed that
     /// offset, and reports corruption otherwise.
     fn check_gap(&self, segment: &Segment, from: Offset, position: u64) -> Result<(), StorageError> {
-        if self.allows_gaps() || from < self.offsets().start {
+        if self.allows_gaps() || from < self.local_start() {
             return Ok(());
         }
         Err(segment.damaged(position, &format!("no batch contains offset {from}")))

@@ -28,12 +28,30 @@ pub(crate) type SaveStart<'a> = &'a dyn Fn() -> Result<(), StorageError>;
 struct Removal<'a> {
     save_start: SaveStart<'a>,
     removed: Removed,
+    /// Set while only the local copies of remote records are deleted, which leaves the log start offset unchanged.
+    is_local: bool,
+}
+
+impl<'a> Removal<'a> {
+    fn new(save_start: SaveStart<'a>) -> Self {
+        Self { save_start, removed: Removed::default(), is_local: false }
+    }
 }
 
 impl Log {
     /// Deletes segments in three passes: by log start offset, by `retention.bytes` and by `retention.ms`. The last two
-    /// run only if `cleanup.policy` includes `delete`.
-    pub(crate) fn apply_retention(&self, now: Timestamp, save_start: SaveStart<'_>) -> Result<Removed, StorageError> {
+    /// run only if `cleanup.policy` includes `delete`. In a tiered log, `local.retention.*` then applies to the segments
+    /// below `uploaded_end`.
+    pub(crate) fn apply_retention(
+        &self,
+        now: Timestamp,
+        uploaded_end: Offset,
+        save_start: SaveStart<'_>,
+    ) -> Result<Removed, StorageError> {
+        if uploaded_end > self.checkpoint_offset() {
+            // Only the checkpoint makes the leader epochs of the deleted segments durable.
+            self.maybe_advance_checkpoint(now)?;
+        }
         // A cleaning round can take a long time, so skip this run instead of waiting.
         let Some(mut paused_round) = self.cleaning.try_lock() else { return Ok(Removed::default()) };
         if paused_round.exists() && self.config().cleanup_policy.compact {
@@ -42,8 +60,8 @@ impl Log {
         // If a round is paused here, `cleanup.policy` no longer includes `compact`, so the engine will not resume it.
         paused_round.abandon();
         let _writer = self.writer.lock();
-        let mut removal = Removal { save_start, removed: Removed::default() };
-        match self.run_retention_passes(&mut removal, now) {
+        let mut removal = Removal::new(save_start);
+        match self.run_retention_passes(&mut removal, now, uploaded_end) {
             // On a full disk, report the passes that succeeded. The next run handles the rest.
             Err(error) if error.kind != StorageErrorKind::Full || removal.removed.passes.is_empty() => Err(error),
             Ok(()) | Err(_) => Ok(removal.removed),
@@ -67,26 +85,61 @@ impl Log {
         }
     }
 
-    fn run_retention_passes(&self, removal: &mut Removal<'_>, now: Timestamp) -> Result<(), StorageError> {
+    fn run_retention_passes(
+        &self,
+        removal: &mut Removal<'_>,
+        now: Timestamp,
+        uploaded_end: Offset,
+    ) -> Result<(), StorageError> {
         let config = self.config();
         self.remove_below_start(removal)?;
-        if config.cleanup_policy.delete {
-            if let Some(bytes) = config.retention_bytes {
-                let mut excess = self.size_bytes().saturating_sub(bytes);
-                self.remove_while(removal, RemovalReason::Size, |segment, _| {
-                    let size = segment.size_bytes();
-                    let should_remove = size <= excess && excess > 0;
-                    excess -= if should_remove { size } else { 0 };
-                    Ok(should_remove)
-                })?;
-            }
+        // Older records that are only remote have to expire first, which the leader decides.
+        if config.cleanup_policy.delete && (config.tiering.is_none() || self.local_start() == self.offsets().start) {
+            self.remove_by_size(removal, config.retention_bytes, |_| true)?;
             if let Some(ms) = config.retention_ms {
                 self.remove_while(removal, RemovalReason::Time, |segment, _| {
                     Ok(now.get().saturating_sub(segment.largest_timestamp()?.get()) > ms)
                 })?;
             }
         }
+        let Some(tiering) = config.tiering else { return Ok(()) };
+        removal.is_local = true;
+        let limit = uploaded_end.min(self.checkpoint_offset());
+        let is_uploaded = |next: Option<Offset>| next.is_some_and(|next| next <= limit);
+        let is_expired = |segment: &Segment| {
+            let age_ms = || segment.age_ms(segment.largest_timestamp()?, now);
+            tiering.local_retention_ms.map_or(Ok(false), |ms| Ok(age_ms()? > ms))
+        };
+        self.remove_by_size(removal, tiering.local_retention_bytes, is_uploaded)?;
+        self.remove_while(removal, RemovalReason::Time, |segment, next| Ok(is_uploaded(next) && is_expired(segment)?))?;
+        // Only closed segments are uploaded, and a quiet log has no append that would roll its active segment.
+        let active = self.active();
+        if let Some(first) = active.first_timestamp()?.filter(|_| !tiering.is_copy_disabled)
+            && (tiering.local_retention_bytes == Some(0)
+                || active.age_ms(first, now)? > config.segment_ms
+                || is_expired(&active)?)
+        {
+            self.mark_modified();
+            self.roll(&active, self.offsets().end)?;
+        }
         Ok(())
+    }
+
+    /// Deletes segments as long as `retained_bytes` remain. `may_remove` receives the base offset of the next segment.
+    fn remove_by_size(
+        &self,
+        removal: &mut Removal<'_>,
+        retained_bytes: Option<u64>,
+        may_remove: impl Fn(Option<Offset>) -> bool,
+    ) -> Result<(), StorageError> {
+        let Some(bytes) = retained_bytes else { return Ok(()) };
+        let mut excess = self.size_bytes().saturating_sub(bytes);
+        self.remove_while(removal, RemovalReason::Size, |segment, next| {
+            let size = segment.size_bytes();
+            let should_remove = size <= excess && excess > 0 && may_remove(next);
+            excess -= if should_remove { size } else { 0 };
+            Ok(should_remove)
+        })
     }
 
     /// Deletes the segments that are entirely below the log start offset.
@@ -94,7 +147,7 @@ impl Log {
         let mut paused_round = self.cleaning.lock();
         paused_round.abandon();
         let _writer = self.writer.lock();
-        let mut removal = Removal { save_start, removed: Removed::default() };
+        let mut removal = Removal::new(save_start);
         self.remove_below_start(&mut removal)?;
         Ok(removal.removed)
     }
@@ -104,7 +157,7 @@ impl Log {
         let mut paused_round = self.cleaning.lock();
         paused_round.abandon();
         let _writer = self.writer.lock();
-        let mut removal = Removal { save_start, removed: Removed::default() };
+        let mut removal = Removal::new(save_start);
         let LogOffsets { start, end, .. } = self.offsets();
         self.remove_while(&mut removal, RemovalReason::LogStart, |_, next| Ok(next.unwrap_or(end) <= start))?;
         Ok(removal.removed)
@@ -151,9 +204,10 @@ impl Log {
     fn remove_front(&self, removal: &mut Removal<'_>, reason: RemovalReason, count: usize) -> Result<(), StorageError> {
         let first_base = self.segments.read().get(count).map_or(self.offsets().end, |first| first.base);
         self.sync_producer_snapshot(first_base)?;
-        let is_saved = match self.persist_start(first_base, removal.save_start) {
+        let new_start = if removal.is_local { Offset::ZERO } else { first_base };
+        let is_saved = match self.persist_start(new_start, removal.save_start) {
             Err(error) if error.kind == StorageErrorKind::Full => false,
-            other => other.map(|()| true)?,
+            other => other.map(|()| !removal.is_local)?,
         };
         // Advance the log start offset before the files are renamed to `.deleted`. A reader that then finds a file
         // missing will retry.
@@ -161,8 +215,8 @@ impl Log {
             let mut segments = self.segments.write();
             let removed = segments.drain(..count).collect();
             let mut offsets = self.offsets.lock();
-            offsets.start = offsets.start.max(first_base);
-            offsets.recovery_point = offsets.recovery_point.max(offsets.start);
+            offsets.start = offsets.start.max(new_start);
+            offsets.recovery_point = offsets.recovery_point.max(offsets.start).max(first_base);
             removed
         };
         *self.pending_start.lock() = None;
@@ -178,14 +232,20 @@ impl Log {
             segment.close_indexes();
             removal.removed.files.extend(segment.mark_deleted()?);
             if !is_saved {
-                // The disk was too full to checkpoint the log start offset. Sync after each segment, so that if a power
-                // loss undoes some of the deletions, the log has no hole.
+                // No checkpoint says that these segments are gone. Sync after each one, so that if a power loss undoes
+                // some of the deletions, the log has no hole.
                 self.sync_dir(&self.dir)?;
             }
         }
         self.dir_entries.mark_dirty();
         let segments = u32::try_from(count).unwrap_or(u32::MAX);
-        removal.removed.passes.push(RemovedSegments { reason, segments, size_bytes, log_start_offset: start });
+        removal.removed.passes.push(RemovedSegments {
+            reason,
+            segments,
+            size_bytes,
+            log_start_offset: start,
+            local_log_start_offset: start.max(first_base),
+        });
         Ok(())
     }
 

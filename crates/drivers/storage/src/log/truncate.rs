@@ -9,13 +9,16 @@ use std::sync::atomic::Ordering;
 
 use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, ProducerId};
-use ottla_protocol::log::{EpochCache, ProducerTable, StorageError, StorageErrorKind};
+use ottla_protocol::log::{EpochCache, LogRestart, ProducerTable, StorageError, StorageErrorKind};
 
 use super::append::create_segment;
 use super::flush::RecoveryCheckpoint;
 use super::recover::{Recovery, remove_derived_state_files};
 use super::{Checkpointed, Log, LogOffsets};
-use crate::error::failed_midway;
+use crate::disk::replace_file;
+use crate::error::{IoResultExt, corrupt, failed_midway};
+use crate::files::names::FileKind;
+use crate::files::{checkpoint, producer_snapshot};
 use crate::segment::{Segment, SegmentState, Step};
 
 /// A callback that durably writes the log directory's checkpoint files. It receives the new log end offset. Before
@@ -25,23 +28,58 @@ pub(crate) type SaveEnd<'a> = &'a dyn Fn(Offset) -> Result<(), StorageError>;
 
 impl Log {
     /// Removes everything at or above `to`, including the whole batch that contains `to`. If `to` is below the log
-    /// start offset, the log becomes empty and starts at `to`.
+    /// start offset, the log becomes empty and starts at `to`. If it is among the remote records, the log becomes empty
+    /// and keeps its start offset.
     pub(crate) fn truncate(&self, to: Offset, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
         self.exclusively(|| self.truncate_to(to, save_end))
     }
 
+    /// Removes all records and continues the log after the remote ones. A crash leaves a prefix of the log, an empty
+    /// log at the new log start offset, or the result.
+    pub(crate) fn restart(&self, restart: &LogRestart, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
+        let LogRestart { log_start_offset: start, prefix, .. } = restart;
+        let (at, epochs) = (prefix.end_offset, prefix.epochs.slice(&(*start..prefix.end_offset)));
+        let producers = producer_snapshot::decode(&prefix.producer_snapshot).filter(|_| *start < at);
+        let producers =
+            producers.ok_or_else(|| corrupt("restart", self.dir.display(), "the remote state is invalid"))?;
+        self.exclusively(|| {
+            self.empty_at(*start, save_end)?;
+            // Without a segment, recovery discards the files that are written next.
+            self.remove_last(&[self.active()]).map_err(failed_midway)?;
+            let files = [
+                (FileKind::ProducerSnapshot.path(&self.dir, at), prefix.producer_snapshot.to_vec()),
+                (self.file(checkpoint::LEADER_EPOCHS), checkpoint::encode_epochs(epochs.entries()).into_bytes()),
+            ];
+            let created = files
+                .iter()
+                .try_for_each(|(path, content)| replace_file(self.disk(), path, content).context("write", path));
+            let created = created.and_then(|()| create_segment(&self.shared, &self.dir, at, &self.config()));
+            let created = Arc::new(created.map_err(failed_midway)?);
+            self.sync_dir(&self.dir)?;
+            self.derived.update_producers(|current| *current = producers);
+            self.derived.update_epochs(|current| *current = epochs);
+            let mut segments = self.segments.write();
+            *segments = vec![created];
+            *self.offsets.lock() = LogOffsets { start: *start, high_watermark: at, recovery_point: at, end: at };
+            *self.recovery_checkpoint.lock() = RecoveryCheckpoint::new(at, Some(at));
+            Ok(())
+        })
+    }
+
     /// Removes all records and restarts the log at `at`.
     pub(crate) fn truncate_fully(&self, at: Offset, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
-        self.exclusively(|| {
-            let LogOffsets { start, end, .. } = self.offsets();
-            if start < at && at <= end {
-                // Truncate to `start` first. `reset_to` checkpoints `at` as the log start offset and then deletes the
-                // segments. After a crash between those steps, recovery discards only the segments that end below `at`,
-                // so records at or above `at` would otherwise survive.
-                self.truncate_to(start, save_end)?;
-            }
-            self.reset_to(at, save_end)
-        })
+        self.exclusively(|| self.empty_at(at, save_end))
+    }
+
+    fn empty_at(&self, at: Offset, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
+        let LogOffsets { start, end, .. } = self.offsets();
+        if start < at && at <= end {
+            // Truncate to `start` first. `reset_to` checkpoints `at` as the log start offset and then deletes the
+            // segments. After a crash between those steps, recovery discards only the segments that end below `at`,
+            // so records at or above `at` would otherwise survive.
+            self.truncate_to(start, save_end)?;
+        }
+        self.reset_to(at, save_end)
     }
 
     /// Runs `change` while appends, flushes, compaction and retention are excluded.
@@ -68,8 +106,10 @@ impl Log {
         if to >= end {
             return Ok(());
         }
-        if to < start {
-            return self.reset_to(to, save_end);
+        // The producer state is unknown between the log start offset and the local one. Restarting there would also
+        // raise the log start offset.
+        if to < self.local_start() {
+            return self.reset_to(to.min(start), save_end);
         }
         let segments = self.segments_from(to);
         let (last, removed) = segments.split_first().expect("an open log always has a segment");

@@ -172,7 +172,9 @@ impl Files {
         let key = (Arc::clone(&log.topic), log.partition());
         self.high_watermarks.set(&key, Some(log.offsets().high_watermark));
         self.recovery_points.set(&key, Some(log.checkpoint_offset()));
-        self.starts.set(&key, Some(log.start_to_save()).filter(|start| *start > Offset::ZERO));
+        // Without an entry, a log would start at its first segment.
+        let is_tiered = log.config().tiering.is_some();
+        self.starts.set(&key, Some(log.start_to_save()).filter(|start| *start > Offset::ZERO || is_tiered));
     }
 
     /// Updates the entries of `logs`. Returns the name and the content of each file that must be replaced.

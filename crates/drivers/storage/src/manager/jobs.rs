@@ -29,10 +29,14 @@ impl LogManager {
             }
             DiskJob::Truncate(log, to) => DiskReport::Opened(log, self.truncate(log, to)),
             DiskJob::TruncateFully(log, at) => DiskReport::Opened(log, self.truncate_fully(log, at)),
+            DiskJob::Restart(restart) => DiskReport::Opened(restart.log, self.restart(&restart)),
+            DiskJob::FindUpload(ticket, query) => {
+                DiskReport::UploadFound(ticket, self.modify_log(query.log, |_, log| log.find_upload(&query)))
+            }
             DiskJob::AdvanceLogStart(log, to) => DiskReport::LogStartAdvanced(log, self.advance_log_start(log, to)),
-            DiskJob::ApplyRetention { log, now, producer_id_expiration_ms } => {
+            DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, uploaded_end } => {
                 self.expire_producers(log, now, producer_id_expiration_ms);
-                DiskReport::RetentionApplied(log, self.apply_retention(log, now))
+                DiskReport::RetentionApplied(log, self.apply_tiered_retention(log, now, uploaded_end))
             }
             DiskJob::Clean(clean) => DiskReport::Cleaned(clean.log, self.clean(&clean)),
             DiskJob::Scrub(scrub) => DiskReport::Scrubbed(self.scrub(&scrub)),

@@ -243,7 +243,11 @@ impl LogDir {
                     error.detail
                 );
             }
-            StorageErrorKind::Corrupt | StorageErrorKind::Offline | StorageErrorKind::Missing => {}
+            StorageErrorKind::Corrupt
+            | StorageErrorKind::Offline
+            | StorageErrorKind::Missing
+            | StorageErrorKind::Remote
+            | StorageErrorKind::RemoteCorrupt => {}
         }
         error
     }

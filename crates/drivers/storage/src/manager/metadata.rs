@@ -90,6 +90,8 @@ impl LogManager {
                 StorageErrorKind::Full
                 | StorageErrorKind::Corrupt
                 | StorageErrorKind::Offline
+                | StorageErrorKind::Remote
+                | StorageErrorKind::RemoteCorrupt
                 | StorageErrorKind::Missing => error,
             })
         })

@@ -229,6 +229,15 @@ impl LogManager {
         }
     }
 
+    /// Like `with_log`, for the rest of the crate.
+    pub(crate) fn inspect_log<T>(
+        &self,
+        log: LogId,
+        mut job: impl FnMut(&Log) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
+        self.with_log(log, |_, log| job(log))
+    }
+
     /// Like `with_log`, for a job that may roll or flush the log.
     fn modify_log<T>(
         &self,
@@ -369,7 +378,10 @@ impl LogManager {
 
     /// Replaces a log's configuration.
     pub fn configure(&self, log: LogId, config: Arc<LogConfig>) {
-        if let Ok((_, log)) = self.find(log) {
+        if let Ok((log_dir, log)) = self.find(log) {
+            if config.tiering.is_some() != log.config().tiering.is_some() {
+                log_dir.checkpoints.mark_changed(log.id);
+            }
             log.configure(config);
         }
     }
@@ -380,8 +392,21 @@ impl LogManager {
     /// # Errors
     /// Fails if the log is not open, its log directory is offline or full, or on an I/O error.
     pub fn apply_retention(&self, log: LogId, now: Timestamp) -> Result<Vec<RemovedSegments>, StorageError> {
+        self.apply_tiered_retention(log, now, Offset::ZERO)
+    }
+
+    /// Like [`LogManager::apply_retention`]. Also applies `local.retention.*` to the segments below `uploaded_end`.
+    ///
+    /// # Errors
+    /// See [`LogManager::apply_retention`].
+    pub fn apply_tiered_retention(
+        &self,
+        log: LogId,
+        now: Timestamp,
+        uploaded_end: Offset,
+    ) -> Result<Vec<RemovedSegments>, StorageError> {
         self.modify_log(log, |log_dir, log| {
-            let apply = || log.apply_retention(now, &|| self.checkpoint_log(log_dir, log));
+            let apply = || log.apply_retention(now, uploaded_end, &|| self.checkpoint_log(log_dir, log));
             let removed = self.with_reserve(log_dir, Share::All, apply)?;
             if !removed.passes.is_empty() {
                 log_dir.checkpoints.mark_changed(log.id);

@@ -327,6 +327,7 @@ pub(super) fn state_of(log_dir: &LogDir, log: &Log) -> LogState {
     LogState {
         log_dir: log_dir.id,
         log_start_offset: offsets.start,
+        local_log_start_offset: log.local_start(),
         log_end_offset: offsets.end,
         high_watermark: offsets.high_watermark,
         recovery_point: offsets.recovery_point,

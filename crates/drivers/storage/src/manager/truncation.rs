@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{LogId, LogState, StorageError};
+use ottla_protocol::log::{LogId, LogRestart, LogState, StorageError};
 
 use super::LogManager;
 use super::opening::state_of;
@@ -37,6 +37,14 @@ impl LogManager {
     /// empty. It rejects appends until the truncation succeeds or [`LogManager::open`] is called.
     pub fn truncate_fully(&self, log: LogId, at: Offset) -> Result<LogState, StorageError> {
         self.truncate_with(log, |log, save_end| log.truncate_fully(at, save_end))
+    }
+
+    /// Durably removes all records, and continues a tiered log after its remote records.
+    ///
+    /// # Errors
+    /// See [`LogManager::truncate_fully`].
+    pub fn restart(&self, restart: &LogRestart) -> Result<LogState, StorageError> {
+        self.truncate_with(restart.log, |log, save_end| log.restart(restart, save_end))
     }
 
     fn truncate_with(

@@ -126,7 +126,7 @@ impl Segment {
     }
 
     /// Returns the file's modification time. A missing file is damage, not a failure of the log directory.
-    pub(super) fn modified(&self) -> Result<Timestamp, StorageError> {
+    pub(crate) fn modified(&self) -> Result<Timestamp, StorageError> {
         match self.shared.disk.modified(self.path()) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 self.suspect_anywhere();

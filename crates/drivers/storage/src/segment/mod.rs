@@ -347,6 +347,12 @@ impl Segment {
         paths.iter().try_for_each(|path| remove_if_exists(self.shared.disk.as_ref(), path))
     }
 
+    /// Returns how many ms have passed since `timestamp`. For a timestamp in the future, counts from the last append.
+    pub(crate) fn age_ms(&self, timestamp: Timestamp, now: Timestamp) -> Result<i64, StorageError> {
+        let since = if (Timestamp::new(0)..=now).contains(&timestamp) { timestamp } else { self.modified()? };
+        Ok(now.get().saturating_sub(since.get()))
+    }
+
     /// Returns the largest record timestamp, or the file's modification time if no record has a timestamp.
     pub(crate) fn largest_timestamp(&self) -> Result<Timestamp, StorageError> {
         match self.newest()? {

@@ -56,7 +56,12 @@ fn retention_job_expires_idle_producers() {
         [(0, 1, false), (2, 2, true), (4, 3, false)].map(|(base, id, is_open)| idempotent(base, id, 0, 2, is_open));
     append(&node, batches.into()).unwrap();
     let retain = |producer_id_expiration_ms: i64| {
-        let job = DiskJob::ApplyRetention { log: LOG, now: Timestamp::new(105), producer_id_expiration_ms };
+        let job = DiskJob::ApplyRetention {
+            log: LOG,
+            now: Timestamp::new(105),
+            producer_id_expiration_ms,
+            uploaded_end: None,
+        };
         let report = node.execute(job);
         assert!(matches!(report, Some(DiskReport::RetentionApplied(LOG, Ok(passes))) if passes.is_empty()));
     };

@@ -12,6 +12,7 @@
 //! | records | append them and fetch from the new log end offset |
 //! | diverging epoch (KIP-595) | truncate and fetch from there |
 //! | `OFFSET_OUT_OF_RANGE` | send ListOffsets for the leader's log end offset, then for its log start offset |
+//! | `OFFSET_MOVED_TO_TIERED_STORAGE`, or the first records of a new tiered replica | send ListOffsets for the last remote offset, and continue after it |
 //! | any other error | omit the partition from requests, with exponential backoff |
 //!
 //! The initial backoff is short because the first error is usually brief: an Apache Kafka leader rejects fetches with a
@@ -26,8 +27,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::fetch::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP};
-use ottla_protocol::ids::NodeId;
+use ottla_protocol::fetch::{EARLIEST_TIMESTAMP, LATEST_TIERED_TIMESTAMP, LATEST_TIMESTAMP};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use ottla_protocol::messages::{ListOffsetsRequest, RequestBody};
@@ -56,6 +57,8 @@ const LOG_START_FETCHER: u32 = u32::MAX;
 struct Backoff {
     until: Mono,
     failures: u32,
+    /// Until when a partition tries to skip the records that both its leader and remote storage have.
+    skips_until: Option<Mono>,
 }
 
 impl Backoff {
@@ -67,11 +70,12 @@ impl Backoff {
     }
 }
 
-/// The end or start of the leader's log, as requested with ListOffsets.
+/// The end or start of the leader's log, or the end of its remote records, as requested with ListOffsets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum LogBound {
     Latest,
     Earliest,
+    LatestTiered,
 }
 
 /// A ListOffsets query for a partition whose fetch failed with `OFFSET_OUT_OF_RANGE`, or that waits for disk space.
@@ -120,6 +124,8 @@ pub(super) struct Fetchers {
     last_call: u64,
     /// The fetchers that may be able to send a request.
     due: OrdSet<FetcherId>,
+    /// The replicas that wait to continue after their leader's last remote record, with its offset and epoch.
+    restarts: Vec<(LogId, (Offset, LeaderEpoch))>,
 }
 
 impl Fetchers {
@@ -170,6 +176,11 @@ impl Fetchers {
     /// Wakes a fetcher whose backoff or grace period may have expired.
     pub(super) fn on_timer(&mut self, id: FetcherId) {
         self.due.insert(id);
+    }
+
+    /// Returns a replica that has stopped fetching, and the remote record after which it has to continue.
+    pub(super) fn pop_restart(&mut self) -> Option<(LogId, (Offset, LeaderEpoch))> {
+        self.restarts.pop()
     }
 
     /// Stops all fetchers.
@@ -255,7 +266,11 @@ impl BoundQuery {
         let partition = ListOffsetsPartition {
             partition_index: self.log.partition.get(),
             current_leader_epoch: self.position.leader_epoch.get(),
-            timestamp: if self.bound == LogBound::Latest { LATEST_TIMESTAMP } else { EARLIEST_TIMESTAMP },
+            timestamp: match self.bound {
+                LogBound::Latest => LATEST_TIMESTAMP,
+                LogBound::Earliest => EARLIEST_TIMESTAMP,
+                LogBound::LatestTiered => LATEST_TIERED_TIMESTAMP,
+            },
             ..Default::default()
         };
         let topic = ListOffsetsTopic {

@@ -8,11 +8,14 @@ use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody};
 
 use super::partitions::is_throttled;
-use super::{BoundQuery, Fetcher, Fetchers, InFlight, LogBound};
+use super::{Backoff, BoundQuery, Fetcher, Fetchers, InFlight, LogBound};
 use crate::context::Context;
 use crate::event::{Cause, EventKind};
 use crate::peer::{CallId, FetcherId};
-use crate::replica::Replicas;
+use crate::replica::{Replica, Replicas};
+
+/// How long a new replica tries to skip the remote records that its leader still has, before it copies them.
+const SKIP_TIMEOUT_MS: i64 = 5000;
 
 /// What a Fetch response has revealed about the leader's log.
 #[derive(Debug, Clone, Copy)]
@@ -81,6 +84,13 @@ impl Fetchers {
             fetcher.queries.push(BoundQuery { log, bound: LogBound::Latest, position: sent });
             return None;
         }
+        if code == Some(ErrorCode::OffsetMovedToTieredStorage)
+            || (code == Some(ErrorCode::None) && may_skip(replica, data, backoff, cx))
+        {
+            fetcher.session.rejoin(log);
+            fetcher.queries.push(BoundQuery { log, bound: LogBound::LatestTiered, position: sent });
+            return None;
+        }
         if code == Some(ErrorCode::CorruptMessage) {
             let (part, leader, reason) = (replica.name.clone(), id.leader, "a batch is corrupt".into());
             cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader, reason });
@@ -142,14 +152,21 @@ impl Fetchers {
             return;
         }
         let found = response.topics.first().and_then(|topic| topic.partitions.first());
-        let Some(found) = found.filter(|found| found.error_code == 0).and_then(|found| Offset::from_wire(found.offset))
-        else {
+        let found = found.filter(|found| found.error_code == 0);
+        let epoch = LeaderEpoch::new(found.map_or(-1, |found| found.leader_epoch));
+        let found = found.and_then(|found| Offset::from_wire(found.offset));
+        let Some(found) = found.filter(|found| bound != LogBound::LatestTiered || *found >= position.from) else {
             if let Some(backoff) = fetcher.partitions.get_mut(&log) {
+                backoff.skips_until = backoff.skips_until.map(|_| cx.now.mono);
                 backoff.record_failure(cx.now.mono, cx.config.replication.fetch_backoff_ms);
             }
             return;
         };
         match bound {
+            LogBound::LatestTiered => {
+                replica.begin_restart();
+                self.restarts.push((log, (found, epoch)));
+            }
             LogBound::Latest if found < position.from => replica.truncate(found, cx.effects),
             LogBound::Latest => fetcher.queries.push(BoundQuery { bound: LogBound::Earliest, ..query }),
             LogBound::Earliest if found > position.from => replica.truncate_fully_and_start_at(found, cx.effects),
@@ -161,6 +178,18 @@ impl Fetchers {
             }
         }
     }
+}
+
+/// Returns whether a new replica should skip the records in remote storage instead of copying them (KIP-1023). It gives
+/// that up after a while, because the store may be unavailable.
+fn may_skip(replica: &Replica, data: &PartitionData, backoff: &mut Backoff, cx: &Context<'_>) -> bool {
+    let is_in_sync = || cx.image.partition(replica.log).is_some_and(|it| it.isr.contains(&cx.config.node_id));
+    replica.is_tiered()
+        && cx.config.remote_storage.skips_uploaded_records
+        && replica.log_start_offset() == replica.next_offset()
+        && data.records.as_ref().is_some_and(|records| records.size_bytes() > 0)
+        && !is_in_sync()
+        && cx.now.mono < *backoff.skips_until.get_or_insert(cx.now.mono.plus_ms(SKIP_TIMEOUT_MS))
 }
 
 impl Fetcher {

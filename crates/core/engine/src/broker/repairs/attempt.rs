@@ -2,15 +2,16 @@
 //!
 //! The request is a Fetch with the debugging replica id. Apache Kafka serves it like a consumer's, on the leader and on
 //! followers alike. Either implementation returns only committed records, so a copy is part of the partition's history
-//! whatever the state of its source.
+//! whatever the state of its source. If no replica helps, a tiered log is repaired from remote storage.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
-use ottla_protocol::log::{DamagedRange, DiskJob, LogId, LogRepair, StorageError};
+use ottla_protocol::log::{DamagedRange, DiskJob, LogId, LogRead, LogRepair, ReadSlice, StorageError, Ticket};
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use ottla_protocol::messages::{FetchRequest, ResponseBody};
 use ottla_protocol::records::{BatchHeader, batches};
@@ -39,8 +40,10 @@ pub(super) struct Attempt {
     sources: Vec<NodeId>,
     /// The replica that was asked last.
     source: Option<NodeId>,
-    /// The fetch in flight. `None` while the batches are being written.
+    /// The fetch in flight, if any.
     call: Option<CallId>,
+    /// The read from remote storage, once it has been started.
+    remote_read: Option<Ticket>,
     /// Whether all replicas that were asked have reported that they lack the range.
     is_lacking: bool,
     /// A replica on which an operator has given the records up, and the empty batch that it has in their place.
@@ -50,8 +53,16 @@ pub(super) struct Attempt {
 impl Repairs {
     pub(super) fn start_attempt(&mut self, log: LogId, range: DamagedRange, shared: &mut Shared, cx: &mut Context<'_>) {
         let Some((partition, replica)) = cx.image.partition(log).zip(shared.replicas.get(log)) else { return };
-        let mut attempt =
-            Attempt { log, range, sources: Vec::new(), source: None, call: None, is_lacking: true, given_up: None };
+        let mut attempt = Attempt {
+            log,
+            range,
+            sources: Vec::new(),
+            source: None,
+            call: None,
+            remote_read: None,
+            is_lacking: true,
+            given_up: None,
+        };
         let offsets = &attempt.range.offsets;
         if offsets.end <= offsets.start.max(replica.log_start_offset()) || offsets.start >= replica.log_end_offset() {
             // No record has to be fetched, so the storage only removes the damaged bytes.
@@ -78,6 +89,14 @@ impl Repairs {
             let body = fetch_request(replica, &attempt.range, shared.epoch.map_or(0, BrokerEpoch::get)).into();
             cx.effects.push(Effect::Call(Call { id, to: listener.to_peer(), timeout_ms: TIMEOUT_MS, body }.into()));
             self.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
+            return;
+        }
+        if let Some(replica) = shared.replicas.get(attempt.log).filter(|_| attempt.remote_read.is_none())
+            && let Some(read) = remote_read(replica, &attempt.range)
+        {
+            let ticket = cx.tickets.next();
+            cx.effects.push(Effect::Remote(ticket, Box::new(replica.remote_read(read))));
+            self.attempt = Some(Attempt { source: None, call: None, remote_read: Some(ticket), ..attempt });
             return;
         }
         match attempt.given_up.take().filter(|_| attempt.is_lacking) {
@@ -116,6 +135,26 @@ impl Repairs {
                 attempt.is_lacking &= matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::OffsetOutOfRange));
                 self.ask_next_source(attempt, shared, cx);
             }
+        }
+        self.resume(shared, cx);
+    }
+
+    /// Handles the records of a read from remote storage, or its failure (`None`).
+    pub(in crate::broker) fn on_remote_read(
+        &mut self,
+        ticket: Ticket,
+        read: Option<ReadSlice>,
+        shared: &mut Shared,
+        cx: &mut Context<'_>,
+    ) {
+        let Some(attempt) = self.attempt.take_if(|attempt| attempt.remote_read == Some(ticket)) else { return };
+        // As for a fetch, the log may have been truncated or replaced in the meantime.
+        let is_current = self.is_damaged(attempt.log)
+            && shared.replicas.get(attempt.log).is_some_and(|it| remote_read(it, &attempt.range).is_some());
+        match read.as_ref().and_then(|read| read.records.in_memory()) {
+            _ if !is_current => {}
+            Some(records) => self.write_repair(attempt, records.clone(), cx),
+            None => self.ask_next_source(Attempt { is_lacking: false, ..attempt }, shared, cx),
         }
         self.resume(shared, cx);
     }
@@ -163,6 +202,14 @@ impl Repairs {
         }
         Some(log)
     }
+}
+
+/// Returns the read of a damaged range, if remote storage has its first record.
+fn remote_read(replica: &Replica, range: &DamagedRange) -> Option<LogRead> {
+    let (log, from, upper) = (replica.log, range.offsets.start.max(replica.log_start_offset()), range.offsets.end);
+    replica.lineage()?.contiguous_from(from).next()?;
+    let max_bytes = u32::try_from(MAX_FETCH_BYTES).expect("the constant is small");
+    Some(LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false })
 }
 
 fn fetch_request(replica: &Replica, range: &DamagedRange, replica_epoch: i64) -> FetchRequest {

@@ -48,6 +48,7 @@ impl Broker {
                 }
                 self.coordinators.groups.on_topic_deleted(&name, topic_id, cx);
                 self.coordinators.share_state.on_topic_deleted(cx);
+                self.remote.on_topic_deleted(topic_id);
             }
             Change::BrokerChanged(node) => self.on_broker_changed(node, cx),
             Change::TopicConfigChanged(topic_id) => self.configure(&[topic_id], cx),
@@ -74,7 +75,7 @@ impl Broker {
                     if let Some(log_dir) = self.log_dirs.choose(preferred, is_unassigned, cx) {
                         replica.set_log_dir(log_dir);
                     }
-                    if !config.is_tiered {
+                    if !tiered::lacks_store(&replica, cx) {
                         self.logs.open(&replica, cx);
                     }
                     self.shared.replicas.insert(replica);
@@ -116,6 +117,7 @@ impl Broker {
         self.cleaner.forget(log, cx.timers);
         self.withdrawals.forget(log);
         self.repairs.forget(log);
+        self.remote.touch(log);
         self.logs.delete(log, self.shared.replicas.get(log), cx);
         if let Some(mut replica) = self.shared.replicas.remove(log) {
             let mut done = Vec::new();
@@ -159,10 +161,10 @@ impl Broker {
         }
     }
 
-    /// Takes a replica offline if its topic is tiered. Must be called when the replica is created, and when its config
+    /// Takes a tiered replica offline if there is no store. Must be called when the replica is created, and when its config
     /// or its partition changes.
     fn reject_if_tiered(&mut self, log: LogId, cx: &mut Context<'_>) {
-        if let Some(error) = self.shared.replicas.get(log).and_then(tiered::error) {
+        if let Some(error) = self.shared.replicas.get(log).and_then(|replica| tiered::error(replica, cx)) {
             self.with_replica(log, cx, |replica, done, cx| {
                 replica.on_storage_error(&error, done, &mut cx.events);
                 (Advance::default(), Some(error))
@@ -191,6 +193,7 @@ impl Broker {
             {
                 cx.effects.push(Effect::Disk(DiskJob::Configure(log, settings)));
                 self.reject_if_tiered(log, cx);
+                self.remote.touch(log);
                 self.cleaner.schedule(log, &self.shared.replicas, cx);
                 // A lower `min.insync.replicas` may let the high watermark advance.
                 self.maybe_advance_high_watermark(log, cx);

@@ -4,6 +4,7 @@
 mod changes;
 mod damage;
 mod moves;
+mod remote;
 mod reports;
 mod requests;
 mod responses;
@@ -31,13 +32,14 @@ use super::log_dirs::LogDirs;
 use super::logs::Logs;
 use super::markers::MarkerRequests;
 use super::moves::Moves;
+use super::remote::Remote;
 use super::repairs::Repairs;
 use super::retention::Retention;
 use super::scrubber::Scrubber;
 use super::shared::Shared;
 use super::warning_limiter::WarningLimiter;
 use super::withdrawals::{WithdrawalHandle, Withdrawals};
-use crate::config::{NodeConfig, ReplicationConfig};
+use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::fetch::Fetches;
@@ -82,6 +84,7 @@ pub(crate) struct Broker {
     scrubber: Scrubber,
     repairs: Repairs,
     moves: Moves,
+    remote: Remote,
 }
 
 impl Broker {
@@ -113,15 +116,17 @@ impl Broker {
             scrubber: Scrubber::default(),
             repairs: Repairs::default(),
             moves: Moves::default(),
+            remote: Remote::new(static_config.remote_storage.is_enabled(), seed),
         };
-        broker.configure_replication(&static_config.replication);
+        broker.configure_rates(&static_config);
         broker
     }
 
-    /// Applies the replication settings that can change at runtime.
-    pub(crate) fn configure_replication(&mut self, config: &ReplicationConfig) {
-        self.fetches.throttle.set_rate(config.leader_throttled_rate as f64);
-        self.fetchers.configure(config);
+    /// Applies the throttles and the number of fetchers, which can change at runtime.
+    pub(crate) fn configure_rates(&mut self, config: &NodeConfig) {
+        self.fetches.throttle.set_rate(config.replication.leader_throttled_rate as f64);
+        self.fetches.remote.throttle.set_rate(config.remote_storage.fetch_rate as f64);
+        self.fetchers.configure(&config.replication);
     }
 
     /// Returns the broker epoch, or `None` until the controller accepts the registration.
@@ -185,7 +190,9 @@ impl Broker {
                 Timer::DeadLetters => self.shares.on_dead_letters_timer(cx),
                 Timer::Produce(id) => self.produces.expire(id, cx),
                 Timer::Fetch(id) => self.fetches.wake(id, &self.shared.replicas, cx),
-                Timer::DeleteRecords(id) => self.queries.on_delete_records_timeout(id, cx),
+                Timer::Query(id) => self.queries.on_timeout(id, cx),
+                Timer::RemoteReads => self.fetches.remote.expire(cx),
+                Timer::Remote(timer) => self.remote.on_timer(timer, cx),
                 Timer::WriteTxnMarkers(id) => self.markers.expire(id, cx),
                 Timer::Markers => self.coordinators.transactions.on_markers_timer(cx),
                 Timer::Verifications => self.verifier.on_timer(cx),
@@ -242,6 +249,7 @@ impl Broker {
         while let Some(name) = self.shares.pop_topic_to_create() {
             self.auto_create.create_dead_letter_topic(&name, &self.static_config, &mut self.shared, cx);
         }
+        self.flush_remote(cx);
     }
 
     /// Sends the next request of every fetcher that is ready. Called at the end of a step.

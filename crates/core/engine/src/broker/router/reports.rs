@@ -73,6 +73,10 @@ impl Broker {
                     self.queries.on_offset_found(ticket, result, cx);
                 }
             }
+            DiskReport::UploadFound(ticket, result) => {
+                errors.extend(result.as_ref().err().cloned());
+                self.remote.on_upload_found(ticket, result, &mut self.shared.replicas, cx);
+            }
             DiskReport::LogStartAdvanced(log, result) => self.on_log_start_advanced(log, result, cx),
             DiskReport::RetentionApplied(log, result) => self.on_retention_applied(log, result, cx),
             DiskReport::Cleaned(log, result) => {
@@ -215,6 +219,7 @@ impl Broker {
         }
         if has_rolled {
             self.cleaner.schedule(log, &self.shared.replicas, cx);
+            self.remote.touch(log);
         }
     }
 
@@ -243,6 +248,7 @@ impl Broker {
     /// Handles the damage that recovery or a truncation has met.
     fn on_state_reported(&mut self, log: LogId, needs_examination: bool, cx: &mut Context<'_>) {
         self.update_damage(log, cx);
+        self.remote.touch(log);
         if needs_examination {
             self.scrubber.examine_suspects(&self.shared, cx);
         }
@@ -264,9 +270,12 @@ impl Broker {
     fn on_log_start_advanced(&mut self, log: LogId, result: Result<Offset, StorageError>, cx: &mut Context<'_>) {
         let outcome = result.as_ref().copied().map_err(|error| match error.kind {
             StorageErrorKind::Missing => cx.image.deleted_replica_error(log),
-            StorageErrorKind::Full | StorageErrorKind::Io | StorageErrorKind::Corrupt | StorageErrorKind::Offline => {
-                ErrorCode::KafkaStorageError
-            }
+            StorageErrorKind::Full
+            | StorageErrorKind::Io
+            | StorageErrorKind::Corrupt
+            | StorageErrorKind::Offline
+            | StorageErrorKind::Remote
+            | StorageErrorKind::RemoteCorrupt => ErrorCode::KafkaStorageError,
         });
         self.with_replica(log, cx, |replica, done, cx| match result {
             Ok(to) => {
@@ -281,6 +290,8 @@ impl Broker {
         // start offset again, which would cause a busy loop on a full disk.
         if let Some(replica) = self.shared.replicas.get_mut(log).filter(|_| outcome.is_err()) {
             replica.on_log_start_save_failed();
+        } else {
+            self.remote.touch(log);
         }
         let lowest = self.shared.replicas.get(log).map_or(Offset::ZERO, Replica::lowest_log_start);
         self.queries.on_log_start_advanced(log, outcome, lowest, cx);
@@ -292,11 +303,13 @@ impl Broker {
         result: Result<Vec<RemovedSegments>, StorageError>,
         cx: &mut Context<'_>,
     ) {
+        self.remote.touch(log);
         self.with_replica(log, cx, |replica, done, cx| match result {
             Ok(passes) => {
                 for pass in passes {
                     let reason = ExpiryReason::from(pass.reason);
                     let to = pass.log_start_offset;
+                    replica.on_local_log_start_advanced(pass.local_log_start_offset);
                     replica.on_log_start_advanced(to, reason, pass.segments, Cause::Timer, done, &mut cx.events);
                 }
                 (Advance::default(), None)

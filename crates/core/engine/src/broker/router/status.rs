@@ -9,6 +9,7 @@ use ottla_protocol::activity::{Fetching, STALL_THRESHOLD_MS};
 use ottla_protocol::log::LogId;
 
 use super::Broker;
+use crate::broker::remote::RemoteStatus;
 use crate::broker::shared::BrokerState;
 use crate::config::NodeConfig;
 use crate::fetch::View;
@@ -103,6 +104,12 @@ impl Broker {
             .chain(self.describe(self.withdrawals.reasons()).map(Problem::ReplicaWithdrawn))
             .chain(iter::once_with(|| self.worst_damage()).flatten())
             .chain(self.shares.problems(MAX_PER_KIND))
+            .chain(self.remote.problems())
+            .chain(self.describe(self.remote.failures()).map(Problem::Tiering))
+    }
+
+    pub(crate) fn remote_status(&self) -> RemoteStatus {
+        self.remote.status(&self.shared.replicas)
     }
 
     fn worst_damage(&self) -> impl Iterator<Item = Problem> {

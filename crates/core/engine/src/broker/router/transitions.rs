@@ -112,6 +112,9 @@ impl Broker {
             // Complete the parked requests. Produce requests that are in flight continue.
             BrokerState::Stopping => {
                 self.fetchers.stop();
+                self.queries.stop(cx);
+                // Requests that have arrived in the same step as the shutdown would otherwise fail.
+                self.coordinators.flush(&mut self.shared.replicas, cx);
                 self.verifier.stop();
                 self.persister.stop();
                 self.coordinators.stop(cx);

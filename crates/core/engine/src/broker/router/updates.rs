@@ -148,6 +148,7 @@ impl Broker {
         self.coordinators.on_partition_changed(log, &self.shared.replicas, cx);
         self.fetches.on_partition_changed(log, &self.shared.replicas, cx);
         self.shares.on_partition_changed(log, &self.shared.replicas);
+        self.remote.touch(log);
         self.serve_early_followers(log, cx);
         self.follow_leader(log);
     }
@@ -167,7 +168,7 @@ impl Broker {
             StorageErrorKind::Full => self.log_dirs.on_unsized_write_failed(error, cx),
             StorageErrorKind::Io | StorageErrorKind::Offline => self.on_log_dir_failed(error, cx),
             StorageErrorKind::Corrupt => self.scrubber.examine_suspects(&self.shared, cx),
-            StorageErrorKind::Missing => {}
+            StorageErrorKind::Missing | StorageErrorKind::Remote | StorageErrorKind::RemoteCorrupt => {}
         }
     }
 

@@ -55,19 +55,14 @@ pub(super) const NOT_APPLICABLE: &[&str] = &[
     "kafka.metrics.polling.interval.secs",
     "kafka.metrics.reporters",
     "metric.reporters",
-    "remote.fetch.max.wait.ms",
-    "remote.list.offsets.request.timeout.ms",
     "remote.log.index.file.cache.total.size.bytes",
     "remote.log.manager.copier.thread.pool.size",
-    "remote.log.manager.copy.max.bytes.per.second",
     "remote.log.manager.copy.quota.window.num",
     "remote.log.manager.copy.quota.window.size.seconds",
     "remote.log.manager.expiration.thread.pool.size",
-    "remote.log.manager.fetch.max.bytes.per.second",
     "remote.log.manager.fetch.quota.window.num",
     "remote.log.manager.fetch.quota.window.size.seconds",
     "remote.log.manager.follower.thread.pool.size",
-    "remote.log.manager.task.interval.ms",
     "remote.log.manager.thread.pool.size",
     "remote.log.metadata.custom.metadata.max.bytes",
     "remote.log.metadata.manager.class.name",
@@ -76,7 +71,6 @@ pub(super) const NOT_APPLICABLE: &[&str] = &[
     "remote.log.metadata.manager.listener.name",
     "remote.log.reader.max.pending.tasks",
     "remote.log.reader.threads",
-    "remote.log.storage.manager.class.name",
     "remote.log.storage.manager.class.path",
     "remote.log.storage.manager.impl.prefix",
     "sasl.kerberos.kinit.cmd",
@@ -118,18 +112,20 @@ pub fn is_not_applicable(name: &str) -> bool {
     NOT_APPLICABLE.contains(&name)
 }
 
-/// Returns whether DescribeConfigs lists this property even if it is not set. In Apache Kafka, the authorizer's
-/// properties belong to a plugin, the share coordinator's intervals are internal, and the throttles exist only as
+/// Returns whether DescribeConfigs lists this property even if it is not set. In Apache Kafka, the properties
+/// of the authorizer and of remote storage belong to plugins, the share coordinator's intervals are internal, and the throttles exist only as
 /// dynamic configs. `kafka-reassign-partitions` and other tools take a listed throttle for one that is set.
 pub(crate) fn is_always_described(name: &str) -> bool {
-    !matches!(
-        name,
-        "super.users"
-            | "allow.everyone.if.no.acl.found"
-            | "leader.replication.throttled.rate"
-            | "follower.replication.throttled.rate"
-            | "replica.alter.log.dirs.io.max.bytes.per.second"
-            | "share.coordinator.state.topic.prune.interval.ms"
-            | "share.coordinator.cold.partition.snapshot.interval.ms"
-    )
+    !name.starts_with("rsm.config.")
+        && !name.starts_with("rlmm.config.")
+        && !matches!(
+            name,
+            "super.users"
+                | "allow.everyone.if.no.acl.found"
+                | "leader.replication.throttled.rate"
+                | "follower.replication.throttled.rate"
+                | "replica.alter.log.dirs.io.max.bytes.per.second"
+                | "share.coordinator.state.topic.prune.interval.ms"
+                | "share.coordinator.cold.partition.snapshot.interval.ms"
+        )
 }

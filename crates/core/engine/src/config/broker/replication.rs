@@ -111,11 +111,12 @@ pub(super) const KEYS: &[Row] = &[
     key(
         "follower.fetch.last.tiered.offset.enable",
         Boolean,
-        Some("false"),
+        Some("true"),
         Any,
         ClusterWide,
-        Unsupported,
-        "Whether an empty follower starts replicating at the last offset in tiered storage.",
+        Supported,
+        "Whether an empty follower copies only the records that are not in tiered storage. In Apache Kafka, the default \
+         is false.",
     ),
     key(
         "quota.window.num",

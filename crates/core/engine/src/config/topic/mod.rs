@@ -7,7 +7,7 @@ pub(super) mod schema_validation;
 use alloc::format;
 
 use super::ConfigType::{Boolean, Double, Int, List, Long, String};
-use super::Status::{Supported, Unsupported};
+use super::Status::Supported;
 use super::Validator::{Any, AtLeast, Between, BetweenOr, Fraction, ListOf, OneOf, ThrottledReplicas};
 use super::{ConfigKey, ConfigType, Status, Synonym, Unit, UpdateMode, Validator};
 
@@ -158,7 +158,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "-2",
         AtLeast(-2),
-        Unsupported,
+        Supported,
         &[same("log.local.retention.bytes")],
         "Bytes of a tiered partition that also remain on local disk. -2 uses retention.bytes.",
     ),
@@ -167,7 +167,7 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "-2",
         AtLeast(-2),
-        Unsupported,
+        Supported,
         &[same("log.local.retention.ms")],
         "How long tiered records also remain on local disk. -2 uses retention.ms.",
     ),
@@ -268,25 +268,25 @@ pub const KEYS: &[ConfigKey] = &[
         Long,
         "-1",
         AtLeast(-1),
-        Unsupported,
+        Supported,
         &[same("log.remote.copy.lag.bytes")],
-        "Bytes of closed segments that accumulate before upload to tiered storage.",
+        "A closed segment is uploaded once this many bytes follow it, whatever its age. -1 uses the local retention.",
     ),
     key(
         "remote.copy.lag.ms",
         Long,
         "0",
         AtLeast(-1),
-        Unsupported,
+        Supported,
         &[same("log.remote.copy.lag.ms")],
-        "Delay before a closed segment is uploaded to tiered storage.",
+        "The age at which a closed segment is uploaded to tiered storage. -1 uses the local retention.",
     ),
     key(
         "remote.log.copy.disable",
         Boolean,
         "false",
         Any,
-        Unsupported,
+        Supported,
         &[],
         "Whether uploads to tiered storage are stopped. Segments already uploaded are kept.",
     ),
@@ -295,16 +295,16 @@ pub const KEYS: &[ConfigKey] = &[
         Boolean,
         "false",
         Any,
-        Unsupported,
+        Supported,
         &[],
-        "Whether uploaded segments are deleted when tiered storage is disabled for the topic.",
+        "Confirms that turning off remote.storage.enable deletes the records that are only in tiered storage.",
     ),
     key(
         "remote.storage.enable",
         Boolean,
         "false",
         Any,
-        Unsupported,
+        Supported,
         &[],
         "Whether the topic uses tiered storage, which moves closed segments to object storage.",
     ),

@@ -217,7 +217,7 @@ impl Node {
             }
             Effect::SecurityChanged(SecurityChange::Configs(overrides)) => self.connection_overrides = Some(overrides),
             Effect::SecurityChanged(change) => self.security_changes.push(change),
-            Effect::Denied(_) => {}
+            Effect::Denied(_) | Effect::Remote(..) => {}
             Effect::Stopped { .. } => self.has_stopped = true,
         }
         None

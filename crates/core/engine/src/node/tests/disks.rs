@@ -61,13 +61,19 @@ impl Disks {
                 });
                 DiskReport::LogStartAdvanced(log, moved)
             }
-            DiskJob::ApplyRetention { log, now, producer_id_expiration_ms } => {
+            DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, .. } => {
                 let removed = self.log(log).map(|log| {
                     log.derived.expire_producers(None, now, producer_id_expiration_ms);
                     let (reason, log_start_offset) = (RemovalReason::LogStart, log.log_start);
                     let expired = log.log.extract_if(.., |batch| end_of(batch) <= log_start_offset);
                     let segments = u32::try_from(expired.count()).unwrap();
-                    let removal = RemovedSegments { reason, segments, size_bytes: 0, log_start_offset };
+                    let removal = RemovedSegments {
+                        reason,
+                        segments,
+                        size_bytes: 0,
+                        log_start_offset,
+                        local_log_start_offset: log_start_offset,
+                    };
                     Vec::from_iter((segments > 0).then_some(removal))
                 });
                 DiskReport::RetentionApplied(log, removed)

@@ -85,6 +85,7 @@ impl Disk {
         LogState {
             log_dir: self.log_dir,
             log_start_offset: self.log_start,
+            local_log_start_offset: self.log_start,
             log_end_offset: self.end(),
             high_watermark: self.flushed,
             recovery_point: self.flushed,

@@ -13,14 +13,13 @@ use alloc::vec::Vec;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
-use ottla_protocol::log::{DiskJob, LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
+use ottla_protocol::log::{LogRead, ReadSlice, StorageError, StorageErrorKind, Ticket};
 use ottla_protocol::messages::ResponseBody;
 
 use super::partition::DEAD_LETTER_ALARM_FAILURES;
 use super::window::State;
 use super::{Shares, settings};
 use crate::context::Context;
-use crate::effect::Effect;
 use crate::event::ShareChange;
 use crate::id_map::IdMap;
 use crate::leader_calls::LeaderCalls;
@@ -117,7 +116,7 @@ impl Shares {
         };
         let (log, max_bytes, ticket) = (key.log, MAX_READ_BYTES, cx.tickets.next());
         let read = LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
-        cx.effects.push(Effect::Disk(DiskJob::Load(ticket, Vec::from([read]), max_bytes.into())));
+        cx.effects.push(replica.load(ticket, read));
         self.dead_letters.reads.insert(ticket, job);
     }
 

@@ -5202,6 +5202,89 @@ pub(crate) static ALL: &[MessageSchema] = &[
         ],
     },
     MessageSchema {
+        name: "RemoteLogSegmentMetadataRecord",
+        kind: MessageKind::Data,
+        api_key: None,
+        versions: (0, 0),
+        flexible: (0, 0),
+        recode: recode::<ottla_protocol::messages::RemoteLogSegmentMetadataRecord>,
+        structs: &[
+            StructSchema {
+                name: "RemoteLogSegmentMetadataRecord",
+                fields: &[
+                    field("RemoteLogSegmentId", Struct(1), (0, 0), (0, -1), None, false),
+                    field("StartOffset", Int64, (0, 0), (0, -1), None, false),
+                    field("EndOffset", Int64, (0, 0), (0, -1), None, false),
+                    field("BrokerId", Int32, (0, 0), (0, -1), None, false),
+                    field("MaxTimestampMs", Int64, (0, 0), (0, -1), None, false),
+                    field("EventTimestampMs", Int64, (0, 0), (0, -1), None, false),
+                    field("SegmentLeaderEpochs", Array(&Struct(3)), (0, 0), (0, -1), None, false),
+                    field("SegmentSizeInBytes", Int32, (0, 0), (0, -1), None, false),
+                    field("CustomMetadata", Bytes, (0, 0), (0, 0), None, false),
+                    field("RemoteLogSegmentState", Int8, (0, 0), (0, -1), None, false),
+                    field("TxnIndexEmpty", Bool, (0, 0), (0, -1), Some((0, (0, 0))), false),
+                ],
+            },
+            StructSchema {
+                name: "RemoteLogSegmentIdEntry",
+                fields: &[
+                    field("TopicIdPartition", Struct(2), (0, 0), (0, -1), None, false),
+                    field("Id", Uuid, (0, 0), (0, -1), None, false),
+                ],
+            },
+            StructSchema {
+                name: "TopicIdPartitionEntry",
+                fields: &[
+                    field("Name", String, (0, 0), (0, -1), None, false),
+                    field("Id", Uuid, (0, 0), (0, -1), None, false),
+                    field("Partition", Int32, (0, 0), (0, -1), None, false),
+                ],
+            },
+            StructSchema {
+                name: "SegmentLeaderEpochEntry",
+                fields: &[
+                    field("LeaderEpoch", Int32, (0, 0), (0, -1), None, false),
+                    field("Offset", Int64, (0, 0), (0, -1), None, false),
+                ],
+            },
+        ],
+    },
+    MessageSchema {
+        name: "RemoteLogSegmentMetadataUpdateRecord",
+        kind: MessageKind::Data,
+        api_key: None,
+        versions: (0, 0),
+        flexible: (0, 0),
+        recode: recode::<ottla_protocol::messages::RemoteLogSegmentMetadataUpdateRecord>,
+        structs: &[
+            StructSchema {
+                name: "RemoteLogSegmentMetadataUpdateRecord",
+                fields: &[
+                    field("RemoteLogSegmentId", Struct(1), (0, 0), (0, -1), None, false),
+                    field("BrokerId", Int32, (0, 0), (0, -1), None, false),
+                    field("EventTimestampMs", Int64, (0, 0), (0, -1), None, false),
+                    field("CustomMetadata", Bytes, (0, 0), (0, 0), None, false),
+                    field("RemoteLogSegmentState", Int8, (0, 0), (0, -1), None, false),
+                ],
+            },
+            StructSchema {
+                name: "RemoteLogSegmentIdEntry",
+                fields: &[
+                    field("TopicIdPartition", Struct(2), (0, 0), (0, -1), None, false),
+                    field("Id", Uuid, (0, 0), (0, -1), None, false),
+                ],
+            },
+            StructSchema {
+                name: "TopicIdPartitionEntry",
+                fields: &[
+                    field("Name", String, (0, 0), (0, -1), None, false),
+                    field("Id", Uuid, (0, 0), (0, -1), None, false),
+                    field("Partition", Int32, (0, 0), (0, -1), None, false),
+                ],
+            },
+        ],
+    },
+    MessageSchema {
         name: "RemoveAccessControlEntryRecord",
         kind: MessageKind::Metadata,
         api_key: Some(19),

@@ -36,7 +36,9 @@ impl LogAliases {
             DiskJob::Repair(repair) => &mut repair.log,
             DiskJob::Move(job) => &mut job.log,
             DiskJob::Clean(clean) => &mut clean.log,
+            DiskJob::Restart(restart) => &mut restart.log,
             DiskJob::Flush(log, _)
+            | DiskJob::FindUpload(log, _)
             | DiskJob::LoadRecords { log, .. }
             | DiskJob::FindOffset { log, .. }
             | DiskJob::AdvanceLogStart(log, _)
@@ -73,6 +75,7 @@ impl LogAliases {
             | DiskReport::RecordsLoaded(log, _)
             | DiskReport::LogStartAdvanced(log, _)
             | DiskReport::RetentionApplied(log, _)
+            | DiskReport::UploadFound(log, _)
             | DiskReport::Cleaned(log, _)
             | DiskReport::Repaired(log, _)
             | DiskReport::Moved(log, _)

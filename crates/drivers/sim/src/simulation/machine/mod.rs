@@ -542,6 +542,7 @@ impl Machine {
             Effect::Denied(_)
             | Effect::SecurityChanged(SecurityChange::UserDeleted(_) | SecurityChange::Configs(_)) => {}
             Effect::CheckConfigs(id, _) => self.schedule_report(now, Input::ConfigsChecked(id, Ok(()))),
+            Effect::Remote(..) => unreachable!("simulated nodes have no remote storage"),
             Effect::IdTaken => unreachable!("simulated nodes have fixed, unique ids"),
             Effect::Call(call) => {
                 self.observe(Observation::of_call(self.at, &call.body));

@@ -110,7 +110,7 @@ impl Log {
     }
 
     /// Returns the producer state at `offset`, or `None` if the replay has met damage.
-    fn producers_at(&self, offset: Offset) -> Result<Option<ProducerTable>, StorageError> {
+    pub(in crate::log) fn producers_at(&self, offset: Offset) -> Result<Option<ProducerTable>, StorageError> {
         let (mut producers, from) = latest_snapshot(self.disk(), &self.dir, offset)?.unwrap_or_default();
         let segments = self.segments_from(from);
         replay(&mut producers, &segments, from..offset, drop)?;

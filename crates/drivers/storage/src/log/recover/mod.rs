@@ -175,10 +175,11 @@ impl Recovery<'_> {
             segments = vec![self.reset(&segments, start)?];
         }
         let end = end.max(start);
-        let start = start.max(segments.first().map_or(start, |first| first.base));
+        let local_start = start.max(segments.first().map_or(start, |first| first.base));
+        let start = if self.config.tiering.is_some() { start } else { local_start };
         self.epochs_changed |= self.epochs.truncate_end(end);
         self.epochs_changed |= truncate_epochs(&mut self.epochs, segments.first().map(|first| first.base), start..end);
-        let high_watermark = self.checkpointed.high_watermark.unwrap_or(Offset::ZERO).min(end).max(start);
+        let high_watermark = self.checkpointed.high_watermark.unwrap_or(Offset::ZERO).min(end).max(local_start);
         self.restore_unreplicated(&segments, high_watermark)?;
         self.producers.prune_completed_transactions(high_watermark);
         let recovery_point = if self.checkpointed.is_clean { end } else { self.recovery_point().min(end) };

@@ -1,0 +1,179 @@
+//! Applies retention to remote records, and deletes segments.
+//!
+//! Neither the store nor the topic fences a deposed leader. So a broker deletes only what no later leader can need:
+//!
+//! - A segment below its log start offset, unless a later leader has written some of its records.
+//! - An unfinished upload whose records a finished one has.
+//! - Its own upload that has failed.
+//! - The segments of a deleted topic.
+//!
+//! DELETE_SEGMENT_STARTED is read back before any object is deleted. That record also makes the next leader finish the
+//! deletion, and raise its log start offset.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{LogId, StorageError, Ticket};
+use ottla_protocol::remote::{Link, RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
+
+use super::status::has_store_failed;
+use super::{Remote, start};
+use crate::context::Context;
+use crate::replica::{Replica, Replicas};
+
+/// The number of jobs that run at a time, and of the segments in one job.
+const MAX_DELETIONS: usize = 4;
+const MAX_SEGMENTS: usize = 100;
+
+#[derive(Debug)]
+pub(super) struct Deletion {
+    segments: Vec<Arc<RemoteSegment>>,
+    stage: Stage,
+    /// Whether the job deletes all objects of the partition, including those that no record lists.
+    is_sweep: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// DELETE_SEGMENT_STARTED is being written.
+    Starting,
+    Queued,
+    Running(Ticket),
+    /// DELETE_SEGMENT_FINISHED is being written.
+    Ending,
+}
+
+impl Deletion {
+    pub(super) const fn is_running(&self) -> bool {
+        matches!(self.stage, Stage::Running(_))
+    }
+}
+
+/// Raises a leader's log start offset past the remote records that exceed `retention.ms` or `retention.bytes`.
+/// `local_bytes` is the size of the records that are not uploaded. The records on the disk have their own retention.
+pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: &mut Context<'_>) {
+    let Some(replica) = replicas.get(log).filter(|replica| replica.config.log.cleanup_policy.delete) else { return };
+    let (config, start, uploaded_end) = (&replica.config.log, replica.log_start_offset(), replica.uploaded_end());
+    let Some(lineage) = replica.lineage() else { return };
+    let uploaded = lineage.from(start).iter().take_while(|link| link.offsets.end <= uploaded_end);
+    let size_bytes = uploaded.map(Link::size_bytes).sum::<u64>() + local_bytes;
+    let mut excess_bytes = config.retention_bytes.map_or(0, |bytes| size_bytes.saturating_sub(bytes));
+    let is_expired = |link: &&Link| {
+        let is_excess = excess_bytes > 0 && link.size_bytes() <= excess_bytes;
+        excess_bytes = excess_bytes.saturating_sub(link.size_bytes());
+        let age_ms = cx.now.wall.get().saturating_sub(link.segment.max_timestamp.get());
+        link.offsets.end <= uploaded_end && (is_excess || config.retention_ms.is_some_and(|ms| age_ms > ms))
+    };
+    if let Some(end) = lineage.contiguous_from(start).take_while(is_expired).last().map(|link| link.offsets.end)
+        && let Some(replica) = replicas.get_mut(log)
+    {
+        replica.raise_log_start(end);
+        replica.follow_log_start(cx.effects);
+    }
+}
+
+impl Remote {
+    /// `leader` is the local replica, if it leads and may modify the store.
+    pub(super) fn advance_deletion(&mut self, log: LogId, leader: Option<&Replica>, cx: &Context<'_>) {
+        let Some(segments) = self.topic.segments.get(log).filter(|_| self.topic.is_loaded(log)) else {
+            self.tasks.get_mut(&log).and_then(|task| task.deletion.take_if(|deletion| !deletion.is_running()));
+            return;
+        };
+        let task = self.tasks.get_mut(&log).expect("the caller has created the task");
+        // The partition's last leader may have crashed, and Apache Kafka deletes only what it has led itself.
+        let leads_records =
+            || self.topic.partition_of(log).and_then(|it| cx.image.partition(it)?.leader) == Some(cx.config.node_id);
+        let is_deleted = segments.is_topic_deleted(log, cx.image);
+        let is_sweep = is_deleted && !self.is_read_only && (task.is_led || leads_records());
+        if let Some(deletion) = &mut task.deletion {
+            let mut states = deletion.segments.iter().filter_map(|segment| self.topic.segments.state(segment));
+            match deletion.stage {
+                Stage::Starting | Stage::Queued if leader.is_none() && !is_sweep => task.deletion = None,
+                Stage::Starting if states.all(|state| state == SegmentState::DeleteStarted) => {
+                    deletion.stage = Stage::Queued;
+                    self.deletions.push(log);
+                }
+                Stage::Ending if states.next().is_none() => task.deletion = None,
+                Stage::Starting | Stage::Queued | Stage::Running(_) | Stage::Ending => {}
+            }
+        }
+        if is_deleted && task.deletion.is_none() && segments.iter().next().is_none() {
+            return self.topic.segments.remove(log);
+        }
+        // A restore must not expect records that have been deleted.
+        let needed_from = self.backups.log_start(log, cx);
+        let is_due = |(segment, state): &&(Arc<RemoteSegment>, SegmentState)| {
+            let is_own = task.upload.as_ref().is_some_and(|upload| upload.segment.id == segment.id);
+            is_sweep
+                || leader.is_some_and(|it| {
+                    *state == SegmentState::DeleteStarted || (!is_own && is_obsolete(segment, *state, it, needed_from))
+                })
+        };
+        let due: Vec<_> = segments.iter().filter(is_due).collect();
+        task.expired_segments = due.len();
+        if task.deletion.is_some() || due.is_empty() {
+            return;
+        }
+        let is_sweep = is_sweep && due.len() <= MAX_SEGMENTS;
+        let due: Vec<_> = due.into_iter().take(MAX_SEGMENTS).cloned().collect();
+        for (segment, _) in due.iter().filter(|(_, state)| *state != SegmentState::DeleteStarted) {
+            self.topic.write(segment, SegmentState::DeleteStarted, cx);
+        }
+        let stage = if due.iter().all(|(_, state)| *state == SegmentState::DeleteStarted) {
+            Stage::Queued
+        } else {
+            Stage::Starting
+        };
+        task.deletion =
+            Some(Deletion { segments: due.into_iter().map(|(segment, _)| segment).collect(), stage, is_sweep });
+        self.deletions.push(log);
+    }
+
+    pub(super) fn start_deletions(&mut self, cx: &mut Context<'_>) {
+        while let Some(log) = self.deletions.pop(MAX_DELETIONS, cx.now.mono) {
+            let deletion = self.tasks.get_mut(&log).and_then(|task| task.deletion.as_mut());
+            let Some(deletion) = deletion.filter(|it| it.stage == Stage::Queued && !self.is_read_only) else {
+                continue;
+            };
+            let job = if deletion.is_sweep {
+                RemoteJob::DeletePartition(log, deletion.segments[0].topic.clone())
+            } else {
+                RemoteJob::Delete(deletion.segments.clone())
+            };
+            deletion.stage = Stage::Running(start(job, cx));
+            self.deletions.on_started();
+        }
+    }
+
+    pub(super) fn on_deleted(
+        &mut self,
+        log: LogId,
+        ticket: Ticket,
+        result: &Result<RemoteOutcome, StorageError>,
+        cx: &mut Context<'_>,
+    ) {
+        let deletion = self.tasks.get_mut(&log).and_then(|task| task.deletion.as_mut());
+        let Some(deletion) = deletion.filter(|deletion| deletion.stage == Stage::Running(ticket)) else { return };
+        self.deletions.on_ended(has_store_failed(result), cx);
+        self.touched.insert(log);
+        if result.is_err() {
+            deletion.stage = Stage::Queued;
+            return self.deletions.push(log);
+        }
+        deletion.segments.iter().for_each(|segment| self.topic.write(segment, SegmentState::DeleteFinished, cx));
+        deletion.stage = Stage::Ending;
+    }
+}
+
+/// Returns whether a leader may delete a segment. `needed_from` is the first offset that the backup refers to.
+fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica, needed_from: Offset) -> bool {
+    let offsets = segment.offsets.start.max(leader.log_start_offset())..segment.offsets.end;
+    let is_replaced = || {
+        leader.lineage().is_some_and(|lineage| lineage.uploaded_end(offsets.start) >= offsets.end)
+            && leader.derived().with_epochs(|epochs| epochs.first_difference(&segment.epochs, &offsets)) == offsets.end
+    };
+    segment.epochs.latest() <= Some(leader.leader_epoch())
+        && (offsets.end <= leader.log_start_offset().min(needed_from)
+            || (state == SegmentState::CopyStarted && !offsets.is_empty() && is_replaced()))
+}

@@ -1,0 +1,294 @@
+//! Tiered storage (KIP-405) and backups: decides what this broker uploads, deletes and skips (ADR 0025).
+//!
+//! The segments in remote storage are listed in a [`topic`]. From that list, each replica derives its own lineage, which
+//! its reads and its local retention use. A partition's leader runs its [`uploads`] and [`deletions`], and its
+//! [`backups`].
+//!
+//! No partition has a periodic timer. One is *touched* whenever something about it may have changed, including by the
+//! retention check, and the end of the step then decides what it needs.
+
+mod backups;
+mod deletions;
+mod queue;
+mod restarts;
+mod segments;
+mod status;
+mod topic;
+mod uploads;
+
+use alloc::boxed::Box;
+use alloc::format;
+
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
+use ottla_protocol::log::{LogId, Ticket, UploadBacklog};
+use ottla_protocol::messages::ResponseBody;
+use ottla_protocol::remote::{Lineage, RemoteJob, RemoteReport, SegmentState};
+
+use self::backups::Backups;
+use self::deletions::Deletion;
+use self::queue::{Backoff, JobQueue};
+use self::status::{Health, Operation};
+pub use self::status::{RemoteCounters, RemoteStatus, TieredPartition};
+use self::topic::MetadataTopic;
+use self::uploads::Upload;
+use super::retention;
+use crate::context::{Context, RemoteTimer, Timer};
+use crate::effect::Effect;
+use crate::peer::CallId;
+use crate::random::Random;
+use crate::replica::{Replica, Replicas, Throttle};
+use crate::time::Mono;
+
+/// The number of touched partitions that one step handles.
+const PARTITIONS_PER_STEP: usize = 200;
+
+/// This broker's use of remote storage.
+#[derive(Debug)]
+pub(super) struct Remote {
+    has_store: bool,
+    topic: MetadataTopic,
+    needs_topic: bool,
+    touched: OrdSet<LogId>,
+    /// The partitions that this broker leads or has work for.
+    tasks: OrdMap<LogId, Task>,
+    /// The partitions whose next upload has to be looked up, and the lookups in flight with their first offset.
+    lookups: JobQueue,
+    running_lookups: OrdMap<Ticket, (LogId, Offset)>,
+    uploads: JobQueue,
+    /// `remote.log.manager.copy.max.bytes.per.second`.
+    throttle: Throttle,
+    /// When the latest timer that waits for `throttle` fires.
+    quota_timer: Mono,
+    deletions: JobQueue,
+    /// The leader epoch of each follower's download.
+    restarts: OrdMap<Ticket, LeaderEpoch>,
+    backups: Backups,
+    health: Health,
+    ids: Random,
+    /// `ottla.remote.storage.read.only`, as of the last step.
+    is_read_only: bool,
+}
+
+/// The work for one partition.
+#[derive(Debug, Default)]
+struct Task {
+    upload: Option<Upload>,
+    deletion: Option<Deletion>,
+    /// The result of the latest lookup.
+    backlog: UploadBacklog,
+    /// The number and the size of the segments in the lineage, and the number of those that wait to be deleted.
+    segments: usize,
+    size_bytes: u64,
+    expired_segments: usize,
+    /// Whether this broker was the leader when it last had a replica.
+    is_led: bool,
+    /// Touches the partition again while it waits for something.
+    backoff: Backoff,
+    /// No upload starts before this time.
+    retry_at: Mono,
+}
+
+impl Remote {
+    pub(super) fn new(has_store: bool, seed: u128) -> Self {
+        Self {
+            has_store,
+            topic: MetadataTopic::default(),
+            needs_topic: false,
+            touched: OrdSet::new(),
+            tasks: OrdMap::new(),
+            lookups: JobQueue::default(),
+            running_lookups: OrdMap::new(),
+            uploads: JobQueue::default(),
+            throttle: Throttle::default(),
+            quota_timer: Mono::default(),
+            deletions: JobQueue::default(),
+            restarts: OrdMap::new(),
+            backups: Backups::default(),
+            health: Health::default(),
+            ids: Random::stream(seed, "remote segments"),
+            is_read_only: false,
+        }
+    }
+
+    /// See [`RemoteStorageConfig::is_enabled`](crate::config::RemoteStorageConfig::is_enabled).
+    pub(super) const fn is_enabled(&self) -> bool {
+        !cfg!(target_family = "wasm") && self.has_store
+    }
+
+    /// Makes the next [`Self::flush`] look at a partition.
+    pub(super) fn touch(&mut self, log: LogId) {
+        if self.is_enabled() {
+            self.touched.insert(log);
+        }
+    }
+
+    pub(super) fn on_topic_deleted(&mut self, topic_id: TopicId) {
+        self.touched.extend(self.topic.segments.logs_of(topic_id));
+    }
+
+    /// Returns whether `__remote_log_metadata` has to be created.
+    pub(super) fn take_need_for_topic(&mut self) -> bool {
+        core::mem::take(&mut self.needs_topic)
+    }
+
+    pub(super) fn on_timer(&mut self, timer: RemoteTimer, cx: &mut Context<'_>) {
+        match timer {
+            _ if !self.is_enabled() => {}
+            RemoteTimer::MetadataReads | RemoteTimer::MetadataWrites => self.topic.on_timer(timer, cx),
+            RemoteTimer::Partition(log) => self.touch(log),
+            // The flush at the end of the step sees what is due.
+            RemoteTimer::Jobs | RemoteTimer::Backup => {}
+        }
+    }
+
+    pub(super) fn on_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
+        let changes = self.topic.on_response(call, body, cx);
+        self.touched
+            .extend(changes.logs.into_iter().filter(|log| self.topic.is_loaded(*log) || self.tasks.contains_key(log)));
+        if !changes.loaded.is_empty() {
+            let is_loaded =
+                |log: &LogId| self.topic.partition_of(*log).is_some_and(|it| changes.loaded.contains(&it.partition));
+            self.touched.extend(self.tasks.keys().copied().chain(self.topic.segments.logs()).filter(is_loaded));
+        }
+        changes.malformed.into_iter().for_each(|reason| status::warn(None, reason.into(), cx));
+    }
+
+    pub(super) fn on_report(&mut self, report: &RemoteReport, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        self.health.on_report(report, replicas, cx);
+        let RemoteReport { ticket, job, result } = report;
+        match job {
+            RemoteJob::Upload(segment) => self.on_uploaded(segment, result, cx),
+            RemoteJob::Delete(segments) => self.on_deleted(segments[0].log, *ticket, result, cx),
+            RemoteJob::DeletePartition(log, _) => self.on_deleted(*log, *ticket, result, cx),
+            RemoteJob::LoadPrefix(segment) => self.on_prefix_loaded(segment.log, *ticket, result, replicas, cx),
+            RemoteJob::BackUpLog(_) | RemoteJob::BackUpMetadata(_) | RemoteJob::MarkBackedUp(..) => {
+                self.touched.extend(self.backups.on_report(job, result, cx));
+            }
+            RemoteJob::Check { .. } | RemoteJob::Read(..) | RemoteJob::FindOffset { .. } => {}
+        }
+    }
+
+    /// Handles the touched partitions, and starts the jobs and requests that are due.
+    pub(super) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        let was_read_only = core::mem::replace(&mut self.is_read_only, cx.config.remote_storage.is_read_only);
+        if self.topic.follow(cx.image) {
+            // The records of the work in progress will never be read back.
+            for task in self.tasks.values_mut() {
+                task.upload.take_if(|upload| !upload.is_copying());
+                task.deletion.take_if(|deletion| !deletion.is_running());
+            }
+            self.touched.extend(self.tasks.keys().copied());
+        } else if was_read_only != self.is_read_only {
+            self.touched.extend(self.tasks.keys().copied());
+            self.health.request_check();
+        }
+        for _ in 0..PARTITIONS_PER_STEP {
+            let Some(log) = self.touched.pop_first() else { break };
+            self.advance(log, replicas, cx);
+        }
+        if !self.touched.is_empty() {
+            cx.timers.set(cx.now.mono.plus_ms(1), Timer::Remote(RemoteTimer::Jobs));
+        }
+        self.health.check_store(cx);
+        self.start_lookups(replicas, cx);
+        self.start_uploads(cx);
+        self.start_deletions(cx);
+        self.backups.flush(replicas, cx);
+        self.topic.send(cx);
+    }
+
+    /// Brings a partition's lineage and its work up to date.
+    fn advance(&mut self, log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        if let Some(replica) = replicas.get(log).filter(|replica| replica.is_online() && !replica.is_reopening())
+            && (replica.is_tiered()
+                || replica.is_remote(replica.log_start_offset())
+                || self.topic.segments.get(log).is_some())
+        {
+            self.update_replica(log, replicas, cx);
+        }
+        let replica = replicas.get(log).filter(|replica| replica.is_online());
+        let is_hosted = replica.is_some_and(|replica| replica.is_tiered() || self.topic.segments.get(log).is_some());
+        let is_orphan = self.topic.segments.get(log).is_some() && cx.image.topics.by_id(log.topic_id).is_none();
+        if !is_hosted && !is_orphan && !self.tasks.contains_key(&log) {
+            return self.health.forget(log);
+        }
+        let task = self.tasks.entry(log).or_default();
+        task.is_led = replica.map_or(task.is_led && is_orphan, Replica::is_leader);
+        let leader = replica.filter(|replica| replica.is_leader() && !self.is_read_only);
+        self.advance_upload(log, leader, cx);
+        self.advance_deletion(log, leader, cx);
+        let task = self.tasks.get_mut(&log).expect("the task was just inserted");
+        let is_idle = task.upload.is_none() && task.deletion.is_none();
+        if is_idle && !is_hosted && self.topic.segments.get(log).is_none_or(|_| !is_orphan) {
+            self.tasks.remove(&log);
+            return self.health.forget(log);
+        }
+        if !task.is_led {
+            task.backlog = UploadBacklog::default();
+            [Operation::Upload, Operation::Delete].into_iter().for_each(|it| self.health.clear(log, it));
+        }
+        // Without the topic's records, nothing else would touch the partition soon.
+        let is_waiting = !self.topic.is_loaded(log) || !is_idle;
+        match self.topic.error(log).filter(|_| is_waiting && task.backoff.has_lasted()) {
+            Some(reason) => self.health.fail(log, Operation::Metadata, &reason, replicas, cx),
+            None => self.health.clear(log, Operation::Metadata),
+        }
+        if is_waiting || is_orphan {
+            task.backoff.start(RemoteTimer::Partition(log), cx);
+        }
+        self.needs_topic |=
+            replica.is_some_and(|it| it.is_tiered() && it.is_leader()) && self.topic.partition_of(log).is_none();
+    }
+
+    /// Updates a replica's lineage, and with it what the replica may delete.
+    fn update_replica(&mut self, log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        let replica = replicas.get_mut(log).expect("the caller has looked the replica up");
+        let (segments, uploaded_end) = (self.topic.segments.get(log), replica.uploaded_end());
+        let remote = replica.log_start_offset()..replica.local_log_start_offset();
+        let lineage = self.topic.is_loaded(log).then(|| {
+            let finished = segments.iter().flat_map(|segments| segments.in_state(SegmentState::CopyFinished));
+            Lineage::new(finished, &replica.derived().epochs(), &(remote.start..replica.log_end_offset()))
+        });
+        let mut gap = lineage.as_ref().and_then(|lineage| lineage.first_gap(&remote));
+        let links = lineage.as_ref().map_or(&[][..], |lineage| lineage.from(remote.start));
+        let task = self.tasks.entry(log).or_default();
+        (task.segments, task.size_bytes) = (links.len(), links.iter().map(|link| link.size_bytes()).sum());
+        replica.set_lineage(lineage);
+        if !replica.is_tiered() {
+            // Tiering has been turned off, which deletes the records that are only remote (KIP-950).
+            replica.raise_log_start(remote.end);
+            gap = None;
+        } else if let Some(deleted_end) = segments.map(|segments| segments.deleted_end)
+            && let Some(deleted) = gap.take_if(|gap| gap.start < deleted_end)
+        {
+            // An earlier leader has deleted these segments, but this replica has missed its log start offset.
+            replica.raise_log_start(deleted.end.min(deleted_end));
+        }
+        replica.follow_log_start(cx.effects);
+        let is_in_sync = cx.image.partition(log).is_some_and(|partition| partition.isr.contains(&cx.config.node_id));
+        self.health.on_replica_changed(log, remote.start, is_in_sync);
+        if replica.uploaded_end() > uploaded_end {
+            retention::apply_to(log, replicas, cx);
+        }
+        match gap {
+            Some(gap) => {
+                let (first, last) = (gap.start, gap.end.get() - 1);
+                let reason = format!(
+                    "offsets {first} to {last} are neither on this broker nor in a remote segment that is listed in \
+                     __remote_log_metadata. To give them up, delete the records before offset {}",
+                    gap.end
+                );
+                self.health.fail(log, Operation::Lineage, &reason, replicas, cx);
+            }
+            None => self.health.clear(log, Operation::Lineage),
+        }
+    }
+}
+
+/// Starts a job, and returns its ticket.
+fn start(job: RemoteJob, cx: &mut Context<'_>) -> Ticket {
+    let ticket = cx.tickets.next();
+    cx.effects.push(Effect::Remote(ticket, Box::new(job)));
+    ticket
+}

@@ -1,0 +1,109 @@
+//! The remote segments of all partitions, as the records of `__remote_log_metadata` describe them.
+
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
+use ottla_protocol::ids::{Offset, PartitionId, TopicId, Uuid};
+use ottla_protocol::log::LogId;
+use ottla_protocol::remote::{RemoteRecord, RemoteSegment, SegmentState};
+
+use crate::metadata::Image;
+
+#[derive(Debug, Default)]
+pub(super) struct Segments {
+    logs: OrdMap<LogId, LogSegments>,
+}
+
+/// The segments of one partition, without those whose deletion has finished.
+#[derive(Debug, Default)]
+pub(super) struct LogSegments {
+    by_start: OrdMap<(Offset, Uuid), (Arc<RemoteSegment>, SegmentState)>,
+    starts: OrdMap<Uuid, Offset>,
+    /// The highest end offset of any complete segment that has been deleted.
+    pub(super) deleted_end: Offset,
+    /// An end offset of the metadata log at which the topic existed, if one is known.
+    metadata_offset: Option<Offset>,
+}
+
+impl Segments {
+    pub(super) fn get(&self, log: LogId) -> Option<&LogSegments> {
+        self.logs.get(&log)
+    }
+
+    /// Returns a segment's state, or `None` if it has not been added or has been deleted.
+    pub(super) fn state(&self, segment: &RemoteSegment) -> Option<SegmentState> {
+        Some(self.get(segment.log)?.by_start.get(&(segment.offsets.start, segment.id))?.1)
+    }
+
+    pub(super) fn logs(&self) -> impl Iterator<Item = LogId> {
+        self.logs.keys().copied()
+    }
+
+    pub(super) fn logs_of(&self, topic_id: TopicId) -> impl Iterator<Item = LogId> {
+        let first = LogId { topic_id, partition: PartitionId::new(0) };
+        self.logs.range(first..).map(|(log, _)| *log).take_while(move |log| log.topic_id == topic_id)
+    }
+
+    /// Forgets the partitions for which `is_removed` returns `true`, and returns them.
+    pub(super) fn remove_where(&mut self, is_removed: impl Fn(LogId) -> bool) -> Vec<LogId> {
+        let removed: Vec<LogId> = self.logs.keys().copied().filter(|log| is_removed(*log)).collect();
+        removed.iter().for_each(|log| self.remove(*log));
+        removed
+    }
+
+    pub(super) fn remove(&mut self, log: LogId) {
+        self.logs.remove(&log);
+    }
+
+    /// Applies a record, and returns its partition. Like Apache Kafka, ignores a state that a segment has already
+    /// passed. Such records come from retries, and from deposed leaders.
+    pub(super) fn apply(&mut self, record: RemoteRecord, image: &Image) -> LogId {
+        match record {
+            RemoteRecord::Added { segment, metadata_offset } => {
+                let (log, key) = (segment.log, (segment.offsets.start, segment.id));
+                let own = self.logs.entry(log).or_default();
+                let seen_at = image.topics.by_id(log.topic_id).map(|_| image.end_offset);
+                own.metadata_offset = [own.metadata_offset, metadata_offset, seen_at].into_iter().flatten().min();
+                if !own.starts.contains_key(&segment.id) {
+                    own.starts.insert(segment.id, segment.offsets.start);
+                    own.by_start.insert(key, (segment, SegmentState::CopyStarted));
+                }
+                log
+            }
+            RemoteRecord::Updated(log, id, state) => {
+                self.logs.get_mut(&log).and_then(|own| own.update(id, state));
+                log
+            }
+        }
+    }
+}
+
+impl LogSegments {
+    /// Returns the segments in `state`, sorted by their first offset.
+    pub(super) fn in_state(&self, state: SegmentState) -> impl Iterator<Item = &Arc<RemoteSegment>> {
+        self.iter().filter(move |(_, own)| *own == state).map(|(segment, _)| segment)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &(Arc<RemoteSegment>, SegmentState)> {
+        self.by_start.values()
+    }
+
+    /// Returns whether the topic has been deleted. It is also absent from an image that is older than the topic.
+    pub(super) fn is_topic_deleted(&self, log: LogId, image: &Image) -> bool {
+        image.topics.by_id(log.topic_id).is_none() && self.metadata_offset.is_some_and(|at| at <= image.end_offset)
+    }
+
+    fn update(&mut self, id: Uuid, to: SegmentState) -> Option<()> {
+        let key = (*self.starts.get(&id)?, id);
+        let (segment, state) = self.by_start.get_mut(&key).filter(|(_, state)| *state < to)?;
+        if core::mem::replace(state, to) == SegmentState::CopyFinished {
+            self.deleted_end = self.deleted_end.max(segment.offsets.end);
+        }
+        if to == SegmentState::DeleteFinished {
+            self.by_start.remove(&key);
+            self.starts.remove(&id);
+        }
+        Some(())
+    }
+}

@@ -1,0 +1,281 @@
+//! The health and the metrics of remote storage.
+
+use alloc::format;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
+use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
+use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteReport};
+
+use super::queue::Backoff;
+use super::{Remote, start};
+use crate::context::{Context, RemoteTimer};
+use crate::event::{Cause, EventKind, PartitionName, RemoteChange};
+use crate::problem::Problem;
+use crate::replica::Replicas;
+
+/// A broker's use of remote storage.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct RemoteStatus {
+    /// The tiered partitions that the broker leads.
+    pub partitions: Vec<TieredPartition>,
+    /// Segments that the broker has uploaded.
+    pub uploads: RemoteCounters,
+    /// Reads and timestamp lookups.
+    pub reads: RemoteCounters,
+    /// Jobs that have deleted segments.
+    pub deletions: RemoteCounters,
+    /// Downloads with which a follower has skipped remote records.
+    pub restarts: RemoteCounters,
+    /// Jobs that have updated the backup.
+    pub backups: RemoteCounters,
+    /// The time of the oldest write to this broker that a restore may lose, or `None` if there are no backups.
+    pub backup_complete_at: Option<Timestamp>,
+}
+
+/// The jobs of one kind since the broker has started.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct RemoteCounters {
+    /// The jobs that have ended.
+    pub jobs: u64,
+    /// Those that have failed.
+    pub errors: u64,
+    /// The size of the batches that uploads or reads have transferred.
+    pub bytes: u64,
+}
+
+/// The remote records of one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TieredPartition {
+    /// The partition.
+    pub name: PartitionName,
+    /// The number of remote segments.
+    pub segments: usize,
+    /// Their size.
+    pub size_bytes: u64,
+    /// The number of closed segments that are due to be uploaded.
+    pub lag_segments: u32,
+    /// Their size.
+    pub lag_bytes: u64,
+    /// The number of remote segments that are due to be deleted.
+    pub expired_segments: usize,
+}
+
+/// What can fail for a partition.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Operation {
+    /// Loading or changing the list of its segments.
+    Metadata,
+    /// Finding a segment for each remote offset.
+    Lineage,
+    Upload,
+    Delete,
+    Restart,
+    Read,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Health {
+    /// The counters; the other fields are unused.
+    status: RemoteStatus,
+    /// The latest error of the store, until a check succeeds.
+    store_error: Option<Arc<str>>,
+    /// Whether a check has been started since the last error, and whether one is running.
+    is_checked: bool,
+    is_checking: bool,
+    check_backoff: Backoff,
+    failures: OrdMap<(LogId, Operation), Arc<str>>,
+    /// The offset of each [`Operation::Read`] that has failed.
+    failed_reads: OrdMap<LogId, Offset>,
+}
+
+/// Returns whether a job has failed because of the store, and not because of one object or of the local log.
+pub(super) fn has_store_failed(result: &Result<RemoteOutcome, StorageError>) -> bool {
+    result.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Remote)
+}
+
+pub(super) fn report(log: LogId, change: RemoteChange, replicas: &Replicas, cx: &mut Context<'_>) {
+    let (part, node) = (replicas.get(log).map(|replica| replica.name.clone()), cx.config.node_id);
+    cx.events.report(Cause::Storage, || EventKind::Remote { part, node, change });
+}
+
+pub(super) fn warn(part: Option<PartitionName>, reason: Arc<str>, cx: &mut Context<'_>) {
+    let (node, change) = (cx.config.node_id, RemoteChange::Failed { reason });
+    cx.events.report(Cause::Storage, || EventKind::Remote { part, node, change });
+}
+
+impl Health {
+    pub(super) const fn request_check(&mut self) {
+        self.is_checked = false;
+    }
+
+    /// Checks the store at start-up, and after any job has failed.
+    pub(super) fn check_store(&mut self, cx: &mut Context<'_>) {
+        if !self.is_checked && !self.is_checking && !self.check_backoff.is_running(cx.now.mono) {
+            (self.is_checked, self.is_checking) = (true, true);
+            start(RemoteJob::Check { is_read_only: cx.config.remote_storage.is_read_only }, cx);
+        }
+    }
+
+    /// Records a partition's failure, and logs it unless the operation was already failing.
+    pub(super) fn fail(
+        &mut self,
+        log: LogId,
+        operation: Operation,
+        reason: &str,
+        replicas: &Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        let Some(replica) = replicas.get(log) else { return };
+        let reason: Arc<str> = match operation {
+            Operation::Metadata | Operation::Lineage | Operation::Read => reason.into(),
+            Operation::Upload => format!("cannot upload a segment: {reason}").into(),
+            Operation::Delete => format!("cannot delete remote segments: {reason}").into(),
+            Operation::Restart => format!("cannot continue after the remote records: {reason}").into(),
+        };
+        if self.failures.insert((log, operation), Arc::clone(&reason)).is_none() {
+            warn(Some(replica.name.clone()), reason, cx);
+        }
+    }
+
+    pub(super) fn clear(&mut self, log: LogId, operation: Operation) {
+        self.failures.remove(&(log, operation));
+    }
+
+    /// Forgets the failures that no longer matter, now that a partition starts at `log_start` and is `is_in_sync`.
+    pub(super) fn on_replica_changed(&mut self, log: LogId, log_start: Offset, is_in_sync: bool) {
+        if self.failed_reads.get(&log).is_some_and(|offset| *offset < log_start) {
+            self.failed_reads.remove(&log);
+            self.clear(log, Operation::Read);
+        }
+        if is_in_sync {
+            self.clear(log, Operation::Restart);
+        }
+    }
+
+    pub(super) fn forget(&mut self, log: LogId) {
+        let own = self.failures.range((log, Operation::Metadata)..=(log, Operation::Read));
+        own.map(|(key, _)| *key).collect::<Vec<_>>().iter().for_each(|key| drop(self.failures.remove(key)));
+        self.failed_reads.remove(&log);
+    }
+
+    pub(super) fn on_report(
+        &mut self,
+        RemoteReport { job, result, .. }: &RemoteReport,
+        replicas: &Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        // Whether the store as a whole fails is decided by a check, because a job also fails if the node is busy.
+        self.is_checked &= !has_store_failed(result);
+        let RemoteStatus { uploads, reads, deletions, restarts, backups, .. } = &mut self.status;
+        let (counters, subject) = match job {
+            RemoteJob::Check { .. } => return self.on_checked(result, cx),
+            RemoteJob::Upload(segment) => (uploads, Some((segment.log, Operation::Upload))),
+            RemoteJob::Delete(segments) => (deletions, Some((segments[0].log, Operation::Delete))),
+            RemoteJob::DeletePartition(..) => (deletions, None),
+            RemoteJob::LoadPrefix(segment) => (restarts, Some((segment.log, Operation::Restart))),
+            RemoteJob::Read(..) | RemoteJob::FindOffset { .. } => (reads, None),
+            RemoteJob::BackUpLog(_) | RemoteJob::BackUpMetadata(_) | RemoteJob::MarkBackedUp(..) => (backups, None),
+        };
+        counters.jobs += 1;
+        counters.errors += u64::from(result.is_err());
+        match (job, result) {
+            (RemoteJob::Upload(segment), Ok(_)) => {
+                counters.bytes += u64::from(segment.size_bytes);
+                report(
+                    segment.log,
+                    RemoteChange::Uploaded { offsets: segment.offsets.clone(), bytes: segment.size_bytes },
+                    replicas,
+                    cx,
+                );
+            }
+            (RemoteJob::Delete(segments), Ok(_)) => {
+                report(
+                    segments[0].log,
+                    RemoteChange::Deleted { segments: u32::try_from(segments.len()).unwrap_or(u32::MAX) },
+                    replicas,
+                    cx,
+                );
+            }
+            (RemoteJob::Read(read, _), Ok(RemoteOutcome::Read(slice))) => {
+                counters.bytes += slice.records.size_bytes() as u64;
+                if self
+                    .failed_reads
+                    .get(&read.log)
+                    .is_some_and(|offset| (read.from..slice.next_offset).contains(offset))
+                {
+                    self.failed_reads.remove(&read.log);
+                    self.clear(read.log, Operation::Read);
+                }
+            }
+            // A segment that has expired during the read is not damaged.
+            (RemoteJob::Read(read, _), Err(error))
+                if error.kind == StorageErrorKind::RemoteCorrupt
+                    && replicas.get(read.log).is_some_and(|it| read.from >= it.log_start_offset()) =>
+            {
+                self.failed_reads.insert(read.log, read.from);
+                self.fail(
+                    read.log,
+                    Operation::Read,
+                    &format!("cannot read offset {}: {error}", read.from),
+                    replicas,
+                    cx,
+                );
+            }
+            _ => {}
+        }
+        match (subject, result) {
+            (Some((log, operation)), Ok(_)) => self.clear(log, operation),
+            // The local log has changed, which the next attempt takes into account.
+            (_, Err(StorageError { kind: StorageErrorKind::Missing, .. })) | (None, _) => {}
+            (Some((log, operation)), Err(error)) => self.fail(log, operation, &error.detail, replicas, cx),
+        }
+    }
+
+    fn on_checked(&mut self, result: &Result<RemoteOutcome, StorageError>, cx: &mut Context<'_>) {
+        self.is_checking = false;
+        let was_failing = self.store_error.is_some();
+        self.store_error = result.as_ref().err().map(|error| error.detail.as_str().into());
+        match &self.store_error {
+            Some(reason) if !was_failing => warn(None, Arc::clone(reason), cx),
+            Some(_) => {}
+            None => self.check_backoff = Backoff::default(),
+        }
+        // Also after a success, or each failed read would cause a check.
+        self.check_backoff.start(RemoteTimer::Jobs, cx);
+    }
+}
+
+impl Remote {
+    /// Lists the problems that concern no single partition.
+    pub(in crate::broker) fn problems(&self) -> impl Iterator<Item = Problem> {
+        let failing = self.health.store_error.clone().map(Problem::RemoteStorageFailing);
+        let overdue = self.backups.overdue.clone().map(Problem::BackupOverdue);
+        [failing, overdue, self.is_read_only.then_some(Problem::RemoteStorageReadOnly)].into_iter().flatten()
+    }
+
+    /// Lists the partitions for which something fails, with the reason.
+    pub(in crate::broker) fn failures(&self) -> impl Iterator<Item = (LogId, &str)> {
+        self.health.failures.iter().map(|((log, _), reason)| (*log, &**reason))
+    }
+
+    pub(in crate::broker) fn status(&self, replicas: &Replicas) -> RemoteStatus {
+        let partitions = self.tasks.iter().filter(|(_, task)| task.is_led).filter_map(|(log, task)| {
+            Some(TieredPartition {
+                name: replicas.get(*log)?.name.clone(),
+                segments: task.segments,
+                size_bytes: task.size_bytes,
+                lag_segments: task.backlog.due_segments,
+                lag_bytes: task.backlog.due_bytes,
+                expired_segments: task.expired_segments,
+            })
+        });
+        RemoteStatus {
+            partitions: partitions.collect(),
+            backup_complete_at: self.backups.complete_at(),
+            ..self.health.status.clone()
+        }
+    }
+}

@@ -1,0 +1,195 @@
+//! A leader uploads its closed segments, oldest first and one at a time.
+//!
+//! | stage | ends when | next |
+//! |---|---|---|
+//! | none | a lookup finds a closed segment below the last stable offset | write COPY_SEGMENT_STARTED; `Starting` |
+//! | `Starting` | that record is read back, and the quota allows the upload | `Copying` |
+//! | `Copying` | the objects are written | write COPY_SEGMENT_FINISHED; `Ending` |
+//! | `Copying` | the upload fails | write DELETE_SEGMENT_STARTED; `Ending` |
+//! | `Ending` | that record is read back | none |
+//!
+//! Each attempt has a new segment id, because the requests of a failed attempt may still take effect.
+
+use alloc::sync::Arc;
+
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, UploadBacklog, UploadQuery};
+use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
+
+use super::deletions::expire;
+use super::queue::Backoff;
+use super::status::{Operation, has_store_failed};
+use super::{Remote, start};
+use crate::context::{Context, RemoteTimer, Timer};
+use crate::effect::Effect;
+use crate::replica::{Replica, Replicas};
+
+/// The number of lookups, and of uploads, that run at a time.
+const MAX_LOOKUPS: usize = 4;
+const MAX_UPLOADS: usize = 4;
+
+#[derive(Debug)]
+pub(super) struct Upload {
+    pub(super) segment: Arc<RemoteSegment>,
+    stage: Stage,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    Starting,
+    Copying,
+    Ending,
+}
+
+impl Upload {
+    pub(super) fn is_copying(&self) -> bool {
+        self.stage == Stage::Copying
+    }
+}
+
+impl Remote {
+    /// `leader` is the local replica, if it leads and may modify the store.
+    pub(super) fn advance_upload(&mut self, log: LogId, leader: Option<&Replica>, cx: &Context<'_>) {
+        let task = self.tasks.get_mut(&log).expect("the caller has created the task");
+        if let Some(Upload { segment, stage }) = &mut task.upload {
+            match (*stage, self.topic.segments.state(segment)) {
+                (Stage::Starting, Some(SegmentState::CopyStarted)) if leader.is_some_and(is_copying) => {
+                    self.uploads.push(log)
+                }
+                (Stage::Starting, Some(SegmentState::CopyStarted)) => {
+                    self.topic.write(segment, SegmentState::DeleteStarted, cx);
+                    *stage = Stage::Ending;
+                }
+                // Another leader may have deleted the segment before this broker has seen it.
+                (Stage::Starting, None) if leader.is_some() => {}
+                (Stage::Copying, _) | (Stage::Ending, Some(SegmentState::CopyStarted)) => {}
+                (Stage::Starting | Stage::Ending, _) => task.upload = None,
+            }
+        }
+        if task.is_led {
+            self.lookups.push(log);
+        }
+    }
+
+    /// Lookups also run during an upload, so that the lag stays current while uploads fail (KAFKA-19995).
+    pub(super) fn start_lookups(&mut self, replicas: &Replicas, cx: &mut Context<'_>) {
+        while let Some(log) = self.lookups.pop(MAX_LOOKUPS, cx.now.mono) {
+            let is_ready = |it: &&Replica| it.is_tiered() && it.lineage().is_some() && it.check_leader(None).is_ok();
+            let Some(replica) = replicas.get(log).filter(is_ready) else { continue };
+            let (ticket, from, upper) = (cx.tickets.next(), replica.uploaded_end(), replica.last_stable_offset());
+            cx.effects
+                .push(Effect::Disk(DiskJob::FindUpload(ticket, UploadQuery { log, from, upper, now: cx.now.wall })));
+            self.running_lookups.insert(ticket, (log, from));
+            self.lookups.on_started();
+        }
+    }
+
+    pub(in crate::broker) fn on_upload_found(
+        &mut self,
+        ticket: Ticket,
+        result: Result<UploadBacklog, StorageError>,
+        replicas: &mut Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        let Some((log, from)) = self.running_lookups.remove(&ticket).filter(|_| self.is_enabled()) else { return };
+        self.lookups.on_ended(false, cx);
+        let is_current =
+            |it: &&Replica| it.check_leader(None).is_ok() && it.lineage().is_some() && it.uploaded_end() == from;
+        let Some((replica, task)) = replicas.get(log).filter(is_current).zip(self.tasks.get_mut(&log)) else {
+            return self.touch(log);
+        };
+        let mut backlog = match result {
+            Ok(backlog) if is_copying(replica) => backlog,
+            Ok(UploadBacklog { size_bytes, .. }) => UploadBacklog { size_bytes, ..UploadBacklog::default() },
+            Err(error) => {
+                task.backoff.start(RemoteTimer::Partition(log), cx);
+                return self.health.fail(log, Operation::Upload, &error.detail, replicas, cx);
+            }
+        };
+        // After a failure of the local log, the next attempt waits for the partition's own backoff.
+        let may_start = task.upload.is_none() && !self.is_read_only && task.retry_at <= cx.now.mono;
+        match backlog.next.take().filter(|next| may_start && next.offsets.end <= replica.last_stable_offset()) {
+            Some(next) => {
+                let segment = RemoteSegment {
+                    log,
+                    topic: replica.name.topic.clone(),
+                    id: Uuid::random(|| u128::from(self.ids.next_u64()) << 64 | u128::from(self.ids.next_u64())),
+                    size_bytes: next.size_bytes,
+                    max_timestamp: next.max_timestamp,
+                    epochs: replica.derived().epochs().slice(&next.offsets),
+                    has_abort_markers: next.has_abort_markers,
+                    broker: cx.config.node_id,
+                    created_at: cx.now.wall,
+                    offsets: next.offsets,
+                };
+                self.topic.write(&segment, SegmentState::CopyStarted, cx);
+                task.upload = Some(Upload { segment: Arc::new(segment), stage: Stage::Starting });
+                task.backoff.start(RemoteTimer::Partition(log), cx);
+            }
+            // The segment waits for replication or for a transaction, and neither touches the partition.
+            None if backlog.due_segments > 0 => task.backoff.start(RemoteTimer::Partition(log), cx),
+            None => {
+                self.health.clear(log, Operation::Upload);
+                if task.upload.is_none() && task.deletion.is_none() {
+                    task.backoff = Backoff::default();
+                }
+            }
+        }
+        task.backlog = backlog;
+        expire(log, task.backlog.size_bytes, replicas, cx);
+    }
+
+    pub(super) fn start_uploads(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.mono;
+        self.throttle.set_rate(cx.config.remote_storage.copy_rate as f64);
+        while !self.uploads.is_empty()
+            && !self.throttle.is_exceeded(now)
+            && let Some(log) = self.uploads.pop(MAX_UPLOADS, now)
+        {
+            let upload = self.tasks.get_mut(&log).and_then(|task| task.upload.as_mut());
+            let is_started = |it: &&mut Upload| {
+                it.stage == Stage::Starting && self.topic.segments.state(&it.segment) == Some(SegmentState::CopyStarted)
+            };
+            let Some(upload) = upload.filter(is_started).filter(|_| !self.is_read_only) else { continue };
+            upload.stage = Stage::Copying;
+            self.throttle.record(now, upload.segment.size_bytes.into());
+            self.uploads.on_started();
+            start(RemoteJob::Upload(Arc::clone(&upload.segment)), cx);
+        }
+        if !self.uploads.is_empty() && self.quota_timer <= now && self.throttle.is_exceeded(now) {
+            self.quota_timer = self.throttle.available_at(now);
+            cx.timers.set(self.quota_timer, Timer::Remote(RemoteTimer::Jobs));
+        }
+    }
+
+    /// A segment is valid even if this broker has lost the leadership since, because the job has verified its epochs.
+    pub(super) fn on_uploaded(
+        &mut self,
+        segment: &Arc<RemoteSegment>,
+        result: &Result<RemoteOutcome, StorageError>,
+        cx: &mut Context<'_>,
+    ) {
+        self.uploads.on_ended(has_store_failed(result), cx);
+        self.touch(segment.log);
+        let task = self.tasks.get_mut(&segment.log).expect("a task stays while its upload runs");
+        task.upload = None;
+        let exists = cx.image.topics.by_id(segment.log.topic_id).is_some();
+        if exists && self.topic.segments.state(segment) == Some(SegmentState::CopyStarted) {
+            let state = if result.is_ok() { SegmentState::CopyFinished } else { SegmentState::DeleteStarted };
+            self.topic.write(segment, state, cx);
+            task.upload = Some(Upload { segment: Arc::clone(segment), stage: Stage::Ending });
+        } else {
+            // The segment was deleted during the upload, so no other broker will remove the objects.
+            start(RemoteJob::Delete([Arc::clone(segment)].into()), cx);
+        }
+        match result {
+            Ok(_) => task.backoff = Backoff::default(),
+            Err(_) if has_store_failed(result) => {}
+            Err(_) => task.retry_at = cx.now.mono.plus_ms(cx.config.remote_storage.max_backoff_ms),
+        }
+    }
+}
+
+fn is_copying(replica: &Replica) -> bool {
+    replica.config.log.tiering.is_some_and(|tiering| !tiering.is_copy_disabled)
+}

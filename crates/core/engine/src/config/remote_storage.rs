@@ -1,0 +1,181 @@
+//! The settings of tiered storage and backups.
+
+use alloc::borrow::ToOwned as _;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+use super::error::ConfigError;
+use super::reader::Reader;
+
+/// The property that names the store.
+pub const REMOTE_STORAGE_URL: &str = "ottla.remote.storage.url";
+/// The property that keeps brokers from modifying the store.
+pub const REMOTE_STORAGE_READ_ONLY: &str = "ottla.remote.storage.read.only";
+const OPTIONS: &str = "ottla.remote.storage.options";
+const PLUGIN_CLASS: &str = "remote.log.storage.manager.class.name";
+const AIVEN_PLUGIN: &str = "io.aiven.kafka.tieredstorage.RemoteStorageManager";
+
+/// The plugin's backends: the end of the class name, the URL scheme, and the property with the bucket.
+const PLUGIN_BACKENDS: [(&str, &str, &str); 4] = [
+    ("FileSystemStorage", "", "storage.root"),
+    ("S3Storage", "s3://", "s3.bucket.name"),
+    ("GcsStorage", "gs://", "gcs.bucket.name"),
+    ("AzureBlobStorage", "az://", "azure.container.name"),
+];
+/// The plugin's properties that configure a store, each with the name of its option.
+const PLUGIN_OPTIONS: [(&str, &str); 10] = [
+    ("aws.access.key.id", "access_key_id"),
+    ("aws.secret.access.key", "secret_access_key"),
+    ("s3.endpoint.url", "endpoint"),
+    ("s3.region", "region"),
+    ("gcs.credentials.json", "service_account_key"),
+    ("gcs.credentials.path", "application_credentials"),
+    ("azure.account.key", "account_key"),
+    ("azure.account.name", "account_name"),
+    ("azure.endpoint.url", "endpoint"),
+    ("azure.sas.token", "sas_token"),
+];
+
+/// The settings of remote storage (KIP-405).
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct RemoteStorageConfig {
+    /// The store, or `None` if the node has none.
+    pub store: Option<Store>,
+    /// `rsm.config.chunk.size`.
+    pub chunk_bytes: u32,
+    /// `ottla.remote.storage.cache.bytes`.
+    pub cache_bytes: u64,
+    /// `ottla.remote.storage.read.only`.
+    pub is_read_only: bool,
+    /// `ottla.backup.interval.ms`, or `None` if there are no backups.
+    pub backup_interval_ms: Option<i64>,
+    /// `remote.log.manager.copy.max.bytes.per.second`.
+    pub copy_rate: i64,
+    /// `remote.log.manager.fetch.max.bytes.per.second`.
+    pub fetch_rate: i64,
+    /// `remote.fetch.max.wait.ms`.
+    pub fetch_max_wait_ms: i64,
+    /// `remote.list.offsets.request.timeout.ms`.
+    pub list_offsets_timeout_ms: i64,
+    /// `remote.log.manager.task.interval.ms`.
+    pub max_backoff_ms: i64,
+    /// `follower.fetch.last.tiered.offset.enable`.
+    pub skips_uploaded_records: bool,
+    /// The partition count of a new `__remote_log_metadata`.
+    pub topic_partitions: i32,
+    /// Its replication factor, once there are enough brokers.
+    pub topic_replication_factor: i16,
+    /// Its `min.insync.replicas`.
+    pub topic_min_isr: u32,
+}
+
+/// The location of an object store. `Debug` omits the options, which include secrets.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Store {
+    /// `s3://`, `gs://` or `az://` with the name of a bucket, or the absolute path of a directory.
+    pub root: String,
+    /// The text with which all keys start.
+    pub key_prefix: String,
+    /// Settings that override the environment, such as the endpoint and the credentials.
+    pub options: Vec<(String, String)>,
+}
+
+impl fmt::Debug for Store {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.root, self.key_prefix)
+    }
+}
+
+impl RemoteStorageConfig {
+    /// Returns whether the node has a store. In WebAssembly it never has, which lets the compiler omit tiered storage.
+    #[must_use]
+    pub const fn is_enabled(&self) -> bool {
+        !cfg!(target_family = "wasm") && self.store.is_some()
+    }
+}
+
+/// Returns whether `name` is one of the plugin's properties that Ottla applies, although its tables do not list them.
+pub(super) fn is_plugin_property(name: &str) -> bool {
+    name.strip_prefix("rsm.config.").is_some_and(|name| {
+        matches!(name, "encryption.enabled" | "key.prefix" | "storage.backend.class")
+            || PLUGIN_BACKENDS.iter().any(|(.., bucket)| *bucket == name)
+            || PLUGIN_OPTIONS.iter().any(|(option, _)| *option == name)
+    })
+}
+
+impl Reader<'_> {
+    /// Reads all settings but the store, which cannot change.
+    pub(super) fn remote_storage(&self, store: Option<Store>) -> RemoteStorageConfig {
+        let topic = |name| self.integer(&format!("rlmm.config.remote.log.metadata.topic.{name}"));
+        RemoteStorageConfig {
+            store,
+            chunk_bytes: self.unsigned("rsm.config.chunk.size"),
+            cache_bytes: self.integer("ottla.remote.storage.cache.bytes").unsigned_abs(),
+            is_read_only: self.boolean(REMOTE_STORAGE_READ_ONLY),
+            backup_interval_ms: Some(self.integer("ottla.backup.interval.ms")).filter(|ms| *ms > 0),
+            copy_rate: self.integer("remote.log.manager.copy.max.bytes.per.second"),
+            fetch_rate: self.integer("remote.log.manager.fetch.max.bytes.per.second"),
+            fetch_max_wait_ms: self.integer("remote.fetch.max.wait.ms"),
+            list_offsets_timeout_ms: self.integer("remote.list.offsets.request.timeout.ms"),
+            max_backoff_ms: self.integer("remote.log.manager.task.interval.ms"),
+            skips_uploaded_records: self.boolean("follower.fetch.last.tiered.offset.enable"),
+            topic_partitions: i32::try_from(topic("num.partitions")).unwrap_or(i32::MAX),
+            topic_replication_factor: i16::try_from(topic("replication.factor")).unwrap_or(i16::MAX),
+            topic_min_isr: u32::try_from(topic("min.isr")).unwrap_or(1),
+        }
+    }
+
+    /// Reads the store from Ottla's properties, or else from those of Aiven's plugin.
+    pub(super) fn store(&self) -> Result<Option<Store>, ConfigError> {
+        let plugin = |name: &str| self.layers.properties.get(&format!("rsm.config.{name}")).map(|it| it.trim());
+        let reject = |key: &str, message: String| Err(ConfigError::new(key, message));
+        let (url, uses_plugin) = (self.text(REMOTE_STORAGE_URL), self.boolean("remote.log.storage.system.enable"));
+        if url.is_none() && !uses_plugin {
+            return match self.integer("ottla.backup.interval.ms") {
+                1.. => reject("ottla.backup.interval.ms", format!("backups need a store; set {REMOTE_STORAGE_URL}")),
+                _ => Ok(None),
+            };
+        }
+        if let Some(class) = self.text(PLUGIN_CLASS).filter(|class| class != AIVEN_PLUGIN) {
+            return reject(
+                PLUGIN_CLASS,
+                format!("Ottla can use the remote segments of {AIVEN_PLUGIN}, but not those of {class}"),
+            );
+        }
+        if plugin("encryption.enabled").is_some_and(|it| it.eq_ignore_ascii_case("true")) {
+            return reject("rsm.config.encryption.enabled", "Ottla supports only the store's own encryption".into());
+        }
+        let option = |(name, option): &(&str, &str)| Some(((*option).to_owned(), plugin(name)?.to_owned()));
+        let mut options: Vec<_> = PLUGIN_OPTIONS.iter().filter_map(option).collect();
+        for pair in self.text(OPTIONS).iter().flat_map(|text| text.split(',')) {
+            let Some((name, value)) = pair.split_once('=') else {
+                return reject(OPTIONS, format!("{OPTIONS} must consist of name=value pairs, separated by commas"));
+            };
+            options.push((name.trim().to_lowercase(), value.trim().to_owned()));
+        }
+        let from_plugin = || {
+            let class = plugin("storage.backend.class")?;
+            let (_, scheme, bucket) = PLUGIN_BACKENDS.iter().find(|(name, ..)| class.ends_with(name))?;
+            Some(format!("{scheme}{}", plugin(bucket)?))
+        };
+        let Some((root, dir)) = url.or_else(from_plugin).as_deref().and_then(split_url) else {
+            let message = "must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or an absolute path, without credentials or a query";
+            return reject(REMOTE_STORAGE_URL, format!("{REMOTE_STORAGE_URL} {message}"));
+        };
+        Ok(Some(Store { root, key_prefix: dir + plugin("key.prefix").unwrap_or_default(), options }))
+    }
+}
+
+/// Splits a URL into a [`Store::root`] and a directory, which is empty or ends with `/`.
+fn split_url(url: &str) -> Option<(String, String)> {
+    let url = url.strip_prefix("file://").unwrap_or(url);
+    if url.starts_with('/') {
+        return Some((url.to_owned(), String::new()));
+    }
+    let (scheme, rest) = url.split_once("://").filter(|(scheme, _)| ["s3", "gs", "az"].contains(scheme))?;
+    let mut names = rest.split('/').filter(|name| !name.is_empty());
+    let root = format!("{scheme}://{}", names.next().filter(|_| !rest.contains(['@', '?', '#']))?);
+    Some((root, names.flat_map(|name| [name, "/"]).collect()))
+}

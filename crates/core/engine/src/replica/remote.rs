@@ -1,0 +1,108 @@
+//! The records of a tiered replica that are in remote storage (KIP-405).
+//!
+//! `log_start_offset <= local_log_start_offset`, and the records in between exist only remotely. The leader epoch cache
+//! covers them too, which is how a replica recognizes the segments of its own history.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::log::{DiskJob, LogPrefix, LogRead, LogRestart, OffsetQuery, Ticket};
+use ottla_protocol::remote::{Lineage, RemoteJob};
+
+use super::Replica;
+use crate::effect::{Effect, Effects};
+
+impl Replica {
+    pub(crate) fn is_tiered(&self) -> bool {
+        self.config.log.tiering.is_some()
+    }
+
+    /// Returns the first offset on this broker's disk.
+    pub(crate) fn local_log_start_offset(&self) -> Offset {
+        self.local_start.max(self.log_start_offset)
+    }
+
+    /// Returns whether the record at `offset` exists only in remote storage.
+    pub(crate) fn is_remote(&self, offset: Offset) -> bool {
+        (self.log_start_offset..self.local_start).contains(&offset)
+    }
+
+    pub(crate) fn on_local_log_start_advanced(&mut self, to: Offset) {
+        self.local_start = self.local_start.max(to);
+    }
+
+    /// Returns the remote segments, or `None` until the broker has loaded their metadata.
+    pub(crate) const fn lineage(&self) -> Option<&Lineage> {
+        self.lineage.as_ref()
+    }
+
+    pub(crate) fn set_lineage(&mut self, lineage: Option<Lineage>) {
+        self.lineage = lineage;
+    }
+
+    /// Returns the first local offset that is not known to be in remote storage.
+    pub(crate) fn uploaded_end(&self) -> Offset {
+        let local_start = self.local_log_start_offset();
+        let lineage = self.lineage().filter(|_| self.is_tiered() && !self.is_truncating());
+        lineage.map_or(local_start, |lineage| lineage.uploaded_end(local_start))
+    }
+
+    /// Returns the last offset that is in remote storage, if any is (KIP-1005).
+    pub(crate) fn highest_remote_offset(&self) -> Option<Offset> {
+        let last = Offset::from_wire(self.uploaded_end().get() - 1).filter(|last| *last >= self.log_start_offset)?;
+        self.lineage()?.contiguous_from(last).next().map(|_| last)
+    }
+
+    /// Returns the job that reads remote records.
+    pub(crate) fn remote_read(&self, read: LogRead) -> RemoteJob {
+        RemoteJob::Read(read, self.lineage.clone().unwrap_or_default())
+    }
+
+    /// Returns the job that reads batches into memory, from whichever tier has them.
+    pub(crate) fn load(&self, ticket: Ticket, read: LogRead) -> Effect {
+        if self.is_remote(read.from) {
+            return Effect::Remote(ticket, Box::new(self.remote_read(read)));
+        }
+        Effect::Disk(DiskJob::Load(ticket, Vec::from([read]), read.max_bytes.into()))
+    }
+
+    /// Returns the job that looks up an offset. A tiered log may delete local segments at any time, so its searches
+    /// always cover both tiers.
+    pub(crate) fn find_offset(&self, ticket: Ticket, query: OffsetQuery, upper: Offset) -> Effect {
+        let log = self.log;
+        if !self.is_tiered() {
+            return Effect::Disk(DiskJob::FindOffset { ticket, log, query, upper });
+        }
+        let lineage = self.lineage.clone().unwrap_or_default();
+        Effect::Remote(ticket, Box::new(RemoteJob::FindOffset { log, query, upper, lineage }))
+    }
+
+    /// Stops fetching until [`Self::end_restart`] is called, or the leader epoch changes.
+    pub(crate) const fn begin_restart(&mut self) {
+        self.restart_epoch = Some(self.leader_epoch);
+    }
+
+    /// Returns whether this follower waits for the state at the end of the remote records.
+    pub(crate) fn awaits_restart(&self) -> bool {
+        self.restart_epoch == Some(self.leader_epoch) && self.is_online() && !self.is_leader()
+    }
+
+    /// Empties the log and continues after `prefix`, which the leader of `leader_epoch` has named (KIP-1023). Without
+    /// a prefix, only resumes fetching. Returns whether the log is being restarted.
+    pub(crate) fn end_restart(
+        &mut self,
+        leader_epoch: LeaderEpoch,
+        prefix: Option<LogPrefix>,
+        effects: &mut Effects,
+    ) -> bool {
+        if leader_epoch != self.leader_epoch || !self.awaits_restart() {
+            return false;
+        }
+        self.restart_epoch = None;
+        let Some(prefix) = prefix.filter(|prefix| prefix.end_offset > self.next_offset) else { return false };
+        let restart = LogRestart { log: self.log, log_start_offset: self.log_start_offset, prefix };
+        self.start_truncation(DiskJob::Restart(Box::new(restart)), effects);
+        self.is_truncating()
+    }
+}

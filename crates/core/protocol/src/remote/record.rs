@@ -1,0 +1,147 @@
+//! The records of `__remote_log_metadata`, as Apache Kafka's `TopicBasedRemoteLogMetadataManager` writes them. A record
+//! has no key, and its value is framed like a [metadata record](crate::metadata).
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+
+use super::{RemoteSegment, SegmentState};
+use crate::hash::murmur2;
+use crate::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
+use crate::log::{EpochCache, LogId};
+use crate::messages::{
+    RemoteLogSegmentMetadataRecord, RemoteLogSegmentMetadataUpdateRecord, remote_log_segment_metadata_record as added,
+    remote_log_segment_metadata_update_record as updated,
+};
+use crate::metadata::{MetadataRecordError, read_frame, write_frame};
+use crate::wire::{Message as _, Reader, Writer};
+
+/// The topic that lists the remote segments of all partitions.
+pub const REMOTE_LOG_METADATA_TOPIC: &str = "__remote_log_metadata";
+
+const ADDED: i16 = 0;
+const UPDATED: i16 = 1;
+/// The tagged field with the `metadata_offset` (`int64`) of [`RemoteRecord::Added`]. Apache Kafka ignores it (KIP-482).
+const METADATA_OFFSET_TAG: u32 = 20_300;
+const ENCODABLE: &str = "the only field of unbounded size is a topic name, which has at most 249 bytes";
+
+/// A decoded record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum RemoteRecord {
+    /// An upload has started.
+    Added {
+        /// The segment.
+        segment: Arc<RemoteSegment>,
+        /// An end offset of the metadata log at which the topic existed. Only Ottla writes it.
+        metadata_offset: Option<Offset>,
+    },
+    /// The segment of this log with this id has entered a state.
+    Updated(LogId, Uuid, SegmentState),
+}
+
+impl RemoteRecord {
+    /// Decodes a record's value. Returns `None` for a record that describes no valid segment, or has another type.
+    ///
+    /// # Errors
+    /// The value is malformed.
+    pub fn from_value(value: Bytes) -> Result<Option<Self>, MetadataRecordError> {
+        let mut r = Reader::new(value);
+        let (kind, version) = read_frame(&mut r)?;
+        Ok(match i16::try_from(kind) {
+            Ok(ADDED) => Self::from_added(RemoteLogSegmentMetadataRecord::decode(&mut r, version)?),
+            Ok(UPDATED) => {
+                let record = RemoteLogSegmentMetadataUpdateRecord::decode(&mut r, version)?;
+                let updated::RemoteLogSegmentIdEntry { topic_id_partition: at, id, .. } = record.remote_log_segment_id;
+                let log = LogId { topic_id: at.id, partition: PartitionId::new(at.partition) };
+                SegmentState::from_code(record.remote_log_segment_state).map(|state| Self::Updated(log, id, state))
+            }
+            Ok(_) | Err(_) => None,
+        })
+    }
+
+    fn from_added(record: RemoteLogSegmentMetadataRecord) -> Option<Self> {
+        let added::RemoteLogSegmentIdEntry { topic_id_partition: at, id, .. } = record.remote_log_segment_id;
+        let offsets = Offset::from_wire(record.start_offset)?..Offset::from_wire(record.end_offset)?.checked_add(1)?;
+        let epochs = record.segment_leader_epochs.iter();
+        let epochs = epochs.map(|it| (LeaderEpoch::new(it.leader_epoch), Offset::new(it.offset)));
+        let segment = RemoteSegment {
+            log: LogId { topic_id: at.id, partition: PartitionId::new(at.partition) },
+            topic: at.name.into(),
+            id,
+            size_bytes: u32::try_from(record.segment_size_in_bytes).ok()?,
+            max_timestamp: Timestamp::new(record.max_timestamp_ms),
+            epochs: EpochCache::from_entries(epochs).slice(&offsets),
+            has_abort_markers: !record.txn_index_empty,
+            broker: NodeId::new(record.broker_id),
+            created_at: Timestamp::new(record.event_timestamp_ms),
+            offsets: Some(offsets).filter(|offsets| !offsets.is_empty())?,
+        };
+        let tag = record.unknown_tagged_fields.iter().find(|(tag, _)| *tag == METADATA_OFFSET_TAG);
+        let metadata_offset = tag.and_then(|(_, data)| Offset::from_wire(i64::from_be_bytes(*data.first_chunk()?)));
+        Some(Self::Added { segment: Arc::new(segment), metadata_offset })
+    }
+}
+
+impl RemoteSegment {
+    /// Encodes the record with which `broker` puts this segment in `state`. The topic must exist in the metadata log at
+    /// `metadata_offset`.
+    #[must_use]
+    pub fn to_record(&self, state: SegmentState, broker: NodeId, now: Timestamp, metadata_offset: Offset) -> Bytes {
+        if state == SegmentState::CopyStarted {
+            return self.to_added(metadata_offset).into_bytes();
+        }
+        let (name, id, partition) = (self.topic.to_string(), self.log.topic_id, self.log.partition.get());
+        let topic_id_partition = updated::TopicIdPartitionEntry { name, id, partition, ..Default::default() };
+        let id = updated::RemoteLogSegmentIdEntry { topic_id_partition, id: self.id, ..Default::default() };
+        let record = RemoteLogSegmentMetadataUpdateRecord {
+            remote_log_segment_id: id,
+            broker_id: broker.get(),
+            event_timestamp_ms: now.get(),
+            remote_log_segment_state: state as i8,
+            ..Default::default()
+        };
+        let mut w = write_frame(UPDATED, 0);
+        record.encode(&mut w, 0).expect(ENCODABLE);
+        w.into_bytes()
+    }
+
+    fn to_added(&self, metadata_offset: Offset) -> Writer {
+        let (name, id, partition) = (self.topic.to_string(), self.log.topic_id, self.log.partition.get());
+        let topic_id_partition = added::TopicIdPartitionEntry { name, id, partition, ..Default::default() };
+        let id = added::RemoteLogSegmentIdEntry { topic_id_partition, id: self.id, ..Default::default() };
+        let entry = |(epoch, start): &(LeaderEpoch, Offset)| added::SegmentLeaderEpochEntry {
+            leader_epoch: epoch.get(),
+            offset: start.get(),
+            ..Default::default()
+        };
+        let mut record = RemoteLogSegmentMetadataRecord {
+            remote_log_segment_id: id,
+            start_offset: self.offsets.start.get(),
+            end_offset: self.offsets.end.get() - 1,
+            broker_id: self.broker.get(),
+            max_timestamp_ms: self.max_timestamp.get(),
+            event_timestamp_ms: self.created_at.get(),
+            segment_leader_epochs: self.epochs.entries().iter().map(entry).collect(),
+            segment_size_in_bytes: self.size_bytes.cast_signed(),
+            txn_index_empty: !self.has_abort_markers,
+            ..Default::default()
+        };
+        record
+            .unknown_tagged_fields
+            .push(METADATA_OFFSET_TAG, Bytes::copy_from_slice(&metadata_offset.get().to_be_bytes()));
+        let mut w = write_frame(ADDED, 0);
+        record.encode(&mut w, 0).expect(ENCODABLE);
+        w
+    }
+}
+
+/// Returns the partition of `__remote_log_metadata` that describes `log`, if that topic has `count` partitions.
+#[must_use]
+pub fn metadata_partition(log: LogId, count: usize) -> PartitionId {
+    // Java's `Objects.hash` of the id's low half, its high half and the partition.
+    let id = log.topic_id.to_bytes();
+    let word = |at: usize| id.get(4 * at..).and_then(<[u8]>::first_chunk).map_or(0, |it| i32::from_be_bytes(*it));
+    let fields = [word(2) ^ word(3), word(0) ^ word(1), log.partition.get()];
+    let hash = fields.into_iter().fold(1_i32, |hash, field| hash.wrapping_mul(31).wrapping_add(field));
+    PartitionId::new((murmur2(&hash.to_be_bytes()) & i32::MAX) % i32::try_from(count).unwrap_or(i32::MAX).max(1))
+}

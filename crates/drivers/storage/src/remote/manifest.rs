@@ -1,0 +1,274 @@
+//! The keys and the manifest of a remote segment, as Aiven's tiered storage plugin for Apache Kafka writes them.
+//!
+//! A segment has three objects: its batches, its concatenated indexes, and a manifest that describes both. The plugin
+//! ignores unknown fields in `remoteLogSegmentMetadata`, so Ottla adds checksums there.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use base64::Engine as _;
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::log::{EpochCache, LogId};
+use ottla_protocol::remote::RemoteSegment;
+use serde::{Deserialize, Serialize};
+
+use crate::log::ExportedIndexes;
+
+pub(super) const LOG: &str = "log";
+pub(super) const INDEXES: &str = "indexes";
+pub(super) const MANIFEST: &str = "rsm-manifest";
+
+/// Returns the directory of a partition's segments.
+pub(super) fn partition_dir(prefix: &str, topic: &str, log: LogId) -> String {
+    format!("{prefix}{topic}-{}/{}", log.topic_id, log.partition)
+}
+
+/// Returns the key of one of a segment's objects.
+pub(super) fn key(prefix: &str, segment: &RemoteSegment, suffix: &str) -> String {
+    let dir = partition_dir(prefix, &segment.topic, segment.log);
+    format!("{dir}/{:020}-{}.{suffix}", segment.offsets.start.get(), segment.id)
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Manifest {
+    version: String,
+    chunk_index: ChunkIndex,
+    pub(super) segment_indexes: SegmentIndexes,
+    pub(super) compression: bool,
+    #[serde(default, skip_serializing)]
+    encryption: Option<serde::de::IgnoredAny>,
+    remote_log_segment_metadata: Metadata,
+}
+
+/// How the batches are divided into chunks, each of which may be compressed.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ChunkIndex {
+    r#type: String,
+    original_chunk_size: u32,
+    original_file_size: u32,
+    #[serde(default)]
+    transformed_chunk_size: u32,
+    #[serde(default)]
+    final_transformed_chunk_size: u32,
+    /// The sizes of compressed chunks. See [`decode_sizes`].
+    #[serde(default, skip_serializing)]
+    transformed_chunks: String,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SegmentIndexes {
+    pub(super) offset: Span,
+    pub(super) timestamp: Span,
+    pub(super) producer_snapshot: Span,
+    pub(super) leader_epoch: Span,
+    pub(super) transaction: Option<Span>,
+}
+
+/// A part of the object with the indexes.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub(super) struct Span {
+    position: u32,
+    size: u32,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Metadata {
+    remote_log_segment_id: serde_json::Value,
+    start_offset: i64,
+    end_offset: i64,
+    max_timestamp_ms: i64,
+    broker_id: i32,
+    event_timestamp_ms: i64,
+    segment_leader_epochs: BTreeMap<i32, i64>,
+    #[serde(default)]
+    txn_idx_empty: bool,
+    /// The CRC-32C of each chunk, followed by that of the indexes and of this manifest's other fields.
+    #[serde(default)]
+    ottla_checksums: Vec<u32>,
+}
+
+/// One unit of download.
+#[derive(Debug, Clone)]
+pub(super) struct Chunk {
+    /// The position of its first byte among the batches, and the position after its last.
+    pub(super) content: Range<u64>,
+    /// Its bytes in the object.
+    pub(super) stored: Range<u64>,
+    pub(super) checksum: Option<u32>,
+}
+
+impl Span {
+    pub(super) fn range(self) -> Range<usize> {
+        self.position as usize..self.position as usize + self.size as usize
+    }
+}
+
+impl Manifest {
+    /// Returns the manifest of an upload, and the content of the object with its indexes.
+    pub(super) fn new(
+        segment: &RemoteSegment,
+        chunk_bytes: u32,
+        checksums: Vec<u32>,
+        indexes: &ExportedIndexes,
+    ) -> (Self, Vec<u8>) {
+        let mut content = Vec::new();
+        let mut add = |index: &[u8]| {
+            let [position, size] = [content.len(), index.len()].map(|it| u32::try_from(it).unwrap_or(u32::MAX));
+            content.extend(index);
+            Span { position, size }
+        };
+        let segment_indexes = SegmentIndexes {
+            offset: add(&indexes.offsets),
+            timestamp: add(&indexes.times),
+            producer_snapshot: add(&indexes.producer_snapshot),
+            leader_epoch: add(&indexes.leader_epochs),
+            transaction: segment.has_abort_markers.then(|| add(&indexes.transactions)),
+        };
+        let chunk_index = ChunkIndex {
+            r#type: "fixed".to_owned(),
+            original_chunk_size: chunk_bytes,
+            original_file_size: segment.size_bytes,
+            transformed_chunk_size: chunk_bytes,
+            final_transformed_chunk_size: segment.size_bytes.checked_sub(1).map_or(0, |last| last % chunk_bytes + 1),
+            transformed_chunks: String::new(),
+        };
+        let topic_partition = serde_json::json!({ "topic": *segment.topic, "partition": segment.log.partition.get() });
+        let metadata = Metadata {
+            remote_log_segment_id: serde_json::json!({
+                "topicIdPartition": { "topicId": segment.log.topic_id.to_string(), "topicPartition": topic_partition },
+                "id": segment.id.to_string(),
+            }),
+            start_offset: segment.offsets.start.get(),
+            end_offset: segment.offsets.end.get() - 1,
+            max_timestamp_ms: segment.max_timestamp.get(),
+            broker_id: segment.broker.get(),
+            event_timestamp_ms: segment.created_at.get(),
+            segment_leader_epochs: segment.epochs.entries().iter().map(|(epoch, at)| (epoch.get(), at.get())).collect(),
+            txn_idx_empty: !segment.has_abort_markers,
+            ottla_checksums: checksums,
+        };
+        let (version, remote_log_segment_metadata) = ("1".to_owned(), metadata);
+        let mut manifest = Self {
+            version,
+            chunk_index,
+            segment_indexes,
+            compression: false,
+            encryption: None,
+            remote_log_segment_metadata,
+        };
+        manifest.remote_log_segment_metadata.ottla_checksums.push(crc32c::crc32c(&content));
+        let own = manifest.checksum();
+        manifest.remote_log_segment_metadata.ottla_checksums.push(own);
+        (manifest, content)
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        serde_json::to_vec(&self).expect("all keys of a manifest are strings or numbers")
+    }
+
+    /// Decodes and verifies a manifest. An error says what is wrong with it.
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self, String> {
+        let mut manifest: Self = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
+        if manifest.encryption.is_some() {
+            return Err("the segment is encrypted by the plugin, which Ottla does not support".to_owned());
+        }
+        let expected = manifest.remote_log_segment_metadata.ottla_checksums.pop();
+        if expected.is_some_and(|expected| expected != manifest.checksum()) {
+            return Err("its checksum is wrong".to_owned());
+        }
+        if manifest.version != "1" || manifest.chunk_index.original_chunk_size == 0 {
+            return Err(format!("its version {} is unknown, or its chunks are empty", manifest.version));
+        }
+        Ok(manifest)
+    }
+
+    /// Covers the numbers that a reader uses. Unlike a checksum of the text, this does not depend on its formatting.
+    fn checksum(&self) -> u32 {
+        let (chunks, indexes, metadata) = (&self.chunk_index, &self.segment_indexes, &self.remote_log_segment_metadata);
+        let spans = [indexes.offset, indexes.timestamp, indexes.producer_snapshot, indexes.leader_epoch];
+        let spans = spans.into_iter().chain(indexes.transaction).flat_map(|span| [span.position, span.size]);
+        let sizes = [chunks.original_chunk_size, chunks.original_file_size, metadata.txn_idx_empty.into()];
+        let small = spans.chain(sizes).chain(metadata.ottla_checksums.iter().copied()).map(i64::from);
+        let epochs = metadata.segment_leader_epochs.iter().flat_map(|(epoch, start)| [i64::from(*epoch), *start]);
+        let numbers =
+            small.chain(epochs).chain([metadata.start_offset, metadata.end_offset, metadata.max_timestamp_ms]);
+        numbers.fold(0, |crc, number| crc32c::crc32c_append(crc, &number.to_be_bytes()))
+    }
+
+    /// Returns the checksum of the indexes, if Ottla has written them.
+    pub(super) fn indexes_checksum(&self) -> Option<u32> {
+        self.remote_log_segment_metadata.ottla_checksums.last().copied()
+    }
+
+    /// Returns the size of the object with the indexes.
+    pub(super) fn indexes_bytes(&self) -> u64 {
+        let it = &self.segment_indexes;
+        let spans = [it.offset, it.timestamp, it.producer_snapshot, it.leader_epoch].into_iter().chain(it.transaction);
+        spans.map(|span| span.range().end as u64).max().unwrap_or(0)
+    }
+
+    /// Returns the chunks. An object without compression and checksums is divided into chunks of `default_bytes`.
+    pub(super) fn chunks(&self, default_bytes: u32) -> Result<Vec<Chunk>, String> {
+        let (index, checksums) = (&self.chunk_index, &self.remote_log_segment_metadata.ottla_checksums);
+        let is_fixed = self.compression || !checksums.is_empty();
+        let chunk_bytes = if is_fixed { index.original_chunk_size } else { default_bytes };
+        let (count, size) =
+            (index.original_file_size.div_ceil(chunk_bytes) as usize, u64::from(index.original_file_size));
+        let sizes = self
+            .compression
+            .then(|| decode_sizes(&index.transformed_chunks, count).ok_or("its chunk index is malformed"))
+            .transpose()?;
+        let (mut start, mut stored_end) = (0, 0);
+        let chunk = |at: usize| {
+            let content = start..size.min(start + u64::from(chunk_bytes));
+            let stored_bytes = sizes.as_ref().and_then(|it| it.get(at).copied()).unwrap_or(content.end - content.start);
+            (start, stored_end) = (content.end, stored_end + stored_bytes);
+            Chunk { content, stored: stored_end - stored_bytes..stored_end, checksum: checksums.get(at).copied() }
+        };
+        Ok((0..count).map(chunk).collect())
+    }
+
+    /// Returns the segment that the manifest describes, or `None` if its ids or offsets are invalid.
+    pub(super) fn to_segment(&self) -> Option<RemoteSegment> {
+        let metadata = &self.remote_log_segment_metadata;
+        let field = |path| metadata.remote_log_segment_id.pointer(path);
+        let id = |path| Uuid::parse(field(path)?.as_str()?);
+        let partition = i32::try_from(field("/topicIdPartition/topicPartition/partition")?.as_i64()?).ok()?;
+        let offsets =
+            Offset::from_wire(metadata.start_offset)?..Offset::from_wire(metadata.end_offset)?.checked_add(1)?;
+        let epochs =
+            metadata.segment_leader_epochs.iter().map(|(epoch, at)| (LeaderEpoch::new(*epoch), Offset::new(*at)));
+        Some(RemoteSegment {
+            log: LogId { topic_id: id("/topicIdPartition/topicId")?, partition: PartitionId::new(partition) },
+            topic: field("/topicIdPartition/topicPartition/topic")?.as_str()?.into(),
+            id: id("/id")?,
+            size_bytes: self.chunk_index.original_file_size,
+            max_timestamp: Timestamp::new(metadata.max_timestamp_ms),
+            epochs: EpochCache::from_entries(epochs).slice(&offsets),
+            has_abort_markers: self.segment_indexes.transaction.is_some(),
+            broker: NodeId::new(metadata.broker_id),
+            created_at: Timestamp::new(metadata.event_timestamp_ms),
+            offsets: Some(offsets).filter(|offsets| !offsets.is_empty())?,
+        })
+    }
+}
+
+/// Decodes the sizes of `count` compressed chunks. In base64, the text holds the count (4 bytes) and then, unless there
+/// is only one chunk, a base (4), a width (1) and each size but the last as its distance from the base. The last size
+/// (4) follows.
+fn decode_sizes(text: &str, count: usize) -> Option<Vec<u64>> {
+    let bytes = base64::engine::general_purpose::STANDARD.decode(text).ok()?;
+    let number = |bytes: &[u8]| bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
+    let (_, rest) = bytes.split_first_chunk::<4>()?;
+    let Some((middle, last)) = rest.split_last_chunk::<4>() else { return (count == 0).then(Vec::new) };
+    let mut sizes = Vec::new();
+    if let Some((base, [width @ 1..=4, values @ ..])) = middle.split_first_chunk::<4>() {
+        sizes.extend(values.chunks((*width).into()).map(|value| number(base) + number(value)));
+    }
+    sizes.push(number(last));
+    Some(sizes).filter(|sizes| sizes.len() == count)
+}

@@ -1,0 +1,73 @@
+//! Uploads and deletes segments. The manifest is written last and deleted first, so it shows that a segment is complete.
+
+use std::sync::Arc;
+
+use futures_util::{StreamExt as _, stream};
+use ottla_protocol::log::LogId;
+use ottla_protocol::remote::RemoteSegment;
+use parking_lot::Mutex;
+
+use super::RemoteStorage;
+use super::bucket::Outcome;
+use super::manifest::{INDEXES, LOG, MANIFEST, Manifest, key, partition_dir};
+use crate::log::Export;
+
+/// An upload's source, and the checksums of the chunks that have been read from it.
+struct Source {
+    export: Export,
+    checksums: Vec<u32>,
+    /// The bytes that the last chunk lacks.
+    missing_bytes: usize,
+}
+
+impl Source {
+    fn add_checksums(&mut self, mut bytes: &[u8], chunk_bytes: u32) {
+        while !bytes.is_empty() {
+            if self.missing_bytes == 0 {
+                self.checksums.push(0);
+                self.missing_bytes = chunk_bytes as usize;
+            }
+            let (own, rest) = bytes.split_at(bytes.len().min(self.missing_bytes));
+            let checksum = self.checksums.last_mut().expect("a chunk has been started");
+            *checksum = crc32c::crc32c_append(*checksum, own);
+            (bytes, self.missing_bytes) = (rest, self.missing_bytes - own.len());
+        }
+    }
+}
+
+impl RemoteStorage {
+    pub(super) async fn upload(&self, segment: Arc<RemoteSegment>) -> Outcome<()> {
+        let (id, chunk_bytes, remote) = (segment.log, self.config.chunk_bytes, Arc::clone(&segment));
+        let export = self.with_log(id, move |log| log.begin_export(Arc::clone(&remote))).await?;
+        let source = Arc::new(Mutex::new(Source { export, checksums: Vec::new(), missing_bytes: 0 }));
+        let content = stream::try_unfold(Arc::clone(&source), move |source| async move {
+            let shared = Arc::clone(&source);
+            let next = self.with_log(id, move |log| {
+                let mut source = shared.lock();
+                let bytes = log.continue_export(&mut source.export, chunk_bytes.into())?;
+                Ok(bytes.inspect(|bytes| source.add_checksums(bytes, chunk_bytes)))
+            });
+            Ok(next.await?.map(|bytes| (bytes, source)))
+        });
+        let key = |suffix| key(&self.config.key_prefix, &segment, suffix);
+        self.bucket.put(&key(LOG), content.boxed()).await?;
+        let checksums = std::mem::take(&mut source.lock().checksums);
+        let indexes = self.with_log(id, move |log| log.finish_export(&mut source.lock().export)).await?;
+        let (manifest, indexes) = Manifest::new(&segment, chunk_bytes, checksums, &indexes);
+        self.bucket.put_bytes(&key(INDEXES), indexes.into()).await?;
+        self.bucket.put_bytes(&key(MANIFEST), manifest.encode().into()).await
+    }
+
+    pub(super) async fn delete(&self, segments: &[Arc<RemoteSegment>]) -> Outcome<()> {
+        let keys = |suffix| segments.iter().map(move |segment| key(&self.config.key_prefix, segment, suffix));
+        self.bucket.delete_all(keys(MANIFEST).collect()).await?;
+        self.bucket.delete_all(keys(INDEXES).chain(keys(LOG)).collect()).await?;
+        segments.iter().for_each(|segment| self.cache.evict(segment.id));
+        Ok(())
+    }
+
+    pub(super) async fn delete_partition(&self, log: LogId, topic: &str) -> Outcome<()> {
+        let keys = self.bucket.list_keys(&partition_dir(&self.config.key_prefix, topic, log)).await?;
+        self.bucket.delete_all(keys).await
+    }
+}
