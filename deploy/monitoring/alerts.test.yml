@@ -217,6 +217,25 @@ tests:
           - {labels: '{alertname="OttlaGroupBehind", group="bad"}', value: 1}
           - {labels: '{alertname="OttlaGroupLagUnknown", group="bad"}', value: 1}
 
+  - name: tiered storage and backups
+    interval: 1m
+    input_series:
+      - {series: 'ottla_remote_storage_failing{instance="bad"}', values: 0x40}
+      - {series: 'ottla_remote_partitions_failing{instance="bad"}', values: 1x40}
+      - {series: 'ottla_remote_storage_failing{instance="ok"}', values: 0x38 1 1}
+      - {series: 'ottla_remote_partitions_failing{instance="ok"}', values: 0x40}
+      - {series: 'ottla_remote_upload_lag_segments{instance="bad"}', values: 1+1x40}
+      - {series: 'ottla_remote_upload_lag_segments{instance="ok"}', values: 1x19 0 1x19}
+      - {series: 'ottla_backup_overdue{instance="bad"}', values: 1x40}
+      - {series: 'ottla_backup_overdue{instance="ok"}', values: 0x39 1}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="OttlaRemoteStorageFailing", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaUploadsBehind", instance="bad"}', value: 1}
+          - {labels: '{alertname="OttlaBackupOverdue", instance="bad"}', value: 1}
+
   - name: share groups
     interval: 1m
     input_series:

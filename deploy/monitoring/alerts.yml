@@ -167,6 +167,27 @@ groups:
         annotations:
           summary: "No replica has an intact copy of some records on {{ $labels.instance }}"
           runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlarecordsunrepairable
+      - alert: OttlaRemoteStorageFailing
+        expr: ottla_remote_storage_failing + ottla_remote_partitions_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its object store, or some objects in it"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlaremotestoragefailing
+      - alert: OttlaUploadsBehind
+        expr: max by (job, instance) (min_over_time(ottla_remote_upload_lag_segments[15m])) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not keep up with the uploads of tiered topics"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlauploadsbehind
+      - alert: OttlaBackupOverdue
+        expr: ottla_backup_overdue > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The backup of {{ $labels.instance }} is older than ottla.backup.interval.ms"
+          runbook_url: https://github.com/ottla/ottla/blob/main/docs/monitoring.md#ottlabackupoverdue
       - alert: OttlaCoordinatorFailed
         expr: ottla_coordinator_partitions_failed > 0
         for: 1m

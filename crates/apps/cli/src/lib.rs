@@ -57,3 +57,4 @@ pub use demo::run as run_demo;
 pub use habits::explain_habit;
 pub use profile::{read as read_profile, save as save_profile};
 pub use profile_store::format_properties;
+pub use units::format_time;

@@ -88,7 +88,8 @@ pub(crate) fn format_duration(duration: Duration) -> String {
 }
 
 /// Formats milliseconds since the Unix epoch in the local time zone, in a form that [`parse_time`] accepts.
-pub(crate) fn format_time(timestamp_ms: i64) -> String {
+#[must_use]
+pub fn format_time(timestamp_ms: i64) -> String {
     match Timestamp::from_millisecond(timestamp_ms) {
         Ok(time) => time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string(),
         // Print an out-of-range timestamp as a number. Producers can set any value.

@@ -138,7 +138,7 @@ pub(crate) async fn bounds(admin: &Admin, partitions: &[TopicPartition]) -> Resu
     partitions.iter().map(|partition| (partition.clone(), bounds(partition))).collect()
 }
 
-async fn list(
+pub(crate) async fn list(
     admin: &Admin,
     partitions: &[TopicPartition],
     spec: OffsetSpec,

@@ -97,6 +97,33 @@ pub(crate) const KINDS: &[Kind] = &[
                     members, and choose where it continues with `ottla group seek GROUP`.",
     },
     Kind {
+        name: "remote_storage_failing",
+        check: "remote_storage",
+        problem: "cannot use its object store",
+        next_step: "Check ottla.remote.storage.url, the credentials, and the permissions to list, read, write and \
+                    delete. Until then, tiered records cannot be read, and the local disk fills.",
+    },
+    Kind {
+        name: "remote_storage_read_only",
+        check: "remote_storage_writable",
+        problem: "uploads and backs up nothing, because the store is read-only",
+        next_step: "That is right for a drill. If this cluster has replaced its source for good, run `ottla config set \
+                    --cluster ottla.remote.storage.read.only=false`.",
+    },
+    Kind {
+        name: "tiering_failing",
+        check: "tiered_partitions",
+        problem: "has a problem with its remote segments",
+        next_step: "Fix the cause; the broker retries. Put a missing or damaged object back from the bucket's versions, \
+                    or give up the records before it with `ottla topic trim`.",
+    },
+    Kind {
+        name: "backup_overdue",
+        check: "backups",
+        problem: "has not finished a backup within ottla.backup.interval.ms",
+        next_step: "Fix the cause, or raise the interval if the store is too slow for it.",
+    },
+    Kind {
         name: "offline_replica",
         check: "offline_replicas",
         problem: "offline",

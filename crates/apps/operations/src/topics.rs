@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures_util::future::join4;
+use futures_util::future::{join, join4};
 use ottla_client::admin::{
-    ConfigResource, ConfigSource, LogDir, Metadata, PartitionDescription, Reassignment, Results, TopicDescription,
+    ConfigResource, ConfigSource, LogDir, Metadata, OffsetSpec, PartitionDescription, Reassignment, Results,
+    TopicDescription,
 };
-use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
+use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Result, TopicPartition};
 use ottla_protocol::health::Replication;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::offsets::online_bounds;
+use crate::offsets::{self, online_bounds};
 use crate::problems::{self, Problem};
 use crate::{DETAIL_TIMEOUT, Listing, ids};
 
@@ -108,6 +109,10 @@ pub struct PartitionDetails {
     pub adding_replicas: Vec<i32>,
     /// The first offset that is not deleted.
     pub log_start_offset: Option<i64>,
+    /// The first offset on the leader's disk, if the topic is tiered.
+    pub local_log_start_offset: Option<i64>,
+    /// The exclusive end of the records in remote storage, if there are any.
+    pub uploaded_end_offset: Option<i64>,
     /// The end offset for `read_committed` consumers.
     pub last_stable_offset: Option<i64>,
     /// The end offset for all other consumers.
@@ -212,7 +217,16 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     .await;
     let summary = conditions.summarize(&metadata.topics[0]);
     let (sizes, configs) = (partition_sizes(&log_dirs), configs.remove(&resource).transpose());
+    let is_tiered = configs
+        .iter()
+        .flatten()
+        .flatten()
+        .any(|it| it.name == "remote.storage.enable" && it.value.as_deref() == Some("true"));
+    let tiered = Vec::from_iter(bounds.iter().filter(|(_, it)| is_tiered && it.is_ok()).map(|(it, _)| it.clone()));
+    let list = |spec| offsets::list(&admin, &tiered, spec, IsolationLevel::ReadUncommitted);
+    let (local_starts, last_uploaded) = join(list(OffsetSpec::EarliestLocal), list(OffsetSpec::LatestTiered)).await;
     let errors = [
+        ("remote offsets", last_uploaded.values().find_map(|it| it.as_ref().err())),
         ("offsets", bounds.values().find_map(|it| it.as_ref().err())),
         ("sizes", log_dirs.as_ref().map_or_else(Some, |dirs| dirs.values().find_map(|it| it.as_ref().err()))),
         ("problems", cluster.as_ref().err()),
@@ -222,6 +236,7 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     let warnings = warnings.chain(conditions.warnings.iter().cloned()).collect();
     let partitions = metadata.partitions().map(|(partition, it)| {
         let bounds = bounds.get(&partition).and_then(|bounds| bounds.as_ref().ok());
+        let offset_in = |offsets: &Results<_, Option<Offset>>| offsets.get(&partition)?.as_ref().ok()?.map(Offset::get);
         PartitionDetails {
             partition: it.id.get(),
             leader: it.leader.map(NodeId::get),
@@ -232,6 +247,8 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
             isr: ids(&it.isr),
             adding_replicas: conditions.reassignments.get(&partition).map(|it| ids(&it.adding)).unwrap_or_default(),
             log_start_offset: bounds.map(|it| it.log_start_offset.get()),
+            local_log_start_offset: offset_in(&local_starts),
+            uploaded_end_offset: offset_in(&last_uploaded).map(|last| last + 1),
             last_stable_offset: bounds.map(|it| it.last_stable_offset.get()),
             high_watermark: bounds.map(|it| it.high_watermark.get()),
             offsets: bounds.map(|it| it.high_watermark.distance_from(it.log_start_offset)),

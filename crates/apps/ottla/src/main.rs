@@ -9,6 +9,7 @@ mod join;
 mod logging;
 mod nodes;
 mod platform;
+mod restore;
 mod secure;
 mod settings;
 mod signals;
@@ -42,6 +43,8 @@ enum Command {
     Start(start_args::StartArgs),
     #[command(flatten)]
     Client(ottla_cli::Command),
+    /// Create the first node of a cluster from a backup in object storage.
+    Restore(restore::RestoreArgs),
     /// Serve the web console for any Kafka cluster.
     Console(console::ConsoleArgs),
     /// Run simulated clusters (explorer scenarios or random faults) and check the results.
@@ -70,6 +73,7 @@ fn main() -> ExitCode {
             }
             command.run(Cli::command, &support::OwnNode)
         }
+        Command::Restore(args) => restore::run(&args),
         Command::Console(args) => console::run(args),
         Command::Sim(args) => sim::run(&args),
     }

@@ -13,14 +13,18 @@ use crate::start_args::StartArgs;
 /// The default data directory.
 const DEFAULT_DATA: &str = "ottla-data";
 
-/// Returns the raw configuration sources and the settings resolved from them, or a list of configuration errors.
-pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources, Settings), Vec<String>> {
+/// Reads the config file, the environment, `--set` and `--data`.
+pub(crate) fn sources(
+    file: Option<&PathBuf>,
+    settings: &[String],
+    data: Option<&PathBuf>,
+) -> Result<Sources, Vec<String>> {
     let mut sources = Sources::default();
-    if let Some(path) = &args.config {
+    if let Some(path) = file {
         sources.file(path).map_err(|error| vec![format!("{:#}", anyhow!(error))])?;
     }
     read_environment(&mut sources);
-    for (position, setting) in (1..).zip(&args.settings) {
+    for (position, setting) in (1..).zip(settings) {
         // Keep the text out of the error: it may be a password that was separated from its key.
         let malformed = || vec![format!("--set argument {position} has no '='; expected KEY=VALUE")];
         let (key, value) = setting.split_once('=').ok_or_else(malformed)?;
@@ -31,6 +35,12 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
     } else if sources.get("log.dirs").is_none() && sources.get("log.dir").is_none() {
         sources.put("log.dirs", DEFAULT_DATA, Origin::Flag("--data"));
     }
+    Ok(sources)
+}
+
+/// Returns the raw configuration sources and the settings resolved from them, or a list of configuration errors.
+pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources, Settings), Vec<String>> {
+    let mut sources = sources(args.config.as_ref(), &args.settings, data)?;
     if !args.join.is_empty() {
         // `join::complete_config` adds the remaining settings after it has queried the cluster.
         sources.take("controller.quorum.voters");

@@ -5,8 +5,8 @@ use std::path::Path;
 use anyhow::anyhow;
 use ottla_operations::migration::{NodeSupport, Objection, Severity};
 use ottla_server::config::{
-    NodeConfig, Properties, Sources, Status, broker, check_metadata_version, check_properties, resolve, topic,
-    unprefixed,
+    NodeConfig, Properties, REMOTE_STORAGE_URL, Sources, Status, broker, check_metadata_version, check_properties,
+    resolve, topic, unprefixed,
 };
 
 /// The node in this binary.
@@ -24,7 +24,8 @@ impl NodeSupport for OwnNode {
         let alone = Properties::from([(name.into(), value.into())]);
         let report = check_properties(&alone);
         // Only a whole configuration rejects a class that Ottla cannot load. Other properties may be invalid alone.
-        let unloadable = name.contains(".class").then(|| NodeConfig::from_properties(alone).err()).flatten();
+        let with_store = alone.into_iter().chain([(REMOTE_STORAGE_URL.into(), "/".into())]).collect();
+        let unloadable = name.contains(".class").then(|| NodeConfig::from_properties(with_store).err()).flatten();
         let errors = unloadable.unwrap_or(report.errors).into_iter().map(|it| (Severity::Blocker, it.message));
         errors.chain(report.warnings.into_iter().map(|it| (Severity::Difference, it.message))).next()
     }
@@ -66,6 +67,8 @@ mod tests {
             ("principal.builder.class", Some("com.example.Builder"), Some(Severity::Blocker)),
             ("authorizer.class.name", Some("com.example.Authorizer"), Some(Severity::Blocker)),
             ("authorizer.class.name", Some("org.apache.kafka.metadata.authorizer.StandardAuthorizer"), None),
+            ("remote.log.storage.manager.class.name", Some("com.example.Plugin"), Some(Severity::Blocker)),
+            ("remote.log.storage.manager.class.name", Some("io.aiven.kafka.tieredstorage.RemoteStorageManager"), None),
             ("metric.reporters", Some("com.example.Reporter"), Some(Severity::Difference)),
             ("delegation.token.secret.key", None, Some(Severity::Blocker)),
             ("ssl.keystore.password", None, None),

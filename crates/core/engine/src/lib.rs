@@ -36,6 +36,7 @@ pub mod raft;
 mod random;
 mod regex;
 mod replica;
+pub mod restore;
 pub mod share;
 mod share_state;
 mod snapshot_id;

@@ -11,9 +11,9 @@ pub const DEBUGGING_REPLICA_ID: i32 = -2;
 pub const LATEST_TIMESTAMP: i64 = -1;
 /// The ListOffsets timestamp of [`OffsetSpec::Earliest`].
 pub const EARLIEST_TIMESTAMP: i64 = -2;
-/// The ListOffsets timestamp of the local log start offset (KIP-405).
+/// The ListOffsets timestamp of [`OffsetSpec::EarliestLocal`].
 pub const EARLIEST_LOCAL_TIMESTAMP: i64 = -4;
-/// The ListOffsets timestamp of the highest offset in remote storage (KIP-1005).
+/// The ListOffsets timestamp of [`OffsetSpec::LatestTiered`].
 pub const LATEST_TIERED_TIMESTAMP: i64 = -5;
 
 /// Which transactional records a consumer receives (`isolation.level`, KIP-98).
@@ -36,6 +36,10 @@ pub enum OffsetSpec {
     Latest,
     /// The first record whose timestamp is at or after this one.
     Timestamp(Timestamp),
+    /// The first offset on the leader's disk (KIP-405). Needs Apache Kafka 3.5.
+    EarliestLocal,
+    /// The highest offset in remote storage, if any (KIP-1005). Needs Apache Kafka 3.9.
+    LatestTiered,
 }
 
 impl OffsetSpec {
@@ -45,6 +49,8 @@ impl OffsetSpec {
         match self {
             Self::Earliest => EARLIEST_TIMESTAMP,
             Self::Latest => LATEST_TIMESTAMP,
+            Self::EarliestLocal => EARLIEST_LOCAL_TIMESTAMP,
+            Self::LatestTiered => LATEST_TIERED_TIMESTAMP,
             // Clamp to 0, because the negative timestamps have special meanings.
             Self::Timestamp(timestamp) => timestamp.get().max(0),
         }

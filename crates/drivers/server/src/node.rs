@@ -6,25 +6,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use ottla_engine::Input;
 use ottla_engine::api::ListenerType;
 use ottla_engine::config::{NodeConfig, RegistryConfig};
 use ottla_engine::node::{Node, NodeSetup};
 use ottla_engine::peer::Endpoint;
-use ottla_engine::{Input, check_takeover};
 use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::StorageError;
-use ottla_storage::{Disk, JournalConfig, LogManager, LogManagerConfig, StartError, inspect_takeover};
+use ottla_storage::StartError;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use crate::bind;
 use crate::bind::ListenError;
-use crate::descriptors::{Descriptors, RetryingDisk, Shares};
+use crate::descriptors::{Descriptors, Shares};
 use crate::driver::{Clock, Driver, NodeState};
 use crate::http::{self, AllowedHosts, HttpState, NodeView};
 use crate::join::{JoinError, find_cluster, log_dir_owner};
 use crate::lag::LagMonitor;
 use crate::listeners::{self, Bound, Sockets};
+use crate::log_dirs::{open_log_dirs, restore_marker};
 use crate::net::{Limits, Net};
 use crate::node_threads::NodeThreads;
 use crate::observe::{Counters, EventObserver};
@@ -32,6 +33,7 @@ use crate::peers::{Connectors, Endpoints, Peers};
 use crate::random;
 use crate::ready::Addresses;
 use crate::registry::{self, Registry};
+use crate::remote::{self, Remote};
 use crate::security::Security;
 use crate::security_error::SecurityError;
 
@@ -42,9 +44,6 @@ const NO_CONTROLLER_ADVICE: &str = "Start the controllers. If there is no cluste
                                     controller.quorum.bootstrap.servers";
 /// The listen backlog of the HTTP port and the schema registry.
 const HTTP_BACKLOG: u32 = 1024;
-/// The space that each log directory reserves for metadata. It is enough to restart a node with tens of thousands of
-/// partitions.
-const RESERVE_BYTES: u64 = 8 << 20;
 /// How long the core may take to complete its pending requests during shutdown.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The additional time that a node in a cluster gets for controlled shutdown, which transfers leadership of its
@@ -164,6 +163,13 @@ impl BoundNode {
     ) -> Result<(Services, Addresses), NodeError> {
         let Self { mut config, clock, security, bound, http, registry: registry_port } = self;
         let Bound { addresses: listeners, brokers, controllers } = bound;
+        if restore_marker(&config).exists() {
+            return Err(
+                StartError("the data directory has an unfinished restore; run ottla restore again".into()).into()
+            );
+        }
+        let store = config.remote_storage.store.clone().filter(|_| config.is_broker);
+        let bucket = store.as_ref().map(remote::open).transpose().map_err(|error| NodeError::Settings(vec![error]))?;
         if config.cluster_id.is_empty() && log_dir_owner(&config)?.is_none() {
             let connectors = security.connectors().borrow().clone();
             config.cluster_id = Box::pin(cluster_to_join(&config, &connectors)).await?;
@@ -201,6 +207,9 @@ impl BoundNode {
             cores(),
             &Handle::current(),
         );
+        if let Some(store) = store.as_ref().zip(bucket) {
+            driver.set_remote(Remote::start(&config, store, Arc::clone(driver.storage()), cores())?);
+        }
         security.attach(&driver, &config.cluster_id);
         let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config);
         tokio::spawn(Arc::clone(&net.traffic_history).record(Arc::clone(&counters)));
@@ -430,26 +439,6 @@ async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, 
     if state.wait_for(|state| *state != NodeState::Starting).await.is_ok_and(|state| *state == NodeState::Ready) {
         net.serve(ListenerType::Broker, sockets);
     }
-}
-
-fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<LogManager, StartError> {
-    // DescribeLogDirs and AlterReplicaLogDirs identify a directory by its absolute path (KIP-113).
-    let absolute = |dir: &String| {
-        std::path::absolute(dir).map_err(|error| StartError(format!("cannot resolve log directory {dir}: {error}")))
-    };
-    let setup = LogManagerConfig {
-        log_dirs: config.log_dirs.iter().map(absolute).collect::<Result<_, _>>()?,
-        metadata_log_dir: Some(absolute(&config.metadata_log_dir)?),
-        node_id: config.node_id,
-        cluster_id: Some(config.cluster_id.clone()).filter(|id| !id.is_empty()),
-        journal: JournalConfig::default(),
-        reserve_bytes: RESERVE_BYTES,
-    };
-    let disk: Arc<dyn Disk> = Arc::new(RetryingDisk::new(Arc::clone(descriptors)));
-    if let Some(metadata) = inspect_takeover(disk.as_ref(), &setup)? {
-        check_takeover(config, &metadata).map_err(StartError)?;
-    }
-    LogManager::start_with_open_files(disk, Arc::clone(&descriptors.open_files), setup, &mut random::id)
 }
 
 fn limits(config: &NodeConfig, shares: Shares) -> Limits {

@@ -4,7 +4,7 @@ import { bytes, integer } from "../format";
 import { numberColumn } from "../ui/columns";
 import { Stats } from "../ui/page";
 import { Meter, Problem } from "../ui/status";
-import { Table } from "../ui/table";
+import { type Column, Table } from "../ui/table";
 import { REPLICATION_COLUMNS } from "./replication";
 
 /**
@@ -12,6 +12,23 @@ import { REPLICATION_COLUMNS } from "./replication";
  */
 const HOT_PARTITION = { skew: 1.8, records: 1000 };
 const MAX_PROBLEMS = 5;
+
+const TIER_COLUMNS: Column<Partition>[] = [
+  {
+    name: "Local from",
+    hint: "The first offset on the leader's disk. Earlier records are only in remote storage.",
+    width: 124,
+    isNumeric: true,
+    cell: (row) => integer(row.local_log_start_offset),
+  },
+  {
+    name: "Remote until",
+    hint: "The records before this offset are in remote storage.",
+    width: 124,
+    isNumeric: true,
+    cell: (row) => integer(row.uploaded_end_offset),
+  },
+];
 
 /** A topic's partitions: their replicas, offsets and share of the records. */
 export function Partitions({ topic }: { topic: Topic }) {
@@ -63,6 +80,7 @@ export function Partitions({ topic }: { topic: Topic }) {
         columns={[
           ...REPLICATION_COLUMNS,
           { name: "Start offset", width: 124, isNumeric: true, cell: (row) => integer(row.log_start_offset) },
+          ...(partitions.some((row) => row.local_log_start_offset !== null) ? TIER_COLUMNS : []),
           { name: "High watermark", width: 128, isNumeric: true, cell: (row) => integer(row.high_watermark) },
           numberColumn("Size", 94, (row) => row.size_bytes, bytes),
           {

@@ -9,7 +9,8 @@ use std::fmt::Display;
 
 use clap::Args;
 use futures_util::future::join_all;
-use ottla_client::{Address, AdminConfig};
+use ottla_client::{Address, AdminConfig, NodeId};
+use ottla_operations::problems;
 use ottla_protocol::messages::metadata_response::MetadataResponseBroker;
 use serde::Serialize;
 
@@ -63,7 +64,18 @@ pub(crate) async fn run(cx: &Context) -> Result<()> {
     }
     drop(progress);
     let printed = cx.print(&report(&probe, &hops));
-    diagnose(&hops).map_or(printed, Err)
+    diagnose(&hops).map_or(printed, Err)?;
+    check_stores(cx, &hops).await
+}
+
+/// Fails if a broker's own check of its object store fails. Only the broker has the credentials.
+async fn check_stores(cx: &Context, hops: &[Hop]) -> Result<()> {
+    let brokers = hops.iter().filter_map(|hop| hop.broker_id.map(NodeId::new));
+    let problems = problems::read(&cx.admin().await?, brokers).await.items;
+    problems
+        .iter()
+        .find(|it| it.kind == "remote_storage_failing")
+        .map_or(Ok(()), |it| Err(Error::new(Exit::CheckFailed, it.explain())))
 }
 
 async fn check_bootstrap(cx: &Context, probe: &Probe, addresses: &[Address]) -> Vec<Hop> {

@@ -112,9 +112,18 @@ fn details(topic: &TopicDetails) -> Report {
     let header = ["PARTITION", "LEADER", "REPLICAS", "ISR", "START", "END", "OFFSETS", "SIZE"];
     let configs = topic.configs.iter().flatten().map(|(key, value)| [key.into(), readable(key, value.as_deref())]);
     let problems = topic.partitions.iter().flat_map(|it| &it.problems).map(Problem::explain);
+    let range = |start: Option<i64>, end: Option<i64>| match start.zip(end).filter(|(start, end)| start < end) {
+        Some((start, end)) => Cell::from(format!("{start} to {}", end - 1)),
+        None => "none".into(),
+    };
+    let tiers = topic.partitions.iter().filter(|it| it.local_log_start_offset.is_some()).map(|it| {
+        let remote = range(it.log_start_offset, it.uploaded_end_offset);
+        [it.partition.into(), remote, range(it.local_log_start_offset, it.high_watermark)]
+    });
     Report::new("TopicDetails", [topic])
         .fields(fields)
         .table(Table::new(header, topic.partitions.iter().map(partition_row)))
+        .table(Table::new(["PARTITION", "REMOTE", "LOCAL"], tiers))
         .table(Table::new(["CONFIG", "VALUE"], configs))
         .text(Vec::from_iter(problems).join("\n"))
         .with_warnings(&topic.warnings)

@@ -60,6 +60,10 @@ struct Partition {
     /// The replicas that a reassignment is adding. They are expected to be out of sync.
     adding_replicas: Vec<i32>,
     log_start_offset: Option<Int64>,
+    /// The first offset on the leader's disk. Null unless the topic is tiered.
+    local_log_start_offset: Option<Int64>,
+    /// The exclusive end of the records in remote storage. Null if there are none.
+    uploaded_end_offset: Option<Int64>,
     last_stable_offset: Option<Int64>,
     high_watermark: Option<Int64>,
     /// The number of offsets in the log. Compaction and transaction markers make the number of records smaller.
@@ -134,6 +138,8 @@ impl From<PartitionDetails> for Partition {
             adding_replicas: it.adding_replicas,
             state: it.state,
             log_start_offset: it.log_start_offset.map(Int64),
+            local_log_start_offset: it.local_log_start_offset.map(Int64),
+            uploaded_end_offset: it.uploaded_end_offset.map(Int64),
             last_stable_offset: it.last_stable_offset.map(Int64),
             high_watermark: it.high_watermark.map(Int64),
             offsets: it.offsets,

@@ -136,7 +136,9 @@ impl Findings {
     fn check_topic(&mut self, Topic { name, replicas, configs }: &Topic, support: &dyn NodeSupport) {
         let mut add = |check, severity, problem: &str| self.add(check, (severity, problem.into()), name);
         if value(configs, "remote.storage.enable") == Some("true") {
-            return add("topics", Severity::Blocker, "Ottla cannot read tiered storage. Turn it off for these topics");
+            let problem = "tiered, which Ottla supports only with the object layout of Aiven's plugin, without its \
+                           encryption. Check a broker's file with --server-config";
+            add("topics", Severity::Difference, problem);
         }
         let min_isr = value(configs, "min.insync.replicas").and_then(|it| it.parse().ok()).unwrap_or(1);
         if *replicas == 1 {

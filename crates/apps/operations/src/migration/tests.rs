@@ -120,7 +120,7 @@ fn each_obstacle_is_reported_with_its_subjects() {
         (brokers(ConfigSource::Default, &[("bad", "1")]), Some((Difference, "broker_configs", both))),
         (sasl(("other", "")), Some((Blocker, "broker_configs", both))),
         (sasl(("listener.name.a.sasl.enabled.mechanisms", "PLAIN")), None),
-        (topic(3, &[("remote.storage.enable", "true")]), Some((Blocker, "topics", "t"))),
+        (topic(3, &[("remote.storage.enable", "true")]), Some((Difference, "topics", "t"))),
         (topic(3, &[("bad", "1")]), Some((Difference, "topics", "t"))),
         (topic(1, &[]), Some((Difference, "availability", "t"))),
         (topic(2, &[("min.insync.replicas", "2")]), Some((Difference, "availability", "t"))),

@@ -31,6 +31,7 @@ mod producer;
 mod quorum;
 mod reference;
 mod registry;
+mod remote_storage;
 mod secure;
 mod security;
 mod signals;

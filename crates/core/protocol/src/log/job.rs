@@ -8,7 +8,7 @@ use bytes::Bytes;
 use super::id::LogId;
 use super::{DerivedState, LogConfig};
 use crate::ids::{LeaderEpoch, Offset, ProducerId, Timestamp, Uuid};
-use crate::records::{BatchSummary, Records};
+use crate::records::{BatchSummary, BatchView, Records};
 
 /// The directory id that marks a replica as unusable on its broker (KIP-858). Such a replica is never elected.
 pub const LOST_DIRECTORY: Uuid = Uuid::from_u128(2);
@@ -73,6 +73,15 @@ pub struct PendingBatch {
     pub base_offset: Offset,
     /// The partition leader epoch to store in the header.
     pub leader_epoch: LeaderEpoch,
+}
+
+impl PendingBatch {
+    /// Prepares a batch that needs no validation. Returns `None` if its header is malformed.
+    #[must_use]
+    pub fn parse(bytes: Bytes, base_offset: Offset, leader_epoch: LeaderEpoch) -> Option<Self> {
+        let summary = BatchView::parse(&bytes).and_then(|batch| batch.to_summary()).ok()?;
+        Some(Self { bytes, summary, base_offset, leader_epoch })
+    }
 }
 
 /// A request to append batches to a log, in order and atomically.

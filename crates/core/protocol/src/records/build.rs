@@ -1,12 +1,13 @@
 //! Builds record batches.
 
+use std::borrow::Cow;
 use std::mem;
 
 use bytes::Bytes;
 
 use super::compression::compress;
 use super::header::{Attributes, BatchError, BatchHeader, HEADER_BYTES, parse_header, write_crc};
-use super::record::RecordHeader;
+use super::record::{Record, RecordHeader, RecordIter};
 use super::varint::{put_varint, put_varlong, varlong_bytes};
 use super::{BatchView, CheckedBatch, Compression, ProducerBatch, TimestampType};
 use crate::ids::{LeaderEpoch, Offset, ProducerEpoch, Timestamp};
@@ -296,4 +297,33 @@ fn put_nullable(field: Option<&[u8]>, out: &mut Vec<u8>) {
 
 fn to_i32(count: usize) -> i32 {
     i32::try_from(count).expect("callers keep batches below 2 GiB")
+}
+
+/// The value that [`rebuild_batch`] gives a record. `None` makes it a tombstone.
+pub type RebuiltValue<'a> = Option<Cow<'a, [u8]>>;
+
+/// Rebuilds the batch with this `header` and decompressed `body`, with the same offsets and the given delete horizon.
+/// `value_of` returns the new value of a record, or `None` to remove the record.
+///
+/// # Errors
+/// Returns the reason if the batch is malformed.
+pub fn rebuild_batch<'a>(
+    header: &BatchHeader,
+    body: &'a [u8],
+    delete_horizon: Option<Timestamp>,
+    value_of: &mut dyn FnMut(&Record<'a>) -> Option<RebuiltValue<'a>>,
+) -> Result<Bytes, String> {
+    let mut builder = BatchBuilder::from_header(header, delete_horizon).map_err(|error| error.to_string())?;
+    let mut headers: Vec<RecordHeader<'_>> = Vec::new();
+    for record in RecordIter::new(header, body) {
+        let record = record.map_err(|error| error.to_string())?;
+        if let Some(value) = value_of(&record) {
+            headers.clear();
+            headers.extend(record.headers());
+            let delta = i32::try_from(record.offset.get() - header.base_offset.get()).map_err(|e| e.to_string())?;
+            let Record { timestamp, key, .. } = record;
+            builder.push_at(delta, &NewRecord { timestamp, key, value: value.as_deref(), headers: &headers });
+        }
+    }
+    Ok(builder.last_offset_delta(header.last_offset_delta).build())
 }

@@ -289,6 +289,12 @@ impl BatchHeader {
         Offset::new(self.last_offset().get().saturating_add(1))
     }
 
+    /// Returns the time from which compaction may remove the batch's tombstones, if it has been set (KIP-534).
+    #[must_use]
+    pub fn delete_horizon(&self) -> Option<Timestamp> {
+        self.attributes.has_delete_horizon().then_some(self.base_timestamp)
+    }
+
     /// Returns the producer id, epoch and base sequence, if the batch has a producer id.
     #[must_use]
     pub fn producer(&self) -> Option<ProducerBatch> {

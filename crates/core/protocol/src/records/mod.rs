@@ -18,7 +18,7 @@ mod summary;
 mod varint;
 
 pub use batch::{BatchView, Batches, batches};
-pub use build::{BatchBuilder, NewRecord, empty_batch, with_producer};
+pub use build::{BatchBuilder, NewRecord, RebuiltValue, empty_batch, rebuild_batch, with_producer};
 pub use check::{MAX_DECOMPRESSED_BYTES, MAX_RECORD_ERRORS, RecordErrors, check};
 pub use compression::{Compressor, DecompressError, Decompressor, compress, decompress};
 pub use conditional::{REGISTRY_CLIENT_ID, REGISTRY_PROTOCOL_TYPE, conditional_base_offset, split_condition};

@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use ottla_engine::Input;
 use ottla_engine::effect::Response;
 use ottla_protocol::log::DiskJob;
+use ottla_protocol::remote::RemoteReport;
 use ottla_runtime::disk::LogQueue;
 use ottla_runtime::validation::{PendingChecks, Tier};
 
@@ -33,6 +34,14 @@ impl Driver {
         }
         if !work.log_queues.is_empty() || !work.jobs.is_empty() {
             self.execute_disk_jobs(work, reports);
+        }
+        for (ticket, job) in work.remote_jobs.drain(..) {
+            let remote = self.remote.get().expect("the core issues remote jobs only if the node has a store");
+            let (driver, storage) = (Arc::clone(self), Arc::clone(&remote.storage));
+            remote.runtime.spawn(async move {
+                let result = storage.execute(job.clone()).await;
+                driver.step_bounded([Input::Remote(Box::new(RemoteReport { ticket, job, result }))]);
+            });
         }
         match work.state.take() {
             Some(NodeState::Ready) => self.become_ready(),

@@ -84,6 +84,8 @@ fn inline_cost(job: &DiskJob, disk: DiskState) -> Option<usize> {
         | DiskJob::AdvanceLogStart(..)
         | DiskJob::Truncate(..)
         | DiskJob::TruncateFully(..)
+        | DiskJob::Restart(_)
+        | DiskJob::FindUpload(..)
         | DiskJob::ReadSnapshot { .. }
         | DiskJob::ApplyRetention { .. }
         | DiskJob::Clean(_)

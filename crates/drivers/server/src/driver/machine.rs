@@ -2,7 +2,7 @@
 
 use ottla_engine::group::GroupReport;
 use ottla_engine::metadata::Image;
-use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, ReplicaReport, TransactionReport};
+use ottla_engine::node::{ClusterHealth, MetadataStatus, Node, RemoteStatus, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
 use ottla_engine::share::SharePartitionStatus;
 use ottla_engine::{Effects, Input, Mono, Now, Observer};
@@ -41,6 +41,11 @@ pub trait StateMachine: Send {
     /// Returns the status of the node's transactions.
     fn transactions(&self) -> TransactionReport {
         TransactionReport::default()
+    }
+
+    /// Returns the status of tiered storage and backups.
+    fn remote_storage(&self) -> RemoteStatus {
+        RemoteStatus::default()
     }
 
     /// Whether the node is a broker that is starting, fenced or shutting down.
@@ -108,6 +113,10 @@ impl StateMachine for Node {
 
     fn transactions(&self) -> TransactionReport {
         Self::transactions(self)
+    }
+
+    fn remote_storage(&self) -> RemoteStatus {
+        Self::remote_storage(self)
     }
 
     fn is_inactive_broker(&self) -> bool {

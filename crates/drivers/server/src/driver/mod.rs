@@ -13,6 +13,7 @@
 //! - Records are validated inline, or on a pool if that is expensive ([`check`]).
 //! - Responses go to their connections, which send them in request order.
 //! - Large Metadata responses and metadata snapshots are built on a pool ([`pools`]).
+//! - Jobs on remote storage run on threads of their own ([`remote`](crate::remote)).
 //! - Requests to other nodes go into the queues of [`peers`](crate::peers).
 //!
 //! The thread passes the reports of its inline jobs straight back to the core, and repeats this until it has no work
@@ -42,7 +43,7 @@ use ottla_engine::effect::{Deferred, Response};
 use ottla_engine::group::GroupReport;
 use ottla_engine::input::{ConnectionId, Request, RequestId};
 use ottla_engine::metadata::Image;
-use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, TransactionReport};
+use ottla_engine::node::{ClusterHealth, MetadataStatus, RemoteStatus, ReplicaReport, TransactionReport};
 use ottla_engine::problem::Problem;
 use ottla_engine::share::SharePartitionStatus;
 use ottla_engine::{Effect, Effects, Input, Now, Observer};
@@ -56,6 +57,7 @@ use tokio::sync::watch;
 
 use crate::histogram::Histogram;
 use crate::peers::{PeerError, Peers};
+use crate::remote::Remote;
 use coalescer::Coalescer;
 use flush::Flusher;
 use holds::Holds;
@@ -117,6 +119,7 @@ enum InboxEntry {
 pub struct Driver {
     inbox: Inbox<Core, InboxEntry>,
     storage: Arc<LogManager>,
+    remote: OnceLock<Remote>,
     clock: Clock,
     timer: Timer,
     schema_validator: OnceLock<Weak<dyn SchemaValidator>>,
@@ -177,6 +180,7 @@ impl Driver {
         let driver = Arc::new(Self {
             inbox: Inbox::new(core),
             storage,
+            remote: OnceLock::new(),
             clock,
             timer: Timer::new(),
             schema_validator: OnceLock::new(),
@@ -201,6 +205,11 @@ impl Driver {
         });
         housekeeping::start(Arc::clone(&driver), runtime);
         driver
+    }
+
+    /// Sets the remote storage. Call this before the first step if the node has a store.
+    pub(crate) fn set_remote(&self, remote: Remote) {
+        self.remote.get_or_init(|| remote);
     }
 
     /// Sets the validator for topics with schema validation. The reference is weak because the validator uses the
@@ -307,6 +316,16 @@ impl Driver {
     /// Returns the status of the node's transactions.
     pub(crate) fn transactions(self: &Arc<Self>) -> TransactionReport {
         self.inspect(|core| core.machine.transactions())
+    }
+
+    /// Returns the status of tiered storage and backups.
+    pub(crate) fn remote_status(self: &Arc<Self>) -> RemoteStatus {
+        self.inspect(|core| core.machine.remote_storage())
+    }
+
+    /// Returns the size of the downloads that are cached or in flight, in bytes.
+    pub(crate) fn remote_cache_bytes(&self) -> u64 {
+        self.remote.get().map_or(0, |remote| remote.storage.cached_bytes())
     }
 
     /// Whether the node should receive client traffic: it has started and is neither fenced nor shutting down.
@@ -503,6 +522,7 @@ fn route_effect(
         }
         Effect::EncodeSnapshot(job) => return work.snapshots.push(job),
         Effect::CheckRecords(ticket, jobs) => return work.checks.push((ticket, jobs)),
+        Effect::Remote(ticket, job) => return work.remote_jobs.push((ticket, *job)),
         Effect::Call(call) => {
             let (caller, id) = (Arc::clone(driver), call.id);
             let on_response = move |response: Result<_, PeerError>| {

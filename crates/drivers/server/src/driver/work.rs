@@ -5,6 +5,7 @@ use std::sync::Arc;
 use ottla_engine::Input;
 use ottla_engine::effect::{CheckJob, Deferred, Denial, Response};
 use ottla_protocol::log::{DiskJob, Ticket};
+use ottla_protocol::remote::RemoteJob;
 use ottla_runtime::disk::LogQueue;
 
 use super::job::InlineBudget;
@@ -26,6 +27,8 @@ pub(super) struct Work {
     pub(super) checks: Vec<(Ticket, Vec<CheckJob>)>,
     /// Jobs that may run in any order.
     pub(super) jobs: Vec<DiskJob>,
+    /// Jobs on remote storage.
+    pub(super) remote_jobs: Vec<(Ticket, RemoteJob)>,
     /// Peer queues that received a call and must be woken.
     pub(super) calls: Vec<Arc<Queue>>,
     /// The log queues that this thread owns.

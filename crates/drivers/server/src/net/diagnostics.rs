@@ -125,6 +125,10 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
         Problem::ReplicaWithdrawn(it) => of_replica("withdrawn_replica", it),
         Problem::DeadLettersFailing(it) => of_share_partition("dead_letters_failing", it),
         Problem::ShareStateMissing(it) => of_share_partition("share_state_missing", it),
+        Problem::RemoteStorageFailing(reason) => ("remote_storage_failing", None, Some(reason.to_string())),
+        Problem::RemoteStorageReadOnly => ("remote_storage_read_only", None, None),
+        Problem::Tiering(it) => of_replica("tiering_failing", it),
+        Problem::BackupOverdue(reason) => ("backup_overdue", None, Some(reason.to_string())),
         Problem::Damage(DamageProblem { name, offsets, outlook, .. }) => {
             let kind = match outlook {
                 Outlook::Repairing => "damaged_records",

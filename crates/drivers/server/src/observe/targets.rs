@@ -76,6 +76,7 @@ impl Component {
             | EventKind::LogDamage { .. }
             | EventKind::LogsScrubbed { .. }
             | EventKind::LogFlushed { .. }
+            | EventKind::Remote { .. }
             | EventKind::LogDirFull { .. }
             | EventKind::LogDirWritable { .. } => Self::Log,
             EventKind::LogCompacted { .. } | EventKind::LogUncleanable { .. } => Self::Cleaner,

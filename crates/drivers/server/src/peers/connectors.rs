@@ -54,6 +54,8 @@ impl Connectors {
             }
             Link::Replicas(_)
             | Link::Repair
+            | Link::RemoteLogReads
+            | Link::RemoteLogWrites
             | Link::Liveness
             | Link::Recovery
             | Link::DeadLetters

@@ -10,6 +10,7 @@ mod network;
 mod node;
 mod page;
 mod registry;
+mod remote;
 mod replication;
 mod scrape;
 mod security;
@@ -44,6 +45,7 @@ pub const METRICS: &[(&str, &[Metric])] = &[
     ("Traffic", traffic::METRICS),
     ("Topics and partitions", topics::METRICS),
     ("Storage", storage::METRICS),
+    ("Tiered storage and backups", remote::METRICS),
     ("Consumer groups", groups::METRICS),
     ("Share groups", share::METRICS),
     ("Transactions", transactions::METRICS),

@@ -6,7 +6,9 @@ use std::time::SystemTime;
 
 use ottla_engine::config::NodeConfig;
 use ottla_engine::group::GroupReport;
-use ottla_engine::node::{ClusterHealth, MetadataStatus, ReplicaReport, ReplicationReport, TransactionReport};
+use ottla_engine::node::{
+    ClusterHealth, MetadataStatus, RemoteStatus, ReplicaReport, ReplicationReport, TransactionReport,
+};
 use ottla_engine::problem::Problem;
 use ottla_engine::share::SharePartitionStatus;
 use ottla_lag::GroupLag;
@@ -54,6 +56,7 @@ pub(super) struct Scrape {
     pub(super) log_sizes: HashMap<LogId, u64>,
     /// The topics that have a replica on this node.
     pub(super) topics: BTreeMap<Arc<str>, TopicUsage>,
+    pub(super) remote: RemoteStatus,
     pub(super) transactions: TransactionReport,
     /// The groups that this node coordinates, sorted by id.
     pub(super) groups: Vec<GroupReport>,
@@ -91,6 +94,7 @@ impl Scrape {
             log_dirs,
             log_sizes,
             topics,
+            remote: node.driver.remote_status(),
             transactions: node.driver.transactions(),
             groups: node.driver.groups(),
             measured_groups: node.lag.coordinated(),

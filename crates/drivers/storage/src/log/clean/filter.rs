@@ -3,9 +3,7 @@
 use bytes::Bytes;
 use ottla_collections::OrdSet;
 use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::records::{
-    BatchBuilder, BatchHeader, BatchView, NewRecord, Record, RecordHeader, RecordIter, empty_batch,
-};
+use ottla_protocol::records::{BatchHeader, BatchView, Record, empty_batch, rebuild_batch};
 
 use super::offset_map::OffsetMap;
 use super::records::{body, each_record};
@@ -66,7 +64,7 @@ impl RecordFilter {
         }
         let is_needed = || self.is_needed(log, header, is_end);
         let set_horizon = |horizon| rebuild(header, batch, horizon, |_| true).map(FilterResult::Rewritten);
-        match (kind, delete_horizon_of(header)) {
+        match (kind, header.delete_horizon()) {
             (BatchKind::Committed, _) => self.filter_records(header, batch, is_needed),
             (BatchKind::Aborted | BatchKind::EmptyControl, _) => Ok(remove_records(header, is_needed)),
             // The leader set this delete horizon after it removed the transaction's data. This replica still has that
@@ -91,7 +89,7 @@ impl RecordFilter {
         batch: &[u8],
         is_needed: impl Fn() -> bool,
     ) -> Result<FilterResult, String> {
-        let horizon = delete_horizon_of(header);
+        let horizon = header.delete_horizon();
         let (mut kept, mut tombstones, mut all) = (0_usize, 0_usize, 0_usize);
         each_record(batch, |record| {
             all += 1;
@@ -154,10 +152,6 @@ fn remove_records(header: &BatchHeader, is_needed: impl Fn() -> bool) -> FilterR
     }
 }
 
-fn delete_horizon_of(header: &BatchHeader) -> Option<Timestamp> {
-    header.attributes.has_delete_horizon().then_some(header.base_timestamp)
-}
-
 /// Rebuilds a batch with the given delete horizon and the records that pass `should_retain`.
 fn rebuild(
     header: &BatchHeader,
@@ -165,18 +159,7 @@ fn rebuild(
     delete_horizon: Option<Timestamp>,
     should_retain: impl Fn(&Record<'_>) -> bool,
 ) -> Result<Bytes, String> {
-    let mut builder = BatchBuilder::from_header(header, delete_horizon).map_err(|error| error.to_string())?;
-    let mut headers: Vec<RecordHeader<'_>> = Vec::new();
-    let body = body(batch)?;
-    for record in RecordIter::new(header, &body) {
-        let record = record.map_err(|error| error.to_string())?;
-        if should_retain(&record) {
-            headers.clear();
-            headers.extend(record.headers());
-            let delta = i32::try_from(record.offset.get() - header.base_offset.get()).map_err(|e| e.to_string())?;
-            let Record { timestamp, key, value, .. } = record;
-            builder.push_at(delta, &NewRecord { timestamp, key, value, headers: &headers });
-        }
-    }
-    Ok(builder.last_offset_delta(header.last_offset_delta).build())
+    rebuild_batch(header, &body(batch)?, delete_horizon, &mut |record| {
+        should_retain(record).then(|| record.value.map(Into::into))
+    })
 }

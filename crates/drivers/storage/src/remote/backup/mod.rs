@@ -15,13 +15,14 @@ mod write;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::{NodeId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::remote::MetadataBackup;
 
 use self::manifest::Name;
 pub use self::restore::{Loss, PartitionPlan, RestoredLog};
-use super::bucket::{Bucket, Outcome, damaged};
+use super::bucket::{Bucket, Outcome};
 
 /// The backup of one cluster.
 #[derive(Debug, Clone)]
@@ -61,15 +62,18 @@ impl Backup {
         self.bucket.require(&key, None).await.map(Some)
     }
 
-    /// Returns the time up to which a broker has backed up the partitions that it leads, or `None` if it never has.
+    /// Returns the time up to which each broker has backed up the partitions that it leads.
     ///
     /// # Errors
-    /// A request has failed, or the object is damaged.
-    pub async fn complete_at(&self, broker: NodeId) -> Outcome<Option<Timestamp>> {
-        let key = format!("{}/brokers/{broker}", self.dir);
-        let Some(content) = self.bucket.get(&key, None).await? else { return Ok(None) };
-        let ms = str::from_utf8(&content).ok().and_then(|text| text.parse().ok());
-        ms.map(|ms| Some(Timestamp::new(ms))).ok_or_else(|| damaged(&key, "it is not a number"))
+    /// A request has failed.
+    pub async fn marks(&self) -> Outcome<OrdMap<NodeId, Timestamp>> {
+        let mut marks = OrdMap::new();
+        for key in self.bucket.list_keys(&format!("{}/brokers", self.dir)).await? {
+            let content = self.bucket.get(&key, None).await?.unwrap_or_default();
+            let broker = key.rsplit('/').next().and_then(|id| id.parse().ok()).map(NodeId::new);
+            marks.extend(broker.zip(str::from_utf8(&content).ok().and_then(|ms| ms.parse().ok()).map(Timestamp::new)));
+        }
+        Ok(marks)
     }
 
     pub(super) async fn mark_complete(&self, broker: NodeId, at: Timestamp) -> Outcome<()> {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::FutureExt as _;
 use ottla_collections::OrdMap;
-use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{LogId, LogOpen, LogPrefix, LogRestart, LogWrite, PendingBatch, StorageErrorKind};
+use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
+use ottla_protocol::log::{LogId, LogOpen, LogPrefix, LogRestart, LogState, LogWrite, PendingBatch, StorageErrorKind};
 use ottla_protocol::records::{BatchView, EndTxn, TransactionResult, batches, end_txn_batch};
 use ottla_protocol::remote::{Lineage, RemoteSegment};
 
@@ -48,6 +48,8 @@ pub struct Loss {
 pub struct RestoredLog {
     /// Its offsets.
     pub offsets: Range<Offset>,
+    /// The log directory that has it.
+    pub log_dir: Uuid,
     /// The number of transactions that were open at the end of the backup, and have been aborted.
     pub aborted_transactions: usize,
     /// The highest id of any producer that the log knows, or -1.
@@ -177,7 +179,7 @@ impl RemoteStorage {
             None => None,
         };
         let (logs, known, offsets) = (Arc::clone(&self.logs), epochs.clone(), plan.offsets.clone());
-        let mut end = self
+        let LogState { log_dir, log_end_offset: mut end, .. } = self
             .blocking(move || {
                 let state = logs.open(&open)?;
                 let valid_end =
@@ -193,8 +195,7 @@ impl RemoteStorage {
                     None => logs.truncate_fully(log, start),
                 }
             })
-            .await?
-            .log_end_offset;
+            .await?;
         let mut loss = None;
         for part in plan.manifest.parts.iter().filter(move |part| part.end > end.get()) {
             let key = backup.key(log, &part.name);
@@ -207,7 +208,7 @@ impl RemoteStorage {
             let new = batches(&bytes).flatten().filter(|batch| batch.header().next_offset() > end);
             let to_append = |batch: BatchView<'_>| {
                 let epoch = batch.header().leader_epoch.or_else(|| epochs.epoch_at(batch.header().last_offset()));
-                pending(
+                PendingBatch::parse(
                     rewrite(bytes.slice_ref(batch.bytes())),
                     batch.header().base_offset,
                     epoch.unwrap_or(LeaderEpoch::new(0)),
@@ -231,14 +232,15 @@ impl RemoteStorage {
                 .await?;
         }
         let logs = Arc::clone(&self.logs);
-        self.blocking(move || Ok(RestoredLog { loss, ..finish(&logs, log, start..end, leader_epoch, now)? })).await
+        self.blocking(move || Ok(RestoredLog { loss, ..finish(&logs, (log, log_dir), start..end, leader_epoch, now)? }))
+            .await
     }
 }
 
 /// Aborts the open transactions, which would hold back the last stable offset forever, and commits the log.
 fn finish(
     logs: &LogManager,
-    log: LogId,
+    (log, log_dir): (LogId, Uuid),
     offsets: Range<Offset>,
     epoch: LeaderEpoch,
     now: Timestamp,
@@ -248,7 +250,7 @@ fn finish(
     let markers = open.zip(offsets.end.get()..).filter_map(|((producer_id, state), offset)| {
         let coordinator_epoch = state.coordinator_epoch.unwrap_or(0);
         let marker = EndTxn { producer_id, producer_epoch: state.epoch, coordinator_epoch, timestamp: now };
-        pending(end_txn_batch(&marker, TransactionResult::Abort), Offset::new(offset), epoch)
+        PendingBatch::parse(end_txn_batch(&marker, TransactionResult::Abort), Offset::new(offset), epoch)
     });
     let batches: Vec<_> = markers.collect();
     let aborted_transactions = batches.len();
@@ -258,10 +260,5 @@ fn finish(
     logs.update_high_watermark(log, end);
     let start = logs.advance_log_start(log, offsets.start)?;
     let max_producer_id = producers.iter().map(|(id, _)| id.get()).max().unwrap_or(-1);
-    Ok(RestoredLog { offsets: start..end, aborted_transactions, max_producer_id, loss: None })
-}
-
-fn pending(bytes: Bytes, base_offset: Offset, leader_epoch: LeaderEpoch) -> Option<PendingBatch> {
-    let summary = BatchView::parse(&bytes).and_then(|batch| batch.to_summary()).ok()?;
-    Some(PendingBatch { bytes, summary, base_offset, leader_epoch })
+    Ok(RestoredLog { offsets: start..end, log_dir, aborted_transactions, max_producer_id, loss: None })
 }

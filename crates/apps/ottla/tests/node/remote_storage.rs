@@ -1,0 +1,211 @@
+//! Tiered storage, backups and `ottla restore`, with a directory as the store.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use rustix::process::Signal;
+use serde_json::{Value, json};
+
+use crate::testkit::{Client, Node, Process, TempDir, batch, command, eventually, run_json, wait_until};
+
+const TIERED: &[(&str, &str)] =
+    &[("remote.storage.enable", "true"), ("segment.bytes", "1048576"), ("local.retention.bytes", "1")];
+/// The number of records that fill three segments.
+const RECORDS: u8 = 30;
+
+/// A store, and the data directories of the nodes that use it.
+struct Site(TempDir);
+
+impl Site {
+    fn new() -> Self {
+        let site = Self(TempDir::new("remote"));
+        fs::create_dir(site.0.join("bucket")).unwrap();
+        site
+    }
+
+    fn start(&self, data: &str, args: &[&str]) -> Node {
+        let url = format!("--set=ottla.remote.storage.url={}", self.0.join("bucket"));
+        let settings = [
+            "--set=log.retention.check.interval.ms=100",
+            "--set=log.initial.task.delay.ms=0",
+            "--set=remote.log.manager.task.interval.ms=100",
+            "--set=offsets.topic.num.partitions=2",
+            "--set=rlmm.config.remote.log.metadata.topic.num.partitions=2",
+        ];
+        Node::start_on(&self.0.join(data), &[&[&*url], &settings[..], args].concat())
+    }
+
+    /// Starts a node with the topics `tiered` and `plain`, and waits until the first records are only remote.
+    fn start_source(&self) -> Node {
+        let node = self.start("source", &["--set=ottla.backup.interval.ms=200"]);
+        let mut client = Client::connect(node.kafka);
+        for (topic, configs) in [("tiered", TIERED), ("plain", &[])] {
+            client.create_topic(topic, configs);
+            for value in 0..RECORDS {
+                client.produce(topic, batch(&[vec![value; 100_000]])).unwrap().unwrap();
+            }
+        }
+        wait_until(|| describe(&node, "tiered")["local_log_start_offset"].as_i64() >= Some(20));
+        node
+    }
+
+    /// Returns the exit code and all output of `ottla restore`.
+    fn restore(&self, data: &str, args: &[&str]) -> (i32, String) {
+        let output = command(&["restore", &self.0.join("bucket"), "--data", &self.0.join(data)]).args(args).output();
+        let output = output.unwrap();
+        (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    }
+
+    /// Returns the size of each object.
+    fn objects(&self) -> BTreeMap<PathBuf, u64> {
+        fn list(dir: &Path, objects: &mut BTreeMap<PathBuf, u64>) {
+            for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+                match entry.metadata() {
+                    Ok(file) if file.is_file() => drop(objects.insert(entry.path(), file.len())),
+                    _ => list(&entry.path(), objects),
+                }
+            }
+        }
+        let mut objects = BTreeMap::new();
+        list(Path::new(&self.0.join("bucket")), &mut objects);
+        objects
+    }
+
+    /// Returns the objects with batches whose key contains `text`.
+    fn logs(&self, text: &str) -> Vec<PathBuf> {
+        let is_match = |path: &PathBuf| path.to_str().is_some_and(|it| it.contains(text) && it.ends_with(".log"));
+        self.objects().into_keys().filter(is_match).collect()
+    }
+}
+
+fn run(node: &Node, args: &[&str]) -> (i32, Value) {
+    run_json(&[args, &["-b", &node.kafka.to_string()]].concat())
+}
+
+fn describe(node: &Node, topic: &str) -> Value {
+    run(node, &["topic", "describe", topic]).1[0]["partitions"][0].clone()
+}
+
+/// Counts the records, after checking that the first byte of each is its offset.
+fn count_records(node: &Node, topic: &str) -> u8 {
+    let (mut client, end) = (Client::connect(node.kafka), describe(node, topic)["high_watermark"].as_u64().unwrap());
+    let mut next = 0;
+    wait_until(|| {
+        for (offset, value) in client.fetch(topic, next.into()).unwrap() {
+            assert_eq!((offset, value[0]), (next.into(), next));
+            next += 1;
+        }
+        u64::from(next) == end
+    });
+    next
+}
+
+/// Waits until the backup has everything that was written so far.
+fn await_backup(node: &Node) {
+    let started = std::time::Instant::now();
+    wait_until(|| {
+        let elapsed = started.elapsed().as_secs_f64();
+        node.metrics().get("ottla_backup_lag_seconds").is_some_and(|lag| *lag < elapsed)
+    });
+}
+
+fn failed_checks(node: &Node) -> String {
+    let (_, items) = run(node, &["cluster", "health"]);
+    Value::from_iter(items.as_array().unwrap().iter().filter(|it| it["status"] != "ok").cloned()).to_string()
+}
+
+#[test]
+fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
+    let site = Site::new();
+    assert!(site.start_source().stop().success());
+    let node = site.start("source", &[]);
+    wait_until(|| describe(&node, "tiered")["uploaded_end_offset"].as_i64() >= Some(20));
+    assert_eq!(count_records(&node, "tiered"), RECORDS);
+    assert_eq!(run(&node, &["topic", "delete", "tiered", "--yes"]).0, 0);
+    wait_until(|| site.logs("/tiered-").is_empty());
+}
+
+#[test]
+fn a_failing_store_is_reported_and_deletes_no_local_segment() {
+    let site = Site::new();
+    let node = site.start_source();
+    wait_until(|| describe(&node, "tiered")["local_log_start_offset"] == RECORDS);
+    let (bucket, moved) = (site.0.join("bucket"), site.0.join("moved"));
+    // The node is paused, so that it cannot create the directory again in between.
+    let paused = |change: &dyn Fn() -> std::io::Result<()>| {
+        node.signal(Signal::STOP);
+        change().unwrap();
+        node.signal(Signal::CONT);
+    };
+    paused(&|| fs::rename(&bucket, &moved).and_then(|()| fs::write(&bucket, "")));
+    let mut client = Client::connect(node.kafka);
+    for value in RECORDS..2 * RECORDS {
+        client.produce("tiered", batch(&[vec![value; 100_000]])).unwrap().unwrap();
+    }
+    wait_until(|| ["remote_storage", "backups"].iter().all(|check| failed_checks(&node).contains(check)));
+    assert_eq!(run(&node, &["doctor"]).0, 10);
+    assert_eq!(describe(&node, "tiered")["local_log_start_offset"], RECORDS);
+    paused(&|| fs::remove_file(&bucket).and_then(|()| fs::rename(&moved, &bucket)));
+    wait_until(|| describe(&node, "tiered")["local_log_start_offset"].as_i64() >= Some(50));
+    assert_eq!(count_records(&node, "tiered"), 2 * RECORDS);
+    wait_until(|| failed_checks(&node) == "[]");
+}
+
+#[test]
+fn a_restored_cluster_has_the_same_offsets_and_modifies_the_store_only_once_the_source_is_gone() {
+    let site = Site::new();
+    let source = site.start_source();
+    assert_eq!(run(&source, &["group", "seek", "g", "--topic", "plain", "--to", "7", "--yes"]).0, 0);
+    let id = run(&source, &["topic", "describe", "plain"]).1[0]["id"].clone();
+    await_backup(&source);
+    source.kill();
+    let objects = site.objects();
+
+    assert_eq!(site.restore("restored", &["--dry-run"]).0, 0);
+    assert!(!Path::new(&site.0.join("restored")).exists());
+    let (code, output) = site.restore("restored", &["--brokers=2"]);
+    assert_eq!(code, 0, "{output}");
+    assert!(site.restore("restored", &[]).1.contains("the data directory is in use"));
+    let node = site.start("restored", &["--controller-port=0", "--set=ottla.backup.interval.ms=200"]);
+    let _second = site.start("second", &["--join", &node.join_address()]);
+    wait_until(|| describe(&node, "tiered")["uploaded_end_offset"].is_i64());
+    assert_eq!(["tiered", "plain"].map(|topic| count_records(&node, topic)), [RECORDS; 2]);
+    assert_eq!(run(&node, &["topic", "describe", "plain"]).1[0]["id"], id);
+    assert_eq!(run(&node, &["group", "lag", "g"]).1[0]["lag"], json!(RECORDS - 7));
+    let mut client = Client::connect(node.kafka);
+    assert_eq!(client.produce("plain", batch(&[[RECORDS]])).unwrap(), Ok(RECORDS.into()));
+    assert_eq!(run(&node, &["topic", "delete", "tiered", "--yes"]).0, 0);
+    assert!(failed_checks(&node).contains("remote_storage_writable"));
+    assert_eq!(site.objects(), objects);
+
+    assert_eq!(run(&node, &["config", "set", "--cluster", "ottla.remote.storage.read.only=false"]).0, 0);
+    wait_until(|| site.logs("/tiered-").is_empty());
+    wait_until(|| site.restore("other", &["--dry-run"]).1.contains("several clusters"));
+}
+
+#[test]
+fn a_restore_names_lost_records_and_finishes_only_if_their_loss_is_accepted() {
+    let site = Site::new();
+    let source = site.start_source();
+    assert_eq!(run(&source, &["group", "seek", "g", "--topic", "plain", "--to", "latest", "--yes"]).0, 0);
+    let id = run(&source, &["topic", "describe", "plain"]).1[0]["id"].as_str().unwrap().to_owned();
+    await_backup(&source);
+    source.kill();
+    for part in site.logs(&id) {
+        fs::write(&part, vec![0; fs::read(&part).unwrap().len()]).unwrap();
+    }
+    let (code, output) = site.restore("restored", &[]);
+    assert!(code == 1 && output.contains("Lost: plain-0, offsets 0 to 29"), "{output}");
+    Process::start(&["--data", &site.0.join("restored")]).assert_fails(1, "unfinished restore");
+
+    fs::remove_file(&site.logs("/tiered-")[0]).unwrap();
+    let (code, output) = site.restore("restored", &["--dry-run"]);
+    assert!(code == 1 && output.contains("Lost: tiered-0, offsets 0 to 9"), "{output}");
+    assert_eq!(site.restore("restored", &["--accept-loss"]).0, 0);
+    let node = site.start("restored", &[]);
+    assert_eq!(describe(&node, "tiered")["log_start_offset"], 10);
+    // The group must not skip the records that get the lost offsets.
+    Client::connect(node.kafka).produce("plain", batch(&["new"])).unwrap().unwrap();
+    assert_eq!(eventually(|| run(&node, &["group", "lag", "g"]).1[0]["lag"].as_i64()), 1);
+}

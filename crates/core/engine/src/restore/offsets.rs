@@ -1,0 +1,97 @@
+//! Limits the progress of groups to the restored records.
+//!
+//! Partitions are backed up at different times, so a group may have committed an offset whose records are lost. It would
+//! skip the new records that get those offsets.
+
+use alloc::string::{String, ToString as _};
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_collections::OrdMap;
+use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
+use ottla_protocol::log::LogId;
+use ottla_protocol::records::{BatchView, rebuild_batch};
+use ottla_protocol::share_state::ShareStateRecord;
+
+use super::{RestoredPartition, Source};
+use crate::metadata::{OFFSETS_TOPIC, SHARE_STATE_TOPIC, Topic};
+
+type Logs = OrdMap<LogId, RestoredPartition>;
+
+impl Source {
+    /// Returns whether a topic's batches must pass through [`Self::limit_offsets`].
+    #[must_use]
+    pub fn refers_to_offsets(topic: &Topic) -> bool {
+        [OFFSETS_TOPIC, SHARE_STATE_TOPIC].contains(&&*topic.name)
+    }
+
+    /// Returns a batch of `topic` in which no offset is beyond the end of its partition in `logs`.
+    ///
+    /// # Errors
+    /// Returns the reason if the batch is malformed.
+    pub fn limit_offsets(&self, topic: &Topic, batch: Bytes, logs: &Logs) -> Result<Bytes, String> {
+        let view = BatchView::parse(&batch).map_err(|error| error.to_string())?;
+        if view.header().attributes.is_control() || view.header().record_count == 0 {
+            return Ok(batch);
+        }
+        let body = view.decompressed(u32::MAX.into()).map_err(|error| error.to_string())?;
+        rebuild_batch(view.header(), &body, view.header().delete_horizon(), &mut |record| {
+            let (key, value) =
+                (Bytes::copy_from_slice(record.key.unwrap_or_default()), record.value.map(Bytes::copy_from_slice));
+            let limited = match &*topic.name {
+                OFFSETS_TOPIC => self.limit_commit(key, value, logs),
+                _ => limit_share_state(key, value, logs),
+            };
+            Some(limited.map(|value| Vec::from(value).into()).or(record.value.map(Into::into)))
+        })
+    }
+
+    /// Returns the new value of a record, or `None` to keep the old one.
+    #[expect(clippy::wildcard_enum_match_arm, reason = "only commits have offsets")]
+    fn limit_commit(&self, key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<Bytes> {
+        let mut record = GroupRecord::from_key_value(key, value).ok()??;
+        let end_of = |name: &str, id: TopicId, partition| {
+            let topic = self.image.topics.by_name(name).filter(|topic| id == Uuid::ZERO || id == topic.id);
+            topic.map_or(0, |topic| end_offset(logs, topic.id, partition))
+        };
+        match &mut record {
+            GroupRecord::OffsetCommit(key, Some(value)) => {
+                let end = end_of(&key.topic, value.topic_id, key.partition);
+                (value.offset, value.leader_epoch) = (value.offset > end).then_some((end, -1))?;
+            }
+            GroupRecord::LegacyOffsetCommit(key, Some(value)) => {
+                value.offset = value.offset.min(end_of(&key.topic, Uuid::ZERO, key.partition));
+            }
+            _ => return None,
+        }
+        record.to_key_value().ok()?.1
+    }
+}
+
+fn limit_share_state(key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<Bytes> {
+    // Snapshots and updates have the same fields, but different types.
+    macro_rules! limit {
+        ($key:ident, $value:ident) => {{
+            let end = end_offset(logs, $key.topic_id, $key.partition);
+            if $value.start_offset <= end && $value.state_batches.iter().all(|batch| batch.last_offset < end) {
+                return None;
+            }
+            ($value.start_offset, $value.delivery_complete_count) = ($value.start_offset.min(end), -1);
+            $value.state_batches.retain(|batch| batch.first_offset < end);
+            $value.state_batches.iter_mut().for_each(|batch| batch.last_offset = batch.last_offset.min(end - 1));
+        }};
+    }
+    let mut record = ShareStateRecord::from_key_value(key, value).ok()??;
+    match &mut record {
+        ShareStateRecord::Snapshot(key, Some(value)) => limit!(key, value),
+        ShareStateRecord::Update(key, Some(value)) => limit!(key, value),
+        ShareStateRecord::Snapshot(_, None) | ShareStateRecord::Update(_, None) => return None,
+    }
+    record.to_key_value().ok()?.1
+}
+
+/// A partition that is newer than the metadata in the backup counts as empty.
+fn end_offset(logs: &Logs, topic_id: TopicId, partition: i32) -> i64 {
+    logs.get(&LogId { topic_id, partition: PartitionId::new(partition) }).map_or(0, |log| log.end_offset.get())
+}

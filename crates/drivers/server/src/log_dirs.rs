@@ -1,0 +1,41 @@
+//! Opens a node's log directories.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use ottla_engine::check_takeover;
+use ottla_engine::config::NodeConfig;
+use ottla_storage::{Disk, JournalConfig, LogManager, LogManagerConfig, StartError, inspect_takeover};
+
+use crate::descriptors::{Descriptors, RetryingDisk};
+use crate::random;
+
+/// The space that each log directory reserves for metadata. It is enough to restart a node with tens of thousands of
+/// partitions.
+const RESERVE_BYTES: u64 = 8 << 20;
+
+/// Returns the path of the file that exists while a restore is unfinished. It contains the id of the source cluster.
+pub(crate) fn restore_marker(config: &NodeConfig) -> PathBuf {
+    Path::new(&config.metadata_log_dir).join("ottla.restoring")
+}
+
+/// Locks the log directories, and formats those that are new.
+pub(crate) fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<LogManager, StartError> {
+    // DescribeLogDirs and AlterReplicaLogDirs identify a directory by its absolute path (KIP-113).
+    let absolute = |dir: &String| {
+        std::path::absolute(dir).map_err(|error| StartError(format!("cannot resolve log directory {dir}: {error}")))
+    };
+    let setup = LogManagerConfig {
+        log_dirs: config.log_dirs.iter().map(absolute).collect::<Result<_, _>>()?,
+        metadata_log_dir: Some(absolute(&config.metadata_log_dir)?),
+        node_id: config.node_id,
+        cluster_id: Some(config.cluster_id.clone()).filter(|id| !id.is_empty()),
+        journal: JournalConfig::default(),
+        reserve_bytes: RESERVE_BYTES,
+    };
+    let disk: Arc<dyn Disk> = Arc::new(RetryingDisk::new(Arc::clone(descriptors)));
+    if let Some(metadata) = inspect_takeover(disk.as_ref(), &setup)? {
+        check_takeover(config, &metadata).map_err(StartError)?;
+    }
+    LogManager::start_with_open_files(disk, Arc::clone(&descriptors.open_files), setup, &mut random::id)
+}

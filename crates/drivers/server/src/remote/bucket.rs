@@ -1,0 +1,240 @@
+//! S3, Google Cloud Storage, Azure Blob Storage or a directory as a [`Bucket`].
+
+use std::error::Error;
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
+use futures_util::stream::BoxStream;
+use futures_util::{FutureExt as _, TryStreamExt as _};
+use object_store::aws::AmazonS3Builder;
+use object_store::azure::MicrosoftAzureBuilder;
+use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::local::LocalFileSystem;
+use object_store::path::Path;
+use object_store::{GetOptions, ObjectStore, ObjectStoreExt as _, RetryConfig, WriteMultipart};
+use ottla_engine::config::Store;
+use ottla_storage::remote::{Bucket, Outcome, unavailable};
+
+/// Bounds a request with its retries. The HTTP client gives up earlier, but a hung network file system would not.
+const DEADLINE: Duration = Duration::from_secs(120);
+/// The engine retries failed jobs itself, and reports them meanwhile.
+const MAX_RETRIES: usize = 3;
+const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
+/// Larger objects are uploaded in parts of this size.
+const PART_BYTES: usize = 8 << 20;
+/// The number of parts that one upload has in flight.
+const CONCURRENT_PARTS: usize = 3;
+
+/// Opens a store with the credentials of its options or of the environment. Makes no request.
+///
+/// # Errors
+/// Returns a message for the operator if an option is invalid, or if the directory does not exist.
+pub(crate) fn open(store: &Store) -> Result<Arc<dyn Bucket>, String> {
+    let objects = build(store).map_err(|error| format!("cannot use the store {store:?}: {}", describe(&error)))?;
+    Ok(Arc::new(ObjectBucket { root: store.root.clone(), objects }))
+}
+
+fn build(store: &Store) -> object_store::Result<Box<dyn ObjectStore>> {
+    // The builders have the same methods, but no common trait.
+    macro_rules! cloud {
+        ($builder:ty) => {{
+            // The HTTP client knows only the process's default provider. An embedding program may have set its own.
+            #[allow(deprecated, reason = "deprecated only because `ring` has no post-quantum key exchange")]
+            let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
+            let retry = RetryConfig { max_retries: MAX_RETRIES, retry_timeout: RETRY_TIMEOUT, ..Default::default() };
+            let mut builder = <$builder>::from_env().with_url(&store.root).with_retry(retry);
+            for (name, value) in &store.options {
+                builder = builder.with_config(name.parse()?, value);
+            }
+            let endpoint = "endpoint".parse().ok().and_then(|key| builder.get_config_value(&key));
+            if endpoint.is_some_and(|url| url.starts_with("http://")) {
+                builder = builder.with_config("allow_http".parse()?, "true");
+            }
+            Box::new(builder.build()?)
+        }};
+    }
+    Ok(match store.root.split_once("://") {
+        Some(("s3", _)) => cloud!(AmazonS3Builder),
+        Some(("gs", _)) => cloud!(GoogleCloudStorageBuilder),
+        Some(("az", _)) => cloud!(MicrosoftAzureBuilder),
+        // A missing directory is not created, because its volume may just not be mounted.
+        _ => Box::new(LocalFileSystem::new_with_prefix(&store.root)?.with_fsync(true).with_automatic_cleanup(true)),
+    })
+}
+
+/// Describes an error and its causes. Of a store's XML response, keeps only the code and the message, because the rest
+/// can quote the request's credentials.
+fn describe(error: &(dyn Error + 'static)) -> String {
+    let mut text = error.to_string();
+    for cause in std::iter::successors(error.source(), |&error| error.source()).map(ToString::to_string) {
+        if !text.contains(&cause) {
+            text = format!("{text}: {cause}");
+        }
+    }
+    let Some((request, xml)) = text.split_once('<') else { return text };
+    let element = |name| xml.split_once(&format!("<{name}>"))?.1.split(['<', '\n']).next();
+    format!("{request}{}", ["Code", "Message"].into_iter().filter_map(element).collect::<Vec<_>>().join(": "))
+}
+
+struct ObjectBucket {
+    root: String,
+    objects: Box<dyn ObjectStore>,
+}
+
+impl fmt::Debug for ObjectBucket {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.root)
+    }
+}
+
+/// One operation on one key, which errors name.
+#[derive(Clone, Copy)]
+struct Operation<'a>(&'a ObjectBucket, &'static str, &'a str);
+
+impl Operation<'_> {
+    fn path(self) -> Outcome<Path> {
+        Path::parse(self.2).or_else(|error| self.fail(&error))
+    }
+
+    async fn request<T>(self, request: impl Future<Output = object_store::Result<T>>) -> Outcome<T> {
+        match tokio::time::timeout(DEADLINE, request).await {
+            Ok(result) => result.or_else(|error| self.fail(&error)),
+            Err(error) => self.fail(&error),
+        }
+    }
+
+    fn fail<T>(self, error: &(dyn Error + 'static)) -> Outcome<T> {
+        let Self(bucket, verb, key) = self;
+        Err(unavailable(format!("cannot {verb} {}/{key}: {}", bucket.root, describe(error))))
+    }
+}
+
+fn if_found<T>(result: object_store::Result<T>) -> object_store::Result<Option<T>> {
+    match result {
+        Err(object_store::Error::NotFound { .. }) => Ok(None),
+        other => other.map(Some),
+    }
+}
+
+impl ObjectBucket {
+    async fn download(&self, path: &Path, range: Option<Range<u64>>) -> object_store::Result<Bytes> {
+        let start = range.as_ref().map(|range| range.start);
+        match (self.objects.get_opts(path, GetOptions::new().with_range(range)).await, start) {
+            (Ok(response), _) => response.bytes().await,
+            // A truncated object must count as damaged, and not as a failure of the store.
+            (Err(error @ object_store::Error::Generic { .. }), Some(start)) => match self.objects.head(path).await {
+                Ok(object) if object.size <= start => Ok(Bytes::new()),
+                _ => Err(error),
+            },
+            (Err(error), _) => Err(error),
+        }
+    }
+
+    async fn upload(&self, key: &str, mut content: BoxStream<'_, Outcome<Bytes>>) -> Outcome<()> {
+        let write = Operation(self, "write", key);
+        let (path, mut head, mut size_bytes) = (write.path()?, Vec::new(), 0);
+        while size_bytes <= PART_BYTES {
+            let Some(bytes) = content.try_next().await? else {
+                return write.request(self.objects.put(&path, head.into_iter().collect())).await.map(drop);
+            };
+            size_bytes += bytes.len();
+            head.push(bytes);
+        }
+        let parts = write.request(self.objects.put_multipart(&path)).await?;
+        let mut parts = WriteMultipart::new_with_chunk_size(parts, PART_BYTES);
+        head.into_iter().for_each(|bytes| parts.put(bytes));
+        let written = async {
+            while let Some(bytes) = content.try_next().await? {
+                write.request(parts.wait_for_capacity(CONCURRENT_PARTS)).await?;
+                parts.put(bytes);
+            }
+            Ok(())
+        };
+        if let Err(error) = written.await {
+            let _ = write.request(parts.abort()).await;
+            return Err(error);
+        }
+        write.request(parts.finish()).await.map(drop)
+    }
+}
+
+impl Bucket for ObjectBucket {
+    fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> BoxFuture<'a, Outcome<Option<Bytes>>> {
+        let read = Operation(self, "read", key);
+        async move { read.request(self.download(&read.path()?, range).map(if_found)).await }.boxed()
+    }
+
+    fn put<'a>(&'a self, key: &'a str, content: BoxStream<'a, Outcome<Bytes>>) -> BoxFuture<'a, Outcome<()>> {
+        self.upload(key, content).boxed()
+    }
+
+    fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<(String, u64)>>> {
+        let list = Operation(self, "list", prefix);
+        async move {
+            let (mut listing, mut objects) = (self.objects.list(Some(&list.path()?)), Vec::new());
+            while let Some(object) = list.request(listing.try_next()).await? {
+                objects.push((object.location.into(), object.size));
+            }
+            Ok(objects)
+        }
+        .boxed()
+    }
+
+    fn list_dirs<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<String>>> {
+        let list = Operation(self, "list", prefix);
+        async move {
+            let dirs = list.request(self.objects.list_with_delimiter(Some(&list.path()?))).await?.common_prefixes;
+            Ok(dirs.iter().filter_map(Path::filename).map(str::to_owned).collect())
+        }
+        .boxed()
+    }
+
+    fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Outcome<()>> {
+        let delete = Operation(self, "delete", key);
+        async move { delete.request(self.objects.delete(&delete.path()?).map(if_found)).await.map(drop) }.boxed()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::{StreamExt as _, stream};
+
+    use super::*;
+    use crate::temp_dir::TempDir;
+
+    #[test]
+    fn an_error_omits_the_credentials_that_the_store_quotes() {
+        let response = "403: <?xml?><Error><Code>Bad</Code><Message>No.</Message><Request>token:secret</Request>";
+        assert_eq!(describe(&std::io::Error::other(response)), "403: Bad: No.");
+    }
+
+    #[test]
+    fn an_unknown_option_is_rejected_without_its_value() {
+        let options = vec![("secret_acess_key".to_owned(), "hunter2".to_owned())];
+        let error = open(&Store { root: "s3://b".into(), key_prefix: String::new(), options }).unwrap_err();
+        assert!(error.contains("secret_acess_key") && !error.contains("hunter2"), "{error}");
+    }
+
+    #[tokio::test]
+    async fn an_object_of_any_size_is_created_completely_or_not_at_all() {
+        let dir = TempDir::create().unwrap();
+        let store = Store { root: dir.path.display().to_string(), key_prefix: String::new(), options: Vec::new() };
+        let bucket = open(&store).unwrap();
+        for megabytes in [0_u8, 1, 20] {
+            let content = || stream::iter((0..megabytes).map(|byte| Ok(Bytes::from(vec![byte; 1 << 20]))));
+            let failing = content().chain(stream::iter([Err(unavailable("failed".into()))]));
+            assert_eq!(bucket.put("a/b", failing.boxed()).await.unwrap_err().detail, "failed");
+            assert_eq!(bucket.get("a/b", None).await.unwrap(), None);
+            bucket.put("a/b", content().boxed()).await.unwrap();
+            let size = u64::from(megabytes) << 20;
+            assert_eq!(bucket.list("a").await.unwrap(), [("a/b".to_owned(), size)]);
+            assert_eq!(bucket.get("a/b", Some(size..size + 1)).await.unwrap(), Some(Bytes::new()));
+            bucket.delete("a/b").await.unwrap();
+        }
+        bucket.delete("a/b").await.unwrap();
+    }
+}
