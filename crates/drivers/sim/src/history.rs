@@ -374,6 +374,8 @@ pub enum MachineFault {
     DeposedShareCoordinator,
     /// The node restarted before its full disk had let it create this log, and waited for a leader to copy it from.
     MissingLog(LogId),
+    /// The node could not read this log from remote storage, because of a fault or because the segment was deleted.
+    RemoteReadFailed(LogId),
 }
 
 /// A period in which a machine had a fault. The checkers accept errors during this period that they would otherwise

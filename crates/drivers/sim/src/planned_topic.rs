@@ -24,6 +24,11 @@ impl PlannedTopic {
         self.configs.iter().any(|(name, value)| *name == "cleanup.policy" && value == "compact")
     }
 
+    /// Returns whether the topic has `remote.storage.enable`.
+    pub(crate) fn is_tiered(&self) -> bool {
+        self.configs.iter().any(|(name, _)| *name == "remote.storage.enable")
+    }
+
     /// Returns a numeric config override.
     pub(crate) fn setting(&self, key: &str) -> Option<i64> {
         self.configs.iter().find(|(name, _)| *name == key).and_then(|(_, value)| value.parse().ok())

@@ -96,6 +96,7 @@ fn explains(window: &FaultWindow, op: &Operation, history: &History) -> bool {
             MachineFault::Damaged => reads && history.server_had_fault(MachineFault::Damaged, op),
             MachineFault::DiskFull => !reads || is_new(),
             MachineFault::MissingLog(log) => op.kind.tp().is_some_and(|tp| tp.may_be(log)),
+            MachineFault::RemoteReadFailed(log) => reads && op.kind.tp().is_some_and(|tp| tp.may_be(log)),
             MachineFault::Down
             | MachineFault::FlushesStalled
             | MachineFault::Isolated

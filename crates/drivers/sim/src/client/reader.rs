@@ -41,6 +41,8 @@ struct InFlight {
 pub(crate) struct Reader {
     process: u32,
     isolation_level: IsolationLevel,
+    /// The time before which the reader does not poll in the work phase, in µs.
+    polls_from: u64,
     connected: bool,
     positions: OrdMap<Tp, i64>,
     /// Partitions whose position is out of range.
@@ -52,10 +54,11 @@ pub(crate) struct Reader {
 }
 
 impl Reader {
-    pub(crate) const fn new(process: u32, isolation_level: IsolationLevel) -> Self {
+    pub(crate) const fn new(process: u32, isolation_level: IsolationLevel, polls_from: u64) -> Self {
         Self {
             process,
             isolation_level,
+            polls_from,
             connected: false,
             positions: OrdMap::new(),
             out_of_range: Vec::new(),
@@ -105,6 +108,7 @@ impl Reader {
                 let back = i64::try_from(io.random.below(20_000)).unwrap_or(0);
                 Query::Time(tp, io.wall - back)
             }
+            _ if io.now < self.polls_from => return None,
             _ => {
                 let from = self.positions.get(&tp).copied().unwrap_or(0);
                 Query::Poll { tp, from }

@@ -55,8 +55,12 @@ pub(super) fn build_clients(seed: u64, plan: &Plan) -> Vec<SimClient> {
     for (process, acks) in producers.skip(usize::from(plan.transactions.is_some())) {
         clients.push(Box::new(Producer::new(process, acks, bootstrap(plan))));
     }
-    clients.push(Box::new(Reader::new(10, IsolationLevel::ReadUncommitted)));
-    clients.push(Box::new(Reader::new(11, IsolationLevel::ReadCommitted)));
+    clients.push(Box::new(Reader::new(10, IsolationLevel::ReadUncommitted, 0)));
+    clients.push(Box::new(Reader::new(11, IsolationLevel::ReadCommitted, 0)));
+    if plan.tiering.is_some() {
+        // This reader starts late, so that most of its records come from remote storage.
+        clients.push(Box::new(Reader::new(12, IsolationLevel::ReadCommitted, plan.work_us / 2)));
+    }
     if plan.deletes_records {
         clients.push(Box::new(Admin::new(20)));
     }

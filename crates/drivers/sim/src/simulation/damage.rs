@@ -143,7 +143,7 @@ impl Simulation {
             let is_up = machine.is_serving() && !self.pauses.is_paused(injection.machine) && !machine.has_disk_fault();
             let is_stored = |(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header);
             let is_deleted =
-                !self.metadata.has_topic(log.topic_id) || machine.start_of(log) >= Some(header.next_offset());
+                !self.metadata.has_topic(log.topic_id) || machine.local_start_of(log) >= Some(header.next_offset());
             let is_reported = machine.reports_problem_with(log);
             injection.silent_checks = if is_up && !is_reported { injection.silent_checks + 1 } else { 0 };
             injection.is_repaired = !is_reported && (is_deleted || machine.files_of(log).is_some_and(is_stored));
@@ -179,7 +179,7 @@ impl Simulation {
                 files.is_some_and(|(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header))
             };
             let has_deleted = |machine: &Machine| machine.start_of(log) > Some(offset);
-            let is_deleted = has_deleted(machine) || others.clone().all(has_deleted);
+            let is_deleted = machine.local_start_of(log) > Some(offset) || others.clone().all(has_deleted);
             let is_back =
                 is_deleted || if is_compacted { machine.read_error(log, offset).is_none() } else { is_stored() };
             (!is_back || machine.reports_problem_with(log)).then(|| {

@@ -119,11 +119,16 @@ pub(super) fn compare(
 /// I7: the producer state and leader epochs that were recovered when the log was opened match those from a full scan.
 /// Only logs that still start at offset 0 are checked.
 pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader]) -> Vec<Anomaly> {
-    let mut found = Vec::new();
-    let headers: Vec<_> = headers.iter().take_while(|h| h.base_offset < state.log_end_offset).collect();
-    if state.log_start_offset != Offset::ZERO || headers.first().is_some_and(|h| h.base_offset != Offset::ZERO) {
-        return found;
+    let headers = &headers[..headers.partition_point(|h| h.base_offset < state.log_end_offset)];
+    if state.local_log_start_offset != Offset::ZERO || headers.first().is_some_and(|h| h.base_offset != Offset::ZERO) {
+        return Vec::new();
     }
+    compare_state_from(Offset::ZERO, state, log, headers)
+}
+
+/// Like [`compare_state`], for the `headers` from offset 0 on. The log may have forgotten the records below `start`.
+pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, headers: &[BatchHeader]) -> Vec<Anomaly> {
+    let mut found = Vec::new();
     let mut producers = ProducerTable::default();
     let mut epochs = EpochCache::default();
     for header in headers {
@@ -139,8 +144,9 @@ pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader
             epochs.assign(epoch, header.base_offset);
         }
     }
-    let recovered = state.derived.epochs();
-    if epochs != recovered {
+    let known = |all: EpochCache| if start == Offset::ZERO { all } else { all.slice(&(start..state.log_end_offset)) };
+    let (epochs, recovered) = (known(epochs), known(state.derived.epochs()));
+    if epochs != recovered && (start == Offset::ZERO || start < state.log_end_offset) {
         let detail = format!(
             "{log}: recovered leader epochs {:?}, but a scan gives {:?}",
             recovered.entries(),
@@ -154,7 +160,11 @@ pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader
         let batch = state.batches.last().map(|batch| AppendedBatch { timestamp: state.last_timestamp, ..*batch });
         (id, state.epoch, batch, state.current_txn_first_offset)
     };
-    let last = |table: &ProducerTable| table.iter().map(summarize).collect::<Vec<_>>();
+    let is_known = |(id, _): &(ProducerId, &ProducerState)| {
+        let first = |it: &ProducerState| it.current_txn_first_offset.or_else(|| Some(it.batches.last()?.base_offset()));
+        start == Offset::ZERO || producers.get(*id).and_then(first) >= Some(start)
+    };
+    let last = |table: &ProducerTable| table.iter().filter(is_known).map(summarize).collect::<Vec<_>>();
     let recovered = state.derived.producers();
     if last(&producers) != last(&recovered) {
         let detail =

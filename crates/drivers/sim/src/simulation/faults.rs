@@ -1,6 +1,7 @@
 //! Injects random faults and tracks their fault windows.
 
 use ottla_engine::metadata::SHARE_STATE_TOPIC;
+use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_storage::{CrashKind, Operation};
 
 use super::plan::{DEAD_LETTER_TOPIC, IsolationFaults};
@@ -147,6 +148,7 @@ impl Simulation {
         let mut logs = vec!["topic-", "topic-", "__consumer_offsets-"];
         logs.extend(self.plan.transactions.map(|_| "__transaction_state-"));
         logs.extend(self.plan.share_group.into_iter().flat_map(|_| [SHARE_STATE_TOPIC, DEAD_LETTER_TOPIC]));
+        logs.extend(self.plan.tiering.map(|_| REMOTE_LOG_METADATA_TOPIC));
         let log = *self.faults.pick(&logs);
         let path = match self.plan.log_dirs {
             [_, others @ ..] if !others.is_empty() && self.faults.chance(3, 4) => {
@@ -195,6 +197,7 @@ impl Simulation {
     pub(super) fn drain(&mut self) {
         self.is_draining = true;
         self.network_faults.heal();
+        self.heal_store();
         for machine in 0..self.machines.len() {
             self.resume(machine);
         }

@@ -61,7 +61,7 @@ impl Simulation {
     fn check_sequences(&self, topic: &Topic, partition: i32) -> Option<Anomaly> {
         let leader = self.machines.get(self.leader_of(topic.id, partition)?)?;
         let log = LogId { topic_id: topic.id, partition: PartitionId::new(partition) };
-        let (headers, _) = dump::headers(log, &leader.dump(topic.id, partition));
+        let (headers, _) = dump::headers(log, &self.dump_both_tiers(leader, log));
         dump::compare_sequences(log, &headers)
     }
 
@@ -86,11 +86,12 @@ impl Simulation {
         }
     }
 
-    /// Reads the leader's log directly from storage.
+    /// Reads the leader's log directly from its disk and from the bucket.
     fn final_log(&self, topic: &Topic, tp: &Tp) -> FinalLog {
         let leader = self.leader_of(topic.id, tp.partition).unwrap_or(0);
         let Some(machine) = self.machines.get(leader) else { return FinalLog::default() };
-        let bytes = machine.dump(topic.id, tp.partition);
+        let log = LogId { topic_id: topic.id, partition: PartitionId::new(tp.partition) };
+        let bytes = self.dump_both_tiers(machine, log);
         let (mut records, next) = value::read(&bytes);
         let start = self.history.operations.iter().filter_map(|op| match &op.kind {
             OpKind::StartOffset { tp: at, offset: Some(offset) } if at == tp => Some(*offset),
@@ -103,8 +104,9 @@ impl Simulation {
         // Retention may have advanced the log start offset past any value that a response reported, so also use the
         // first offset in the files. A compacted log is the exception, because compaction removes leading records
         // without advancing the log start offset.
-        let first = if is_compacted { 0 } else { machine.first_offset(topic.id, tp.partition) };
-        let log = LogId { topic_id: topic.id, partition: PartitionId::new(tp.partition) };
+        let first =
+            dump::headers(log, &bytes).0.first().map(|first| first.base_offset).or_else(|| machine.start_of(log));
+        let first = first.filter(|_| !is_compacted).map_or(0, Offset::get);
         let start = start.chain(self.deleted_around_damage(leader, log).map(Offset::get)).fold(first, i64::max);
         records.retain(|record| record.offset >= start);
         let setting = |key: &str| config.and_then(|topic| topic.setting(key));

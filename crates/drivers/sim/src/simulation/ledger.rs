@@ -8,7 +8,7 @@
 //! | I25 | no data batch has a lower epoch than an earlier batch or marker of its producer |
 //! | A23 | every transaction ends soon after the faults stop, so the last stable offset reaches the high watermark |
 
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, PendingBatch};
 use ottla_protocol::records::BatchView;
@@ -70,8 +70,7 @@ impl Ledger {
     }
 
     /// Returns the log and first offset of each open transaction.
-    #[cfg(test)]
-    pub(super) fn open_transactions(&self) -> ottla_collections::OrdSet<(LogId, i64)> {
+    pub(super) fn open_transactions(&self) -> OrdSet<(LogId, i64)> {
         self.open.iter().map(|((log, _), indexes)| (*log, self.logs[log].0.batches[indexes[0]].offsets.start)).collect()
     }
 

@@ -41,6 +41,10 @@ impl MetadataTracker {
         self.partitions.get(&log).map(|(_, partition)| partition)
     }
 
+    pub(super) fn topic_of(&self, log: LogId) -> Option<&str> {
+        self.partitions.get(&log).map(|(topic, _)| &**topic)
+    }
+
     /// The end offset of the newest metadata that any node has applied.
     pub(super) const fn end(&self) -> Offset {
         self.end

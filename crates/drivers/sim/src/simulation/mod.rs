@@ -8,6 +8,7 @@
 //! | drain | finish pending work and read to the end | none |
 
 mod access;
+mod bucket;
 mod calls;
 mod clients;
 mod compaction;
@@ -16,6 +17,7 @@ mod coordinator_faults;
 mod damage;
 mod disk_swaps;
 mod dump;
+mod executor;
 mod faults;
 mod finish;
 mod host;
@@ -33,6 +35,7 @@ mod observation;
 mod operator;
 mod pauses;
 mod plan;
+mod planned_tiering;
 mod probes;
 mod propagation;
 mod queue;
@@ -46,6 +49,7 @@ mod share_group;
 mod share_requests;
 #[cfg(test)]
 mod tests;
+mod tiering;
 mod traffic;
 mod transaction_bugs;
 mod wire;
@@ -74,12 +78,14 @@ use self::network::Network;
 pub use self::observation::Observation;
 use self::pauses::Pauses;
 pub use self::plan::{GroupProtocol, IsolationFaults, Plan, PlannedGroup, PlannedShareGroup, PlannedTransactions};
+pub use self::planned_tiering::PlannedTiering;
 use self::probes::Probes;
 use self::propagation::Propagation;
 use self::queue::Queue;
 use self::reassignments::Move;
 use self::schemas::Schemas;
 use self::share_requests::ShareRequests;
+use self::tiering::Tiering;
 pub use self::traffic::SentFrame;
 use crate::checkers::Anomaly;
 use crate::client::{ClientEvent, Topic};
@@ -134,6 +140,8 @@ enum ScheduledEvent {
     Fault,
     /// Damaged logs are checked, and another log may be damaged.
     Damage,
+    /// Remote storage is checked, and may get a fault.
+    Tiering,
     /// The simulation sends its own requests.
     Probe,
     /// The simulation asks for the share group's offsets.
@@ -197,6 +205,7 @@ pub struct Simulation {
     metadata: MetadataTracker,
     images: Images,
     ledger: Ledger,
+    tiering: Tiering,
     /// The data lost to dropped fsyncs, as (log, first lost offset, recovered log end offset, detection time). Topic
     /// names are looked up at the end of the run, because clients may not have seen a topic yet when its loss is
     /// detected.
@@ -226,8 +235,11 @@ impl Simulation {
         let (is_cluster, is_replicated) = (plan.machines > 1, plan.replication_factor() > 1);
         let share_rules = plan.share_group.map(|planned| planned.rules);
         let history = History { is_cluster, is_replicated, share_rules, ..History::default() };
+        let tiering = Tiering::new(seed);
+        let mut machines: Vec<_> = (0..plan.machines).map(|at| Machine::new(seed, &plan, at)).collect();
+        machines.iter_mut().for_each(|it| it.remote.bucket = plan.tiering().map(|_| tiering.bucket.clone()));
         Self {
-            machines: (0..plan.machines).map(|at| Machine::new(seed, &plan, at)).collect(),
+            machines,
             connections: Connections::default(),
             clients: if plan.has_workload() { clients::build_clients(seed, &plan) } else { Vec::new() },
             plan,
@@ -256,6 +268,7 @@ impl Simulation {
             metadata: MetadataTracker::default(),
             images: Images::default(),
             ledger: Ledger::default(),
+            tiering,
             losses: Vec::new(),
             anomalies: Vec::new(),
             events: Vec::new(),
@@ -284,6 +297,9 @@ impl Simulation {
                     self.history.is_drained = true;
                     if self.history.is_replicated {
                         self.await_convergence();
+                    }
+                    if self.plan.tiering().is_some() {
+                        self.await_remote_storage();
                     }
                     break;
                 }
@@ -344,6 +360,9 @@ impl Simulation {
 
     fn handle(&mut self, event: ScheduledEvent) {
         let Some(event) = self.defer_if_paused(event) else { return };
+        if self.plan.tiering().is_some() {
+            self.apply_bucket_writes();
+        }
         match event {
             ScheduledEvent::Boot { machine } => self.boot(machine),
             ScheduledEvent::Machine { machine, incarnation, task } => {
@@ -373,6 +392,7 @@ impl Simulation {
             }
             ScheduledEvent::Fault => self.inject_fault(),
             ScheduledEvent::Damage => self.on_damage_timer(),
+            ScheduledEvent::Tiering => self.on_tiering_timer(),
             ScheduledEvent::Probe => self.on_probe_timer(),
             ScheduledEvent::DescribeShareGroup => self.describe_share_group(),
             ScheduledEvent::LateRequest(request) => self.deliver_late_request(*request),
@@ -422,10 +442,15 @@ impl Simulation {
             for dispute in disputes {
                 self.queue.push(self.now, ScheduledEvent::Dispute(Box::new(dispute)));
             }
-            for (log, batch) in batches {
-                self.anomalies.extend(self.ledger.add(log, &batch));
+            for (log, batch) in batches.iter().filter(|(_, batch)| batch.summary.is_transactional) {
+                self.anomalies.extend(self.ledger.add(*log, batch));
             }
         }
+        if self.plan.tiering().is_some() {
+            batches.iter().for_each(|(log, batch)| self.on_committed(*log, batch));
+            self.check_remote_output(at);
+        }
+        let machine = &mut self.machines[at];
         let incarnation = machine.incarnation();
         for (time, task) in machine.take_tasks() {
             self.queue.push(time.max(self.now), ScheduledEvent::Machine { machine: at, incarnation, task });

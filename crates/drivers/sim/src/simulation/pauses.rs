@@ -80,6 +80,7 @@ impl Simulation {
             | ScheduledEvent::Fault
             | ScheduledEvent::Dispute(_)
             | ScheduledEvent::Damage
+            | ScheduledEvent::Tiering
             | ScheduledEvent::Probe
             | ScheduledEvent::DescribeShareGroup
             | ScheduledEvent::LateRequest(_)

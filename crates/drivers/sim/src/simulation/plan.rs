@@ -6,9 +6,11 @@ use ottla_client_core::{Assignor, IsolationLevel, TransactionProtocol};
 use ottla_engine::metadata::SHARE_STATE_TOPIC;
 use ottla_protocol::ids::NodeId;
 use ottla_protocol::messages::ApiKey;
+use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_storage::{CrashKind, JournalConfig};
 
 use super::InjectedBug;
+use super::planned_tiering::PlannedTiering;
 use crate::history::ShareRules;
 use crate::planned_topic::PlannedTopic;
 use crate::random::Random;
@@ -265,6 +267,8 @@ pub struct Plan {
     pub share_group: Option<PlannedShareGroup>,
     /// The transactional clients, if any. They cannot be combined with `drops_fsyncs` or `recreates_topics`.
     pub transactions: Option<PlannedTransactions>,
+    /// The use of remote storage, if any. It cannot be combined with `drops_fsyncs`.
+    pub tiering: Option<PlannedTiering>,
     /// The injected bug, if any.
     pub bug: InjectedBug,
     /// Whether node events are included in the report.
@@ -346,6 +350,7 @@ impl Plan {
             group: PlannedGroup::of(seed),
             share_group: None,
             transactions: None,
+            tiering: None,
             bug: InjectedBug::None,
             keeps_events: false,
             is_manual: false,
@@ -359,6 +364,9 @@ impl Plan {
         // hangs if its marker is lost to a dropped fsync or goes to a deleted topic of the same name.
         if !plan.drops_fsyncs && !plan.recreates_topics && Random::stream(seed, "transactional").chance(15, 16) {
             plan.transactions = Some(PlannedTransactions::of(seed));
+        }
+        if plan.has_workload() && !plan.drops_fsyncs && Random::stream(seed, "tiered").chance(1, 4) {
+            plan = plan.with_tiering(seed);
         }
         if Random::stream(seed, "queue").chance(1, 3) { plan.with_share_group(seed) } else { plan }
     }
@@ -423,6 +431,17 @@ impl Plan {
         Self { share_group: Some(PlannedShareGroup::of(seed)), work_us: self.work_us * 3 / 5, ..self }
     }
 
+    /// Returns this plan with the seed's remote storage, unless it already has one, and with `drops_fsyncs` disabled.
+    /// The work phase is then shorter, as with a share group.
+    #[must_use]
+    pub fn with_tiering(mut self, seed: u64) -> Self {
+        if self.tiering.is_some() {
+            return self;
+        }
+        let tiering = Some(PlannedTiering::of(seed, &mut self.topics));
+        Self { tiering, drops_fsyncs: false, work_us: self.work_us * 4 / 5, ..self }
+    }
+
     /// Returns the plan of a manual simulation, which starts without machines.
     pub(super) fn manual(voters: usize) -> Self {
         Self {
@@ -436,6 +455,7 @@ impl Plan {
             has_acls: false,
             share_group: None,
             transactions: None,
+            tiering: None,
             is_manual: true,
             ..Self::of(0)
         }
@@ -445,6 +465,11 @@ impl Plan {
     /// only manual simulations, so there the compiler leaves out whatever depends on this.
     pub(super) const fn has_workload(&self) -> bool {
         !cfg!(target_family = "wasm") && !self.is_manual
+    }
+
+    /// Returns the use of remote storage, which only a workload has.
+    pub(super) const fn tiering(&self) -> Option<PlannedTiering> {
+        if self.has_workload() { self.tiering } else { None }
     }
 
     /// Returns whether replicas are moved between log directories. That requires several directories, no dropped
@@ -476,7 +501,8 @@ impl Plan {
 
     /// Returns whether a planned or internal topic is compacted.
     pub(super) fn is_compacted(&self, name: &str) -> bool {
-        self.topic(name).map_or(![SHARE_STATE_TOPIC, DEAD_LETTER_TOPIC].contains(&name), PlannedTopic::is_compacted)
+        let is_internal_compacted = ![SHARE_STATE_TOPIC, DEAD_LETTER_TOPIC, REMOTE_LOG_METADATA_TOPIC].contains(&name);
+        self.topic(name).map_or(is_internal_compacted, PlannedTopic::is_compacted)
     }
 
     /// Returns the highest replication factor of any topic.

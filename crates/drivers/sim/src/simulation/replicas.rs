@@ -4,9 +4,9 @@
 //! No follower may keep records that its leader has deleted, because the follower would serve them if it became the
 //! leader (A27).
 //!
-//! Replicas apply retention and compaction independently, so logs are compared only from the highest log start offset
-//! onward. For compacted logs, only the latest record of each key is compared. The committed metadata log must also be
-//! identical on all nodes (I18).
+//! Replicas apply retention and compaction independently, so logs are compared only from the highest local log start
+//! offset onward. For compacted logs, only the latest record of each key is compared. The committed metadata log must
+//! also be identical on all nodes (I18).
 
 use std::ops::Range;
 
@@ -26,8 +26,13 @@ const CHECK_INTERVAL_US: u64 = 250_000;
 impl Simulation {
     /// Runs until all replicas are identical, and reports an anomaly if they do not converge in time.
     pub(super) fn await_convergence(&mut self) {
+        self.await_absence(Self::find_difference);
+    }
+
+    /// Runs until `find` returns no anomaly, and reports the anomaly if it persists.
+    pub(super) fn await_absence(&mut self, find: fn(&Self) -> Option<Anomaly>) {
         let deadline = self.now + IN_SYNC_WITHIN_US;
-        while let Some(difference) = self.find_difference() {
+        while let Some(difference) = find(self) {
             if self.now >= deadline {
                 self.anomalies.push(difference);
                 return;
@@ -93,7 +98,7 @@ impl Simulation {
             let detail = format!("{log}: the log start offset of {node} is {own:?}, but the leader's is {leaders:?}");
             return Some(Anomaly { code: "A27", name: "resurrected", detail });
         }
-        let start = replicas().filter_map(|replica| replica.start_of(log)).max()?;
+        let start = replicas().filter_map(|replica| replica.local_start_of(log)).max()?;
         let end = leader.end_of(log)?;
         let own = leader.dump(log.topic_id, log.partition.get());
         replicas().find_map(|follower| {

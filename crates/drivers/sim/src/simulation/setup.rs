@@ -186,6 +186,7 @@ impl Simulation {
         self.schedule_fault(end);
         self.connect_all();
         self.on_probe_timer();
+        self.on_tiering_timer();
         if self.plan.share_group.is_some() {
             self.describe_share_group();
         }

@@ -32,7 +32,7 @@ impl Machine {
         let mut fresh = || Uuid::random(|| (u128::from(ids.next()) << 64) | u128::from(ids.next()));
         let startup_failure = |why: String| Some(Anomaly { code: "L5", name: "no-start", detail: why });
         let manager = match LogManager::start(Arc::new(self.disk.clone()), setup, &mut fresh) {
-            Ok(manager) => manager,
+            Ok(manager) => Arc::new(manager),
             Err(error) => return startup_failure(error.to_string()),
         };
         let incarnation_id = fresh();
@@ -48,6 +48,7 @@ impl Machine {
         let node = Node::new(NodeSetup { config: config.clone(), incarnation_id, seed });
         self.process = Some(NodeProcess {
             node,
+            remote: self.connect_to_bucket(&config, &manager),
             manager,
             started_at: now,
             admission: Admission::new(config.security.quota_burst_seconds, config.max_request_partition_size_limit),
@@ -71,7 +72,7 @@ impl Machine {
         None
     }
 
-    pub(super) fn setup(&self) -> LogManagerConfig {
+    pub(crate) fn setup(&self) -> LogManagerConfig {
         // A single node generates its own cluster id. The nodes of a cluster share a configured one.
         let named = || Uuid::from_u128(u128::from(Random::stream(self.seed, "cluster").next()) << 64).to_string();
         LogManagerConfig {
@@ -141,6 +142,10 @@ impl Machine {
             set("share.coordinator.snapshot.update.records.per.snapshot", &(self.seed % 5 * 8).to_string());
             set("share.coordinator.state.topic.prune.interval.ms", "2000");
             set("share.coordinator.cold.partition.snapshot.interval.ms", "3000");
+        }
+        if let Some(tiering) = self.plan.tiering() {
+            let roll_ms = Random::stream(self.seed, &format!("rolls of machine {}", self.at)).between(150, 1_500);
+            tiering.configure(self.plan.replication_factor(), roll_ms, set);
         }
         if self.plan.bug == InjectedBug::VerificationIsSkipped {
             set("transaction.partition.verification.enable", "false");

@@ -12,8 +12,8 @@ impl Machine {
     /// Executes a disk job, and returns its report if it has one.
     pub(super) fn execute(&mut self, mut job: DiskJob) -> Option<DiskReport> {
         let requested = job.clone();
-        if self.plan.transactions.is_some() {
-            self.transactional_batches.on_job(&job);
+        if self.plan.transactions.is_some() || self.plan.tiering().is_some() {
+            self.batches.on_job(&job);
         }
         if self.plan.bug != InjectedBug::None
             && let Some(fake_report) = self.tamper_with_job(&mut job)
@@ -30,7 +30,10 @@ impl Machine {
             LogAliases::restore(&mut report, original);
         }
         self.track_report(&requested, &report);
-        self.transactional_batches.on_report(&report);
+        self.batches.on_report(&report);
+        if self.plan.tiering().is_some() {
+            self.track_tiered_log(&requested, &report);
+        }
         if self.plan.has_workload() && self.plan.bug != InjectedBug::None {
             self.tamper_with_report(&requested, &mut report);
         }
@@ -72,6 +75,7 @@ impl Machine {
                     path,
                     log_dir: state.log_dir,
                     start,
+                    local_start: state.local_log_start_offset,
                     end,
                     high_watermark: Offset::ZERO,
                     node_high_watermark: Offset::ZERO,
@@ -90,11 +94,16 @@ impl Machine {
                     &DiskReport::Opened(LogId::METADATA, state.clone()),
                 );
             }
-            (DiskJob::Truncate(..) | DiskJob::TruncateFully(..), DiskReport::Opened(log, done)) => {
+            (
+                DiskJob::Truncate(..) | DiskJob::TruncateFully(..) | DiskJob::Restart(_),
+                DiskReport::Opened(log, done),
+            ) => {
                 if let (Some(opened), Ok(state)) = (process.opened.get_mut(log), done) {
                     (opened.start, opened.end) = (state.log_start_offset, state.log_end_offset);
+                    opened.local_start = state.local_log_start_offset;
                     opened.high_watermark = opened.high_watermark.min(state.log_end_offset);
                 }
+                // A restart after remote records is no reset, because the log keeps their producer state.
                 if let DiskJob::TruncateFully(_, at) = job {
                     self.resets.push((*log, at.get()));
                 }
@@ -114,7 +123,7 @@ impl Machine {
             }
             (_, DiskReport::RetentionApplied(log, Ok(passes))) => {
                 if let Some((opened, pass)) = process.opened.get_mut(log).zip(passes.last()) {
-                    opened.start = pass.log_start_offset;
+                    (opened.start, opened.local_start) = (pass.log_start_offset, pass.local_log_start_offset);
                     let (end, uncommitted) = self.retention_ends.entry(*log).or_default();
                     *end = opened.end.max(*end);
                     *uncommitted = (opened.end.get() - opened.high_watermark.get()).max(*uncommitted);

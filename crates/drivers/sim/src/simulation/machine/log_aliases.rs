@@ -38,7 +38,6 @@ impl LogAliases {
             DiskJob::Clean(clean) => &mut clean.log,
             DiskJob::Restart(restart) => &mut restart.log,
             DiskJob::Flush(log, _)
-            | DiskJob::FindUpload(log, _)
             | DiskJob::LoadRecords { log, .. }
             | DiskJob::FindOffset { log, .. }
             | DiskJob::AdvanceLogStart(log, _)
@@ -54,6 +53,7 @@ impl LogAliases {
             DiskJob::Delete(_)
             | DiskJob::MarkStray(_)
             | DiskJob::Scrub(_)
+            | DiskJob::FindUpload(..)
             | DiskJob::DescribeLogDirs(_)
             | DiskJob::WriteQuorumState(_)
             | DiskJob::WriteSnapshot { .. }
@@ -75,13 +75,13 @@ impl LogAliases {
             | DiskReport::RecordsLoaded(log, _)
             | DiskReport::LogStartAdvanced(log, _)
             | DiskReport::RetentionApplied(log, _)
-            | DiskReport::UploadFound(log, _)
             | DiskReport::Cleaned(log, _)
             | DiskReport::Repaired(log, _)
             | DiskReport::Moved(log, _)
             | DiskReport::Deleted(log, _) => *log = original,
             DiskReport::Read(..)
             | DiskReport::OffsetFound(..)
+            | DiskReport::UploadFound(..)
             | DiskReport::Scrubbed(_)
             | DiskReport::LogDirsDescribed(..)
             | DiskReport::QuorumStateWritten(_)

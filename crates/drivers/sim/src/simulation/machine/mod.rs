@@ -11,6 +11,7 @@ mod observed;
 mod queues;
 mod recovery;
 mod registry;
+mod remote;
 #[cfg(test)]
 mod scripted_faults;
 mod sessions;
@@ -18,6 +19,8 @@ mod steps;
 mod uncommitted;
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::task::Waker;
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
@@ -43,6 +46,7 @@ pub(super) use self::metadata_faults::{FileDamage, VERIFY_METADATA_MS};
 use self::queues::QueueOwner;
 use self::recovery::LogHistory;
 use self::registry::Registry;
+use self::remote::{RemoteHistory, RemoteJobs};
 pub(super) use self::sessions::OutgoingResponse;
 use self::sessions::Session;
 pub(super) use self::steps::Dispute;
@@ -74,6 +78,8 @@ pub(crate) enum Task {
     PollRegistry,
     /// Fail the call with this number. The flag is set if the connection was refused.
     FailCall(Sender, u64, bool),
+    /// Continue a job on remote storage.
+    Wake(Waker),
     /// Deliver an input to the node.
     Report(Box<Input>),
     /// Step the node with the inputs that arrived while it was busy.
@@ -106,7 +112,8 @@ pub(crate) struct OutgoingCall {
 struct NodeProcess {
     node: Node,
     config: NodeConfig,
-    manager: LogManager,
+    manager: Arc<LogManager>,
+    remote: Option<RemoteJobs>,
     started_at: u64,
     admission: Admission,
     sessions: OrdMap<ConnectionId, Session>,
@@ -146,6 +153,8 @@ struct OpenedLog {
     /// The `directory.id` of its log directory.
     log_dir: Uuid,
     start: Offset,
+    /// The first offset on the disk, unless `start` is higher.
+    local_start: Offset,
     end: Offset,
     /// The last high watermark that has reached the storage.
     high_watermark: Offset,
@@ -184,7 +193,8 @@ pub(crate) struct Machine {
     log_aliases: LogAliases,
     log_history: LogHistory,
     metadata_faults: MetadataFaults,
-    transactional_batches: UncommittedBatches,
+    batches: UncommittedBatches,
+    pub(super) remote: RemoteHistory,
     truncations: Vec<(LogId, Offset, Offset)>,
     /// The highest end offset and the most uncommitted offsets that each log had when retention was applied, across
     /// incarnations.
@@ -233,7 +243,8 @@ impl Machine {
             log_aliases: LogAliases::default(),
             log_history: LogHistory::default(),
             metadata_faults: MetadataFaults::default(),
-            transactional_batches: UncommittedBatches::default(),
+            batches: UncommittedBatches::new(plan.tiering().is_some()),
+            remote: RemoteHistory::default(),
             truncations: Vec::new(),
             retention_ends: OrdMap::new(),
             resets: Vec::new(),
@@ -316,9 +327,9 @@ impl Machine {
         std::mem::take(&mut self.truncations)
     }
 
-    /// Takes the transactional batches and markers that the high watermark has passed.
+    /// Takes the tracked batches that the high watermark has passed.
     pub(crate) fn take_committed_batches(&mut self) -> Vec<(LogId, PendingBatch)> {
-        std::mem::take(&mut self.transactional_batches.committed)
+        std::mem::take(&mut self.batches.committed)
     }
 
     /// Takes the epochs in which the node became the metadata quorum leader.
@@ -451,15 +462,6 @@ impl Machine {
         self.process.as_ref().map(|process| dump::load(&process.manager, target)).unwrap_or_default()
     }
 
-    /// Returns the first offset in a log's files.
-    pub(crate) fn first_offset(&self, topic_id: TopicId, partition: i32) -> i64 {
-        let log = LogId { topic_id, partition: PartitionId::new(partition) };
-        let (headers, _) = dump::headers(log, &self.dump(topic_id, partition));
-        // An empty log has no batches, so use its log start offset.
-        let first = headers.first().map(|first| first.base_offset).or_else(|| self.start_of(log));
-        first.map_or(0, Offset::get)
-    }
-
     /// Delivers the response to a call, or `None` if the call failed.
     pub(crate) fn on_call_response(
         &mut self,
@@ -495,6 +497,7 @@ impl Machine {
             }
             Task::FailCall(sender, number, _) => self.on_call_response(now, epoch_ms, (sender, number), None),
             Task::Report(input) => self.step(now, epoch_ms, [*input]),
+            Task::Wake(waker) => self.wake_remote_job(now, &waker),
             Task::Step => self.step_inbox(now, epoch_ms),
             Task::Disconnected(connection) => self.disconnected(now, epoch_ms, connection),
             Task::Tick(set) => {
@@ -542,7 +545,7 @@ impl Machine {
             Effect::Denied(_)
             | Effect::SecurityChanged(SecurityChange::UserDeleted(_) | SecurityChange::Configs(_)) => {}
             Effect::CheckConfigs(id, _) => self.schedule_report(now, Input::ConfigsChecked(id, Ok(()))),
-            Effect::Remote(..) => unreachable!("simulated nodes have no remote storage"),
+            Effect::Remote(ticket, job) => self.start_remote_job(now, ticket, *job),
             Effect::IdTaken => unreachable!("simulated nodes have fixed, unique ids"),
             Effect::Call(call) => {
                 self.observe(Observation::of_call(self.at, &call.body));
@@ -558,6 +561,8 @@ impl Machine {
             Effect::Disk(job) => {
                 if let DiskJob::UpdateHighWatermark(log, to) = job {
                     process.opened.entry(log).and_modify(|opened| opened.node_high_watermark = to);
+                    // Uploads and deletions do not wait until this job has reached the storage.
+                    self.plan.tiering().inspect(|_| self.batches.on_job(&job));
                 }
                 if let DiskJob::Delete(log) = job {
                     self.deleted_replicas.push((self.at, log, now));

@@ -1,10 +1,12 @@
-//! Holds the transactional batches that a machine has appended until its high watermark passes them.
+//! Holds the batches that a machine has appended until its high watermark passes them.
 
 use ottla_collections::OrdMap;
 use ottla_protocol::log::{DiskJob, DiskReport, LogId, PendingBatch};
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct UncommittedBatches {
+    /// Whether all batches are tracked, or only transactional ones.
+    tracks_all: bool,
     /// Each log's batches, in offset order. They are kept across a crash, because they may still be in the recovered
     /// log.
     logs: OrdMap<LogId, Vec<PendingBatch>>,
@@ -13,13 +15,18 @@ pub(super) struct UncommittedBatches {
 }
 
 impl UncommittedBatches {
+    pub(super) fn new(tracks_all: bool) -> Self {
+        Self { tracks_all, logs: OrdMap::new(), committed: Vec::new() }
+    }
+
     /// Handles a job that is about to run. An append is tracked even if it fails, because it may still reach the disk.
     pub(super) fn on_job(&mut self, job: &DiskJob) {
         match job {
             DiskJob::Append(write) => {
                 let (batches, first) = (self.logs.entry(write.log).or_default(), write.batches.first());
                 batches.retain(|earlier| first.is_none_or(|first| earlier.base_offset < first.base_offset));
-                batches.extend(write.batches.iter().filter(|batch| batch.summary.is_transactional).cloned());
+                batches
+                    .extend(write.batches.iter().filter(|it| self.tracks_all || it.summary.is_transactional).cloned());
             }
             DiskJob::UpdateHighWatermark(log, to) => {
                 let Some(batches) = self.logs.get_mut(log) else { return };
@@ -27,6 +34,7 @@ impl UncommittedBatches {
             }
             // The batches are discarded, and the log continues at a later offset.
             DiskJob::TruncateFully(log, _) => drop(self.logs.remove(log)),
+            DiskJob::Restart(restart) => drop(self.logs.remove(&restart.log)),
             _ => {}
         }
     }

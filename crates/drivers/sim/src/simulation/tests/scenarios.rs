@@ -41,6 +41,7 @@ impl Simulation {
             has_faults: false,
             drops_fsyncs: false,
             share_group: None,
+            tiering: None,
             deletes_records: false,
             recreates_topics: false,
             log_move_rate: None,

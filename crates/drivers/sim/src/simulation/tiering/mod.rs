@@ -1,0 +1,200 @@
+//! Injects faults into the object store, and checks tiered storage and backups against the committed logs.
+//!
+//! | check | property | module |
+//! |---|---|---|
+//! | A47 | every record that is only remote is in a finished segment, whose objects exist | [`segments`] |
+//! | A48 | a segment equals the committed log, and ends below the last stable offset | [`segments`] |
+//! | A49 | no object changes, and none is deleted while it is needed | [`segments`] |
+//! | A50 | a restore gives a range of the committed log, without open or aborted transactions | [`restore`] |
+//! | I7 | a log that starts after remote records has the state of a full replay | [`segments`] |
+//! | I39 | the downloads of a node fit in its cache | this |
+//! | L8 | after the faults, uploads, deletions and backups catch up | [`progress`] |
+
+mod progress;
+mod restore;
+mod segments;
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{LogId, PendingBatch, StorageErrorKind};
+use ottla_protocol::records::BatchView;
+use ottla_protocol::remote::{
+    REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteRecord, RemoteReport, RemoteSegment, SegmentState,
+};
+
+use super::bucket::{SimBucket, StoreFault};
+use super::{Anomaly, ScheduledEvent, Simulation};
+use crate::history::{FaultWindow, MachineFault};
+use crate::random::Random;
+
+/// The mean interval of the checks, in µs.
+const CHECK_INTERVAL_US: u64 = 250_000;
+/// The longest fault of the store, in µs.
+const FAULT_MAX_US: u64 = 6_000_000;
+/// How long a node may return the error of a remote read, in µs.
+const ERROR_RETURNED_WITHIN_US: u64 = 600_000;
+
+#[derive(Debug)]
+pub(super) struct Tiering {
+    pub(super) bucket: SimBucket,
+    random: Random,
+    /// Every batch that has been below a high watermark, as it is stored.
+    committed: OrdMap<(LogId, Offset), Bytes>,
+    /// The segments in `__remote_log_metadata`, by the key of their objects without the suffix.
+    segments: OrdMap<String, ListedSegment>,
+    /// The objects that were written after the deletion of their segment or topic had started.
+    late_objects: OrdSet<String>,
+    /// The partitions whose backup has ever had a manifest, as `<topic id>/<partition>`.
+    backed_up: OrdSet<String>,
+}
+
+#[derive(Debug)]
+struct ListedSegment {
+    segment: Arc<RemoteSegment>,
+    state: SegmentState,
+    was_finished: bool,
+}
+
+impl Tiering {
+    pub(super) fn new(seed: u64) -> Self {
+        Self {
+            bucket: SimBucket::new(seed),
+            random: Random::stream(seed, "store faults"),
+            committed: OrdMap::new(),
+            segments: OrdMap::new(),
+            late_objects: OrdSet::new(),
+            backed_up: OrdSet::new(),
+        }
+    }
+
+    /// Returns the committed batches that start within `offsets`.
+    fn committed(&self, log: LogId, offsets: Range<Offset>) -> Bytes {
+        let batches = self.committed.range((log, offsets.start)..(log, offsets.end));
+        batches.map(|(_, batch)| &batch[..]).collect::<Vec<_>>().concat().into()
+    }
+
+    /// Returns the segments that a reader may use, in offset order.
+    fn finished(&self, log: LogId) -> impl Iterator<Item = (&String, &RemoteSegment)> {
+        let is_finished = move |it: &ListedSegment| it.segment.log == log && it.state == SegmentState::CopyFinished;
+        self.segments.iter().filter(move |(_, it)| is_finished(it)).map(|(stem, it)| (stem, &*it.segment))
+    }
+
+    fn has_manifest(&self, log: LogId) -> bool {
+        self.backed_up.contains(&format!("{}/{}", log.topic_id, log.partition))
+    }
+
+    fn apply(&mut self, record: RemoteRecord) {
+        match record {
+            RemoteRecord::Added { segment, .. } => {
+                let RemoteSegment { topic, log, offsets, id, .. } = &*segment;
+                let stem = format!("{topic}-{}/{}/{:020}-{id}", log.topic_id, log.partition, offsets.start.get());
+                let listed = ListedSegment { segment, state: SegmentState::CopyStarted, was_finished: false };
+                self.segments.entry(stem).or_insert(listed);
+            }
+            RemoteRecord::Updated(_, id, state) => {
+                for listed in self.segments.values_mut().filter(|it| it.segment.id == id && it.state < state) {
+                    listed.state = state;
+                    listed.was_finished |= state == SegmentState::CopyFinished;
+                }
+            }
+        }
+    }
+}
+
+impl Simulation {
+    /// Records a batch that is below the high watermark of some replica.
+    pub(super) fn on_committed(&mut self, log: LogId, batch: &PendingBatch) {
+        if log == LogId::METADATA || self.tiering.committed.contains_key(&(log, batch.base_offset)) {
+            return;
+        }
+        let mut bytes = batch.bytes.to_vec();
+        bytes[..8].copy_from_slice(&batch.base_offset.get().to_be_bytes());
+        bytes[12..16].copy_from_slice(&batch.leader_epoch.get().to_be_bytes());
+        if self.metadata.topic_of(log) == Some(REMOTE_LOG_METADATA_TOPIC) {
+            let records = BatchView::parse(&bytes).ok().and_then(|view| view.records()).into_iter().flatten();
+            let values = records.filter_map(|record| Some(Bytes::copy_from_slice(record.ok()?.value?)));
+            values.filter_map(|value| RemoteRecord::from_value(value).ok()?).for_each(|it| self.tiering.apply(it));
+        }
+        self.tiering.committed.insert((log, batch.base_offset), bytes.into());
+    }
+
+    /// Checks what a machine's remote jobs and tiered logs have done in the current event.
+    pub(super) fn check_remote_output(&mut self, at: usize) {
+        for (log, state) in std::mem::take(&mut self.machines[at].remote.opened) {
+            self.check_state_after_remote_records(at, log, &state);
+        }
+        for report in std::mem::take(&mut self.machines[at].remote.failures) {
+            if let Some(log) = self.excused_read(&report) {
+                let (kind, until) = (MachineFault::RemoteReadFailed(log), self.now + ERROR_RETURNED_WITHIN_US);
+                self.history.fault_windows.push(FaultWindow { machine: at, kind, from: self.now, until });
+            }
+        }
+    }
+
+    /// Returns the log of a failed read, if a fault or a deletion explains the failure.
+    fn excused_read(&self, report: &RemoteReport) -> Option<LogId> {
+        let (log, from) = match &report.job {
+            RemoteJob::Read(read, _) => (read.log, read.from),
+            RemoteJob::FindOffset { log, lineage, .. } => {
+                (*log, lineage.from(Offset::ZERO).first().map_or(Offset::ZERO, |link| link.offsets.start))
+            }
+            _ => return None,
+        };
+        let has_fault = match report.result.as_ref().err()?.kind {
+            // Without its leader, a node cannot load `__remote_log_metadata`, so any fault may be the cause.
+            StorageErrorKind::Remote => self.tiering.bucket.store().fault.is_some() || self.has_had_machine_fault(),
+            StorageErrorKind::RemoteCorrupt => self.tiering.bucket.store().has_corrupted,
+            _ => return None,
+        };
+        (has_fault || from < self.highest_start(log) || !self.metadata.has_topic(log.topic_id)).then_some(log)
+    }
+
+    fn has_had_machine_fault(&self) -> bool {
+        self.history.fault_windows.iter().any(|window| !matches!(window.kind, MachineFault::RemoteReadFailed(_)))
+    }
+
+    /// Returns the highest start offset that any replica has had. A29 checks that it is justified.
+    fn highest_start(&self, log: LogId) -> Offset {
+        self.machines.iter().filter_map(|it| it.remote.highest_starts.get(&log)).copied().max().unwrap_or_default()
+    }
+
+    /// Runs the periodic checks, may inject a fault, and schedules the next call.
+    pub(super) fn on_tiering_timer(&mut self) {
+        let Some(planned) = self.plan.tiering() else { return };
+        self.queue.push(self.now + self.tiering.random.below(2 * CHECK_INTERVAL_US), ScheduledEvent::Tiering);
+        let overfull = self.machines.iter().find(|it| it.cached_bytes() > planned.cache_bytes).map(|machine| {
+            let detail = format!("node {} holds {} bytes of downloads", machine.node_id(), machine.cached_bytes());
+            Anomaly { code: "I39", name: "cache-overflow", detail }
+        });
+        let restores = planned.backup_interval_ms > 0 && !self.is_draining && self.tiering.random.chance(1, 16);
+        let wrong_restore = restores.then(|| self.check_restores()).flatten();
+        for anomaly in [overfull, self.find_remote_gap(), wrong_restore].into_iter().flatten() {
+            if self.anomalies.iter().all(|earlier| earlier.code != anomaly.code) {
+                self.anomalies.push(anomaly);
+            }
+        }
+        let is_healthy = self.tiering.bucket.store().fault.is_none_or(|(.., until)| until <= self.now);
+        let random = &mut self.tiering.random;
+        if self.plan.has_faults && !self.is_draining && is_healthy && random.chance(1, 12) {
+            use StoreFault::{Corrupt, Flaky, Hang, NoDeletions, Outage, Slow};
+            let fault = *random.pick(&[Slow, Outage, Hang, Flaky, Flaky, Corrupt, NoDeletions]);
+            let only = usize::try_from(random.below(3 * self.machines.len() as u64)).ok();
+            let us = random.below(FAULT_MAX_US);
+            self.break_store(fault, only.filter(|at| *at < self.machines.len()), us);
+        }
+    }
+
+    /// Makes the requests of one machine, or of all, fail for `us` µs or until the drain phase.
+    pub(super) fn break_store(&mut self, fault: StoreFault, only: Option<usize>, us: u64) {
+        self.machines[only.unwrap_or(0)].log_fault(self.now, format_args!("store: {fault:?} of {only:?} for {us} us"));
+        self.tiering.bucket.store().fault = Some((fault, only, self.now + us));
+    }
+
+    pub(super) fn heal_store(&self) {
+        self.tiering.bucket.store().fault.iter_mut().for_each(|(.., until)| *until = self.now);
+    }
+}

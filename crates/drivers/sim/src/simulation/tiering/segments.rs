@@ -1,0 +1,127 @@
+//! Compares the remote segments with the committed logs (A47, A48, A49 and I7).
+
+use bytes::Bytes;
+use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::log::{LogId, LogState};
+use ottla_protocol::records::batches;
+use ottla_protocol::remote::SegmentState;
+
+use super::super::{Anomaly, Machine, Simulation, dump};
+
+impl Simulation {
+    /// Applies the writes that have reached the store, and checks each of them.
+    pub(in crate::simulation) fn apply_bucket_writes(&mut self) {
+        let bucket = self.tiering.bucket.clone();
+        let mut store = bucket.store();
+        while let Some((key, content)) = store.pop_due(self.now) {
+            self.anomalies.extend(self.check_write(&key, store.objects.get(&key), content.as_ref()));
+            if content.is_some() && self.is_being_deleted(&key) {
+                self.tiering.late_objects.insert(key.clone());
+            }
+            let manifest_dir = || Some(key.strip_suffix(".json")?.split_once("/logs/")?.1.rsplit_once('/')?.0);
+            self.tiering.backed_up.extend(manifest_dir().map(str::to_owned));
+            match content {
+                Some(content) => store.objects.insert(key, content),
+                None => store.objects.remove(&key),
+            };
+        }
+    }
+
+    /// Checks that an object may change from `old` to `new`. `None` means that it does not exist.
+    pub(in crate::simulation) fn check_write(
+        &self,
+        key: &str,
+        old: Option<&Bytes>,
+        new: Option<&Bytes>,
+    ) -> Option<Anomaly> {
+        let anomaly = |code, name, why: &str| Some(Anomaly { code, name, detail: format!("{key} {why}") });
+        // A broker's mark advances, and the snapshots of one offset differ in the time at which they were taken.
+        let is_mutable = key.contains("/brokers/") || key.ends_with(".checkpoint");
+        if old.zip(new).is_some_and(|(old, new)| old != new) && !is_mutable {
+            return anomaly("A49", "unsafe-write", "was overwritten with other bytes");
+        }
+        // A50 checks the objects of the backup.
+        let (stem, suffix) = key.rsplit_once('.').filter(|_| !key.starts_with("ottla/"))?;
+        let Some(listed) = self.tiering.segments.get(stem) else {
+            return anomaly("A49", "unsafe-write", "belongs to no segment in __remote_log_metadata");
+        };
+        let (log, offsets) = (listed.segment.log, listed.segment.offsets.clone());
+        let is_needed = || self.metadata.has_topic(log.topic_id) && offsets.end > self.highest_start(log);
+        let is_open = |(other, first): &(LogId, i64)| *other == log && *first < offsets.end.get();
+        match new {
+            None if listed.was_finished && is_needed() => {
+                anomaly("A49", "unsafe-write", "was deleted, but is not below any replica's log start offset")
+            }
+            Some(new) if suffix == "log" && *new != self.tiering.committed(log, offsets.clone()) => {
+                anomaly("A48", "wrong-segment", &format!("differs from the committed batches at {offsets:?}"))
+            }
+            Some(_) if self.ledger.open_transactions().iter().any(is_open) => {
+                anomaly("A48", "wrong-segment", "ends above the last stable offset")
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether an object belongs to a deleted topic, or to a segment whose deletion has started.
+    pub(super) fn is_being_deleted(&self, key: &str) -> bool {
+        let listed = key.rsplit_once('.').and_then(|(stem, _)| self.tiering.segments.get(stem));
+        let backed_up = || Uuid::parse(key.split_once("/logs/")?.1.split_once('/')?.0);
+        listed.is_some_and(|it| it.state >= SegmentState::DeleteStarted)
+            || listed
+                .map(|it| it.segment.log.topic_id)
+                .or_else(backed_up)
+                .is_some_and(|it| !self.metadata.has_topic(it))
+    }
+
+    /// A47. A replica may not know yet that another one has deleted records, so those are not required.
+    pub(in crate::simulation) fn find_remote_gap(&self) -> Option<Anomaly> {
+        self.metadata.partitions().find_map(|(log, ..)| {
+            let end = self.machines.iter().filter_map(|machine| machine.local_start_of(log)).max()?;
+            self.find_gap(log, self.highest_start(log), end)
+        })
+    }
+
+    pub(super) fn find_gap(&self, log: LogId, mut from: Offset, end: Offset) -> Option<Anomaly> {
+        let store = self.tiering.bucket.store();
+        let exists =
+            |stem| ["log", "indexes", "rsm-manifest"].map(|it| store.objects.contains_key(&format!("{stem}.{it}")));
+        for (stem, segment) in self.tiering.finished(log) {
+            if segment.offsets.contains(&from) && exists(stem) == [true; 3] {
+                from = segment.offsets.end;
+            }
+        }
+        (from < end).then(|| {
+            let detail = format!("{log}: a replica's files start at {end}, but no remote segment has offset {from}");
+            Anomaly { code: "A47", name: "remote-gap", detail }
+        })
+    }
+
+    /// Returns all batches of a replica, from the bucket and from its disk.
+    pub(in crate::simulation) fn dump_both_tiers(&self, machine: &Machine, log: LogId) -> Bytes {
+        let local = machine.dump(log.topic_id, log.partition.get());
+        let Some((start, end)) = machine.start_of(log).zip(machine.local_start_of(log)).filter(|it| it.0 < it.1) else {
+            return local;
+        };
+        let (store, mut all, mut next) = (self.tiering.bucket.store(), Vec::new(), Offset::ZERO);
+        for (stem, _) in self.tiering.finished(log).filter(|(_, segment)| segment.offsets.end > start) {
+            for batch in store.objects.get(&format!("{stem}.log")).into_iter().flat_map(|it| batches(it)).flatten() {
+                if (next..end).contains(&batch.header().base_offset) {
+                    all.extend_from_slice(batch.bytes());
+                    next = batch.header().next_offset();
+                }
+            }
+        }
+        [all.into(), local].concat().into()
+    }
+
+    /// I7 for a log whose first records are remote, such as a follower's that has skipped them.
+    pub(in crate::simulation) fn check_state_after_remote_records(&mut self, at: usize, log: LogId, state: &LogState) {
+        let remote = self.tiering.committed(log, Offset::ZERO..state.local_log_start_offset);
+        let bytes = [remote, self.machines[at].dump(log.topic_id, log.partition.get())].concat().into();
+        let (headers, _) = dump::headers(log, &bytes);
+        // The disk may have failed, or the node may have stopped, since the log was opened.
+        if headers.last().is_some_and(|last| last.next_offset() == state.log_end_offset) {
+            self.anomalies.extend(dump::compare_state_from(self.highest_start(log), state, log, &headers));
+        }
+    }
+}
