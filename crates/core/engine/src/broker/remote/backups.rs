@@ -130,6 +130,8 @@ impl Backups {
             if copies_metadata(cx) && copied_end != Some(cx.image.end_offset) {
                 self.add_pending(LogId::METADATA);
             }
+            // Includes the logs that have waited for their lineage, and that this broker no longer leads.
+            self.pending.iter().filter(|(_, it)| it.running.is_none()).for_each(|(log, _)| self.queue.push(*log));
             self.copied.retain(|log, _| *log == LogId::METADATA || replicas.get(*log).is_some_and(Replica::is_leader));
             let oldest = self.pending.values().map(|pending| pending.since).min();
             self.mark(oldest.unwrap_or(started_at), cx);
