@@ -2,6 +2,7 @@
 
 mod lost_data;
 mod scenarios;
+mod tiering;
 mod transactions;
 
 use ottla_engine::Node;

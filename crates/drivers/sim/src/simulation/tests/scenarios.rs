@@ -72,11 +72,11 @@ impl Simulation {
     }
 
     /// Returns the partition under test.
-    fn log(&self) -> LogId {
+    pub(super) fn log(&self) -> LogId {
         LogId { topic_id: self.topics[0].id, partition: PartitionId::new(0) }
     }
 
-    fn leader(&self) -> Option<usize> {
+    pub(super) fn leader(&self) -> Option<usize> {
         self.leader_of(self.log().topic_id, 0)
     }
 
@@ -101,6 +101,28 @@ impl Simulation {
         self.await_progress();
         self.drain();
         assert_eq!(self.run().anomalies, []);
+    }
+
+    /// Commits a batch of ten records that the history does not know. Returns its base offset.
+    pub(super) fn produce(&mut self, timestamp: Timestamp) -> Offset {
+        let (log, leader) = (self.log(), self.leader().unwrap());
+        let (base, mut batch) = (self.machines[leader].end_of(log).unwrap(), BatchBuilder::new());
+        (0..10).for_each(|_| batch.push(&NewRecord { timestamp, key: None, value: None, headers: &[] }));
+        let data = PartitionProduceData { records: Some(Records::Memory(batch.build())), ..Default::default() };
+        let name = self.topics[0].name.to_string();
+        let topic_data = vec![TopicProduceData { name, partition_data: vec![data], ..Default::default() }];
+        self.send_to(leader, 9, ProduceRequest { acks: -1, timeout_ms: 5000, topic_data, ..Default::default() }.into());
+        self.run_until("the batch is committed", |sim| sim.machines[leader].high_watermark(log) > base);
+        base
+    }
+
+    pub(super) fn delete_records(&mut self, start: Offset) {
+        let (log, leader) = (self.log(), self.leader().unwrap());
+        let partitions = vec![DeleteRecordsPartition { offset: start.get(), ..Default::default() }];
+        let topics =
+            vec![DeleteRecordsTopic { name: self.topics[0].name.to_string(), partitions, ..Default::default() }];
+        self.send_to(leader, 2, DeleteRecordsRequest { topics, timeout_ms: 5000, ..Default::default() }.into());
+        self.run_until("the records are deleted", |sim| sim.machines[leader].start_of(log) == Some(start));
     }
 
     /// Partitions a machine from all other machines and from half of the clients, for `us` µs.
@@ -403,22 +425,8 @@ fn records_deleted_inside_a_batch_stay_deleted_on_a_new_replica() {
         sim.drain();
         sim.run_until("the clients are done", Simulation::is_done);
         let leader = sim.leader().unwrap();
-        let base = sim.machines[leader].end_of(log).unwrap();
-        let mut batch = BatchBuilder::new();
-        for _ in 0..10 {
-            batch.push(&NewRecord { timestamp: Timestamp::new(sim.wall()), key: None, value: None, headers: &[] });
-        }
-        let name = sim.topics[0].name.to_string();
-        let data = PartitionProduceData { records: Some(Records::Memory(batch.build())), ..Default::default() };
-        let topic_data =
-            vec![TopicProduceData { name: name.clone(), partition_data: vec![data], ..Default::default() }];
-        sim.send_to(leader, 9, ProduceRequest { acks: -1, timeout_ms: 5000, topic_data, ..Default::default() }.into());
-        sim.run_for(2 * SECOND_US);
-        let start = Offset::new(base.get() + 5);
-        let partitions = vec![DeleteRecordsPartition { offset: start.get(), ..Default::default() }];
-        let topics = vec![DeleteRecordsTopic { name, partitions, ..Default::default() }];
-        sim.send_to(leader, 2, DeleteRecordsRequest { topics, timeout_ms: 5000, ..Default::default() }.into());
-        sim.run_until("the records are deleted", |sim| sim.machines[leader].start_of(log) == Some(start));
+        let start = Offset::new(sim.produce(Timestamp::new(sim.wall())).get() + 5);
+        sim.delete_records(start);
 
         let replicas = sim.metadata.partition(log).unwrap().replicas.clone();
         let newcomer = sim.machines.iter().position(|machine| !replicas.contains(&machine.node_id())).unwrap();

@@ -43,7 +43,7 @@ pub(super) struct Tiering {
     pub(super) bucket: SimBucket,
     random: Random,
     /// Every batch that has been below a high watermark, as it is stored.
-    committed: OrdMap<(LogId, Offset), Bytes>,
+    pub(super) committed: OrdMap<(LogId, Offset), Bytes>,
     /// The segments in `__remote_log_metadata`, by the key of their objects without the suffix.
     segments: OrdMap<String, ListedSegment>,
     /// The objects that were written after the deletion of their segment or topic had started.

@@ -1,0 +1,293 @@
+//! Scripted scenarios with tiered storage and backups. Most reproduce a bug that another implementation has had.
+
+use bytes::Bytes;
+use ottla_engine::problem::Problem;
+use ottla_protocol::ids::{NodeId, Offset, Timestamp};
+use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
+use ottla_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
+
+use super::super::bucket::StoreFault;
+use super::scenarios::{MACHINES, SECOND_US};
+use super::{Plan, Simulation};
+use crate::simulation::{PlannedTiering, PlannedTransactions};
+
+const FOREVER_US: u64 = 600 * SECOND_US;
+
+/// Returns a plan with one tiered topic, whose segments are deleted from the disks soon after their upload.
+fn plan(machines: usize, configs: &[(&'static str, &str)]) -> Plan {
+    let mut plan = Simulation::loaded_plan(0, machines, machines);
+    let configs = [("remote.storage.enable", "true"), ("local.retention.ms", "200")].iter().chain(configs);
+    plan.topics[0].configs = configs.map(|(name, value)| (*name, (*value).to_owned())).collect();
+    plan.topics[0].replication_factor = machines.try_into().unwrap();
+    let tiering = Some(PlannedTiering {
+        backup_interval_ms: 0,
+        chunk_bytes: 4_000,
+        cache_bytes: 10_000_000,
+        metadata_partitions: 1,
+        skips_uploaded_records: false,
+        bytes_per_second: 1 << 40,
+    });
+    Plan {
+        tiering,
+        transactions: None,
+        has_acls: false,
+        validates_schemas: false,
+        quota_bytes_per_second: None,
+        ..plan
+    }
+}
+
+fn with_backups(plan: Plan) -> Plan {
+    Plan { tiering: plan.tiering.map(|it| PlannedTiering { backup_interval_ms: 1_000, ..it }), ..plan }
+}
+
+impl Simulation {
+    /// Returns a cluster with active clients, once the leader has records that are only remote.
+    fn tiered(plan: Plan) -> Self {
+        let mut sim = Self::under_plan(0, plan);
+        sim.await_local_deletion();
+        sim
+    }
+
+    fn local_start(&self) -> Option<Offset> {
+        self.machines[self.leader()?].local_start_of(self.log())
+    }
+
+    fn await_local_deletion(&mut self) {
+        let before = self.local_start().max(Some(Offset::ZERO));
+        self.run_until("a local segment is deleted", |sim| sim.local_start() > before);
+    }
+
+    /// Lets the clients finish. A test that then changes the log by itself cannot use the checkers of the history.
+    fn stop_clients(&mut self) {
+        self.drain();
+        self.run_until("the clients are done", Self::is_done);
+    }
+
+    fn assert_caught_up(&mut self) {
+        self.await_remote_storage();
+        assert_eq!(self.anomalies, []);
+    }
+
+    fn drain_and_verify(mut self) {
+        self.drain();
+        assert_eq!(self.run().anomalies, []);
+    }
+
+    fn count_objects(&self, text: &str) -> usize {
+        self.tiering.bucket.store().objects.keys().filter(|key| key.contains(text)).count()
+    }
+
+    fn alter_topic(&mut self, configs: &[(&str, &str)]) {
+        let config = |(name, value): &(&str, &str)| AlterableConfig {
+            name: (*name).to_owned(),
+            value: Some((*value).to_owned()),
+            ..Default::default()
+        };
+        self.plan.topics[0].configs.retain(|(planned, _)| configs.iter().all(|(name, _)| name != planned));
+        let (resource_name, configs) = ("topic-0".to_owned(), configs.iter().map(config).collect());
+        let resources = vec![AlterConfigsResource { resource_type: 2, resource_name, configs, ..Default::default() }];
+        self.send_to(0, 1, IncrementalAlterConfigsRequest { resources, ..Default::default() }.into());
+    }
+
+    fn delete_topic(&mut self) {
+        self.history.incarnations[0].delete_requested_at = Some(self.now);
+        let topic_names = vec!["topic-0".to_owned()];
+        self.send_to(0, 5, DeleteTopicsRequest { topic_names, timeout_ms: 5000, ..Default::default() }.into());
+        self.run_until("the topic is deleted", |sim| !sim.metadata.has_topic(sim.log().topic_id));
+    }
+}
+
+/// KAFKA-15351 and KAFKA-17995.
+#[test]
+fn restarts_and_a_retention_longer_than_the_unix_time_keep_the_remote_records() {
+    let mut sim = Simulation::tiered(plan(1, &[("retention.ms", "4000000000000000000")]));
+    for restart in [Simulation::stop, |sim: &mut Simulation, at| sim.crash_for(at, 10_000)] {
+        restart(&mut sim, 0);
+        sim.run_until("the node is back", Simulation::is_healthy);
+        assert_eq!(sim.machines[0].start_of(sim.log()), Some(Offset::ZERO));
+    }
+    sim.drain_and_verify();
+}
+
+/// KAFKA-20732, KAFKA-17062, KAFKA-16890, KAFKA-15479 and KAFKA-15352.
+#[test]
+fn retention_counts_each_byte_once_after_failed_uploads_and_a_leader_change() {
+    let mut sim = Simulation::tiered(plan(MACHINES, &[("retention.bytes", "30000")]));
+    sim.break_store(StoreFault::Flaky, None, 2 * SECOND_US);
+    sim.run_for(SECOND_US);
+    sim.crash_for(sim.leader().unwrap(), SECOND_US);
+    sim.run_for(2 * SECOND_US);
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let leader = &sim.machines[sim.leader().unwrap()];
+    assert!(leader.start_of(sim.log()) > Some(Offset::ZERO));
+    assert!(sim.dump_both_tiers(leader, sim.log()).len() >= 30_000);
+    sim.drain_and_verify();
+}
+
+/// KAFKA-19995 and KAFKA-19425.
+#[test]
+fn a_hung_store_delays_no_write_or_election_and_is_reported_as_lag() {
+    let mut sim = Simulation::tiered(plan(MACHINES, &[]));
+    sim.break_store(StoreFault::Hang, None, FOREVER_US);
+    let leader = sim.leader().unwrap();
+    sim.crash_for(leader, SECOND_US);
+    sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != leader));
+    sim.await_progress();
+    sim.run_until("the leader reports the failure and the lag", |sim| {
+        let node = sim.machines[sim.leader().unwrap()].node().unwrap();
+        node.problems().any(|it| matches!(it, Problem::RemoteStorageFailing(_)))
+            && node.remote_storage().partitions.iter().any(|it| it.lag_segments > 1)
+    });
+    sim.drain_and_verify();
+}
+
+/// KAFKA-17801. The last reader takes the aborted transactions from the new leader's remote segments.
+#[test]
+fn a_replica_with_an_empty_disk_skips_the_remote_records_and_can_lead() {
+    let mut sim = Simulation::tiered(plan(MACHINES, &[]).with_transactions(PlannedTransactions::of(0)));
+    let (log, leader) = (sim.log(), sim.leader().unwrap());
+    let emptied = (leader + 1) % MACHINES;
+    sim.crash_for(emptied, 10_000);
+    sim.empty_disk(emptied);
+    sim.run_until("the replica has a log", |sim| sim.machines[emptied].end_of(log) > Some(Offset::ZERO));
+    let machine = &sim.machines[emptied];
+    assert_eq!((machine.start_of(log), machine.local_start_of(log)), (Some(Offset::ZERO), machine.end_of(log)));
+    sim.reassign(log, &[machine.node_id()]);
+    sim.run_until("it leads", |sim| sim.leader() == Some(emptied));
+    sim.drain_and_verify();
+}
+
+/// KAFKA-15241.
+#[test]
+fn after_an_unclean_election_uploads_resume_where_the_histories_diverge() {
+    let mut sim = Simulation::tiered(plan(MACHINES, &[("unclean.leader.election.enable", "true")]));
+    sim.stop_clients();
+    let (log, leader) = (sim.log(), sim.leader().unwrap());
+    let behind = (leader + 1) % MACHINES;
+    let replicas: Vec<NodeId> = [leader, behind].map(|at| sim.machines[at].node_id()).into();
+    sim.reassign(log, &replicas);
+    sim.run_until("two replicas remain", |sim| sim.isr_size() == 2);
+    sim.assert_caught_up();
+    let fork = sim.machines[leader].end_of(log).unwrap();
+    sim.crash(behind);
+    sim.produce(Timestamp::new(sim.wall()));
+    sim.await_local_deletion();
+    sim.crash(leader);
+    sim.boot_in(behind, 1);
+    sim.run_until("the outdated replica leads", |sim| {
+        sim.leader() == Some(behind) && sim.machines[behind].is_serving()
+    });
+    sim.tiering.committed.retain(|(other, offset), _| *other != log || *offset < fork);
+    sim.run_for(SECOND_US);
+    sim.produce(Timestamp::new(sim.wall()));
+    sim.run_until("the new records are only remote", |sim| sim.local_start() > Some(fork));
+    let suffix = format!("/0/{:020}-", fork.get());
+    assert_eq!(sim.count_objects(&suffix), 6, "each history has a segment with three objects");
+}
+
+/// KAFKA-16780, and the plugin's cancelled reads.
+#[test]
+fn reads_outlast_their_fetches_and_download_each_byte_once() {
+    let mut sim = Simulation::tiered(plan(1, &[]).with_transactions(PlannedTransactions::of(0)));
+    sim.await_local_deletion();
+    sim.drain();
+    sim.break_store(StoreFault::Slow, None, FOREVER_US);
+    while !sim.is_done() {
+        assert!(sim.step() && sim.now < 30 * SECOND_US, "the readers make no progress");
+    }
+    let store = sim.tiering.bucket.store();
+    let stored_bytes: u64 = store.objects.values().map(|it| it.len() as u64).sum();
+    assert!((10_000..=stored_bytes).contains(&store.downloaded_bytes), "{} of {stored_bytes}", store.downloaded_bytes);
+}
+
+/// KAFKA-15047 and KAFKA-20609.
+#[test]
+fn a_quiet_partition_with_future_timestamps_leaves_the_disk_and_then_causes_no_requests() {
+    let mut sim = Simulation::tiered(plan(1, &[]));
+    sim.stop_clients();
+    sim.produce(Timestamp::new(sim.wall() + 1_000_000));
+    sim.assert_caught_up();
+    assert_eq!(sim.local_start(), sim.machines[0].end_of(sim.log()));
+    let requests = sim.tiering.bucket.store().requests;
+    sim.run_for(5 * SECOND_US);
+    assert_eq!(sim.tiering.bucket.store().requests, requests);
+}
+
+#[test]
+fn uploads_and_backups_continue_after_records_are_deleted_inside_a_batch() {
+    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+    sim.stop_clients();
+    sim.break_store(StoreFault::Outage, None, SECOND_US);
+    let start = Offset::new(sim.produce(Timestamp::new(sim.wall())).get() + 5);
+    sim.delete_records(start);
+    sim.assert_caught_up();
+    assert_eq!(sim.count_objects(&format!("topic-0-{}/0/", sim.log().topic_id)), 3);
+    assert_eq!(sim.local_start(), sim.machines[0].end_of(sim.log()));
+}
+
+#[test]
+fn a_topic_deletion_survives_a_restart_while_the_store_rejects_deletions() {
+    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    sim.break_store(StoreFault::NoDeletions, None, 2 * SECOND_US);
+    sim.delete_topic();
+    sim.crash_for(0, SECOND_US);
+    sim.run_until("the node is back", Simulation::is_healthy);
+    sim.assert_caught_up();
+    assert_eq!(sim.count_objects(&sim.log().topic_id.to_string()), 0);
+}
+
+#[test]
+fn a_topic_that_is_deleted_before_its_segments_are_loaded_does_not_hold_back_the_backup() {
+    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+    sim.stop_clients();
+    sim.crash_for(0, 10_000);
+    sim.run_until("the node is back", Simulation::is_healthy);
+    sim.delete_topic();
+    sim.run_for(3 * SECOND_US);
+    sim.assert_caught_up();
+}
+
+/// KIP-950.
+#[test]
+fn turning_tiering_off_deletes_the_remote_records() {
+    let mut sim = Simulation::tiered(plan(1, &[]));
+    sim.stop_clients();
+    sim.alter_topic(&[("remote.storage.enable", "false"), ("remote.log.delete.on.disable", "true")]);
+    sim.run_until("the bucket is empty", |sim| sim.count_objects("topic-0") == 0);
+    assert_eq!(sim.machines[0].start_of(sim.log()), sim.local_start());
+}
+
+#[test]
+fn each_check_detects_a_bucket_that_was_tampered_with() {
+    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let (log, bucket) = (sim.log(), sim.tiering.bucket.clone());
+    let is_segment = |key: &&String| key.starts_with("topic-0") && key.ends_with(".log");
+    let (key, other) = (bucket.store().objects.keys().find(is_segment).unwrap().clone(), Bytes::from_static(b"other"));
+    let content = bucket.store().objects.remove(&key);
+    let found = [
+        sim.find_remote_gap(),
+        sim.check_write(&key, None, Some(&other)),
+        sim.check_write(&key, content.as_ref(), Some(&other)),
+        sim.check_write(&key, content.as_ref(), None),
+        sim.check_restores(),
+    ];
+    assert_eq!(found.map(|it| it.unwrap().code), ["A47", "A48", "A49", "A49", "A50"]);
+
+    bucket.store().objects.insert(key, content.unwrap());
+    sim.break_store(StoreFault::Outage, None, FOREVER_US);
+    sim.produce(Timestamp::new(sim.wall()));
+    assert_eq!(sim.find_remote_work().unwrap().code, "L8");
+
+    // Make the first batch look as if it had been written in another leader epoch.
+    let first = sim.tiering.committed.get_mut(&(log, Offset::ZERO)).unwrap();
+    *first = [&first[..12], &99_i32.to_be_bytes(), &first[16..]].concat().into();
+    sim.crash_for(0, 10_000);
+    sim.run_for(SECOND_US);
+    assert_eq!(sim.anomalies.iter().map(|it| it.code).collect::<Vec<_>>(), ["I7"]);
+}
