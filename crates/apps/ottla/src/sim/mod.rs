@@ -41,6 +41,9 @@ enum SimCommand {
         /// Without FILE: add a share group even if the seed has none.
         #[arg(long, conflicts_with = "file")]
         share_group: bool,
+        /// Without FILE: add tiered storage even if the seed has none.
+        #[arg(long, conflicts_with = "file")]
+        tiering: bool,
         /// Print every event as one JSON object per line; other output goes to standard error.
         #[arg(long)]
         events: bool,
@@ -84,6 +87,9 @@ enum SimCommand {
         /// Add a share group to every seed, instead of a third of them.
         #[arg(long)]
         share_group: bool,
+        /// Add tiered storage to every seed, instead of a fifth of them.
+        #[arg(long)]
+        tiering: bool,
         /// The number of parallel simulations [default: the number of cores].
         #[arg(long)]
         jobs: Option<usize>,
@@ -109,16 +115,26 @@ fn execute(command: &SimCommand) -> Result<bool> {
         SimCommand::Run { file: Some(file), variant, seed, events, .. } => {
             scenarios::play(scenarios::load(file, variant.as_ref(), *seed)?, *events)
         }
-        SimCommand::Run { file: None, seed, replicas, transactions, share_group, events, history, .. } => {
-            let options = PlanOptions { replicas: *replicas, transactions: *transactions, share_group: *share_group };
+        SimCommand::Run { file: None, seed, replicas, transactions, share_group, tiering, events, history, .. } => {
+            let options = PlanOptions {
+                replicas: *replicas,
+                transactions: *transactions,
+                share_group: *share_group,
+                tiering: *tiering,
+            };
             seeds::run_seed(seed.expect("clap requires a file or a seed"), options, *events, *history)
         }
         SimCommand::Replay { file, events } => scenarios::replay(scenarios::load(file, None, None)?, *events),
         SimCommand::Check { file, variant, seed } => scenarios::check(file.as_deref(), variant.as_ref(), *seed),
-        SimCommand::Sweep { seeds, from, replicas, transactions, share_group, jobs } => seeds::sweep(
+        SimCommand::Sweep { seeds, from, replicas, transactions, share_group, tiering, jobs } => seeds::sweep(
             *from,
             *seeds,
-            PlanOptions { replicas: *replicas, transactions: *transactions, share_group: *share_group },
+            PlanOptions {
+                replicas: *replicas,
+                transactions: *transactions,
+                share_group: *share_group,
+                tiering: *tiering,
+            },
             *jobs,
         ),
     }

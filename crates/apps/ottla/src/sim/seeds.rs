@@ -19,12 +19,14 @@ pub(super) struct PlanOptions {
     pub(super) replicas: Option<i16>,
     pub(super) transactions: bool,
     pub(super) share_group: bool,
+    pub(super) tiering: bool,
 }
 
 impl PlanOptions {
     fn plan(self, seed: u64) -> Plan {
         let plan = self.replicas.map_or_else(|| Plan::of(seed), |replicas| Plan::of_cluster(seed, replicas));
         let plan = if self.share_group { plan.with_share_group(seed) } else { plan };
+        let plan = if self.tiering { plan.with_tiering(seed) } else { plan };
         if self.transactions { plan.with_transactions(PlannedTransactions::of(seed)) } else { plan }
     }
 }
@@ -99,12 +101,13 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
     )?;
     if failed_seeds > 0 {
         let replicas = options.replicas.map_or_else(String::new, |replicas| format!(" --replicas {replicas}"));
-        let transactions = if options.transactions { " --transactions" } else { "" };
-        let share_group = if options.share_group { " --share-group" } else { "" };
-        writeln!(
-            io::stderr(),
-            "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{transactions}{share_group} --events"
-        )?;
+        let flags = [
+            (options.transactions, " --transactions"),
+            (options.share_group, " --share-group"),
+            (options.tiering, " --tiering"),
+        ];
+        let flags: String = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).collect();
+        writeln!(io::stderr(), "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{flags} --events")?;
     }
     let exemptions = exemptions.into_inner().unwrap_or_else(PoisonError::into_inner);
     Ok(print_exemptions(&exemptions, seeds >= MIN_SEEDS_FOR_LIMITS)? && failed_seeds == 0)
