@@ -59,6 +59,12 @@ impl Replica {
         RemoteJob::Read(read, self.lineage.clone().unwrap_or_default())
     }
 
+    /// Replaces the lineage of a job, if segments have been uploaded since it was taken. Returns whether they have.
+    pub(crate) fn renew_lineage(&self, lineage: &mut Lineage) -> bool {
+        let end = |lineage: &Lineage| lineage.from(Offset::ZERO).last().map(|link| link.offsets.end);
+        self.lineage().filter(|own| end(own) > end(lineage)).map(|own| lineage.clone_from(own)).is_some()
+    }
+
     /// Returns the job that reads batches into memory, from whichever tier has them.
     pub(crate) fn load(&self, ticket: Ticket, read: LogRead) -> Effect {
         if self.is_remote(read.from) {

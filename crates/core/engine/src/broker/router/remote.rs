@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use ottla_protocol::log::{DiskReport, StorageError};
+use ottla_protocol::log::{DiskReport, LogRead, StorageError, StorageErrorKind};
 use ottla_protocol::messages::ResponseBody;
 use ottla_protocol::remote::{MetadataBackup, RemoteJob, RemoteOutcome, RemoteReport};
 use ottla_protocol::wire::EncodeError;
@@ -11,13 +11,22 @@ use ottla_protocol::wire::EncodeError;
 use super::Broker;
 use crate::broker::shared::BrokerState;
 use crate::context::Context;
+use crate::effect::Effect;
 use crate::metadata::CoordinatorTopic;
 use crate::peer::CallId;
 
 impl Broker {
-    pub(crate) fn on_remote_report(&mut self, report: RemoteReport, cx: &mut Context<'_>) {
+    pub(crate) fn on_remote_report(&mut self, mut report: RemoteReport, cx: &mut Context<'_>) {
         if !self.remote.is_enabled() {
             return;
+        }
+        // Local retention may have deleted records that the job needed, and that its lineage did not list yet.
+        if report.result.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Remote)
+            && let RemoteJob::Read(LogRead { log, .. }, lineage) | RemoteJob::FindOffset { log, lineage, .. } =
+                &mut report.job
+            && self.shared.replicas.get(*log).is_some_and(|replica| replica.renew_lineage(lineage))
+        {
+            return cx.effects.push(Effect::Remote(report.ticket, Box::new(report.job)));
         }
         self.remote.on_report(&report, &mut self.shared.replicas, cx);
         let RemoteReport { ticket, job, result } = report;
