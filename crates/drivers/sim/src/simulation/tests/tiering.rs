@@ -202,6 +202,15 @@ fn reads_outlast_their_fetches_and_download_each_byte_once() {
     assert!((10_000..=stored_bytes).contains(&store.downloaded_bytes), "{} of {stored_bytes}", store.downloaded_bytes);
 }
 
+#[test]
+fn a_read_continues_if_local_retention_deletes_the_marker_that_it_needs() {
+    let plan = plan(1, &[]).with_transactions(PlannedTransactions::of(0));
+    let mut sim = Simulation::tiered(Plan { work_us: 10 * SECOND_US, ..plan });
+    sim.break_store(StoreFault::Slow, None, FOREVER_US);
+    let report = sim.run();
+    assert_eq!(report.history.operations.iter().find(|op| op.error == Some("KAFKA_STORAGE_ERROR")), None);
+}
+
 /// KAFKA-15047 and KAFKA-20609.
 #[test]
 fn a_quiet_partition_with_future_timestamps_leaves_the_disk_and_then_causes_no_requests() {
