@@ -56,6 +56,7 @@ impl Simulation {
 
     pub(super) fn on_setup_response(&mut self, body: &ResponseBody) {
         match body {
+            _ if !self.topics.is_empty() => {}
             ResponseBody::FindCoordinator(response) => match response.coordinators.first() {
                 Some(found) if found.error_code == 0 => {
                     match self.lookups().skip_while(|it| it.1 != found.key).nth(1) {
@@ -186,6 +187,7 @@ impl Simulation {
         self.schedule_fault(end);
         self.connect_all();
         self.on_probe_timer();
+        self.on_tiering_timer();
         if self.plan.share_group.is_some() {
             self.describe_share_group();
         }

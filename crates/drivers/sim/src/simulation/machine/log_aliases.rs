@@ -54,6 +54,7 @@ impl LogAliases {
             | DiskJob::FindUpload(..)
             | DiskJob::MarkStray(_)
             | DiskJob::Scrub(_)
+            | DiskJob::FindUpload(..)
             | DiskJob::DescribeLogDirs(_)
             | DiskJob::WriteQuorumState(_)
             | DiskJob::WriteSnapshot { .. }
