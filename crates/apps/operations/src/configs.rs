@@ -6,6 +6,8 @@ use serde::Serialize;
 
 use crate::units::{parse_bytes, parse_duration};
 
+/// The topic config that turns tiered storage on.
+pub(crate) const TIERING: &str = "remote.storage.enable";
 /// Seven days.
 const DEFAULT_RETENTION_MS: u64 = 604_800_000;
 
@@ -35,14 +37,25 @@ impl ConfigChange {
         let limit = |value: &Option<String>| Some(parse_limit(value.as_deref()?)?.unwrap_or(u64::MAX));
         let is_raised = limit(&self.after).is_some_and(|after| after >= limit(&self.before).unwrap_or(u64::MAX));
         let is_disabled = self.after.as_deref().is_some_and(|value| value.trim().eq_ignore_ascii_case("false"));
-        can_delete_records(&self.name) && self.before != self.after && !is_raised && !is_disabled
+        match &*self.name {
+            TIERING => self.ends_tiering(),
+            name => can_delete_records(name) && self.before != self.after && !is_raised && !is_disabled,
+        }
+    }
+
+    /// Returns whether the change turns tiered storage off, which deletes the records that are only remote.
+    pub(crate) fn ends_tiering(&self) -> bool {
+        let is_on = |value: &Option<String>| value.as_deref().is_some_and(|it| it.trim().eq_ignore_ascii_case("true"));
+        self.name == TIERING && is_on(&self.before) && !is_on(&self.after)
     }
 }
 
 /// Returns whether some change of this topic or broker config can delete records.
 #[must_use]
 pub fn can_delete_records(name: &str) -> bool {
-    ["retention.", "cleanup.policy", "unclean.leader.election"].iter().any(|part| name.contains(part))
+    // Local retention deletes only what has been uploaded.
+    ["retention.", "cleanup.policy", "unclean.leader.election", TIERING].iter().any(|part| name.contains(part))
+        && !name.contains("local.retention.")
 }
 
 /// Parses a limit of retention. The inner `None` stands for no limit.

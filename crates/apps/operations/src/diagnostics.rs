@@ -1,11 +1,11 @@
-//! Recent denials and rebalances, which only Ottla's brokers report (ADR 0018).
+//! Recent denials and rebalances, and the sizes of tiered partitions, which only Ottla's brokers report (ADR 0018).
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use futures_util::future::{join, join_all};
 use ottla_client::admin::Diagnostic;
-use ottla_client::{Admin, ErrorCode, NodeId, Result};
+use ottla_client::{Admin, ErrorCode, NodeId, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -50,6 +50,23 @@ pub struct Rebalance {
     pub moved_partitions: usize,
     /// The number of members afterwards.
     pub members: usize,
+}
+
+/// The size of a tiered partition.
+#[derive(Debug, Clone, Deserialize)]
+pub(crate) struct TieredSize {
+    topic: String,
+    partition: i32,
+    pub(crate) remote_bytes: u64,
+    /// Counts the records that are in both tiers once.
+    pub(crate) total_bytes: u64,
+}
+
+/// Returns the sizes of the tiered partitions whose leaders report them.
+pub(crate) async fn tiered_sizes(admin: &Admin) -> BTreeMap<TopicPartition, TieredSize> {
+    let brokers = admin.describe_cluster().await.map(|cluster| cluster.brokers).unwrap_or_default();
+    let reports = join_all(brokers.iter().map(|it| read::<TieredSize>(admin, it.id, Diagnostic::TieredSizes))).await;
+    reports.into_iter().flatten().flatten().map(|it| (TopicPartition::new(&*it.topic, it.partition), it)).collect()
 }
 
 /// Lists the recent denials of all brokers, newest first. The warnings name the brokers whose denials are missing.

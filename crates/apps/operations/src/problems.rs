@@ -115,7 +115,8 @@ pub(crate) const KINDS: &[Kind] = &[
         check: "tiered_partitions",
         problem: "has a problem with its remote segments",
         next_step: "Fix the cause; the broker retries. Put a missing or damaged object back from the bucket's versions, \
-                    or give up the records before it with `ottla topic trim`.",
+                    or give up the records before it with `ottla topic trim`. A failed read stays listed until a consumer \
+                    has read that offset.",
     },
     Kind {
         name: "backup_overdue",

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures_util::future::{join, join4};
 use ottla_client::admin::{
-    ConfigResource, ConfigSource, LogDir, Metadata, OffsetSpec, PartitionDescription, Reassignment, Results,
+    ConfigEntry, ConfigResource, ConfigSource, LogDir, Metadata, OffsetSpec, PartitionDescription, Reassignment, Results,
     TopicDescription,
 };
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Result, TopicPartition};
@@ -13,9 +13,10 @@ use ottla_protocol::health::Replication;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::configs::TIERING;
 use crate::offsets::{self, online_bounds};
 use crate::problems::{self, Problem};
-use crate::{DETAIL_TIMEOUT, Listing, ids};
+use crate::{DETAIL_TIMEOUT, Listing, diagnostics, ids};
 
 /// A summary of a topic.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -121,6 +122,8 @@ pub struct PartitionDetails {
     pub offsets: Option<u64>,
     /// The size of the largest replica.
     pub size_bytes: Option<u64>,
+    /// The size of the remote segments, if the topic is tiered and the leader reports it.
+    pub remote_size_bytes: Option<u64>,
 }
 
 impl Conditions {
@@ -217,14 +220,11 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     .await;
     let summary = conditions.summarize(&metadata.topics[0]);
     let (sizes, configs) = (partition_sizes(&log_dirs), configs.remove(&resource).transpose());
-    let is_tiered = configs
-        .iter()
-        .flatten()
-        .flatten()
-        .any(|it| it.name == "remote.storage.enable" && it.value.as_deref() == Some("true"));
+    let is_tiered = configs.iter().flatten().any(|entries| is_tiered(entries));
     let tiered = Vec::from_iter(bounds.iter().filter(|(_, it)| is_tiered && it.is_ok()).map(|(it, _)| it.clone()));
     let list = |spec| offsets::list(&admin, &tiered, spec, IsolationLevel::ReadUncommitted);
     let (local_starts, last_uploaded) = join(list(OffsetSpec::EarliestLocal), list(OffsetSpec::LatestTiered)).await;
+    let tiered_sizes = if is_tiered { diagnostics::tiered_sizes(&admin).await } else { BTreeMap::new() };
     let errors = [
         ("remote offsets", last_uploaded.values().find_map(|it| it.as_ref().err())),
         ("offsets", bounds.values().find_map(|it| it.as_ref().err())),
@@ -253,6 +253,7 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
             high_watermark: bounds.map(|it| it.high_watermark.get()),
             offsets: bounds.map(|it| it.high_watermark.distance_from(it.log_start_offset)),
             size_bytes: sizes.get(&partition).copied(),
+            remote_size_bytes: tiered_sizes.get(&partition).map(|it| it.remote_bytes),
         }
     });
     let partitions: Vec<_> = partitions.collect();
@@ -262,6 +263,11 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     let offsets = crate::total(partitions.iter().map(|it| it.offsets));
     let size_bytes = crate::total(partitions.iter().map(|it| it.size_bytes));
     TopicDetails { summary, offsets, size_bytes, configs, partitions, warnings }
+}
+
+/// Returns whether a topic with these configs uses tiered storage.
+pub(crate) fn is_tiered(configs: &[ConfigEntry]) -> bool {
+    configs.iter().any(|it| it.name == TIERING && it.value.as_deref() == Some("true"))
 }
 
 /// Returns the size in bytes of each partition's largest replica, among the brokers that respond.

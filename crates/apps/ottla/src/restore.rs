@@ -10,10 +10,11 @@ use clap::Args;
 use ottla_cli::format_time;
 use ottla_operations::text::plural;
 use ottla_operations::units::format_bytes;
+use ottla_protocol::ids::Timestamp;
 use ottla_server::config::{NodeConfig, Origin, REMOTE_STORAGE_URL, resolve};
 use ottla_server::restore::{Loss, PartitionPlan, Restore, RestoreError, RestoreOptions};
 
-use crate::{platform, secure, settings};
+use crate::{platform, settings};
 
 /// The time between two lines of progress.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
@@ -65,11 +66,15 @@ pub(crate) fn run(args: &RestoreArgs) -> ExitCode {
     let Err(error) = runtime.map_err(Into::into).and_then(|runtime| runtime.block_on(restore(args))) else {
         return ExitCode::SUCCESS;
     };
-    let next_step = match error.downcast_ref() {
-        Some(RestoreError::Ambiguous(_)) => ". Compare them with --dry-run, and choose one with --cluster-id",
-        Some(RestoreError::Loss) => ". Put them back, for example from the bucket's versions, or pass --accept-loss",
-        Some(RestoreError::Storage(_)) => ". Run the command again to continue",
-        _ => "",
+    let describe = |(id, at): &(String, Option<Timestamp>)| {
+        format!("
+  {id}, last updated {}", at.map_or("never".to_owned(), |at| format_time(at.get())))
+    };
+    let next_step: String = match error.downcast_ref() {
+        Some(RestoreError::Ambiguous(all)) => format!(". Choose one with --cluster-id:{}", String::from_iter(all.iter().map(describe))),
+        Some(RestoreError::Loss) => ". Put them back, for example from the bucket's versions, or pass --accept-loss".into(),
+        Some(RestoreError::Storage(_)) => ". Run the command again to continue".into(),
+        _ => String::new(),
     };
     let _ = writeln!(stderr(), "ottla restore: {error}{next_step}");
     ExitCode::FAILURE
@@ -88,16 +93,21 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     let config = node_config(args).map_err(|errors| anyhow!(errors.join("; ")))?;
     let restore = Restore::plan(config.clone(), args.cluster_id.clone()).await?;
     print_plan(&restore)?;
-    let has_loss = restore.partitions.iter().any(|(_, plan)| !plan.losses.is_empty());
-    if args.dry_run {
-        return if has_loss && !args.accept_loss { Err(RestoreError::Loss.into()) } else { Ok(()) };
+    if !args.accept_loss && restore.partitions.iter().any(|(_, plan)| !plan.losses.is_empty()) {
+        return Err(RestoreError::Loss.into());
     }
-    if restore.complete_at.is_none() && !args.accept_loss {
-        bail!("the first backup has not finished; wait for it, or pass --accept-loss to restore what there is");
+    if !args.accept_loss && restore.complete_at.is_none() {
+        bail!(
+            "a broker has not finished its first backup, or its object in ottla/{}/brokers is lost. Pass --accept-loss \
+             to restore what there is",
+            restore.cluster_id
+        );
+    }
+    if args.dry_run {
+        return Ok(());
     }
     let brokers = args.brokers.map_or(restore.source.image().brokers.len(), usize::from);
     let options = RestoreOptions { brokers, is_source_gone: args.source_is_gone, accepts_loss: args.accept_loss };
-    let needs_marker = restore.source.is_secured() && config.security.authorizer.is_none();
     let total_bytes = format_bytes(restore.partitions.iter().map(|(_, plan)| plan.size_bytes).sum());
     let (mut partitions, mut bytes, mut aborted, mut reported_at) = (0, 0, 0, Instant::now());
     let restored = restore.run(options, |topic, plan, log| {
@@ -121,9 +131,8 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         out,
         "Start this node with the source's settings. The backup lacks those, such as the default retention."
     )?;
-    if needs_marker {
-        secure::marker::write(&config)?;
-        writeln!(out, "The source has ACLs or users, so the node refuses to start without --secure.")?;
+    if restore.source.is_secured() {
+        writeln!(out, "The source has ACLs or users, so the node starts only with an authorizer.")?;
     }
     if brokers > 1 {
         writeln!(out, "Pass --controller-port, and then start {} with --join.", plural(brokers - 1, "more node"))?;
@@ -142,7 +151,7 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
     let (mut out, id) = (stdout(), &restore.cluster_id);
     match restore.complete_at {
         Some(at) => writeln!(out, "The backup of the cluster {id} is complete up to {}.", format_time(at.get()))?,
-        None => writeln!(out, "The backup of the cluster {id} has never been complete.")?,
+        None => writeln!(out, "The backup of the cluster {id} may be incomplete.")?,
     }
     let width = restore.partitions.iter().map(|(topic, _)| topic.name.len()).fold("TOPIC".len(), usize::max);
     writeln!(out, "\n{:width$}  PARTITIONS  {:>14}  {:>10}  {:>10}", "TOPIC", "OFFSETS", "DOWNLOAD", "TIERED")?;
@@ -153,6 +162,10 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
         let tiered =
             format_bytes(sum(|plan| plan.lineage.from(plan.offsets.start).iter().map(|it| it.size_bytes()).sum()));
         let (name, count) = (&partitions[0].0.name, partitions.len());
+        // The internal topics that a restore derives, or leaves empty, would look as if they were lost.
+        if offsets == 0 && name.starts_with("__") {
+            continue;
+        }
         writeln!(out, "{name:width$}  {count:>10}  {offsets:>14}  {download:>10}  {tiered:>10}")?;
     }
     for (topic, plan) in &restore.partitions {
@@ -162,11 +175,8 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
 }
 
 fn print_loss(topic: &str, plan: &PartitionPlan, Loss { offsets, reason }: &Loss) -> std::io::Result<()> {
-    let offsets = offsets.as_ref().map(|it| format!("offsets {} to {}", it.start, it.end.get() - 1));
-    writeln!(
-        stdout(),
-        "Lost: {topic}-{}, {}: {reason}",
-        plan.log.partition,
-        offsets.as_deref().unwrap_or("all records")
-    )
+    let gap = offsets.as_ref().filter(|it| plan.offsets.start < it.start && it.end < plan.offsets.end);
+    let advice = gap.map(|it| format!(". Consumers will wait there until you move them to offset {}", it.end));
+    let offsets = offsets.as_ref().map_or("all records".to_owned(), |it| format!("offsets {} to {}", it.start, it.end.get() - 1));
+    writeln!(stdout(), "Lost: {topic}-{}, {offsets}: {reason}{}", plan.log.partition, advice.unwrap_or_default())
 }

@@ -12,6 +12,7 @@ const REBALANCES_TAG: u32 = 20_301;
 const PROBLEMS_TAG: u32 = 20_302;
 const TRAFFIC_TAG: u32 = 20_303;
 const SHARE_PARTITIONS_TAG: u32 = 20_304;
+const TIERED_SIZES_TAG: u32 = 20_305;
 
 /// A report that an Ottla broker keeps in memory.
 ///
@@ -31,6 +32,8 @@ pub enum Diagnostic<'a> {
     /// The share-partitions that the broker has loaded, of one group or of all groups. The report covers only the
     /// groups and topics that the user may describe.
     SharePartitions(Option<&'a str>),
+    /// The sizes of the tiered partitions that the broker leads, of the topics that the user may describe.
+    TieredSizes,
 }
 
 impl<'a> Diagnostic<'a> {
@@ -42,6 +45,7 @@ impl<'a> Diagnostic<'a> {
             REBALANCES_TAG => str::from_utf8(data).ok().map(Self::Rebalances),
             PROBLEMS_TAG => Some(Self::Problems),
             TRAFFIC_TAG => Some(Self::Traffic),
+            TIERED_SIZES_TAG => Some(Self::TieredSizes),
             SHARE_PARTITIONS_TAG => {
                 str::from_utf8(data).ok().map(|id| Self::SharePartitions(Some(id).filter(|id| !id.is_empty())))
             }
@@ -57,6 +61,7 @@ impl<'a> Diagnostic<'a> {
             Self::Rebalances(_) => REBALANCES_TAG,
             Self::Problems => PROBLEMS_TAG,
             Self::Traffic => TRAFFIC_TAG,
+            Self::TieredSizes => TIERED_SIZES_TAG,
             Self::SharePartitions(_) => SHARE_PARTITIONS_TAG,
         }
     }
@@ -65,7 +70,7 @@ impl<'a> Diagnostic<'a> {
     #[must_use]
     pub fn request(self) -> DescribeClusterRequest {
         let data = match self {
-            Self::Denials | Self::Problems | Self::Traffic | Self::SharePartitions(None) => Bytes::new(),
+            Self::Denials | Self::Problems | Self::Traffic | Self::TieredSizes | Self::SharePartitions(None) => Bytes::new(),
             Self::Rebalances(group) | Self::SharePartitions(Some(group)) => Bytes::copy_from_slice(group.as_bytes()),
         };
         let mut request = DescribeClusterRequest::default();

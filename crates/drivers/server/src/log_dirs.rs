@@ -19,6 +19,26 @@ pub(crate) fn restore_marker(config: &NodeConfig) -> PathBuf {
     Path::new(&config.metadata_log_dir).join("ottla.restoring")
 }
 
+/// Returns the path of the file that exists if the node was restored from a cluster with ACLs or users.
+pub(crate) fn access_marker(config: &NodeConfig) -> PathBuf {
+    Path::new(&config.metadata_log_dir).join("ottla.restricted")
+}
+
+/// Checks that a node that was restored may start.
+pub(crate) fn check_restored(config: &NodeConfig) -> Result<(), StartError> {
+    if restore_marker(config).exists() {
+        return Err(StartError("the data directory has an unfinished restore; run ottla restore again".into()));
+    }
+    match Some(access_marker(config)).filter(|marker| config.security.authorizer.is_none() && marker.exists()) {
+        None => Ok(()),
+        Some(marker) => Err(StartError(format!(
+            "the data was restored from a cluster with ACLs or users, but no authorizer is set. Start the node with \
+             the source's security settings, or delete {} to give every client full access",
+            marker.display()
+        ))),
+    }
+}
+
 /// Locks the log directories, and formats those that are new.
 pub(crate) fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>) -> Result<LogManager, StartError> {
     // DescribeLogDirs and AlterReplicaLogDirs identify a directory by its absolute path (KIP-113).

@@ -25,7 +25,7 @@ use crate::http::{self, AllowedHosts, HttpState, NodeView};
 use crate::join::{JoinError, find_cluster, log_dir_owner};
 use crate::lag::LagMonitor;
 use crate::listeners::{self, Bound, Sockets};
-use crate::log_dirs::{open_log_dirs, restore_marker};
+use crate::log_dirs::{check_restored, open_log_dirs};
 use crate::net::{Limits, Net};
 use crate::node_threads::NodeThreads;
 use crate::observe::{Counters, EventObserver};
@@ -163,11 +163,7 @@ impl BoundNode {
     ) -> Result<(Services, Addresses), NodeError> {
         let Self { mut config, clock, security, bound, http, registry: registry_port } = self;
         let Bound { addresses: listeners, brokers, controllers } = bound;
-        if restore_marker(&config).exists() {
-            return Err(
-                StartError("the data directory has an unfinished restore; run ottla restore again".into()).into()
-            );
-        }
+        check_restored(&config)?;
         let store = config.remote_storage.store.clone().filter(|_| config.is_broker);
         let bucket = store.as_ref().map(remote::open).transpose().map_err(|error| NodeError::Settings(vec![error]))?;
         if config.cluster_id.is_empty() && log_dir_owner(&config)?.is_none() {

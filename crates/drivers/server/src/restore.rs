@@ -23,7 +23,7 @@ use ottla_storage::{LogManager, StartError};
 use crate::descriptors::Descriptors;
 use crate::driver::wall;
 use crate::join::log_dir_owner;
-use crate::log_dirs::{open_log_dirs, restore_marker};
+use crate::log_dirs::{access_marker, open_log_dirs, restore_marker};
 use crate::node::cores;
 use crate::remote::Remote;
 use crate::{random, remote};
@@ -40,9 +40,9 @@ pub enum RestoreError {
     /// The settings, the log directories or the backup do not allow a restore.
     #[error("{0}")]
     Refused(String),
-    /// The bucket has the backups of these clusters, and none was chosen.
-    #[error("the store has the backups of several clusters: {}", .0.join(", "))]
-    Ambiguous(Vec<String>),
+    /// The bucket has the backups of these clusters, each with the time of its last update, and none was chosen.
+    #[error("the store has the backups of several clusters")]
+    Ambiguous(Vec<(String, Option<Timestamp>)>),
     /// Records are lost, and that was not accepted.
     #[error("the backup has missing or damaged objects")]
     Loss,
@@ -75,7 +75,7 @@ pub struct Restore {
     pub cluster_id: String,
     /// That cluster's metadata.
     pub source: Source,
-    /// The backup has all writes that were committed before this time. `None` if it has never been complete.
+    /// The backup has all writes that were committed before this time. `None` if a broker has not confirmed any.
     pub complete_at: Option<Timestamp>,
     /// All partitions, by topic.
     pub partitions: Vec<(Arc<Topic>, PartitionPlan)>,
@@ -106,7 +106,14 @@ impl Restore {
             }
             Some(id) if ids.contains(&id) => id,
             Some(id) => return refuse(format!("{store:?} has no backup of {id}, only of {}", ids.join(", "))),
-            None if ids.len() > 1 => return Err(RestoreError::Ambiguous(ids)),
+            None if ids.len() > 1 => {
+                let mut clusters = Vec::new();
+                for id in ids {
+                    let marks = Backup::new(Arc::clone(&bucket), &store.key_prefix, &id).marks().await?;
+                    clusters.push((id, marks.iter().map(|mark| mark.at).max()));
+                }
+                return Err(RestoreError::Ambiguous(clusters));
+            }
             None => ids.remove(0),
         };
         let backup = Backup::new(Arc::clone(&bucket), &store.key_prefix, &cluster_id);
@@ -117,13 +124,16 @@ impl Restore {
             Ok(snapshot) => snapshot,
         };
         let source = Source::read(&snapshot.unwrap_or_default());
-        let mut source = source.or_else(|reason| refuse(format!("the metadata in the backup is damaged: {reason}")))?;
+        let mut source = source.or_else(|reason| refuse(format!("the snapshot in {store:?}ottla/{cluster_id}/metadata is damaged: {reason}")))?;
         let leaders = source.image().brokers.iter().filter(|(_, broker)| !broker.is_fenced);
-        let complete_at = leaders.map(|(id, _)| marks.get(id).copied()).min().flatten();
+        let complete_at = leaders.map(|(id, _)| marks.iter().find(|mark| mark.broker == *id).map(|mark| mark.at)).min().flatten();
         let plans = stream::iter(partitions_of(&source))
             .map(async |(topic, log)| plan_partition(&backup, &topic, log).await.map(|plan| (log, (topic, plan))));
         let plans: Vec<_> = plans.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
         let mut plans: OrdMap<_, _> = plans.into_iter().collect();
+        for log in marks.iter().flat_map(|mark| &mark.logs) {
+            plans.get_mut(log).into_iter().for_each(|(_, plan)| plan.expect_backup(&backup));
+        }
         for (topic, _) in plans.values().filter(|(_, plan)| has_remote_segments(plan)) {
             source.enable_tiering(topic, &config, random::id());
         }
@@ -184,6 +194,9 @@ impl Restore {
         logs.truncate_fully(log, SNAPSHOT.end_offset)?;
         self.list_remote_segments(&logs, &tiered, &restored)?;
         logs.stop(BROKER_EPOCH)?;
+        if self.source.is_secured() {
+            fs::write(access_marker(&self.config), "While this file exists, the node starts only with an authorizer.\n")?;
+        }
         fs::remove_file(restore_marker(&self.config))?;
         File::open(&self.config.metadata_log_dir)?.sync_all()?;
         Ok(logs.cluster_id().to_owned())

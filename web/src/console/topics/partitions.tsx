@@ -28,6 +28,7 @@ const TIER_COLUMNS: Column<Partition>[] = [
     isNumeric: true,
     cell: (row) => integer(row.uploaded_end_offset),
   },
+  numberColumn("Remote size", 110, (row) => row.remote_size_bytes, bytes),
 ];
 
 /** A topic's partitions: their replicas, offsets and share of the records. */

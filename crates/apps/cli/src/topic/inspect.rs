@@ -118,12 +118,12 @@ fn details(topic: &TopicDetails) -> Report {
     };
     let tiers = topic.partitions.iter().filter(|it| it.local_log_start_offset.is_some()).map(|it| {
         let remote = range(it.log_start_offset, it.uploaded_end_offset);
-        [it.partition.into(), remote, range(it.local_log_start_offset, it.high_watermark)]
+        [it.partition.into(), remote, it.remote_size_bytes.map(Cell::bytes).into(), range(it.local_log_start_offset, it.high_watermark)]
     });
     Report::new("TopicDetails", [topic])
         .fields(fields)
         .table(Table::new(header, topic.partitions.iter().map(partition_row)))
-        .table(Table::new(["PARTITION", "REMOTE", "LOCAL"], tiers))
+        .table(Table::new(["PARTITION", "REMOTE", "REMOTE-SIZE", "LOCAL"], tiers))
         .table(Table::new(["CONFIG", "VALUE"], configs))
         .text(Vec::from_iter(problems).join("\n"))
         .with_warnings(&topic.warnings)

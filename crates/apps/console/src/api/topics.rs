@@ -70,6 +70,8 @@ struct Partition {
     offsets: Option<u64>,
     /// The size of the largest replica.
     size_bytes: Option<u64>,
+    /// The size of the remote segments. Null unless the topic is tiered.
+    remote_size_bytes: Option<u64>,
 }
 
 async fn list(user: User, _: NoQuery) -> Result<List<TopicRow>> {
@@ -144,6 +146,7 @@ impl From<PartitionDetails> for Partition {
             high_watermark: it.high_watermark.map(Int64),
             offsets: it.offsets,
             size_bytes: it.size_bytes,
+            remote_size_bytes: it.remote_size_bytes,
         }
     }
 }

@@ -7,18 +7,19 @@ mod retention;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use ottla_client::admin::{ConfigResource, GroupDescription, Metadata};
-use ottla_client::{Admin, Offset, Result, TopicPartition};
+use ottla_client::admin::{ConfigResource, GroupDescription, Metadata, OffsetSpec};
+use ottla_client::{Admin, IsolationLevel, Offset, Result, TopicPartition};
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use self::retention::{Sizes, deleted_bytes};
-use crate::configs::ConfigChange;
+use crate::configs::{ConfigChange, TIERING};
+use crate::diagnostics::tiered_sizes;
 use crate::groups::Offsets;
-use crate::offsets::{Position, locate};
+use crate::offsets::{self, Position, locate};
 use crate::seek::{Trim, plan_trim};
 use crate::text::{abbreviate, format_count, plural};
-use crate::topics::partition_sizes;
+use crate::topics::{is_tiered, partition_sizes};
 use crate::units::format_bytes;
 use crate::{DETAIL_TIMEOUT, groups};
 
@@ -102,7 +103,18 @@ impl Impact {
                 expired.push(trim);
             }
         }
-        impact.summarize("Retention will now delete", &expired, expired_bytes.into_iter());
+        let untiered = match resource {
+            ConfigResource::Topic(name) if changes.iter().any(ConfigChange::ends_tiering) => metadata.topic(name),
+            _ => None,
+        };
+        if let Some(topic) = untiered {
+            let plan = impact.plan_local_start(admin, &metadata, &Vec::from_iter(topic.topic_partitions())).await;
+            impact.summarize("Turning tiering off deletes", &plan, [None].into_iter());
+            at_risk.extend(plan);
+        }
+        if untiered.is_none() || !policies.is_empty() {
+            impact.summarize("Retention will now delete", &expired, expired_bytes.into_iter());
+        }
         if !compacted.is_empty() {
             let records = plural(compacted.into_iter().fold(0, u64::saturating_add), "record");
             impact.summary.push(format!("Of up to {records}, compaction will keep only the last one of each key."));
@@ -137,6 +149,19 @@ impl Impact {
             self.warnings.push(format!("the counts omit {}: {why}", abbreviate(&missing)));
         }
         plan_trim(&located).expect("the start, the end and a time are within the log")
+    }
+
+    /// Plans to delete the records that are only remote. If a leader does not say which those are, all count.
+    async fn plan_local_start(&mut self, admin: &Admin, metadata: &Metadata, partitions: &[TopicPartition]) -> Vec<Trim> {
+        let starts = offsets::list(admin, partitions, OffsetSpec::EarliestLocal, IsolationLevel::ReadUncommitted).await;
+        let mut plan = self.plan(admin, metadata, partitions, Position::Latest).await;
+        for trim in &mut plan {
+            let Some(Ok(Some(start))) = starts.get(&trim.topic_partition()) else { continue };
+            trim.kept_records = Offset::new(trim.new_log_start_offset).distance_from(*start).min(trim.deleted_records);
+            trim.deleted_records -= trim.kept_records;
+            trim.new_log_start_offset = trim.log_start_offset.saturating_add_unsigned(trim.deleted_records);
+        }
+        plan
     }
 
     /// Adds the totals to the summary. `sizes` has the bytes that each trim deletes, if they are known.
@@ -219,7 +244,17 @@ fn affected(
 
 /// The sizes are optional, because reading them needs DESCRIBE on the cluster.
 async fn read_sizes(admin: &Admin, partitions: &[TopicPartition]) -> Sizes {
-    partition_sizes(&admin.describe_log_dirs(Some(partitions)).await)
+    let mut sizes = partition_sizes(&admin.describe_log_dirs(Some(partitions)).await);
+    let topic_of = |partition: &TopicPartition| ConfigResource::Topic(partition.topic.to_string());
+    let topics = BTreeSet::from_iter(partitions.iter().map(topic_of));
+    let mut tiered = admin.describe_named_configs(Vec::from_iter(topics), &[TIERING.to_owned()]).await;
+    tiered.retain(|_, configs| configs.as_ref().is_ok_and(|configs| is_tiered(configs)));
+    if !tiered.is_empty() {
+        // The disks have only a part of these partitions.
+        sizes.retain(|partition, _| !tiered.contains_key(&topic_of(partition)));
+        sizes.extend(tiered_sizes(admin).await.into_iter().map(|(partition, it)| (partition, it.total_bytes)));
+    }
+    sizes
 }
 
 #[cfg(test)]

@@ -33,7 +33,7 @@ pub(super) fn find(node: &NodeConfig) -> Option<PathBuf> {
 }
 
 /// Writes the marker to the metadata directory, because a node can start even if its other directories are missing.
-pub(crate) fn write(node: &NodeConfig) -> anyhow::Result<()> {
+pub(super) fn write(node: &NodeConfig) -> anyhow::Result<()> {
     let dir = Path::new(&node.metadata_log_dir);
     std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     files::write(dir, NAME, TEXT)

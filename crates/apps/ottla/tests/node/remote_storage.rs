@@ -122,6 +122,13 @@ fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
     let node = site.start("source", &[]);
     wait_until(|| describe(&node, "tiered")["uploaded_end_offset"].as_i64() >= Some(20));
     assert_eq!(count_records(&node, "tiered"), RECORDS);
+    // The plans of destructive changes count the remote records too.
+    let plan = |change: &[&str]| {
+        let args = ["config", "set", "-t", "tiered", "--dry-run", "-b", &node.kafka.to_string()];
+        String::from_utf8(command(&args).args(change).output().unwrap().stdout).unwrap()
+    };
+    wait_until(|| plan(&["retention.bytes=2MiB"]).contains("will now delete up to"));
+    assert!(plan(&["remote.storage.enable=false", "remote.log.delete.on.disable=true"]).contains("tiering off deletes"));
     assert_eq!(run(&node, &["topic", "delete", "tiered", "--yes"]).0, 0);
     wait_until(|| site.logs("/tiered-").is_empty());
 }
@@ -156,7 +163,7 @@ fn a_failing_store_is_reported_and_deletes_no_local_segment() {
 fn a_restored_cluster_has_the_same_offsets_and_modifies_the_store_only_once_the_source_is_gone() {
     let site = Site::new();
     let source = site.start_source();
-    assert_eq!(run(&source, &["group", "seek", "g", "--topic", "plain", "--to", "7", "--yes"]).0, 0);
+    assert_eq!(run(&source, &["group", "seek", "g", "--create", "--topic", "plain", "--to", "7", "--yes"]).0, 0);
     let id = run(&source, &["topic", "describe", "plain"]).1[0]["id"].clone();
     await_backup(&source);
     source.kill();
@@ -172,7 +179,7 @@ fn a_restored_cluster_has_the_same_offsets_and_modifies_the_store_only_once_the_
     wait_until(|| describe(&node, "tiered")["uploaded_end_offset"].is_i64());
     assert_eq!(["tiered", "plain"].map(|topic| count_records(&node, topic)), [RECORDS; 2]);
     assert_eq!(run(&node, &["topic", "describe", "plain"]).1[0]["id"], id);
-    assert_eq!(run(&node, &["group", "lag", "g"]).1[0]["lag"], json!(RECORDS - 7));
+    assert_eq!(run(&node, &["group", "lag", "g"]).1[0]["lag_records"], json!(RECORDS - 7));
     let mut client = Client::connect(node.kafka);
     assert_eq!(client.produce("plain", batch(&[[RECORDS]])).unwrap(), Ok(RECORDS.into()));
     assert_eq!(run(&node, &["topic", "delete", "tiered", "--yes"]).0, 0);
@@ -188,10 +195,22 @@ fn a_restored_cluster_has_the_same_offsets_and_modifies_the_store_only_once_the_
 fn a_restore_names_lost_records_and_finishes_only_if_their_loss_is_accepted() {
     let site = Site::new();
     let source = site.start_source();
-    assert_eq!(run(&source, &["group", "seek", "g", "--topic", "plain", "--to", "latest", "--yes"]).0, 0);
+    assert_eq!(run(&source, &["group", "seek", "g", "--create", "--topic", "plain", "--to", "@latest", "--yes"]).0, 0);
     let id = run(&source, &["topic", "describe", "plain"]).1[0]["id"].as_str().unwrap().to_owned();
+    assert_eq!(run(&source, &["user", "create", "alice", "--generate"]).0, 0);
     await_backup(&source);
+    // A running cluster replaces a backup that has disappeared.
+    source.signal(Signal::STOP);
+    fs::rename(site.0.join("bucket/ottla"), site.0.join("deleted")).unwrap();
+    source.signal(Signal::CONT);
+    source.lines.expect("has disappeared");
+    wait_until(|| site.restore("restored", &["--dry-run"]).0 == 0);
     source.kill();
+
+    let (dir, moved) = (site.logs(&id)[0].parent().unwrap().to_owned(), site.0.join("moved"));
+    fs::rename(&dir, &moved).unwrap();
+    assert!(site.restore("restored", &["--dry-run"]).1.contains("Lost: plain-0, all records"));
+    fs::rename(&moved, &dir).unwrap();
     for part in site.logs(&id) {
         fs::write(&part, vec![0; fs::read(&part).unwrap().len()]).unwrap();
     }
@@ -203,9 +222,11 @@ fn a_restore_names_lost_records_and_finishes_only_if_their_loss_is_accepted() {
     let (code, output) = site.restore("restored", &["--dry-run"]);
     assert!(code == 1 && output.contains("Lost: tiered-0, offsets 0 to 9"), "{output}");
     assert_eq!(site.restore("restored", &["--accept-loss"]).0, 0);
+    Process::start(&["--data", &site.0.join("restored")]).assert_fails(1, "no authorizer is set");
+    fs::remove_file(site.0.join("restored/ottla.restricted")).unwrap();
     let node = site.start("restored", &[]);
     assert_eq!(describe(&node, "tiered")["log_start_offset"], 10);
     // The group must not skip the records that get the lost offsets.
     Client::connect(node.kafka).produce("plain", batch(&["new"])).unwrap().unwrap();
-    assert_eq!(eventually(|| run(&node, &["group", "lag", "g"]).1[0]["lag"].as_i64()), 1);
+    assert_eq!(eventually(|| run(&node, &["group", "lag", "g"]).1[0]["lag_records"].as_i64()), 1);
 }

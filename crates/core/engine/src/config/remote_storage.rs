@@ -20,22 +20,22 @@ const AIVEN_PLUGIN: &str = "io.aiven.kafka.tieredstorage.RemoteStorageManager";
 /// The plugin's backends: the end of the class name, the URL scheme, and the property with the bucket.
 const PLUGIN_BACKENDS: [(&str, &str, &str); 4] = [
     ("FileSystemStorage", "", "storage.root"),
-    ("S3Storage", "s3://", "s3.bucket.name"),
-    ("GcsStorage", "gs://", "gcs.bucket.name"),
-    ("AzureBlobStorage", "az://", "azure.container.name"),
+    ("S3Storage", "s3://", "storage.s3.bucket.name"),
+    ("GcsStorage", "gs://", "storage.gcs.bucket.name"),
+    ("AzureBlobStorage", "az://", "storage.azure.container.name"),
 ];
 /// The plugin's properties that configure a store, each with the name of its option.
 const PLUGIN_OPTIONS: [(&str, &str); 10] = [
-    ("aws.access.key.id", "access_key_id"),
-    ("aws.secret.access.key", "secret_access_key"),
-    ("s3.endpoint.url", "endpoint"),
-    ("s3.region", "region"),
-    ("gcs.credentials.json", "service_account_key"),
-    ("gcs.credentials.path", "application_credentials"),
-    ("azure.account.key", "account_key"),
-    ("azure.account.name", "account_name"),
-    ("azure.endpoint.url", "endpoint"),
-    ("azure.sas.token", "sas_token"),
+    ("storage.aws.access.key.id", "access_key_id"),
+    ("storage.aws.secret.access.key", "secret_access_key"),
+    ("storage.s3.endpoint.url", "endpoint"),
+    ("storage.s3.region", "region"),
+    ("storage.gcs.credentials.json", "service_account_key"),
+    ("storage.gcs.credentials.path", "application_credentials"),
+    ("storage.azure.account.key", "account_key"),
+    ("storage.azure.account.name", "account_name"),
+    ("storage.azure.endpoint.url", "endpoint"),
+    ("storage.azure.sas.token", "sas_token"),
 ];
 
 /// The settings of remote storage (KIP-405).
@@ -99,7 +99,8 @@ impl RemoteStorageConfig {
 /// Returns whether `name` is one of the plugin's properties that Ottla applies, although its tables do not list them.
 pub(super) fn is_plugin_property(name: &str) -> bool {
     name.strip_prefix("rsm.config.").is_some_and(|name| {
-        matches!(name, "encryption.enabled" | "key.prefix" | "storage.backend.class")
+        // Ottla always addresses S3 by path.
+        matches!(name, "encryption.enabled" | "key.prefix" | "storage.backend.class" | "storage.s3.path.style.access.enabled")
             || PLUGIN_BACKENDS.iter().any(|(.., bucket)| *bucket == name)
             || PLUGIN_OPTIONS.iter().any(|(option, _)| *option == name)
     })
@@ -150,7 +151,9 @@ impl Reader<'_> {
         let option = |(name, option): &(&str, &str)| Some(((*option).to_owned(), plugin(name)?.to_owned()));
         let mut options: Vec<_> = PLUGIN_OPTIONS.iter().filter_map(option).collect();
         for pair in self.text(OPTIONS).iter().flat_map(|text| text.split(',')) {
-            let Some((name, value)) = pair.split_once('=') else {
+            // The store quotes an unknown name, so a name must not be a part of a mistyped secret.
+            let is_name = |name: &str| name.trim().bytes().all(|it| it.is_ascii_alphanumeric() || it == b'_');
+            let Some((name, value)) = pair.split_once('=').filter(|(name, _)| is_name(name)) else {
                 return reject(OPTIONS, format!("{OPTIONS} must consist of name=value pairs, separated by commas"));
             };
             options.push((name.trim().to_lowercase(), value.trim().to_owned()));
@@ -160,6 +163,10 @@ impl Reader<'_> {
             let (_, scheme, bucket) = PLUGIN_BACKENDS.iter().find(|(name, ..)| class.ends_with(name))?;
             Some(format!("{scheme}{}", plugin(bucket)?))
         };
+        if url.is_none() && from_plugin().is_none() {
+            let key = "rsm.config.storage.backend.class";
+            return reject(key, format!("set {REMOTE_STORAGE_URL}, or {key} and the bucket of that backend"));
+        }
         let Some((root, dir)) = url.or_else(from_plugin).as_deref().and_then(split_url) else {
             let message = "must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or an absolute path, without credentials or a query";
             return reject(REMOTE_STORAGE_URL, format!("{REMOTE_STORAGE_URL} {message}"));
@@ -178,4 +185,36 @@ fn split_url(url: &str) -> Option<(String, String)> {
     let mut names = rest.split('/').filter(|name| !name.is_empty());
     let root = format!("{scheme}://{}", names.next().filter(|_| !rest.contains(['@', '?', '#']))?);
     Some((root, names.flat_map(|name| [name, "/"]).collect()))
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::string::ToString as _;
+
+    use super::*;
+    use crate::config::NodeConfig;
+
+    fn store_of(lines: &str) -> Result<Store, String> {
+        let pairs = lines.split_whitespace().filter_map(|line| line.split_once('='));
+        let config = NodeConfig::from_properties(pairs.map(|(key, value)| (key.into(), value.into())).collect());
+        config.map(|it| it.remote_storage.store.unwrap()).map_err(|errors| errors[0].message.to_string())
+    }
+
+    #[test]
+    fn the_properties_of_the_plugin_name_the_same_objects_as_a_url() {
+        let store = store_of(
+            "remote.log.storage.system.enable=true rsm.config.key.prefix=kafka/
+             rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage
+             rsm.config.storage.s3.bucket.name=b rsm.config.storage.s3.region=eu-west-1",
+        );
+        assert_eq!(store, store_of("ottla.remote.storage.url=s3://b/kafka ottla.remote.storage.options=region=eu-west-1"));
+        assert!(store.is_ok());
+    }
+
+    #[test]
+    fn no_error_quotes_a_secret() {
+        for settings in ["s3://user:secret@b", "s3://b ottla.remote.storage.options=key={a:1,b:secret==}"] {
+            assert!(!store_of(&format!("ottla.remote.storage.url={settings}")).unwrap_err().contains("secret"));
+        }
+    }
 }

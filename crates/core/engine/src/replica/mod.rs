@@ -138,6 +138,8 @@ pub(crate) struct Replica {
     lineage: Option<Lineage>,
     /// The leader epoch in which this follower waits for the state at the end of the remote records.
     restart_epoch: Option<LeaderEpoch>,
+    /// The latest leader epoch in which this replica has led and was not [behind remote storage](Self::awaits_tier).
+    tier_checked_epoch: LeaderEpoch,
     log_start_target: LogStartTarget,
     log_end_offset: Offset,
     /// The base offset for the next batch.
@@ -216,6 +218,7 @@ impl Replica {
             local_start: Offset::ZERO,
             lineage: None,
             restart_epoch: None,
+            tier_checked_epoch: LeaderEpoch::new(0),
             log_start_target: LogStartTarget::default(),
             log_end_offset: Offset::ZERO,
             next_offset: Offset::ZERO,
@@ -387,6 +390,8 @@ impl Replica {
     pub(crate) fn on_log_dir_missing(&mut self, error: &StorageError, events: &mut Events<'_>) {
         let otherwise = if self.replica_count > 1 {
             "the log will be replicated again once another replica becomes the leader"
+        } else if self.is_tiered() {
+            "copy its records from a restored backup, if there is one. Deleting the topic deletes them from the store"
         } else {
             "delete the topic to continue without its records"
         };
@@ -422,7 +427,7 @@ impl Replica {
             Some(_) | None => {}
         }
         // A new leader must not serve records that it is about to truncate.
-        let is_ready = self.is_online() && !(self.is_leader() && self.is_truncating());
+        let is_ready = self.is_online() && !(self.is_leader() && self.is_truncating()) && !self.awaits_tier();
         let has_resigned = self.resigned_epoch == Some(self.leader_epoch);
         if is_ready && !has_resigned { Ok(()) } else { Err(ErrorCode::NotLeaderOrFollower) }
     }

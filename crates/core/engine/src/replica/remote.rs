@@ -84,30 +84,45 @@ impl Replica {
         Effect::Remote(ticket, Box::new(RemoteJob::FindOffset { log, query, upper, lineage }))
     }
 
+    /// Returns whether this replica has been elected with an empty log, for example after its disk was replaced, and
+    /// has yet to find out whether it must continue after remote records. It serves no requests meanwhile.
+    pub(crate) fn awaits_tier(&self) -> bool {
+        self.next_offset == self.log_start_offset
+            && self.is_tiered()
+            && self.is_leader()
+            && self.tier_checked_epoch < self.leader_epoch
+    }
+
+    pub(crate) const fn on_tier_checked(&mut self) {
+        self.tier_checked_epoch = self.leader_epoch;
+    }
+
     /// Stops fetching until [`Self::end_restart`] is called, or the leader epoch changes.
     pub(crate) const fn begin_restart(&mut self) {
         self.restart_epoch = Some(self.leader_epoch);
     }
 
-    /// Returns whether this follower waits for the state at the end of the remote records.
+    /// Returns whether this replica waits for the state at the end of the remote records.
     pub(crate) fn awaits_restart(&self) -> bool {
-        self.restart_epoch == Some(self.leader_epoch) && self.is_online() && !self.is_leader()
+        self.restart_epoch == Some(self.leader_epoch) && self.is_online()
     }
 
-    /// Empties the log and continues after `prefix`, which the leader of `leader_epoch` has named (KIP-1023). Without
-    /// a prefix, only resumes fetching. Returns whether the log is being restarted.
+    /// Empties the log and continues after a prefix with this log start offset, which was chosen in `leader_epoch`
+    /// (KIP-1023). Without a prefix, only resumes fetching. Returns whether the log is being restarted.
     pub(crate) fn end_restart(
         &mut self,
         leader_epoch: LeaderEpoch,
-        prefix: Option<LogPrefix>,
+        prefix: Option<(Offset, LogPrefix)>,
         effects: &mut Effects,
     ) -> bool {
         if leader_epoch != self.leader_epoch || !self.awaits_restart() {
             return false;
         }
         self.restart_epoch = None;
-        let Some(prefix) = prefix.filter(|prefix| prefix.end_offset > self.next_offset) else { return false };
-        let restart = LogRestart { log: self.log, log_start_offset: self.log_start_offset, prefix };
+        let Some((log_start_offset, prefix)) = prefix.filter(|(_, prefix)| prefix.end_offset > self.next_offset) else {
+            return false;
+        };
+        let restart = LogRestart { log: self.log, log_start_offset, prefix };
         self.start_truncation(DiskJob::Restart(Box::new(restart)), effects);
         self.is_truncating()
     }

@@ -94,6 +94,7 @@ impl Replica {
         let end = state.log_end_offset;
         self.log_start_offset = state.log_start_offset;
         (self.local_start, self.lineage) = (state.local_log_start_offset, None);
+        self.leader_epoch_start = self.leader_epoch_start.max(self.local_start);
         self.log_end_offset = end;
         self.ackable_offset = end;
         self.flushed_offset = self.flushed_offset.min(end).max(state.recovery_point);

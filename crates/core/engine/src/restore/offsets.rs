@@ -95,3 +95,31 @@ fn limit_share_state(key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<By
 fn end_offset(logs: &Logs, topic_id: TopicId, partition: i32) -> i64 {
     logs.get(&LogId { topic_id, partition: PartitionId::new(partition) }).map_or(0, |log| log.end_offset.get())
 }
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::{LeaderEpoch, Offset};
+    use ottla_protocol::messages::share_snapshot_value::StateBatch;
+    use ottla_protocol::messages::{ShareSnapshotKey, ShareSnapshotValue};
+
+    use super::*;
+
+    #[test]
+    fn share_state_keeps_nothing_about_the_offsets_that_will_be_used_again() {
+        let log = LogId { topic_id: Uuid::from_u128(9), partition: PartitionId::new(0) };
+        let (end_offset, leader_epoch) = (Offset::new(10), LeaderEpoch::new(0));
+        let restored = RestoredPartition { end_offset, leader_epoch, log_dir: Uuid::ZERO, max_producer_id: -1 };
+        let state = |start_offset, batches: &[(i64, i64)]| {
+            let batch = |&(first_offset, last_offset)| StateBatch { first_offset, last_offset, ..Default::default() };
+            let state_batches = batches.iter().map(batch).collect();
+            let value =
+                ShareSnapshotValue { start_offset, state_batches, delivery_complete_count: -1, ..Default::default() };
+            let key = ShareSnapshotKey { topic_id: log.topic_id, ..Default::default() };
+            ShareStateRecord::Snapshot(key, Some(value)).to_key_value().unwrap()
+        };
+        let limit = |(key, value)| limit_share_state(key, value, &[(log, restored)].into_iter().collect());
+        assert_eq!(limit(state(3, &[(4, 9)])), None);
+        assert_eq!(limit(state(3, &[(4, 5), (8, 12), (14, 15)])), state(3, &[(4, 5), (8, 9)]).1);
+        assert_eq!(limit(state(12, &[(14, 15)])), state(10, &[]).1);
+    }
+}

@@ -42,8 +42,22 @@ pub enum RemoteJob {
     BackUpLog(LogBackup),
     /// Replace the backup of the cluster's metadata, and delete the backups of deleted topics.
     BackUpMetadata(MetadataBackup),
-    /// Record that the backups of all partitions that this broker leads were complete at this time.
-    MarkBackedUp(NodeId, Timestamp),
+    /// Record that the backups of all partitions that this broker leads were complete. Fails with
+    /// [`RemoteCorrupt`](crate::log::StorageErrorKind::RemoteCorrupt) if the cluster's backup has disappeared.
+    MarkBackedUp(BackupMark),
+}
+
+/// What one broker has backed up.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BackupMark {
+    /// The broker.
+    pub broker: NodeId,
+    /// The backup has all records that were committed before this time.
+    pub at: Timestamp,
+    /// The partitions that have a backup, so that a restore can tell a lost one from an empty one.
+    pub logs: Vec<LogId>,
+    /// Whether the broker has written a mark before.
+    pub has_predecessor: bool,
 }
 
 /// A request to back up a partition.

@@ -6,6 +6,7 @@ use ottla_client::admin::Diagnostic;
 use ottla_engine::effect::Response;
 use ottla_engine::group::Rebalance;
 use ottla_engine::input::{ConnectionId, Origin, Request};
+use ottla_engine::node::TieredPartition;
 use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem, ShareProblem};
 use ottla_engine::share::SharePartitionStatus;
 use ottla_lag::{DeliveredRecord, Delivery, Holder, SharePartitionReport};
@@ -65,6 +66,17 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
                     && may_describe(ResourceType::Topic, &it.partition.topic)
             });
             Ok(partitions.into_iter().map(|it| json!(share_partition_report(it))).collect())
+        }
+        Diagnostic::TieredSizes => {
+            let partitions = net.driver.remote_status().partitions;
+            let visible = partitions.iter().filter(|it| may_describe(ResourceType::Topic, &it.name.topic));
+            let to_json = |it: &TieredPartition| json!({
+                "topic": &*it.name.topic,
+                "partition": it.name.partition.get(),
+                "remote_bytes": it.size_bytes,
+                "total_bytes": it.size_bytes + it.local_only_bytes,
+            });
+            Ok(visible.map(to_json).collect())
         }
         Diagnostic::Problems => {
             let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);

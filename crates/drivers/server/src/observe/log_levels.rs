@@ -73,6 +73,10 @@ impl FromStr for LogLevels {
             levels.insert(parse_target(name)?.to_owned(), parse_level(level)?);
         }
         let configured = levels.keys().cloned().collect();
+        // That library logs each retry, whereas the node reports the failures that last.
+        if levels[Logger::ROOT] == LogLevel::Info {
+            levels.entry("object_store".to_owned()).or_insert(LogLevel::Warn);
+        }
         Ok(Self(Arc::new(Shared { levels: RwLock::new(levels), configured, changing: Mutex::new(()) })))
     }
 }

@@ -51,10 +51,19 @@ fn build(store: &Store) -> object_store::Result<Box<dyn ObjectStore>> {
                 builder = builder.with_config(name.parse()?, value);
             }
             let endpoint = "endpoint".parse().ok().and_then(|key| builder.get_config_value(&key));
-            if endpoint.is_some_and(|url| url.starts_with("http://")) {
-                builder = builder.with_config("allow_http".parse()?, "true");
+            if endpoint.as_ref().is_some_and(|url| url.contains('@')) {
+                // Errors quote the endpoint.
+                let source = "the endpoint must not contain credentials".into();
+                return Err(object_store::Error::Generic { store: "configuration", source });
             }
-            Box::new(builder.build()?)
+            if endpoint.is_some_and(|url| url.starts_with("http://")) {
+                // The client fails on a system without certificate authorities, such as the container image.
+                let builder = builder.with_config("allow_http".parse()?, "true");
+                let without_tls = builder.clone().with_config("disable_system_certificates".parse()?, "true");
+                Box::new(builder.build().or_else(|_| without_tls.build())?)
+            } else {
+                Box::new(builder.build()?)
+            }
         }};
     }
     Ok(match store.root.split_once("://") {

@@ -9,6 +9,7 @@ use std::ops::Range;
 use base64::Engine as _;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::{EpochCache, LogId};
+use ottla_protocol::records::{Compression, MAX_DECOMPRESSED_BYTES, decompress};
 use ottla_protocol::remote::RemoteSegment;
 use serde::{Deserialize, Serialize};
 
@@ -262,6 +263,7 @@ impl Manifest {
 /// (4) follows.
 fn decode_sizes(text: &str, count: usize) -> Option<Vec<u64>> {
     let bytes = base64::engine::general_purpose::STANDARD.decode(text).ok()?;
+    let bytes = decompress(Compression::Zstd, &bytes, MAX_DECOMPRESSED_BYTES).ok()?;
     let number = |bytes: &[u8]| bytes.iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
     let (_, rest) = bytes.split_first_chunk::<4>()?;
     let Some((middle, last)) = rest.split_last_chunk::<4>() else { return (count == 0).then(Vec::new) };
@@ -271,4 +273,15 @@ fn decode_sizes(text: &str, count: usize) -> Option<Vec<u64>> {
     }
     sizes.push(number(last));
     Some(sizes).filter(|sizes| sizes.len() == count)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_chunk_sizes_that_the_plugin_has_written_are_decoded() {
+        let sizes = decode_sizes("KLUv/SAXuQAAAAAACwAAzDgBV5dKggBEX1iPbwAARVM=", 11).unwrap();
+        assert_eq!((sizes[0], sizes[4], sizes[10]), (0xcc38 + 0x57, 0xcc38, 0x4553));
+    }
 }

@@ -96,7 +96,7 @@ impl RemoteStorage {
                 RemoteJob::LoadPrefix(segment) => self.load_prefix(&segment).await.map(RemoteOutcome::Prefix),
                 RemoteJob::BackUpLog(job) => self.back_up_log(&job).boxed().await.map(RemoteOutcome::BackedUp),
                 RemoteJob::BackUpMetadata(job) => self.backup().write_metadata(job).await.map(done),
-                RemoteJob::MarkBackedUp(broker, at) => self.backup().mark_complete(broker, at).await.map(done),
+                RemoteJob::MarkBackedUp(mark) => self.backup().write_mark(&mark).await.map(done),
             }
         }
         .boxed()

@@ -60,7 +60,7 @@ fn retention_job_expires_idle_producers() {
             log: LOG,
             now: Timestamp::new(105),
             producer_id_expiration_ms,
-            uploaded_end: None,
+            uploaded_end: Offset::ZERO,
         };
         let report = node.execute(job);
         assert!(matches!(report, Some(DiskReport::RetentionApplied(LOG, Ok(passes))) if passes.is_empty()));

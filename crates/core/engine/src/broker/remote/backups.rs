@@ -11,12 +11,12 @@ use core::ops::Range;
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
-use ottla_protocol::log::{LogId, StorageError};
-use ottla_protocol::remote::{LogBackup, MetadataBackup, REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome};
+use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
+use ottla_protocol::remote::{BackupMark, LogBackup, MetadataBackup, REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome};
 use ottla_protocol::wire::EncodeError;
 
 use super::queue::JobQueue;
-use super::{Remote, start};
+use super::{Remote, start, status};
 use crate::context::{Context, RemoteTimer, Timer};
 use crate::effect::{Deferred, Effect};
 use crate::input::Input;
@@ -31,12 +31,16 @@ use crate::time::Mono;
 const MAX_JOBS: usize = 8;
 /// The number of replicas that one step scans.
 const REPLICAS_PER_STEP: usize = 500;
+/// How often unchanged logs get a job too, which replaces any objects that have disappeared.
+const VERIFY_INTERVAL_MS: i64 = 6 * 3_600_000;
 
 #[derive(Debug, Default)]
 pub(super) struct Backups {
     /// `ottla.backup.interval.ms` as of the last step.
     interval_ms: Option<i64>,
     next_scan: Mono,
+    /// The first scan that starts from this time on queues all logs.
+    verify_at: Timestamp,
     /// The start of the scan in progress, and the last replica that it has visited.
     scan: Option<(Timestamp, Option<LogId>)>,
     /// The start of the last scan that has ended, or else the time at which backups were turned on.
@@ -97,6 +101,7 @@ impl Backups {
         let interval_ms = config.backup_interval_ms.filter(|_| !config.is_read_only);
         if interval_ms != self.interval_ms {
             if self.interval_ms.is_none() {
+                (self.verify_at, self.scan) = (cx.now.wall, None);
                 (self.enabled_at, self.scanned_at, self.marked_at, self.has_scanned) =
                     (cx.now.wall, cx.now.wall, None, false);
             }
@@ -116,9 +121,10 @@ impl Backups {
 
     fn continue_scan(&mut self, interval_ms: i64, replicas: &Replicas, cx: &mut Context<'_>) {
         let (started_at, after) = self.scan.take().unwrap_or((cx.now.wall, None));
+        let is_verifying = started_at >= self.verify_at;
         let slice: Vec<&Replica> = replicas.iter_after(after).take(REPLICAS_PER_STEP).collect();
         for replica in slice.iter().filter(|replica| is_backed_up(replica)) {
-            if self.copied.get(&replica.log) != Some(&Copied::of(replica)) {
+            if is_verifying || self.copied.get(&replica.log) != Some(&Copied::of(replica)) {
                 self.add_pending(replica.log);
             }
         }
@@ -127,8 +133,11 @@ impl Backups {
             1
         } else {
             let copied_end = self.copied.get(&LogId::METADATA).map(|copied| copied.offsets.end);
-            if copies_metadata(cx) && copied_end != Some(cx.image.end_offset) {
+            if copies_metadata(cx) && (is_verifying || copied_end != Some(cx.image.end_offset)) {
                 self.add_pending(LogId::METADATA);
+            }
+            if is_verifying {
+                self.verify_at = Timestamp::new(started_at.get().saturating_add(VERIFY_INTERVAL_MS));
             }
             // Includes the logs that have waited for their lineage, and that this broker no longer leads.
             self.pending.iter().filter(|(_, it)| it.running.is_none()).for_each(|(log, _)| self.queue.push(*log));
@@ -160,7 +169,9 @@ impl Backups {
         let is_known = self.has_scanned && (at > self.enabled_at || self.pending.is_empty());
         if is_known && !self.is_marking && self.attempted_mark < Some(at) {
             (self.is_marking, self.attempted_mark) = (true, Some(at));
-            start(RemoteJob::MarkBackedUp(cx.config.node_id, at), cx);
+            let logs = self.copied.keys().copied().filter(|log| *log != LogId::METADATA).collect();
+            let mark = BackupMark { broker: cx.config.node_id, at, logs, has_predecessor: self.marked_at.is_some() };
+            start(RemoteJob::MarkBackedUp(mark), cx);
         }
     }
 
@@ -212,10 +223,15 @@ impl Backups {
                 };
                 (LogId::METADATA, result.as_ref().map(|_| copied).map_err(|error| &*error.detail))
             }
-            (RemoteJob::MarkBackedUp(_, at), _) => {
+            (RemoteJob::MarkBackedUp(mark), _) => {
                 self.is_marking = false;
                 match result {
-                    Ok(_) => self.on_marked(*at, cx.now.wall),
+                    Ok(_) => self.on_marked(mark.at, cx.now.wall),
+                    // Start over, as if backups had just been turned on.
+                    Err(error) if error.kind == StorageErrorKind::RemoteCorrupt => {
+                        self.interval_ms = None;
+                        status::warn(None, error.detail.as_str().into(), cx);
+                    }
                     Err(error) => self.last_error = Some(error.detail.as_str().into()),
                 }
                 return None;

@@ -229,7 +229,7 @@ impl Remote {
             [Operation::Upload, Operation::Delete].into_iter().for_each(|it| self.health.clear(log, it));
         }
         // Without the topic's records, nothing else would touch the partition soon.
-        let is_waiting = !self.topic.is_loaded(log) || !is_idle;
+        let is_waiting = !self.topic.is_loaded(log) || !is_idle || replica.is_some_and(Replica::awaits_tier);
         match self.topic.error(log).filter(|_| is_waiting && task.backoff.has_lasted()) {
             Some(reason) => self.health.fail(log, Operation::Metadata, &reason, replicas, cx),
             None => self.health.clear(log, Operation::Metadata),
@@ -244,6 +244,9 @@ impl Remote {
     /// Updates a replica's lineage, and with it what the replica may delete.
     fn update_replica(&mut self, log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>) {
         let replica = replicas.get_mut(log).expect("the caller has looked the replica up");
+        if replica.is_leader() {
+            self.check_tier(replica, cx);
+        }
         let (segments, uploaded_end) = (self.topic.segments.get(log), replica.uploaded_end());
         let remote = replica.log_start_offset()..replica.local_log_start_offset();
         let lineage = self.topic.is_loaded(log).then(|| {
@@ -267,7 +270,7 @@ impl Remote {
         }
         replica.follow_log_start(cx.effects);
         let is_in_sync = cx.image.partition(log).is_some_and(|partition| partition.isr.contains(&cx.config.node_id));
-        self.health.on_replica_changed(log, remote.start, is_in_sync);
+        self.health.on_replica_changed(log, remote.start, is_in_sync && !replica.awaits_tier());
         if replica.uploaded_end() > uploaded_end {
             retention::apply_to(log, replicas, cx);
         }

@@ -2,6 +2,9 @@
 //!
 //! The leader names its last remote record, with its epoch. That identifies a segment, whose leader epochs and producer
 //! snapshot give the follower the state that it would have after copying everything.
+//!
+//! A replica that is elected with an empty log does the same. In Apache Kafka, it starts at offset 0, and the history in
+//! remote storage is lost.
 
 use alloc::sync::Arc;
 
@@ -13,7 +16,7 @@ use super::status::report;
 use super::{Remote, start};
 use crate::context::Context;
 use crate::event::RemoteChange;
-use crate::replica::Replicas;
+use crate::replica::{Replica, Replicas};
 
 /// The number of downloads that run at a time.
 const MAX_RESTARTS: usize = 64;
@@ -39,6 +42,32 @@ impl Remote {
         true
     }
 
+    /// Lets a new leader serve requests, or else starts the download of the latest remote records' state.
+    pub(super) fn check_tier(&mut self, replica: &mut Replica, cx: &mut Context<'_>) {
+        let log = replica.log;
+        if !replica.awaits_tier() {
+            return replica.on_tier_checked();
+        }
+        if replica.awaits_restart() || (self.topic.partition_of(log).is_some() && !self.topic.is_loaded(log)) {
+            return;
+        }
+        let segments = self.topic.segments.get(log);
+        let finished = segments.into_iter().flat_map(|it| it.in_state(SegmentState::CopyFinished));
+        let deleted_end = segments.map_or(Offset::ZERO, |it| it.deleted_end);
+        let epochs = replica.committed_epoch()..Some(replica.leader_epoch());
+        let later = finished.filter(|it| {
+            it.offsets.end > replica.next_offset().max(deleted_end) && epochs.contains(&it.epochs.latest())
+        });
+        match later.max_by_key(|it| (it.epochs.latest(), it.offsets.end)) {
+            None => replica.on_tier_checked(),
+            Some(_) if self.restarts.len() >= MAX_RESTARTS => {}
+            Some(last) => {
+                replica.begin_restart();
+                self.restarts.insert(start(RemoteJob::LoadPrefix(Arc::clone(last)), cx), replica.leader_epoch());
+            }
+        }
+    }
+
     pub(super) fn on_prefix_loaded(
         &mut self,
         log: LogId,
@@ -49,7 +78,14 @@ impl Remote {
     ) {
         let leader_epoch = self.restarts.remove(&ticket).expect("only `restart_after` starts this job");
         let prefix = if let Ok(RemoteOutcome::Prefix(prefix)) = result { Some(prefix) } else { None };
-        if replicas.get_mut(log).is_some_and(|replica| replica.end_restart(leader_epoch, prefix.cloned(), cx.effects)) {
+        let Some(replica) = replicas.get_mut(log) else { return };
+        // A follower has learned the log start offset from its leader.
+        let segments = self.topic.segments.get(log).filter(|_| replica.is_leader());
+        let first = segments
+            .and_then(|it| Some(it.in_state(SegmentState::CopyFinished).next()?.offsets.start.max(it.deleted_end)));
+        let log_start = first.unwrap_or_default().max(replica.log_start_offset());
+        let restart = prefix.filter(|prefix| log_start < prefix.end_offset).map(|prefix| (log_start, prefix.clone()));
+        if replica.end_restart(leader_epoch, restart, cx.effects) {
             prefix.into_iter().for_each(|it| report(log, RemoteChange::Skipped { to: it.end_offset }, replicas, cx));
         }
     }

@@ -55,6 +55,8 @@ pub struct TieredPartition {
     pub segments: usize,
     /// Their size.
     pub size_bytes: u64,
+    /// The size of the other records.
+    pub local_only_bytes: u64,
     /// The number of closed segments that are due to be uploaded.
     pub lag_segments: u32,
     /// Their size.
@@ -267,6 +269,7 @@ impl Remote {
                 name: replicas.get(*log)?.name.clone(),
                 segments: task.segments,
                 size_bytes: task.size_bytes,
+                local_only_bytes: task.backlog.size_bytes,
                 lag_segments: task.backlog.due_segments,
                 lag_bytes: task.backlog.due_bytes,
                 expired_segments: task.expired_segments,

@@ -51,7 +51,6 @@ impl LogAliases {
                 return None;
             }
             DiskJob::Delete(_)
-            | DiskJob::FindUpload(..)
             | DiskJob::MarkStray(_)
             | DiskJob::Scrub(_)
             | DiskJob::FindUpload(..)

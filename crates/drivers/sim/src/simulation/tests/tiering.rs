@@ -159,6 +159,28 @@ fn a_replica_with_an_empty_disk_skips_the_remote_records_and_can_lead() {
     sim.drain_and_verify();
 }
 
+#[test]
+fn an_empty_replica_that_is_elected_continues_after_the_remote_records() {
+    let mut sim = Simulation::tiered(plan(MACHINES, &[("unclean.leader.election.enable", "true")]));
+    let (log, leader) = (sim.log(), sim.leader().unwrap());
+    let emptied = (leader + 1) % MACHINES;
+    sim.stop_clients();
+    sim.reassign(log, &[leader, emptied].map(|at| sim.machines[at].node_id()));
+    sim.run_until("there are two replicas", |sim| sim.isr_size() == 2);
+    sim.run_until("all records are only remote", |sim| sim.local_start() == sim.machines[leader].end_of(log));
+    let (end, records) = (sim.machines[leader].end_of(log), sim.dump_both_tiers(&sim.machines[leader], log));
+    // Without the store, the replica stays empty.
+    sim.break_store(StoreFault::Hang, Some(emptied), 20 * SECOND_US);
+    sim.crash_for(emptied, 10_000);
+    sim.empty_disk(emptied);
+    sim.run_until("it has a log", |sim| sim.machines[emptied].end_of(log) == Some(Offset::ZERO));
+    sim.crash_for(leader, FOREVER_US);
+    sim.run_until("it leads", |sim| sim.leader() == Some(emptied));
+    sim.run_for(20 * SECOND_US);
+    sim.run_until("the log has its old end", |sim| sim.machines[emptied].end_of(log) == end);
+    assert_eq!(sim.dump_both_tiers(&sim.machines[emptied], log), records);
+}
+
 /// KAFKA-15241.
 #[test]
 fn after_an_unclean_election_uploads_resume_where_the_histories_diverge() {

@@ -5,7 +5,7 @@
 //! | key | content |
 //! |---|---|
 //! | `metadata/<end offset>.checkpoint` | a snapshot of the metadata log; the highest offset counts |
-//! | `brokers/<id>` | the time at which the backups of all partitions that the broker leads were complete |
+//! | `brokers/<id>` | a line with the time at which the backups of all partitions that the broker leads were complete, and one line for each of those |
 //! | `logs/<topic id>/<partition>/…` | see [`manifest`] |
 
 mod manifest;
@@ -15,14 +15,13 @@ mod write;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_collections::OrdMap;
-use ottla_protocol::ids::{NodeId, Timestamp, Uuid};
+use ottla_protocol::ids::{NodeId, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
-use ottla_protocol::remote::MetadataBackup;
+use ottla_protocol::remote::{BackupMark, MetadataBackup};
 
 use self::manifest::Name;
 pub use self::restore::{Loss, PartitionPlan, RestoredLog};
-use super::bucket::{Bucket, Outcome};
+use super::bucket::{Bucket, Outcome, damaged};
 
 /// The backup of one cluster.
 #[derive(Debug, Clone)]
@@ -62,22 +61,34 @@ impl Backup {
         self.bucket.require(&key, None).await.map(Some)
     }
 
-    /// Returns the time up to which each broker has backed up the partitions that it leads.
+    /// Returns the mark of each broker that has an intact one.
     ///
     /// # Errors
     /// A request has failed.
-    pub async fn marks(&self) -> Outcome<OrdMap<NodeId, Timestamp>> {
-        let mut marks = OrdMap::new();
+    pub async fn marks(&self) -> Outcome<Vec<BackupMark>> {
+        let parse_log = |line: &str| {
+            let (id, partition) = line.split_once('/')?;
+            Some(LogId { topic_id: Uuid::parse(id)?, partition: PartitionId::new(partition.parse().ok()?) })
+        };
+        let parse = |key: &str, content: &[u8]| {
+            let (broker, mut lines) = (key.rsplit('/').next()?.parse().ok()?, str::from_utf8(content).ok()?.lines());
+            let (at, logs) = (Timestamp::new(lines.next()?.parse().ok()?), lines.map(parse_log).collect::<Option<_>>()?);
+            Some(BackupMark { broker: NodeId::new(broker), at, logs, has_predecessor: false })
+        };
+        let mut marks = Vec::new();
         for key in self.bucket.list_keys(&format!("{}/brokers", self.dir)).await? {
-            let content = self.bucket.get(&key, None).await?.unwrap_or_default();
-            let broker = key.rsplit('/').next().and_then(|id| id.parse().ok()).map(NodeId::new);
-            marks.extend(broker.zip(str::from_utf8(&content).ok().and_then(|ms| ms.parse().ok()).map(Timestamp::new)));
+            marks.extend(self.bucket.get(&key, None).await?.and_then(|content| parse(&key, &content)));
         }
         Ok(marks)
     }
 
-    pub(super) async fn mark_complete(&self, broker: NodeId, at: Timestamp) -> Outcome<()> {
-        self.bucket.put_bytes(&format!("{}/brokers/{broker}", self.dir), at.get().to_string().into()).await
+    pub(super) async fn write_mark(&self, mark: &BackupMark) -> Outcome<()> {
+        let key = format!("{}/brokers/{}", self.dir, mark.broker);
+        if mark.has_predecessor && self.bucket.get(&key, Some(0..1)).await?.is_none() {
+            return Err(damaged(&key, "it has disappeared, so the whole backup is checked and completed"));
+        }
+        let logs = mark.logs.iter().map(|log| format!("{}/{}\n", log.topic_id, log.partition));
+        self.bucket.put_bytes(&key, [format!("{}\n", mark.at.get())].into_iter().chain(logs).collect::<String>().into()).await
     }
 
     /// Writes a metadata snapshot. Then deletes the earlier ones, and the logs of the topics that it shows as deleted.

@@ -66,6 +66,13 @@ impl PartitionPlan {
         Self { log, offsets: Offset::ZERO..Offset::ZERO, lineage, size_bytes: 0, losses, manifest }
     }
 
+    /// Records that the partition is known to have a backup, which is a loss if none was found.
+    pub fn expect_backup(&mut self, backup: &Backup) {
+        if self.offsets.end == Offset::ZERO && self.manifest.timestamp_ms == 0 && self.losses.is_empty() {
+            self.losses.push(Loss { offsets: None, reason: format!("{} has no manifest", backup.log_dir(self.log)) });
+        }
+    }
+
     /// Returns the leader epoch of the last record.
     #[must_use]
     pub fn latest_epoch(&self) -> Option<LeaderEpoch> {
@@ -108,7 +115,8 @@ impl Backup {
             while let Some(gap) = plan.lineage.first_gap(&(from..remote.end)) {
                 from = gap.end;
                 plan.offsets.start = if gap.start == remote.start { gap.end } else { plan.offsets.start };
-                plan.lose(gap, "no intact remote segment has these records");
+                let dir = partition_dir(&self.key_prefix, topic, log);
+                plan.lose(gap, &format!("their segment in {dir} lacks one of its three objects, or has a damaged one"));
             }
             // The local log needs the producer state at its start, which only the end of a segment provides.
             let anchor = plan.lineage.from(remote.start).iter().rfind(|link| link.is_whole());
@@ -120,7 +128,7 @@ impl Backup {
         if plan.offsets.start == local_start {
             let missing = parts.iter().take_while(|part| !exists(part, &objects)).count();
             if let Some(last) = parts.drain(..missing).next_back() {
-                plan.lose(local_start..last.offsets().end, &format!("{} is missing", self.key(log, &last.name)));
+                plan.lose(local_start..last.offsets().end, &format!("{} is missing or truncated", self.key(log, &last.name)));
                 (plan.offsets.start, local_start) = (last.offsets().end, last.offsets().end);
             }
         }
@@ -129,7 +137,7 @@ impl Backup {
         plan.offsets.end = parts.last().map_or(local_start, |last| last.offsets().end);
         if plan.offsets.end < listed_end {
             let cause = missing.unwrap_or_else(|| "a remote segment".to_owned());
-            plan.lose(plan.offsets.end..listed_end, &format!("{cause} is missing, so the log ends before it"));
+            plan.lose(plan.offsets.end..listed_end, &format!("{cause} is missing or truncated, so the log ends before it"));
         }
         plan.size_bytes = parts.iter().map(|part| part.size_bytes).sum();
         (plan.manifest.parts, plan.manifest.uploaded_end) = (parts, local_start.get());
