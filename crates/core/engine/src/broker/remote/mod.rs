@@ -226,7 +226,10 @@ impl Remote {
         }
         if !task.is_led {
             task.backlog = UploadBacklog::default();
-            [Operation::Upload, Operation::Delete].into_iter().for_each(|it| self.health.clear(log, it));
+            self.health.clear(log, Operation::Upload);
+        }
+        if !task.is_led || task.deletion.is_none() {
+            self.health.clear(log, Operation::Delete);
         }
         // Without the topic's records, nothing else would touch the partition soon.
         let is_waiting = !self.topic.is_loaded(log) || !is_idle;
@@ -267,7 +270,7 @@ impl Remote {
         }
         replica.follow_log_start(cx.effects);
         let is_in_sync = cx.image.partition(log).is_some_and(|partition| partition.isr.contains(&cx.config.node_id));
-        self.health.on_replica_changed(log, remote.start, is_in_sync);
+        self.health.on_replica_changed(replica, is_in_sync, cx);
         if replica.uploaded_end() > uploaded_end {
             retention::apply_to(log, replicas, cx);
         }

@@ -5,8 +5,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::ids::{Offset, Timestamp};
-use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
+use ottla_protocol::ids::Timestamp;
+use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind};
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteReport};
 
 use super::queue::Backoff;
@@ -14,7 +14,7 @@ use super::{Remote, start};
 use crate::context::{Context, RemoteTimer};
 use crate::event::{Cause, EventKind, PartitionName, RemoteChange};
 use crate::problem::Problem;
-use crate::replica::Replicas;
+use crate::replica::{Replica, Replicas};
 
 /// A broker's use of remote storage.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -87,8 +87,8 @@ pub(super) struct Health {
     is_checking: bool,
     check_backoff: Backoff,
     failures: OrdMap<(LogId, Operation), Arc<str>>,
-    /// The offset of each [`Operation::Read`] that has failed.
-    failed_reads: OrdMap<LogId, Offset>,
+    /// Each [`Operation::Read`] that has failed.
+    failed_reads: OrdMap<LogId, LogRead>,
 }
 
 /// Returns whether a job has failed because of the store, and not because of one object or of the local log.
@@ -144,11 +144,17 @@ impl Health {
         self.failures.remove(&(log, operation));
     }
 
-    /// Forgets the failures that no longer matter, now that a partition starts at `log_start` and is `is_in_sync`.
-    pub(super) fn on_replica_changed(&mut self, log: LogId, log_start: Offset, is_in_sync: bool) {
-        if self.failed_reads.get(&log).is_some_and(|offset| *offset < log_start) {
-            self.failed_reads.remove(&log);
-            self.clear(log, Operation::Read);
+    /// Forgets the failures that no longer matter to a replica. Repeats its failed read, because only the download may
+    /// have been damaged, and no client may ever read those records from this broker again.
+    pub(super) fn on_replica_changed(&mut self, replica: &Replica, is_in_sync: bool, cx: &mut Context<'_>) {
+        let log = replica.log;
+        match self.failed_reads.get(&log) {
+            Some(read) if replica.is_remote(read.from) => _ = start(replica.remote_read(*read), cx),
+            Some(_) => {
+                self.failed_reads.remove(&log);
+                self.clear(log, Operation::Read);
+            }
+            None => {}
         }
         if is_in_sync {
             self.clear(log, Operation::Restart);
@@ -204,7 +210,7 @@ impl Health {
                 if self
                     .failed_reads
                     .get(&read.log)
-                    .is_some_and(|offset| (read.from..slice.next_offset).contains(offset))
+                    .is_some_and(|failed| (read.from..slice.next_offset).contains(&failed.from))
                 {
                     self.failed_reads.remove(&read.log);
                     self.clear(read.log, Operation::Read);
@@ -215,7 +221,7 @@ impl Health {
                 if error.kind == StorageErrorKind::RemoteCorrupt
                     && replicas.get(read.log).is_some_and(|it| read.from >= it.log_start_offset()) =>
             {
-                self.failed_reads.insert(read.log, read.from);
+                self.failed_reads.insert(read.log, *read);
                 self.fail(
                     read.log,
                     Operation::Read,
