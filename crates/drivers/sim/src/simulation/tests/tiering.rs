@@ -7,9 +7,10 @@ use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsRe
 use ottla_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
 
 use super::super::bucket::StoreFault;
+use super::super::network::Fault;
 use super::scenarios::{MACHINES, SECOND_US};
 use super::{Plan, Simulation};
-use crate::simulation::{PlannedTiering, PlannedTransactions};
+use crate::simulation::{Host, PlannedTiering, PlannedTransactions};
 
 const FOREVER_US: u64 = 600 * SECOND_US;
 
@@ -209,6 +210,21 @@ fn a_read_continues_if_local_retention_deletes_the_marker_that_it_needs() {
     sim.break_store(StoreFault::Slow, None, FOREVER_US);
     let report = sim.run();
     assert_eq!(report.history.operations.iter().find(|op| op.error == Some("KAFKA_STORAGE_ERROR")), None);
+}
+
+#[test]
+fn a_damaged_download_is_no_longer_reported_once_the_object_can_be_read() {
+    let mut sim = Simulation::tiered(plan(1, &[]));
+    sim.drain();
+    sim.break_store(StoreFault::Corrupt, None, FOREVER_US);
+    let is_reported =
+        |sim: &Simulation| sim.machines[0].node().unwrap().problems().any(|it| matches!(it, Problem::Tiering(_)));
+    sim.run_until("a read fails", is_reported);
+    sim.heal_store();
+    // No client repeats the read.
+    let links: Vec<_> = (0..sim.clients.len()).map(|client| (Host::Client(client), Host::Machine(0))).collect();
+    sim.apply_network_fault(0, &links, Fault::Blocked, FOREVER_US);
+    sim.run_until("the problem is gone", |sim| !is_reported(sim));
 }
 
 /// KAFKA-15047 and KAFKA-20609.
