@@ -75,6 +75,8 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("upgrade", "a rolling upgrade and rollback under load", upgrade).needs(LOAD_TOOLS),
         Step::new("migration", "the migration guide under load, from each Apache Kafka release", migration)
             .needs(JAVA_TOOLS),
+        Step::new("tiering", "tiered storage with Apache Kafka and an S3 server, and restores", tiering)
+            .needs(JAVA_TOOLS),
         Step::new("endurance", "an hour of mixed load with faults, checked for leaks", endurance).needs(LOAD_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
             .needs(JAVA_TOOLS),
@@ -218,6 +220,10 @@ fn damage(workspace: &Workspace) -> Result<()> {
 
 fn upgrade(workspace: &Workspace) -> Result<()> {
     run_conformance(workspace, &[("upgrade", &[])])
+}
+
+fn tiering(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("tiering", &[])])
 }
 
 fn migration(workspace: &Workspace) -> Result<()> {
