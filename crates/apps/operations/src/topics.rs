@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use futures_util::future::{join, join4};
 use ottla_client::admin::{
-    ConfigEntry, ConfigResource, ConfigSource, LogDir, Metadata, OffsetSpec, PartitionDescription, Reassignment, Results,
-    TopicDescription,
+    ConfigEntry, ConfigResource, ConfigSource, LogDir, Metadata, OffsetSpec, PartitionDescription, Reassignment,
+    Results, TopicDescription,
 };
 use ottla_client::{Admin, ErrorCode, IsolationLevel, NodeId, Offset, Result, TopicPartition};
 use ottla_protocol::health::Replication;

@@ -46,7 +46,7 @@ pub(crate) struct RestoreArgs {
     /// The id of the source, if the store has the backups of several clusters.
     #[arg(long, value_name = "ID", allow_hyphen_values = true)]
     cluster_id: Option<String>,
-    /// The number of brokers that the new cluster will have, with ids from 1 on. No topic gets more replicas than that
+    /// The number of brokers that the new cluster will have. No topic gets more replicas than that
     /// [default: as many as the source].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     brokers: Option<u16>,
@@ -67,12 +67,19 @@ pub(crate) fn run(args: &RestoreArgs) -> ExitCode {
         return ExitCode::SUCCESS;
     };
     let describe = |(id, at): &(String, Option<Timestamp>)| {
-        format!("
-  {id}, last updated {}", at.map_or("never".to_owned(), |at| format_time(at.get())))
+        format!(
+            "
+  {id}, last updated {}",
+            at.map_or("never".to_owned(), |at| format_time(at.get()))
+        )
     };
     let next_step: String = match error.downcast_ref() {
-        Some(RestoreError::Ambiguous(all)) => format!(". Choose one with --cluster-id:{}", String::from_iter(all.iter().map(describe))),
-        Some(RestoreError::Loss) => ". Put them back, for example from the bucket's versions, or pass --accept-loss".into(),
+        Some(RestoreError::Ambiguous(all)) => {
+            format!(". Choose one with --cluster-id:{}", String::from_iter(all.iter().map(describe)))
+        }
+        Some(RestoreError::Loss) => {
+            ". Put them back, for example from the bucket's versions, or pass --accept-loss".into()
+        }
         Some(RestoreError::Storage(_)) => ". Run the command again to continue".into(),
         _ => String::new(),
     };
@@ -91,6 +98,9 @@ fn node_config(args: &RestoreArgs) -> Result<NodeConfig, Vec<String>> {
 
 async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     let config = node_config(args).map_err(|errors| anyhow!(errors.join("; ")))?;
+    if !args.dry_run {
+        Restore::claim_log_dirs(&config)?;
+    }
     let restore = Restore::plan(config.clone(), args.cluster_id.clone()).await?;
     print_plan(&restore)?;
     if !args.accept_loss && restore.partitions.iter().any(|(_, plan)| !plan.losses.is_empty()) {
@@ -135,7 +145,8 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         writeln!(out, "The source has ACLs or users, so the node starts only with an authorizer.")?;
     }
     if brokers > 1 {
-        writeln!(out, "Pass --controller-port, and then start {} with --join.", plural(brokers - 1, "more node"))?;
+        let ids = Vec::from_iter(restore.source.other_brokers(config.node_id, brokers).iter().map(i32::to_string));
+        writeln!(out, "Pass --controller-port. Then start the others with --join, and node.id {}.", ids.join(", "))?;
     }
     if !args.source_is_gone {
         writeln!(
@@ -177,6 +188,7 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
 fn print_loss(topic: &str, plan: &PartitionPlan, Loss { offsets, reason }: &Loss) -> std::io::Result<()> {
     let gap = offsets.as_ref().filter(|it| plan.offsets.start < it.start && it.end < plan.offsets.end);
     let advice = gap.map(|it| format!(". Consumers will wait there until you move them to offset {}", it.end));
-    let offsets = offsets.as_ref().map_or("all records".to_owned(), |it| format!("offsets {} to {}", it.start, it.end.get() - 1));
+    let offsets =
+        offsets.as_ref().map_or("all records".to_owned(), |it| format!("offsets {} to {}", it.start, it.end.get() - 1));
     writeln!(stdout(), "Lost: {topic}-{}, {offsets}: {reason}{}", plan.log.partition, advice.unwrap_or_default())
 }

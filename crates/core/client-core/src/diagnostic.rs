@@ -70,7 +70,9 @@ impl<'a> Diagnostic<'a> {
     #[must_use]
     pub fn request(self) -> DescribeClusterRequest {
         let data = match self {
-            Self::Denials | Self::Problems | Self::Traffic | Self::TieredSizes | Self::SharePartitions(None) => Bytes::new(),
+            Self::Denials | Self::Problems | Self::Traffic | Self::TieredSizes | Self::SharePartitions(None) => {
+                Bytes::new()
+            }
             Self::Rebalances(group) | Self::SharePartitions(Some(group)) => Bytes::copy_from_slice(group.as_bytes()),
         };
         let mut request = DescribeClusterRequest::default();

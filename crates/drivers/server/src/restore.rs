@@ -124,9 +124,12 @@ impl Restore {
             Ok(snapshot) => snapshot,
         };
         let source = Source::read(&snapshot.unwrap_or_default());
-        let mut source = source.or_else(|reason| refuse(format!("the snapshot in {store:?}ottla/{cluster_id}/metadata is damaged: {reason}")))?;
+        let mut source = source.or_else(|reason| {
+            refuse(format!("the snapshot in {store:?}ottla/{cluster_id}/metadata is damaged: {reason}"))
+        })?;
         let leaders = source.image().brokers.iter().filter(|(_, broker)| !broker.is_fenced);
-        let complete_at = leaders.map(|(id, _)| marks.iter().find(|mark| mark.broker == *id).map(|mark| mark.at)).min().flatten();
+        let complete_at =
+            leaders.map(|(id, _)| marks.iter().find(|mark| mark.broker == *id).map(|mark| mark.at)).min().flatten();
         let plans = stream::iter(partitions_of(&source))
             .map(async |(topic, log)| plan_partition(&backup, &topic, log).await.map(|plan| (log, (topic, plan))));
         let plans: Vec<_> = plans.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
@@ -155,7 +158,8 @@ impl Restore {
         if !options.accepts_loss && self.partitions.iter().any(|(_, plan)| !plan.losses.is_empty()) {
             return Err(RestoreError::Loss);
         }
-        self.claim_log_dirs()?;
+        Self::claim_log_dirs(&self.config)?;
+        self.record_source()?;
         let logs = Arc::new(open_log_dirs(&self.config, &Descriptors::from_process_limit(1))?);
         let log_dirs = logs.scan()?.log_dirs.into_iter().map(|(id, _)| id).collect();
         let remote = Remote::start(&self.config, (&self.store, Arc::clone(&self.bucket)), Arc::clone(&logs), cores())?;
@@ -195,37 +199,47 @@ impl Restore {
         self.list_remote_segments(&logs, &tiered, &restored)?;
         logs.stop(BROKER_EPOCH)?;
         if self.source.is_secured() {
-            fs::write(access_marker(&self.config), "While this file exists, the node starts only with an authorizer.\n")?;
+            fs::write(
+                access_marker(&self.config),
+                "While this file exists, the node starts only with an authorizer.\n",
+            )?;
         }
         fs::remove_file(restore_marker(&self.config))?;
         File::open(&self.config.metadata_log_dir)?.sync_all()?;
         Ok(logs.cluster_id().to_owned())
     }
 
-    /// Checks that the log directories are new, or are those of an earlier attempt, and marks them as unfinished.
-    fn claim_log_dirs(&self) -> Result<(), RestoreError> {
-        let (config, marker) = (&self.config, restore_marker(&self.config));
-        if config.cluster_id == self.cluster_id {
-            return refuse("the new cluster needs an id of its own; remove ottla.cluster.id or CLUSTER_ID");
-        }
+    /// Checks that the log directories are new, or are those of an earlier attempt. Marks them as unfinished, so that a
+    /// node does not create an empty cluster in them if the restore fails.
+    ///
+    /// # Errors
+    /// The directories are in use, or the settings are not those of a cluster's first node.
+    pub fn claim_log_dirs(config: &NodeConfig) -> Result<(), RestoreError> {
         if !config.is_broker || !config.is_controller || config.quorum.endpoints().count() > 1 {
             return refuse(
                 "the restored node must be a broker and the only controller; remove process.roles and the \
                  controller.quorum settings. The other nodes join it with --join",
             );
         }
-        match fs::read_to_string(&marker) {
-            Ok(id) if id == self.cluster_id => Ok(()),
-            Ok(id) if !id.is_empty() => {
-                refuse(format!("the data directory has an unfinished restore of the cluster {id}"))
+        if !restore_marker(config).exists() {
+            if log_dir_owner(config)?.is_some() {
+                return refuse("the data directory is in use; choose an empty one");
             }
-            _ if log_dir_owner(config)?.is_some() => refuse("the data directory is in use; choose an empty one"),
-            _ => {
-                fs::create_dir_all(&config.metadata_log_dir)?;
-                fs::write(&marker, &self.cluster_id)?;
-                // Formatting the directory makes the file's name durable.
-                Ok(File::open(&marker)?.sync_all()?)
-            }
+            fs::create_dir_all(&config.metadata_log_dir)?;
+            // Formatting the directory makes the file's name durable.
+            File::create(restore_marker(config))?.sync_all()?;
+        }
+        Ok(())
+    }
+
+    fn record_source(&self) -> Result<(), RestoreError> {
+        if self.config.cluster_id == self.cluster_id {
+            return refuse("the new cluster needs an id of its own; remove ottla.cluster.id or CLUSTER_ID");
+        }
+        match fs::read_to_string(restore_marker(&self.config))? {
+            id if id.is_empty() => Ok(fs::write(restore_marker(&self.config), &self.cluster_id)?),
+            id if id == self.cluster_id => Ok(()),
+            id => refuse(format!("the data directory has an unfinished restore of the cluster {id}")),
         }
     }
 

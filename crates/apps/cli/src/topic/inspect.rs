@@ -118,7 +118,12 @@ fn details(topic: &TopicDetails) -> Report {
     };
     let tiers = topic.partitions.iter().filter(|it| it.local_log_start_offset.is_some()).map(|it| {
         let remote = range(it.log_start_offset, it.uploaded_end_offset);
-        [it.partition.into(), remote, it.remote_size_bytes.map(Cell::bytes).into(), range(it.local_log_start_offset, it.high_watermark)]
+        [
+            it.partition.into(),
+            remote,
+            it.remote_size_bytes.map(Cell::bytes).into(),
+            range(it.local_log_start_offset, it.high_watermark),
+        ]
     });
     Report::new("TopicDetails", [topic])
         .fields(fields)

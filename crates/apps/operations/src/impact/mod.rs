@@ -152,7 +152,12 @@ impl Impact {
     }
 
     /// Plans to delete the records that are only remote. If a leader does not say which those are, all count.
-    async fn plan_local_start(&mut self, admin: &Admin, metadata: &Metadata, partitions: &[TopicPartition]) -> Vec<Trim> {
+    async fn plan_local_start(
+        &mut self,
+        admin: &Admin,
+        metadata: &Metadata,
+        partitions: &[TopicPartition],
+    ) -> Vec<Trim> {
         let starts = offsets::list(admin, partitions, OffsetSpec::EarliestLocal, IsolationLevel::ReadUncommitted).await;
         let mut plan = self.plan(admin, metadata, partitions, Position::Latest).await;
         for trim in &mut plan {

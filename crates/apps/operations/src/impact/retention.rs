@@ -99,13 +99,15 @@ pub(super) async fn changed_policies(
 /// Describes a destructive change whose effect cannot be counted.
 pub(super) fn other_risk(change: &ConfigChange) -> Option<&'static str> {
     let name = change.name.trim_start_matches("log.");
-    (change.is_destructive() && !change.ends_tiering() && !NAMES.contains(&name)).then_some(if name.starts_with("unclean.") {
-        "If all in-sync replicas of a partition fail, it will lose the records that only they have."
-    } else if name.ends_with("delete.retention.ms") {
-        "Tombstones will be removed sooner, so a slow consumer can miss the deletion of a key."
-    } else {
-        "Other data may be removed sooner."
-    })
+    (change.is_destructive() && !change.ends_tiering() && !NAMES.contains(&name)).then_some(
+        if name.starts_with("unclean.") {
+            "If all in-sync replicas of a partition fail, it will lose the records that only they have."
+        } else if name.ends_with("delete.retention.ms") {
+            "Tombstones will be removed sooner, so a slow consumer can miss the deletion of a key."
+        } else {
+            "Other data may be removed sooner."
+        },
+    )
 }
 
 /// Estimates the bytes that a trim deletes, assuming that the partition's records have the same size.

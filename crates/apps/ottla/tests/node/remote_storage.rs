@@ -128,7 +128,9 @@ fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
         String::from_utf8(command(&args).args(change).output().unwrap().stdout).unwrap()
     };
     wait_until(|| plan(&["retention.bytes=2MiB"]).contains("will now delete up to"));
-    assert!(plan(&["remote.storage.enable=false", "remote.log.delete.on.disable=true"]).contains("tiering off deletes"));
+    assert!(
+        plan(&["remote.storage.enable=false", "remote.log.delete.on.disable=true"]).contains("tiering off deletes")
+    );
     assert_eq!(run(&node, &["topic", "delete", "tiered", "--yes"]).0, 0);
     wait_until(|| site.logs("/tiered-").is_empty());
 }

@@ -100,8 +100,10 @@ impl RemoteStorageConfig {
 pub(super) fn is_plugin_property(name: &str) -> bool {
     name.strip_prefix("rsm.config.").is_some_and(|name| {
         // Ottla always addresses S3 by path.
-        matches!(name, "encryption.enabled" | "key.prefix" | "storage.backend.class" | "storage.s3.path.style.access.enabled")
-            || PLUGIN_BACKENDS.iter().any(|(.., bucket)| *bucket == name)
+        matches!(
+            name,
+            "encryption.enabled" | "key.prefix" | "storage.backend.class" | "storage.s3.path.style.access.enabled"
+        ) || PLUGIN_BACKENDS.iter().any(|(.., bucket)| *bucket == name)
             || PLUGIN_OPTIONS.iter().any(|(option, _)| *option == name)
     })
 }
@@ -207,7 +209,10 @@ mod tests {
              rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage
              rsm.config.storage.s3.bucket.name=b rsm.config.storage.s3.region=eu-west-1",
         );
-        assert_eq!(store, store_of("ottla.remote.storage.url=s3://b/kafka ottla.remote.storage.options=region=eu-west-1"));
+        assert_eq!(
+            store,
+            store_of("ottla.remote.storage.url=s3://b/kafka ottla.remote.storage.options=region=eu-west-1")
+        );
         assert!(store.is_ok());
     }
 

@@ -391,7 +391,7 @@ impl Replica {
         let otherwise = if self.replica_count > 1 {
             "the log will be replicated again once another replica becomes the leader"
         } else if self.is_tiered() {
-            "copy its records from a restored backup, if there is one. Deleting the topic deletes them from the store"
+            "move the partition and force an election, to continue after its remote records"
         } else {
             "delete the topic to continue without its records"
         };

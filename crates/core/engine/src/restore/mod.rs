@@ -49,7 +49,7 @@ pub struct Target<'a> {
     pub log_dirs: Vec<Uuid>,
     /// The id of its metadata log directory.
     pub metadata_log_dir: Uuid,
-    /// The number of brokers. The others get the lowest ids from 1 on.
+    /// The number of brokers. See [`Source::other_brokers`].
     pub brokers: usize,
     /// Whether the source may still be running, so that its objects must not be modified.
     pub is_read_only: bool,
@@ -129,13 +129,21 @@ impl Source {
         LeaderEpoch::new(known.map_or(0, LeaderEpoch::get).saturating_add(SKIPPED_EPOCHS))
     }
 
+    /// Returns the ids that the other brokers must have if `node` is one of `count`. The source's ids come first.
+    #[must_use]
+    pub fn other_brokers(&self, node: NodeId, count: usize) -> Vec<i32> {
+        let new = (1..).filter(|id| !self.image.brokers.contains_key(&NodeId::new(*id)));
+        let ids = self.image.brokers.keys().map(|id| id.get()).chain(new);
+        ids.filter(|id| *id != node.get()).take(count.saturating_sub(1)).collect()
+    }
+
     /// Returns the target's metadata snapshot, whose id is [`SNAPSHOT`].
     ///
     /// # Errors
     /// Returns the reason if a record cannot be encoded.
     pub fn snapshot(&self, target: &Target<'_>, now: Timestamp) -> Result<Bytes, String> {
         let (broker_id, broker_epoch) = (target.node.get(), BROKER_EPOCH);
-        let others: Vec<i32> = (1..).filter(|id| *id != broker_id).take(target.brokers.saturating_sub(1)).collect();
+        let others = self.other_brokers(target.node, target.brokers);
         let mut records = self.image.to_records();
         let mut position = 0;
         #[expect(clippy::wildcard_enum_match_arm, reason = "whatever does not refer to a node is restored unchanged")]

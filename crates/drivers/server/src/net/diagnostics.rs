@@ -70,12 +70,14 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
         Diagnostic::TieredSizes => {
             let partitions = net.driver.remote_status().partitions;
             let visible = partitions.iter().filter(|it| may_describe(ResourceType::Topic, &it.name.topic));
-            let to_json = |it: &TieredPartition| json!({
-                "topic": &*it.name.topic,
-                "partition": it.name.partition.get(),
-                "remote_bytes": it.size_bytes,
-                "total_bytes": it.size_bytes + it.local_only_bytes,
-            });
+            let to_json = |it: &TieredPartition| {
+                json!({
+                    "topic": &*it.name.topic,
+                    "partition": it.name.partition.get(),
+                    "remote_bytes": it.size_bytes,
+                    "total_bytes": it.size_bytes + it.local_only_bytes,
+                })
+            };
             Ok(visible.map(to_json).collect())
         }
         Diagnostic::Problems => {

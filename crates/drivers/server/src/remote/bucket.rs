@@ -1,10 +1,11 @@
 //! S3, Google Cloud Storage, Azure Blob Storage or a directory as a [`Bucket`].
 
 use std::error::Error;
-use std::fmt;
 use std::ops::Range;
+use std::os::unix::fs::MetadataExt as _;
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fmt, io};
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -35,7 +36,12 @@ const CONCURRENT_PARTS: usize = 3;
 /// Returns a message for the operator if an option is invalid, or if the directory does not exist.
 pub(crate) fn open(store: &Store) -> Result<Arc<dyn Bucket>, String> {
     let objects = build(store).map_err(|error| format!("cannot use the store {store:?}: {}", describe(&error)))?;
-    Ok(Arc::new(ObjectBucket { root: store.root.clone(), objects }))
+    let inode = store.root.starts_with('/').then(|| inode_of(&store.root)).flatten();
+    Ok(Arc::new(ObjectBucket { root: store.root.clone(), inode, objects }))
+}
+
+fn inode_of(dir: &str) -> Option<u64> {
+    std::fs::metadata(dir).ok().map(|dir| dir.ino())
 }
 
 fn build(store: &Store) -> object_store::Result<Box<dyn ObjectStore>> {
@@ -91,6 +97,8 @@ fn describe(error: &(dyn Error + 'static)) -> String {
 
 struct ObjectBucket {
     root: String,
+    /// Identifies `root` if it is a directory.
+    inode: Option<u64>,
     objects: Box<dyn ObjectStore>,
 }
 
@@ -105,7 +113,15 @@ impl fmt::Debug for ObjectBucket {
 struct Operation<'a>(&'a ObjectBucket, &'static str, &'a str);
 
 impl Operation<'_> {
-    fn path(self) -> Outcome<Path> {
+    /// Also fails if the directory has been unmounted or replaced. A write would succeed, but in the wrong place.
+    async fn path(self) -> Outcome<Path> {
+        if self.0.inode.is_some() {
+            let root = self.0.root.clone();
+            let found = tokio::task::spawn_blocking(move || inode_of(&root));
+            if self.request(found.map(|found| Ok(found.ok().flatten()))).await? != self.0.inode {
+                return self.fail(&io::Error::other("the directory has disappeared or been replaced; mount it again"));
+            }
+        }
         Path::parse(self.2).or_else(|error| self.fail(&error))
     }
 
@@ -145,7 +161,7 @@ impl ObjectBucket {
 
     async fn upload(&self, key: &str, mut content: BoxStream<'_, Outcome<Bytes>>) -> Outcome<()> {
         let write = Operation(self, "write", key);
-        let (path, mut head, mut size_bytes) = (write.path()?, Vec::new(), 0);
+        let (path, mut head, mut size_bytes) = (write.path().await?, Vec::new(), 0);
         while size_bytes <= PART_BYTES {
             let Some(bytes) = content.try_next().await? else {
                 return write.request(self.objects.put(&path, head.into_iter().collect())).await.map(drop);
@@ -174,17 +190,21 @@ impl ObjectBucket {
 impl Bucket for ObjectBucket {
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> BoxFuture<'a, Outcome<Option<Bytes>>> {
         let read = Operation(self, "read", key);
-        async move { read.request(self.download(&read.path()?, range).map(if_found)).await }.boxed()
+        async move { read.request(self.download(&read.path().await?, range).map(if_found)).await }.boxed()
     }
 
     fn put<'a>(&'a self, key: &'a str, content: BoxStream<'a, Outcome<Bytes>>) -> BoxFuture<'a, Outcome<()>> {
-        self.upload(key, content).boxed()
+        async move {
+            self.upload(key, content).await?;
+            Operation(self, "write", key).path().await.map(drop)
+        }
+        .boxed()
     }
 
     fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<(String, u64)>>> {
         let list = Operation(self, "list", prefix);
         async move {
-            let (mut listing, mut objects) = (self.objects.list(Some(&list.path()?)), Vec::new());
+            let (mut listing, mut objects) = (self.objects.list(Some(&list.path().await?)), Vec::new());
             while let Some(object) = list.request(listing.try_next()).await? {
                 objects.push((object.location.into(), object.size));
             }
@@ -196,7 +216,7 @@ impl Bucket for ObjectBucket {
     fn list_dirs<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<String>>> {
         let list = Operation(self, "list", prefix);
         async move {
-            let dirs = list.request(self.objects.list_with_delimiter(Some(&list.path()?))).await?.common_prefixes;
+            let dirs = list.request(self.objects.list_with_delimiter(Some(&list.path().await?))).await?.common_prefixes;
             Ok(dirs.iter().filter_map(Path::filename).map(str::to_owned).collect())
         }
         .boxed()
@@ -204,7 +224,7 @@ impl Bucket for ObjectBucket {
 
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Outcome<()>> {
         let delete = Operation(self, "delete", key);
-        async move { delete.request(self.objects.delete(&delete.path()?).map(if_found)).await.map(drop) }.boxed()
+        async move { delete.request(self.objects.delete(&delete.path().await?).map(if_found)).await.map(drop) }.boxed()
     }
 }
 
@@ -218,7 +238,7 @@ mod tests {
     #[test]
     fn an_error_omits_the_credentials_that_the_store_quotes() {
         let response = "403: <?xml?><Error><Code>Bad</Code><Message>No.</Message><Request>token:secret</Request>";
-        assert_eq!(describe(&std::io::Error::other(response)), "403: Bad: No.");
+        assert_eq!(describe(&io::Error::other(response)), "403: Bad: No.");
     }
 
     #[test]
@@ -245,5 +265,21 @@ mod tests {
             bucket.delete("a/b").await.unwrap();
         }
         bucket.delete("a/b").await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_directory_that_has_been_replaced_is_not_used() {
+        let dir = TempDir::create().unwrap();
+        let (root, moved) = (dir.path.join("root"), dir.path.join("moved"));
+        std::fs::create_dir(&root).unwrap();
+        let bucket =
+            open(&Store { root: root.display().to_string(), key_prefix: String::new(), options: Vec::new() }).unwrap();
+        std::fs::rename(&root, &moved).unwrap();
+        bucket.put("a", stream::empty().boxed()).await.unwrap_err();
+        std::fs::create_dir(&root).unwrap();
+        bucket.put("a", stream::empty().boxed()).await.unwrap_err();
+        bucket.get("a", None).await.unwrap_err();
+        std::fs::rename(&moved, &root).unwrap();
+        bucket.put("a", stream::empty().boxed()).await.unwrap();
     }
 }

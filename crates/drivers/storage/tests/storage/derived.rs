@@ -1,6 +1,6 @@
 //! The producer state and leader epoch cache that a log shares with the engine.
 
-use ottla_protocol::ids::{LeaderEpoch, ProducerId, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, Offset, ProducerId, Timestamp};
 use ottla_protocol::log::{DerivedState, DiskJob, DiskReport, PendingBatch};
 use ottla_protocol::records::TransactionResult;
 

@@ -12,7 +12,9 @@ use core::ops::Range;
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
-use ottla_protocol::remote::{BackupMark, LogBackup, MetadataBackup, REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome};
+use ottla_protocol::remote::{
+    BackupMark, LogBackup, MetadataBackup, REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome,
+};
 use ottla_protocol::wire::EncodeError;
 
 use super::queue::JobQueue;

@@ -113,6 +113,8 @@ impl PartitionRecovery {
         let is_due = has_all || deadline.is_some_and(|deadline| deadline <= now);
         match choice {
             Some(Choice::NeedsPrefix(node, epoch)) => Next::Query(node, epoch),
+            // Moving a partition whose log is lost must not give up its records unless the operator says so.
+            Some(Choice::Leader(node)) if !has_complete && partition.adding.contains(&node) => Next::Wait,
             Some(Choice::Leader(node)) if is_due => Next::Elect(node),
             Some(Choice::Disputed(node)) if is_due => Next::Dispute(node),
             Some(Choice::Leader(_) | Choice::Disputed(_)) => deadline.map_or(Next::Wait, Next::WaitUntil),

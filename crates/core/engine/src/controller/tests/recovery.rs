@@ -206,6 +206,21 @@ fn recovery_needs_more_than_one_of_three_replicas_and_unclean_election_picks_the
 }
 
 #[test]
+fn a_replica_that_is_being_added_replaces_a_lost_log_only_in_an_unclean_election() {
+    let mut outage = Outage::before_crash("1", true);
+    assert_eq!(outage.cluster.reassign("orders", Some(vec![2])), 0);
+    outage.crash();
+    outage.advance(10_000);
+    outage.restart(2, Err(ErrorCode::LogDirNotFound));
+    outage.restart(3, Ok(0));
+    assert_eq!(outage.cluster.reassign("orders", Some(vec![3])), 0);
+    outage.advance(3 * TIMEOUT_MS);
+    assert_eq!(outage.leader(), None);
+    outage.cluster.request(ElectLeadersRequest { election_type: 1, topic_partitions: None, ..Default::default() });
+    assert_eq!(outage.leader(), Some(3));
+}
+
+#[test]
 fn out_of_sync_replicas_wait_for_the_last_in_sync_replica() {
     let mut outage = Outage::new("1");
     outage.running.insert(2, Ok(100));

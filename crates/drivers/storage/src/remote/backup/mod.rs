@@ -72,7 +72,8 @@ impl Backup {
         };
         let parse = |key: &str, content: &[u8]| {
             let (broker, mut lines) = (key.rsplit('/').next()?.parse().ok()?, str::from_utf8(content).ok()?.lines());
-            let (at, logs) = (Timestamp::new(lines.next()?.parse().ok()?), lines.map(parse_log).collect::<Option<_>>()?);
+            let (at, logs) =
+                (Timestamp::new(lines.next()?.parse().ok()?), lines.map(parse_log).collect::<Option<_>>()?);
             Some(BackupMark { broker: NodeId::new(broker), at, logs, has_predecessor: false })
         };
         let mut marks = Vec::new();
@@ -88,7 +89,9 @@ impl Backup {
             return Err(damaged(&key, "it has disappeared, so the whole backup is checked and completed"));
         }
         let logs = mark.logs.iter().map(|log| format!("{}/{}\n", log.topic_id, log.partition));
-        self.bucket.put_bytes(&key, [format!("{}\n", mark.at.get())].into_iter().chain(logs).collect::<String>().into()).await
+        self.bucket
+            .put_bytes(&key, [format!("{}\n", mark.at.get())].into_iter().chain(logs).collect::<String>().into())
+            .await
     }
 
     /// Writes a metadata snapshot. Then deletes the earlier ones, and the logs of the topics that it shows as deleted.

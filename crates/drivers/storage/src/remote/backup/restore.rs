@@ -128,7 +128,10 @@ impl Backup {
         if plan.offsets.start == local_start {
             let missing = parts.iter().take_while(|part| !exists(part, &objects)).count();
             if let Some(last) = parts.drain(..missing).next_back() {
-                plan.lose(local_start..last.offsets().end, &format!("{} is missing or truncated", self.key(log, &last.name)));
+                plan.lose(
+                    local_start..last.offsets().end,
+                    &format!("{} is missing or truncated", self.key(log, &last.name)),
+                );
                 (plan.offsets.start, local_start) = (last.offsets().end, last.offsets().end);
             }
         }
@@ -137,7 +140,10 @@ impl Backup {
         plan.offsets.end = parts.last().map_or(local_start, |last| last.offsets().end);
         if plan.offsets.end < listed_end {
             let cause = missing.unwrap_or_else(|| "a remote segment".to_owned());
-            plan.lose(plan.offsets.end..listed_end, &format!("{cause} is missing or truncated, so the log ends before it"));
+            plan.lose(
+                plan.offsets.end..listed_end,
+                &format!("{cause} is missing or truncated, so the log ends before it"),
+            );
         }
         plan.size_bytes = parts.iter().map(|part| part.size_bytes).sum();
         (plan.manifest.parts, plan.manifest.uploaded_end) = (parts, local_start.get());
