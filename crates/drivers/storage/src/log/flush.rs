@@ -11,6 +11,7 @@ use ottla_protocol::log::{StorageError, StorageErrorKind};
 
 use super::Log;
 use crate::FileMode;
+use crate::disk::replace_file;
 use crate::error::{IoResultExt, into_fatal};
 use crate::files::names::FileKind;
 use crate::files::producer_snapshot::Snapshot;
@@ -138,7 +139,12 @@ impl Log {
             (self.active(), self.offsets().end, Snapshot::from_state(self.derived()))
         };
         let snapshot = FileKind::ProducerSnapshot.path(&self.dir, end);
-        producers.write(self.disk(), &snapshot, true).context("write", &snapshot)?;
+        if end > Offset::ZERO && self.segments.read().first().is_some_and(|first| first.base == end) {
+            // Without any batch, the snapshot at this offset is the only record of the producers.
+            replace_file(self.disk(), &snapshot, &producers.encode()).context("write", &snapshot)?;
+        } else {
+            producers.write(self.disk(), &snapshot, true).context("write", &snapshot)?;
+        }
         let flushed = self.flush_with_indexes(&active, end);
         if flushed.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Full) {
             // Remove the new snapshot to free its space. The next attempt takes another one.
