@@ -6,12 +6,15 @@
 //! A deposed leader may still run a job. It must not delete the parts that its successor has adopted, so a leader
 //! writes a claim before it reads the manifest, and looks for later claims after it has written its own manifest. Of two
 //! leaders, at least one therefore sees what the other has written.
+//!
+//! The same protects remote segments. A leader deletes those below the start of its backup, so a job fails if it sees
+//! a later leader, and a later leader never lowers that start.
 
 use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 use ottla_collections::OrdSet;
-use ottla_protocol::ids::Offset;
+use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{EpochCache, LogId, LogRead, StorageErrorKind};
 use ottla_protocol::remote::LogBackup;
 
@@ -19,7 +22,7 @@ use super::Backup;
 use super::manifest::{Kind, LogManifest, Name, Part, exists};
 use crate::log::{Destination, Log};
 use crate::remote::RemoteStorage;
-use crate::remote::bucket::Outcome;
+use crate::remote::bucket::{Outcome, unavailable};
 
 /// The size from which a part takes no further batches, in chunks.
 const PART_CHUNKS: u64 = 2;
@@ -54,7 +57,7 @@ impl View {
 }
 
 impl RemoteStorage {
-    /// Returns the offsets that the backup holds afterwards.
+    /// Returns the log start offset, below which the backup then needs nothing, and the end of the backup.
     pub(in crate::remote) async fn back_up_log(&self, job: &LogBackup) -> Outcome<Range<Offset>> {
         let (backup, log) = (self.backup(), job.log);
         let name = |kind, sequence| Name { leader_epoch: job.leader_epoch.get(), sequence, kind, number: 0 };
@@ -69,22 +72,24 @@ impl RemoteStorage {
             other => other?,
         };
         let view = self.with_log(log, |log| Ok(View::of(log))).await?;
+        let log_start = view.committed.start;
         let mut manifest = adopt(previous.unwrap_or_default(), &objects, &view, job);
         self.extend(&backup, &mut manifest, view, name(Kind::Batches, job.sequence), log).await?;
         let own = name(Kind::Manifest, job.sequence);
         self.bucket.put_bytes(&backup.key(log, own), manifest.encode()).await?;
         let objects = backup.list_log(log).await?;
-        if objects.iter().all(|(it, _)| it.leader_epoch <= own.leader_epoch) {
-            let needed: OrdSet<_> =
-                manifest.parts.iter().chain(&manifest.abandoned).map(|it| Name::parse(&it.name)).collect();
-            let is_obsolete = |it: &Name| {
-                let is_own_claim = it.kind == Kind::Claim && it.leader_epoch == own.leader_epoch;
-                *it < own && !is_own_claim && !needed.contains(&Some(*it))
-            };
-            let obsolete = objects.iter().map(|(it, _)| *it).filter(is_obsolete).map(|it| backup.key(log, it));
-            self.bucket.delete_all(obsolete.collect()).await?;
+        if objects.iter().any(|(it, _)| it.leader_epoch > own.leader_epoch) {
+            return Err(unavailable(format!("a later leader has taken over the backup in {}", backup.log_dir(log))));
         }
-        Ok(manifest.offsets())
+        let needed: OrdSet<_> =
+            manifest.parts.iter().chain(&manifest.abandoned).map(|it| Name::parse(&it.name)).collect();
+        let is_obsolete = |it: &Name| {
+            let is_own_claim = it.kind == Kind::Claim && it.leader_epoch == own.leader_epoch;
+            *it < own && !is_own_claim && !needed.contains(&Some(*it))
+        };
+        let obsolete = objects.iter().map(|(it, _)| *it).filter(is_obsolete).map(|it| backup.key(log, it));
+        self.bucket.delete_all(obsolete.collect()).await?;
+        Ok(log_start..manifest.offsets().end)
     }
 
     /// Uploads the committed batches that `manifest` lacks, and adds them to it.
@@ -154,6 +159,12 @@ impl RemoteStorage {
 
 /// Returns a manifest with the parts of `previous` that are still valid.
 fn adopt(previous: LogManifest, objects: &[(Name, u64)], view: &View, job: &LogBackup) -> LogManifest {
+    // This replica may have missed a deletion. After an unclean election, it may instead have other records there.
+    let writer = objects.iter().rfind(|(name, _)| name.kind == Kind::Manifest).map(|(name, _)| name.leader_epoch);
+    let is_shared = |end: &Offset| {
+        *end <= view.end && view.epochs.epoch_at(Offset::new(end.get() - 1)).map(LeaderEpoch::get) <= writer
+    };
+    let log_start = Some(previous.offsets().start).filter(is_shared).unwrap_or_default().max(view.committed.start);
     let shared = view.committed.start.max(previous.offsets().start)..view.end.min(previous.offsets().end);
     let valid_end = view.epochs.first_difference(&previous.epochs(), &shared);
     let (mut parts, lost): (Vec<_>, _) = previous.parts.into_iter().partition(|part| part.offsets().end <= valid_end);
@@ -162,7 +173,7 @@ fn adopt(previous: LogManifest, objects: &[(Name, u64)], view: &View, job: &LogB
         let size_bytes: u64 = parts.iter().map(|part| part.size_bytes).sum();
         size_bytes > 2 * view.size_bytes || job.now.get().saturating_sub(previous.timestamp_ms) >= retention_ms
     });
-    let start = job.uploaded_end.max(view.committed.start).get();
+    let start = job.uploaded_end.max(log_start).get();
     let mut end = start;
     parts.retain(|part| {
         let is_next = !is_stale && (part.start..part.end).contains(&end) && exists(part, objects);
@@ -178,12 +189,12 @@ fn adopt(previous: LogManifest, objects: &[(Name, u64)], view: &View, job: &LogB
         abandoned,
         ..Default::default()
     };
-    raise_start(&mut manifest, view.committed.start);
+    raise_start(&mut manifest, log_start);
     manifest
 }
 
 fn raise_start(manifest: &mut LogManifest, start: Offset) {
-    manifest.log_start_offset = start.get();
+    manifest.log_start_offset = manifest.log_start_offset.max(start.get());
     manifest.uploaded_end = manifest.uploaded_end.max(start.get());
     manifest.log_end_offset = manifest.log_end_offset.max(start.get());
     manifest.parts.retain(|part| part.end > start.get());
