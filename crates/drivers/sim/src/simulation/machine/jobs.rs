@@ -102,6 +102,9 @@ impl Machine {
                     (opened.start, opened.end) = (state.log_start_offset, state.log_end_offset);
                     opened.local_start = state.local_log_start_offset;
                     opened.high_watermark = opened.high_watermark.min(state.log_end_offset);
+                    if matches!(job, DiskJob::Restart(_)) {
+                        (opened.high_watermark, opened.node_high_watermark) = (opened.end, opened.end);
+                    }
                 }
                 // A restart after remote records is no reset, because the log keeps their producer state.
                 if let DiskJob::TruncateFully(_, at) = job {

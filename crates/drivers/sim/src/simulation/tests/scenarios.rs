@@ -126,7 +126,7 @@ impl Simulation {
     }
 
     /// Partitions a machine from all other machines and from half of the clients, for `us` µs.
-    fn isolate(&mut self, at: usize, us: u64) {
+    pub(super) fn isolate(&mut self, at: usize, us: u64) {
         let others = (0..self.machines.len()).filter(|other| *other != at).map(Host::Machine);
         let clients = (0..self.clients.len()).step_by(2).map(Host::Client);
         let here = Host::Machine(at);

@@ -5,6 +5,7 @@ use ottla_engine::problem::Problem;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
+use ottla_storage::Operation;
 
 use super::super::bucket::StoreFault;
 use super::super::network::Fault;
@@ -274,6 +275,30 @@ fn a_topic_that_is_deleted_before_its_segments_are_loaded_does_not_hold_back_the
     sim.delete_topic();
     sim.run_for(3 * SECOND_US);
     sim.assert_caught_up();
+}
+
+#[test]
+fn a_leader_that_has_missed_a_deletion_does_not_add_those_records_to_the_backup() {
+    let mut sim = Simulation::tiered(with_backups(plan(MACHINES, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let (leader, start) = (sim.leader().unwrap(), sim.local_start().unwrap());
+    sim.isolate(leader, FOREVER_US);
+    sim.delete_records(start);
+    sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != leader));
+    sim.run_for(4 * SECOND_US);
+    assert_eq!(sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap().1.offsets.start, start);
+}
+
+#[test]
+fn a_log_without_local_records_keeps_its_producers_if_a_checkpoint_fails() {
+    let mut sim = Simulation::tiered(plan(1, &[]));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    sim.machines[0].break_disk(sim.now, Operation::Write, "topic-0-");
+    sim.stop(0);
+    // I7 compares the producers when the log is opened.
+    sim.run_until("the node is back", Simulation::is_healthy);
 }
 
 /// KIP-950.

@@ -34,7 +34,11 @@ impl Simulation {
     }
 
     /// Returns `None` if no node is running, so that the cluster id is unknown.
-    pub(super) fn plan_restore(&self, log: LogId, topic: &PlannedTopic) -> Option<(Backup, PartitionPlan)> {
+    pub(in crate::simulation) fn plan_restore(
+        &self,
+        log: LogId,
+        topic: &PlannedTopic,
+    ) -> Option<(Backup, PartitionPlan)> {
         let cluster_id = self.machines.iter().find_map(Machine::cluster_id)?;
         let backup = Backup::new(Arc::new(self.tiering.bucket.clone()), "", cluster_id);
         let plan = backup.plan(&topic.name, log).now_or_never().expect(NO_LATENCY).expect("no request fails");

@@ -121,7 +121,10 @@ impl Simulation {
         let (headers, _) = dump::headers(log, &bytes);
         // The disk may have failed, or the node may have stopped, since the log was opened.
         if headers.last().is_some_and(|last| last.next_offset() == state.log_end_offset) {
-            self.anomalies.extend(dump::compare_state_from(self.highest_start(log), state, log, &headers));
+            let (node, local) = (self.machines[at].node_id(), state.local_log_start_offset..state.log_end_offset);
+            let found = dump::compare_state_from(self.highest_start(log), state, log, &headers);
+            let locate = |it: Anomaly| Anomaly { detail: format!("node {node} with {local:?} of {}", it.detail), ..it };
+            self.anomalies.extend(found.into_iter().map(locate));
         }
     }
 }
