@@ -301,6 +301,36 @@ fn a_log_without_local_records_keeps_its_producers_if_a_checkpoint_fails() {
     sim.run_until("the node is back", Simulation::is_healthy);
 }
 
+#[test]
+fn an_idle_partition_completes_an_upload_that_a_crash_has_interrupted() {
+    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let segment = format!("/0/{:020}-", sim.produce(Timestamp::new(sim.wall())).get());
+    sim.run_until("the first object is written", |sim| sim.count_objects(&segment) == 1);
+    sim.crash_for(0, 10_000);
+    sim.run_until("the node is back", Simulation::is_healthy);
+    sim.assert_caught_up();
+    assert_eq!(sim.count_objects(&segment), 3);
+}
+
+/// KAFKA-15388.
+#[test]
+fn readers_cross_the_gaps_of_a_topic_that_was_compacted_before_it_was_tiered() {
+    let mut plan = plan(1, &[("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0")]);
+    plan.topics[0].configs.retain(|(name, _)| *name != "remote.storage.enable");
+    let mut sim = Simulation::under_plan(0, plan.clone());
+    sim.run_for(4 * SECOND_US);
+    sim.alter_topic(&[("cleanup.policy", "delete"), ("remote.storage.enable", "true")]);
+    sim.plan = plan;
+    sim.run_for(2 * SECOND_US);
+    sim.drain();
+    let mut codes: Vec<_> = sim.run().anomalies.iter().map(|it| it.code).collect();
+    codes.sort_unstable();
+    codes.dedup();
+    assert_eq!(codes, ["A26", "A48"], "only the changed config and the segments with gaps are reported");
+}
+
 /// KIP-950.
 #[test]
 fn turning_tiering_off_deletes_the_remote_records() {
