@@ -1,5 +1,6 @@
 //! The remote segments of all partitions, as the records of `__remote_log_metadata` describe them.
 
+use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -9,6 +10,9 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::remote::{RemoteRecord, RemoteSegment, SegmentState};
 
 use crate::metadata::Image;
+
+/// The number of deleted segments that a partition remembers.
+const MAX_DELETED_IDS: usize = 32;
 
 #[derive(Debug, Default)]
 pub(super) struct Segments {
@@ -20,6 +24,8 @@ pub(super) struct Segments {
 pub(super) struct LogSegments {
     by_start: OrdMap<(Offset, Uuid), (Arc<RemoteSegment>, SegmentState)>,
     starts: OrdMap<Uuid, Offset>,
+    /// The segments that were deleted last. A broker that retries COPY_SEGMENT_STARTED must not add them again.
+    deleted_ids: VecDeque<Uuid>,
     /// The highest end offset of any complete segment that has been deleted.
     pub(super) deleted_end: Offset,
     /// An end offset of the metadata log at which the topic existed, if one is known.
@@ -65,7 +71,7 @@ impl Segments {
                 let own = self.logs.entry(log).or_default();
                 let seen_at = image.topics.by_id(log.topic_id).map(|_| image.end_offset);
                 own.metadata_offset = [own.metadata_offset, metadata_offset, seen_at].into_iter().flatten().min();
-                if !own.starts.contains_key(&segment.id) {
+                if !own.starts.contains_key(&segment.id) && !own.deleted_ids.contains(&segment.id) {
                     own.starts.insert(segment.id, segment.offsets.start);
                     own.by_start.insert(key, (segment, SegmentState::CopyStarted));
                 }
@@ -103,6 +109,8 @@ impl LogSegments {
         if to == SegmentState::DeleteFinished {
             self.by_start.remove(&key);
             self.starts.remove(&id);
+            self.deleted_ids.truncate(MAX_DELETED_IDS - 1);
+            self.deleted_ids.push_front(id);
         }
         Some(())
     }
