@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
@@ -105,11 +106,16 @@ impl Simulation {
 
     /// Commits a batch of ten records that the history does not know. Returns its base offset.
     pub(super) fn produce(&mut self, timestamp: Timestamp) -> Offset {
-        let (log, leader) = (self.log(), self.leader().unwrap());
-        let (base, mut batch) = (self.machines[leader].end_of(log).unwrap(), BatchBuilder::new());
+        let mut batch = BatchBuilder::new();
         (0..10).for_each(|_| batch.push(&NewRecord { timestamp, key: None, value: None, headers: &[] }));
-        let data = PartitionProduceData { records: Some(Records::Memory(batch.build())), ..Default::default() };
-        let name = self.topics[0].name.to_string();
+        self.commit_batch(self.log(), batch.build())
+    }
+
+    /// Commits a batch in the first partition of a topic. Returns its base offset.
+    pub(super) fn commit_batch(&mut self, log: LogId, batch: Bytes) -> Offset {
+        let leader = self.leader_of(log.topic_id, 0).unwrap();
+        let (base, name) = (self.machines[leader].end_of(log).unwrap(), self.metadata.topic_of(log).unwrap().into());
+        let data = PartitionProduceData { records: Some(Records::Memory(batch)), ..Default::default() };
         let topic_data = vec![TopicProduceData { name, partition_data: vec![data], ..Default::default() }];
         self.send_to(leader, 9, ProduceRequest { acks: -1, timeout_ms: 5000, topic_data, ..Default::default() }.into());
         self.run_until("the batch is committed", |sim| sim.machines[leader].high_watermark(log) > base);

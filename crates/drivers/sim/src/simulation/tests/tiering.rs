@@ -5,6 +5,7 @@ use ottla_engine::problem::Problem;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
+use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_storage::Operation;
 
 use super::super::bucket::StoreFault;
@@ -329,6 +330,22 @@ fn readers_cross_the_gaps_of_a_topic_that_was_compacted_before_it_was_tiered() {
     codes.sort_unstable();
     codes.dedup();
     assert_eq!(codes, ["A26", "A48"], "only the changed config and the segments with gaps are reported");
+}
+
+#[test]
+fn a_late_retry_does_not_add_a_deleted_segment_again() {
+    let mut sim = Simulation::tiered(plan(1, &[]));
+    sim.stop_clients();
+    sim.delete_records(sim.local_start().unwrap());
+    sim.assert_caught_up();
+    let (log, ..) = sim.metadata.partitions().find(|(_, topic, _)| *topic == REMOTE_LOG_METADATA_TOPIC).unwrap();
+    let requests = sim.tiering.bucket.store().requests;
+    let first = sim.tiering.committed.range((log, Offset::ZERO)..).take(4).map(|(_, it)| [&[0; 8], &it[8..]].concat());
+    for batch in first.collect::<Vec<_>>() {
+        sim.commit_batch(log, batch.into());
+    }
+    sim.run_for(SECOND_US);
+    assert_eq!(sim.tiering.bucket.store().requests, requests);
 }
 
 /// KIP-950.
