@@ -77,14 +77,14 @@ impl Machine {
     }
 
     pub(super) fn track_tiered_log(&mut self, job: &DiskJob, report: &DiskReport) {
-        if let DiskReport::Opened(log, _) | DiskReport::LogStartAdvanced(log, _) | DiskReport::RetentionApplied(log, _) =
-            report
+        use DiskReport::{LogStartAdvanced, Opened, RetentionApplied};
+        if let Opened(log, _) | LogStartAdvanced(log, _) | RetentionApplied(log, _) = report
             && let Some(start) = self.start_of(*log)
         {
             let highest = self.remote.highest_starts.entry(*log).or_default();
             *highest = start.max(*highest);
         }
-        if let DiskReport::Opened(log, Ok(state)) = report
+        if let Opened(log, Ok(state)) = report
             && state.log_start_offset < state.local_log_start_offset
             && (matches!(job, DiskJob::Restart(_)) || !self.log_history.damaged.contains_key(log))
         {

@@ -46,11 +46,17 @@ impl Simulation {
             return anomaly("A49", "unsafe-write", "belongs to no segment in __remote_log_metadata");
         };
         let (log, offsets) = (listed.segment.log, listed.segment.offsets.clone());
-        let is_needed = || self.metadata.has_topic(log.topic_id) && offsets.end > self.highest_start(log);
+        // An upload may finish just after a later leader has uploaded the same records, and has decided to delete it.
+        let is_needed = || {
+            let others = self.tiering.finished(log).filter(|(other, _)| *other != stem).map(|(_, it)| &it.offsets);
+            let from = offsets.start.max(self.highest_start(log));
+            let end = others.fold(from, |end, other| if other.contains(&end) { other.end } else { end });
+            self.metadata.has_topic(log.topic_id) && end < offsets.end
+        };
         let is_open = |(other, first): &(LogId, i64)| *other == log && *first < offsets.end.get();
         match new {
             None if listed.was_finished && is_needed() => {
-                anomaly("A49", "unsafe-write", "was deleted, but is not below any replica's log start offset")
+                anomaly("A49", "unsafe-write", "was deleted, but has the only remote copy of records in the log")
             }
             Some(new) if suffix == "log" && *new != self.tiering.committed(log, offsets.clone()) => {
                 anomaly("A48", "wrong-segment", &format!("differs from the committed batches at {offsets:?}"))
