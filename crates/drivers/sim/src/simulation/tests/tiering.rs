@@ -5,6 +5,8 @@ use ottla_engine::problem::Problem;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
+use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
+use ottla_storage::Operation;
 
 use super::super::bucket::StoreFault;
 use super::super::network::Fault;
@@ -296,6 +298,76 @@ fn a_topic_that_is_deleted_before_its_segments_are_loaded_does_not_hold_back_the
     sim.delete_topic();
     sim.run_for(3 * SECOND_US);
     sim.assert_caught_up();
+}
+
+#[test]
+fn a_leader_that_has_missed_a_deletion_does_not_add_those_records_to_the_backup() {
+    let mut sim = Simulation::tiered(with_backups(plan(MACHINES, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let (leader, start) = (sim.leader().unwrap(), sim.local_start().unwrap());
+    sim.isolate(leader, FOREVER_US);
+    sim.delete_records(start);
+    sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != leader));
+    sim.run_for(4 * SECOND_US);
+    assert_eq!(sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap().1.offsets.start, start);
+}
+
+#[test]
+fn a_log_without_local_records_keeps_its_producers_if_a_checkpoint_fails() {
+    let mut sim = Simulation::tiered(plan(1, &[]));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    sim.machines[0].break_disk(sim.now, Operation::Write, "topic-0-");
+    sim.stop(0);
+    // I7 compares the producers when the log is opened.
+    sim.run_until("the node is back", Simulation::is_healthy);
+}
+
+#[test]
+fn an_idle_partition_completes_an_upload_that_a_crash_has_interrupted() {
+    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let segment = format!("/0/{:020}-", sim.produce(Timestamp::new(sim.wall())).get());
+    sim.run_until("the first object is written", |sim| sim.count_objects(&segment) == 1);
+    sim.crash_for(0, 10_000);
+    sim.run_until("the node is back", Simulation::is_healthy);
+    sim.assert_caught_up();
+    assert_eq!(sim.count_objects(&segment), 3);
+}
+
+/// KAFKA-15388.
+#[test]
+fn readers_cross_the_gaps_of_a_topic_that_was_compacted_before_it_was_tiered() {
+    let mut plan = plan(1, &[("cleanup.policy", "compact"), ("min.cleanable.dirty.ratio", "0")]);
+    plan.topics[0].configs.retain(|(name, _)| *name != "remote.storage.enable");
+    let mut sim = Simulation::under_plan(0, plan.clone());
+    sim.run_for(4 * SECOND_US);
+    sim.alter_topic(&[("cleanup.policy", "delete"), ("remote.storage.enable", "true")]);
+    sim.plan = plan;
+    sim.run_for(2 * SECOND_US);
+    sim.drain();
+    let mut codes: Vec<_> = sim.run().anomalies.iter().map(|it| it.code).collect();
+    codes.sort_unstable();
+    codes.dedup();
+    assert_eq!(codes, ["A26", "A48"], "only the changed config and the segments with gaps are reported");
+}
+
+#[test]
+fn a_late_retry_does_not_add_a_deleted_segment_again() {
+    let mut sim = Simulation::tiered(plan(1, &[]));
+    sim.stop_clients();
+    sim.delete_records(sim.local_start().unwrap());
+    sim.assert_caught_up();
+    let (log, ..) = sim.metadata.partitions().find(|(_, topic, _)| *topic == REMOTE_LOG_METADATA_TOPIC).unwrap();
+    let requests = sim.tiering.bucket.store().requests;
+    let first = sim.tiering.committed.range((log, Offset::ZERO)..).take(4).map(|(_, it)| [&[0; 8], &it[8..]].concat());
+    for batch in first.collect::<Vec<_>>() {
+        sim.commit_batch(log, batch.into());
+    }
+    sim.run_for(SECOND_US);
+    assert_eq!(sim.tiering.bucket.store().requests, requests);
 }
 
 /// KIP-950.
