@@ -12,7 +12,7 @@ PATH = EXPECTED_DIR / "kafka-tests.ini"
 # The valid kinds of reason, and their rows in docs/compatibility.md.
 KINDS = {
     "internals": "Need the JVM broker's internals, JMX or a Java plugin",
-    "planned": "Need tiered storage",
+    "planned": "Need Kafka's test plugin for tiered storage",
     "kerberos": "Need Kerberos or delegation tokens",
     "metadata-version": "Need a metadata version before 4.0",
     "unsuitable": "Expect exactly the APIs and configs of Kafka 4.3, have a race, or connect to another host",

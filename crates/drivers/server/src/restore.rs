@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_collections::OrdMap;
+use ottla_collections::{OrdMap, OrdSet};
 use ottla_engine::config::{NodeConfig, REMOTE_STORAGE_URL, Store};
 use ottla_engine::metadata::{METADATA_TOPIC, Topic, topic_config};
 use ottla_engine::restore::{BROKER_EPOCH, RestoredPartition, SNAPSHOT, Source, Target};
@@ -127,7 +127,11 @@ impl Restore {
         let mut source = source.or_else(|reason| {
             refuse(format!("the snapshot in {store:?}ottla/{cluster_id}/metadata is damaged: {reason}"))
         })?;
-        let leaders = source.image().brokers.iter().filter(|(_, broker)| !broker.is_fenced);
+        // No running broker vouches for a partition without a leader, so the marks of its replicas count too.
+        let partitions = source.image().topics.iter().flat_map(|topic| topic.iter());
+        let stranded: OrdSet<_> =
+            partitions.filter(|(_, it)| it.leader.is_none()).flat_map(|(_, it)| it.replicas.iter().copied()).collect();
+        let leaders = source.image().brokers.iter().filter(|(id, broker)| !broker.is_fenced || stranded.contains(*id));
         let complete_at =
             leaders.map(|(id, _)| marks.iter().find(|mark| mark.broker == *id).map(|mark| mark.at)).min().flatten();
         let plans = stream::iter(partitions_of(&source))

@@ -28,7 +28,7 @@ impl Site {
         let url = format!("--set=ottla.remote.storage.url={}", self.0.join("bucket"));
         let settings = [
             "--set=log.retention.check.interval.ms=100",
-            "--set=log.initial.task.delay.ms=0",
+            "--set=log.retention.ms=-1",
             "--set=remote.log.manager.task.interval.ms=100",
             "--set=offsets.topic.num.partitions=2",
             "--set=rlmm.config.remote.log.metadata.topic.num.partitions=2",
@@ -119,7 +119,8 @@ fn failed_checks(node: &Node) -> String {
 fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
     let site = Site::new();
     assert!(site.start_source().stop().success());
-    let node = site.start("source", &[]);
+    // A tiered topic does not inherit compaction, which would end its tiering.
+    let node = site.start("source", &["--set=log.cleanup.policy=compact,delete"]);
     wait_until(|| describe(&node, "tiered")["uploaded_end_offset"].as_i64() >= Some(20));
     assert_eq!(count_records(&node, "tiered"), RECORDS);
     // The plans of destructive changes count the remote records too.
@@ -127,7 +128,7 @@ fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
         let args = ["config", "set", "-t", "tiered", "--dry-run", "-b", &node.kafka.to_string()];
         String::from_utf8(command(&args).args(change).output().unwrap().stdout).unwrap()
     };
-    wait_until(|| plan(&["retention.bytes=2MiB"]).contains("will now delete up to"));
+    wait_until(|| plan(&["retention.bytes=2MiB", "cleanup.policy=delete"]).contains("will now delete up to"));
     assert!(
         plan(&["remote.storage.enable=false", "remote.log.delete.on.disable=true"]).contains("tiering off deletes")
     );
@@ -139,7 +140,6 @@ fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
 fn a_failing_store_is_reported_and_deletes_no_local_segment() {
     let site = Site::new();
     let node = site.start_source();
-    wait_until(|| describe(&node, "tiered")["local_log_start_offset"] == RECORDS);
     let (bucket, moved) = (site.0.join("bucket"), site.0.join("moved"));
     // The node is paused, so that it cannot create the directory again in between.
     let paused = |change: &dyn Fn() -> std::io::Result<()>| {
@@ -154,7 +154,7 @@ fn a_failing_store_is_reported_and_deletes_no_local_segment() {
     }
     wait_until(|| ["remote_storage", "backups"].iter().all(|check| failed_checks(&node).contains(check)));
     assert_eq!(run(&node, &["doctor"]).0, 10);
-    assert_eq!(describe(&node, "tiered")["local_log_start_offset"], RECORDS);
+    assert_eq!(describe(&node, "tiered")["local_log_start_offset"], 20);
     paused(&|| fs::remove_file(&bucket).and_then(|()| fs::rename(&moved, &bucket)));
     wait_until(|| describe(&node, "tiered")["local_log_start_offset"].as_i64() >= Some(50));
     assert_eq!(count_records(&node, "tiered"), 2 * RECORDS);

@@ -15,6 +15,7 @@ pub const REMOTE_STORAGE_URL: &str = "ottla.remote.storage.url";
 pub const REMOTE_STORAGE_READ_ONLY: &str = "ottla.remote.storage.read.only";
 const OPTIONS: &str = "ottla.remote.storage.options";
 const PLUGIN_CLASS: &str = "remote.log.storage.manager.class.name";
+const METADATA_CLASS: &str = "remote.log.metadata.manager.class.name";
 const AIVEN_PLUGIN: &str = "io.aiven.kafka.tieredstorage.RemoteStorageManager";
 
 /// The plugin's backends: the end of the class name, the URL scheme, and the property with the bucket.
@@ -147,6 +148,14 @@ impl Reader<'_> {
                 format!("Ottla can use the remote segments of {AIVEN_PLUGIN}, but not those of {class}"),
             );
         }
+        if self
+            .layers
+            .properties
+            .get(METADATA_CLASS)
+            .is_some_and(|it| !it.trim().ends_with(".TopicBasedRemoteLogMetadataManager"))
+        {
+            return reject(METADATA_CLASS, "Ottla finds remote segments only in __remote_log_metadata".into());
+        }
         if plugin("encryption.enabled").is_some_and(|it| it.eq_ignore_ascii_case("true")) {
             return reject("rsm.config.encryption.enabled", "Ottla supports only the store's own encryption".into());
         }
@@ -214,6 +223,13 @@ mod tests {
             store_of("ottla.remote.storage.url=s3://b/kafka ottla.remote.storage.options=region=eu-west-1")
         );
         assert!(store.is_ok());
+    }
+
+    #[test]
+    fn settings_with_which_remote_segments_would_not_be_found_are_rejected() {
+        for name in [PLUGIN_CLASS, METADATA_CLASS, "rsm.config.encryption.enabled"] {
+            store_of(&format!("ottla.remote.storage.url=/b {name}=true")).unwrap_err();
+        }
     }
 
     #[test]

@@ -149,8 +149,7 @@ fn invalid_value_errors_state_what_is_expected() {
 }
 
 #[test]
-fn unsupported_config_accepts_only_its_default() {
-    assert!(topic::check("remote.storage.enable", "true").unwrap_err().contains("not supported"));
+fn cleanup_policies_and_booleans_are_accepted_as_in_kafka() {
     for (name, value) in [
         ("cleanup.policy", "compact"),
         ("cleanup.policy", "compact,delete"),

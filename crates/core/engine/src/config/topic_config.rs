@@ -59,9 +59,11 @@ pub(super) struct TopicReader<'a> {
 impl TopicReader<'_> {
     fn read(&self) -> TopicConfig {
         let policy = self.list("cleanup.policy");
+        let is_tiered = self.boolean("remote.storage.enable");
         let policy = CleanupPolicy {
             delete: policy.iter().any(|item| item == "delete"),
-            compact: policy.iter().any(|item| item == "compact"),
+            // A tiered topic can only inherit this. Ending the tiering instead would delete its remote records.
+            compact: policy.iter().any(|item| item == "compact") && !is_tiered,
         };
         let max_compaction_lag_ms = self.bounded("max.compaction.lag.ms");
         // The active segment is never compacted, so in a compacted topic it must roll within `max.compaction.lag.ms`
@@ -92,7 +94,7 @@ impl TopicReader<'_> {
             segment_index_bytes: self.unsigned("segment.index.bytes"),
             segment_jitter_ms: self.integer("segment.jitter.ms"),
             segment_ms: self.integer("segment.ms").min(segment_ms_max),
-            tiering: (self.boolean("remote.storage.enable") && !policy.compact).then(|| self.tiering()),
+            tiering: is_tiered.then(|| self.tiering()),
         };
         TopicConfig {
             log: Arc::new(log),

@@ -18,8 +18,13 @@ impl Fixture {
     /// Reports that the storage has emptied the log and restarted it at `offset`.
     fn reset_to(&mut self, offset: i64) {
         let at = Offset::new(offset);
-        let state =
-            LogState { log_start_offset: at, log_end_offset: at, high_watermark: at, ..Disk::default().state() };
+        let state = LogState {
+            log_start_offset: at,
+            local_log_start_offset: at,
+            log_end_offset: at,
+            high_watermark: at,
+            ..Disk::default().state()
+        };
         self.report(DiskReport::Opened(self.log, Ok(state)));
     }
 

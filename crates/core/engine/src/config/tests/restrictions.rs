@@ -4,21 +4,18 @@
 use super::*;
 
 /// The prefixes of the properties that may be ignored, by the reason that they restrict nothing.
-const HARMLESS: [(&str, &[&str]); 4] = [
+const HARMLESS: [(&str, &[&str]); 5] = [
     (
         "they configure a feature whose requests Ottla rejects",
         &[
             "delegation.token.expiry.",
             "delegation.token.max.lifetime.ms",
-            "follower.fetch.last.tiered.offset.enable",
             "group.streams.topology.description.plugin.class",
-            "log.local.retention.",
-            "log.remote.",
-            "remote.",
             "sasl.kerberos.",
             "telemetry.max.bytes",
         ],
     ),
+    ("they load or tune the parts of tiered storage that Ottla has built in", &["remote.log."]),
     ("they only enable something", &["transaction.two.phase.commit.enable", "unstable."]),
     ("they only affect what is reported", &["kafka.metrics.", "metric.reporters", "metrics."]),
     (

@@ -42,14 +42,14 @@ fn check(node: &Node) -> Result<(), String> {
 }
 
 #[test]
-fn takeover_is_rejected_if_the_node_has_a_replica_of_a_tiered_topic() {
+fn takeover_is_rejected_if_the_node_has_a_replica_of_a_tiered_topic_but_no_store() {
     let mut cluster = Cluster::new(&[2]);
     cluster.create("here", &[&[2], &[1]]);
     cluster.create("elsewhere", &[&[2]]);
     append(&mut cluster.node, &[tiered("elsewhere")]);
     assert_eq!(check(&cluster.node), Ok(()));
     append(&mut cluster.node, &[tiered("here")]);
-    assert!(check(&cluster.node).unwrap_err().contains("does not support: here. Start Apache Kafka"));
+    assert!(check(&cluster.node).unwrap_err().contains("but no store: here."));
 }
 
 #[test]
