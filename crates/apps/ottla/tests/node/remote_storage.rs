@@ -9,8 +9,13 @@ use serde_json::{Value, json};
 
 use crate::testkit::{Client, Node, Process, TempDir, batch, command, eventually, run_json, wait_until};
 
-const TIERED: &[(&str, &str)] =
-    &[("remote.storage.enable", "true"), ("segment.bytes", "1048576"), ("local.retention.bytes", "1")];
+/// The test records have old timestamps, which must not roll a segment.
+const TIERED: &[(&str, &str)] = &[
+    ("remote.storage.enable", "true"),
+    ("segment.bytes", "1048576"),
+    ("segment.ms", "9000000000000"),
+    ("local.retention.bytes", "1"),
+];
 /// The number of records that fill three segments.
 const RECORDS: u8 = 30;
 
