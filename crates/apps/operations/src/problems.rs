@@ -114,8 +114,8 @@ pub(crate) const KINDS: &[Kind] = &[
         name: "tiering_failing",
         check: "tiered_partitions",
         problem: "has a problem with its remote segments",
-        next_step: "Fix the cause; the broker retries. Put a missing or damaged object back from the bucket's versions, \
-                    or give up the records before it with `ottla topic trim`.",
+        next_step: "Fix the cause; the broker retries. Put a missing or damaged object back from the bucket's \
+                    versions, or give up the records before it with `ottla topic trim`.",
     },
     Kind {
         name: "backup_overdue",

@@ -151,8 +151,8 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     if !args.source_is_gone {
         writeln!(
             out,
-            "The cluster will not modify the store, and so has no backup. Once the source is gone for good, run\n  ottla \
-             config set --cluster ottla.remote.storage.read.only=false"
+            "The cluster will not modify the store, and so has no backup. Once the source is gone for good, run\n  \
+             ottla config set --cluster ottla.remote.storage.read.only=false"
         )?;
     }
     Ok(())

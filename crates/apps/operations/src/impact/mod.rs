@@ -103,10 +103,9 @@ impl Impact {
                 expired.push(trim);
             }
         }
-        let untiered = match resource {
-            ConfigResource::Topic(name) if changes.iter().any(ConfigChange::ends_tiering) => metadata.topic(name),
-            _ => None,
-        };
+        let name = if let ConfigResource::Topic(name) = resource { Some(name) } else { None };
+        let untiered =
+            name.filter(|_| changes.iter().any(ConfigChange::ends_tiering)).and_then(|it| metadata.topic(it));
         if let Some(topic) = untiered {
             let plan = impact.plan_local_start(admin, &metadata, &Vec::from_iter(topic.topic_partitions())).await;
             impact.summarize("Turning tiering off deletes", &plan, [None].into_iter());

@@ -179,7 +179,8 @@ impl Reader<'_> {
             return reject(key, format!("set {REMOTE_STORAGE_URL}, or {key} and the bucket of that backend"));
         }
         let Some((root, dir)) = url.or_else(from_plugin).as_deref().and_then(split_url) else {
-            let message = "must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or an absolute path, without credentials or a query";
+            let message = "must be s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or an absolute path, \
+                without credentials or a query";
             return reject(REMOTE_STORAGE_URL, format!("{REMOTE_STORAGE_URL} {message}"));
         };
         Ok(Some(Store { root, key_prefix: dir + plugin("key.prefix").unwrap_or_default(), options }))

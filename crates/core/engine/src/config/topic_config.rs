@@ -133,11 +133,16 @@ impl TopicReader<'_> {
     fn check_tiering(&self, has_store: bool) -> Result<(), String> {
         if !has_store {
             return Err(format!(
-                "Tiered Storage functionality is disabled in the broker. Set {REMOTE_STORAGE_URL} on all brokers and controllers first."
+                "Tiered Storage functionality is disabled in the broker. Set {REMOTE_STORAGE_URL} on all brokers and \
+                 controllers first."
             ));
         }
         if self.list("cleanup.policy").iter().any(|policy| policy == "compact") {
-            return Err("Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an empty list.".into());
+            return Err(
+                "Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an \
+                empty list."
+                    .into(),
+            );
         }
         for unit in ["ms", "bytes"] {
             let [total, local, lag] = self.limits(unit);
@@ -259,7 +264,10 @@ impl Layers<'_> {
         if topic.boolean("remote.storage.enable") {
             topic.check_tiering(has_store || was_tiered)
         } else if was_tiered && !topic.boolean("remote.log.delete.on.disable") {
-            Err("It is invalid to disable remote storage without deleting remote data. To keep the records and stop uploading, set remote.log.copy.disable=true. To delete them, also set remote.log.delete.on.disable=true.".into())
+            Err("It is invalid to disable remote storage without deleting remote data. To keep the records and stop \
+                uploading, set remote.log.copy.disable=true. To delete them, also set \
+                remote.log.delete.on.disable=true."
+                .into())
         } else {
             Ok(())
         }

@@ -354,7 +354,8 @@ impl Controller {
         if let Some(topic) = id.and_then(|id| self.image.topics.by_id(id)) {
             self.protect_registry_topic(&topic.name, "delete it", disabled)?;
             if &*topic.name == REMOTE_LOG_METADATA_TOPIC && self.config.remote_storage.is_enabled() {
-                let message = "This topic lists the records in tiered storage, so it cannot be deleted while the cluster has a store.";
+                let message = "This topic lists the records in tiered storage, so it cannot be deleted while the \
+                    cluster has a store.";
                 return Err(ApiError::new(disabled, message));
             }
         }

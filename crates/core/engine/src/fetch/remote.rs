@@ -1,8 +1,9 @@
 //! The reads of Fetch requests from remote storage (KIP-405).
 //!
 //! A request never waits for such a read as it waits for the disk. It starts the read, and is parked or completed like
-//! any request that has found too few records. The read then wakes it, or keeps its result for the client's next request.
-//! So a slow store delays no other partition, and a read that takes longer than one request still makes progress.
+//! any request that has found too few records. The read then wakes it, or keeps its result for the client's next
+//! request. So a slow store delays no other partition, and a read that takes longer than one request still makes
+//! progress.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;

@@ -1,7 +1,7 @@
 //! Limits the progress of groups to the restored records.
 //!
-//! Partitions are backed up at different times, so a group may have committed an offset whose records are lost. It would
-//! skip the new records that get those offsets.
+//! Partitions are backed up at different times, so a group may have committed an offset whose records are lost. It
+//! would skip the new records that get those offsets.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;

@@ -11,7 +11,8 @@ pub struct CleanupPolicy {
     pub compact: bool,
 }
 
-/// The configs of a log whose closed segments are uploaded to remote storage (KIP-405, KIP-1241). `None` means no limit.
+/// The configs of a log whose closed segments are uploaded to remote storage (KIP-405, KIP-1241). `None` means no
+/// limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Tiering {
     /// `local.retention.bytes`, with -2 resolved.

@@ -143,7 +143,8 @@ mod tests {
             let segments: Vec<_> = planned.iter().map(|(start, len, fork)| segment(*start, *len, *fork)).collect();
             let (epochs, offsets) = (history(25), Offset::new(start)..Offset::new(END));
             let lineage = Lineage::new(&segments, &epochs.slice(&offsets), &offsets);
-            let holds = |it: &RemoteSegment, at| it.offsets.contains(&at) && it.epochs.epoch_at(at) == epochs.epoch_at(at);
+            let holds =
+                |it: &RemoteSegment, at| it.offsets.contains(&at) && it.epochs.epoch_at(at) == epochs.epoch_at(at);
             let (mut missing, mut held) = (None, 0);
             for at in (start..END).map(Offset::new) {
                 let links: Vec<_> = lineage.from(Offset::ZERO).iter().filter(|it| it.offsets.contains(&at)).collect();

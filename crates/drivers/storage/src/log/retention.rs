@@ -40,8 +40,8 @@ impl<'a> Removal<'a> {
 
 impl Log {
     /// Deletes segments in three passes: by log start offset, by `retention.bytes` and by `retention.ms`. The last two
-    /// run only if `cleanup.policy` includes `delete`. In a tiered log, `local.retention.*` then applies to the segments
-    /// below `uploaded_end`.
+    /// run only if `cleanup.policy` includes `delete`. In a tiered log, `local.retention.*` then applies to the
+    /// segments below `uploaded_end`.
     pub(crate) fn apply_retention(
         &self,
         now: Timestamp,

@@ -1,4 +1,5 @@
-//! Uploads and deletes segments. The manifest is written last and deleted first, so it shows that a segment is complete.
+//! Uploads and deletes segments. The manifest is written last and deleted first, so it shows that a segment is
+//! complete.
 
 use std::sync::Arc;
 

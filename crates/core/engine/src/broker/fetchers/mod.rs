@@ -12,7 +12,7 @@
 //! | records | append them and fetch from the new log end offset |
 //! | diverging epoch (KIP-595) | truncate and fetch from there |
 //! | `OFFSET_OUT_OF_RANGE` | send ListOffsets for the leader's log end offset, then for its log start offset |
-//! | `OFFSET_MOVED_TO_TIERED_STORAGE`, or the first records of a new tiered replica | send ListOffsets for the last remote offset, and continue after it |
+//! | `OFFSET_MOVED_TO_TIERED_STORAGE`, or a new tiered replica | continue after the last remote offset |
 //! | any other error | omit the partition from requests, with exponential backoff |
 //!
 //! The initial backoff is short because the first error is usually brief: an Apache Kafka leader rejects fetches with a

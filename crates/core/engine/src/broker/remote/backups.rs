@@ -1,7 +1,8 @@
 //! Keeps the backups of the partitions that this broker leads within `ottla.backup.interval.ms` (ADR 0026).
 //!
 //! Twice per interval, a scan queues the partitions that have changed. The backup is *complete* as of the latest scan
-//! before which every change has been copied. The unfenced broker with the lowest id also copies the cluster's metadata.
+//! before which every change has been copied. The unfenced broker with the lowest id also copies the cluster's
+//! metadata.
 
 use alloc::boxed::Box;
 use alloc::format;

@@ -1,7 +1,7 @@
 //! Tiered storage (KIP-405) and backups: decides what this broker uploads, deletes and skips (ADR 0025).
 //!
-//! The segments in remote storage are listed in a [`topic`]. From that list, each replica derives its own lineage, which
-//! its reads and its local retention use. A partition's leader runs its [`uploads`] and [`deletions`], and its
+//! The segments in remote storage are listed in a [`topic`]. From that list, each replica derives its own lineage,
+//! which its reads and its local retention use. A partition's leader runs its [`uploads`] and [`deletions`], and its
 //! [`backups`].
 //!
 //! No partition has a periodic timer. One is *touched* whenever something about it may have changed, including by the

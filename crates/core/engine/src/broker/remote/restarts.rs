@@ -3,8 +3,8 @@
 //! The leader names its last remote record, with its epoch. That identifies a segment, whose leader epochs and producer
 //! snapshot give the follower the state that it would have after copying everything.
 //!
-//! A replica that is elected with an empty log does the same. In Apache Kafka, it starts at offset 0, and the history in
-//! remote storage is lost.
+//! A replica that is elected with an empty log does the same. In Apache Kafka, it starts at offset 0, and the history
+//! in remote storage is lost.
 
 use alloc::sync::Arc;
 

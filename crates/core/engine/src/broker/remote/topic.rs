@@ -216,7 +216,8 @@ impl MetadataTopic {
                     Some(Err(_)) | None => {
                         let (partition, offset) = (log.partition, batch.header().base_offset);
                         changes.malformed = Some(format!(
-                            "skipped a malformed record in the batch at {REMOTE_LOG_METADATA_TOPIC}/{partition}@{offset}"
+                            "skipped a malformed record in the batch at \
+                             {REMOTE_LOG_METADATA_TOPIC}/{partition}@{offset}"
                         ));
                     }
                 }

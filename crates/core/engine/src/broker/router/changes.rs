@@ -161,8 +161,8 @@ impl Broker {
         }
     }
 
-    /// Takes a tiered replica offline if there is no store. Must be called when the replica is created, and when its config
-    /// or its partition changes.
+    /// Takes a tiered replica offline if there is no store. Must be called when the replica is created, and when its
+    /// config or its partition changes.
     fn reject_if_tiered(&mut self, log: LogId, cx: &mut Context<'_>) {
         if let Some(error) = self.shared.replicas.get(log).and_then(|replica| tiered::error(replica, cx)) {
             self.with_replica(log, cx, |replica, done, cx| {

@@ -113,8 +113,9 @@ pub fn is_not_applicable(name: &str) -> bool {
 }
 
 /// Returns whether DescribeConfigs lists this property even if it is not set. In Apache Kafka, the properties
-/// of the authorizer and of remote storage belong to plugins, the share coordinator's intervals are internal, and the throttles exist only as
-/// dynamic configs. `kafka-reassign-partitions` and other tools take a listed throttle for one that is set.
+/// of the authorizer and of remote storage belong to plugins, the share coordinator's intervals are internal, and the
+/// throttles exist only as dynamic configs. `kafka-reassign-partitions` and other tools take a listed throttle for one
+/// that is set.
 pub(crate) fn is_always_described(name: &str) -> bool {
     !name.starts_with("rsm.config.")
         && !name.starts_with("rlmm.config.")

@@ -115,8 +115,8 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ClusterWide,
         Supported,
-        "Whether an empty follower copies only the records that are not in tiered storage. In Apache Kafka, the default \
-         is false.",
+        "Whether an empty follower copies only the records that are not in tiered storage. In Apache Kafka, the \
+         default is false.",
     ),
     key(
         "quota.window.num",

@@ -54,8 +54,8 @@ pub(super) const KEYS: &[Row] = &[
         AtLeast(-1),
         ClusterWide,
         Supported,
-        "A closed segment is uploaded once this many bytes follow it; -1 uses the local retention. Default for the topic config \
-         remote.copy.lag.bytes.",
+        "A closed segment is uploaded once this many bytes follow it; -1 uses the local retention. Default for the \
+         topic config remote.copy.lag.bytes.",
     ),
     key(
         "remote.fetch.max.wait.ms",

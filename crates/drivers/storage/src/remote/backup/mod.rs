@@ -5,7 +5,7 @@
 //! | key | content |
 //! |---|---|
 //! | `metadata/<end offset>.checkpoint` | a snapshot of the metadata log; the highest offset counts |
-//! | `brokers/<id>` | a line with the time at which the backups of all partitions that the broker leads were complete, and one line for each of those |
+//! | `brokers/<id>` | the time at which the broker's backups were complete, and then a line for each partition |
 //! | `logs/<topic id>/<partition>/…` | see [`manifest`] |
 
 mod manifest;

@@ -170,8 +170,8 @@ impl Backup {
 }
 
 impl RemoteStorage {
-    /// Writes the log that `plan` describes, and aborts its open transactions in `leader_epoch`. That must be later than
-    /// any epoch of the source. Continues where an earlier call has stopped.
+    /// Writes the log that `plan` describes, and aborts its open transactions in `leader_epoch`. That must be later
+    /// than any epoch of the source. Continues where an earlier call has stopped.
     ///
     /// `rewrite` may replace a batch with one that has the same offsets, and is called for each one that is downloaded.
     ///

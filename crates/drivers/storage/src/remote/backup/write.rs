@@ -4,8 +4,8 @@
 //! state, so it also replaces whatever has disappeared from the bucket.
 //!
 //! A deposed leader may still run a job. It must not delete the parts that its successor has adopted, so a leader
-//! writes a claim before it reads the manifest, and looks for later claims after it has written its own manifest. Of two
-//! leaders, at least one therefore sees what the other has written.
+//! writes a claim before it reads the manifest, and looks for later claims after it has written its own manifest. Of
+//! two leaders, at least one therefore sees what the other has written.
 //!
 //! The same protects remote segments. A leader deletes those below the start of its backup, so a job fails if it sees
 //! a later leader, and a later leader never lowers that start.
