@@ -106,7 +106,7 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     if !args.accept_loss && restore.partitions.iter().any(|(_, plan)| !plan.losses.is_empty()) {
         return Err(RestoreError::Loss.into());
     }
-    if !args.accept_loss && restore.complete_at.is_none() {
+    if !args.accept_loss && restore.coverage.complete_at.is_none() {
         bail!(
             "a broker has not finished its first backup, or its object in ottla/{}/brokers is lost. Pass --accept-loss \
              to restore what there is",
@@ -160,9 +160,18 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
 
 fn print_plan(restore: &Restore) -> std::io::Result<()> {
     let (mut out, id) = (stdout(), &restore.cluster_id);
-    match restore.complete_at {
+    match restore.coverage.complete_at {
         Some(at) => writeln!(out, "The backup of the cluster {id} is complete up to {}.", format_time(at.get()))?,
         None => writeln!(out, "The backup of the cluster {id} may be incomplete.")?,
+    }
+    let topic_of = |id| restore.source.image().topics.by_id(id).map_or("", |topic| &topic.name);
+    for logs in restore.coverage.unconfirmed.chunk_by(|a, b| a.topic_id == b.topic_id) {
+        let names = Vec::from_iter(logs.iter().map(|log| format!("{}-{}", topic_of(log.topic_id), log.partition)));
+        writeln!(
+            out,
+            "May lack earlier records, because no leader has confirmed the backup yet: {}",
+            names.join(", ")
+        )?;
     }
     let width = restore.partitions.iter().map(|(topic, _)| topic.name.len()).fold("TOPIC".len(), usize::max);
     writeln!(out, "\n{:width$}  PARTITIONS  {:>14}  {:>10}  {:>10}", "TOPIC", "OFFSETS", "DOWNLOAD", "TIERED")?;

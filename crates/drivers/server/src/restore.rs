@@ -8,10 +8,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use ottla_collections::{OrdMap, OrdSet};
+use ottla_collections::OrdMap;
 use ottla_engine::config::{NodeConfig, REMOTE_STORAGE_URL, Store};
 use ottla_engine::metadata::{METADATA_TOPIC, Topic, topic_config};
-use ottla_engine::restore::{BROKER_EPOCH, RestoredPartition, SNAPSHOT, Source, Target};
+use ottla_engine::restore::{BROKER_EPOCH, Coverage, RestoredPartition, SNAPSHOT, Source, Target};
 use ottla_protocol::ids::{Offset, PartitionId, Timestamp};
 use ottla_protocol::log::{LogId, LogOpen, LogWrite, PendingBatch, StorageError};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
@@ -75,8 +75,8 @@ pub struct Restore {
     pub cluster_id: String,
     /// That cluster's metadata.
     pub source: Source,
-    /// The backup has all writes that were committed before this time. `None` if a broker has not confirmed any.
-    pub complete_at: Option<Timestamp>,
+    /// Up to which time the backup is complete.
+    pub coverage: Coverage,
     /// All partitions, by topic.
     pub partitions: Vec<(Arc<Topic>, PartitionPlan)>,
     config: NodeConfig,
@@ -117,7 +117,6 @@ impl Restore {
             None => ids.remove(0),
         };
         let backup = Backup::new(Arc::clone(&bucket), &store.key_prefix, &cluster_id);
-        // Read the marks first. Whatever is read later is at least as recent.
         let marks = backup.marks().await?;
         let snapshot = match backup.read_metadata().await {
             Err(_) => backup.read_metadata().await?,
@@ -127,18 +126,12 @@ impl Restore {
         let mut source = source.or_else(|reason| {
             refuse(format!("the snapshot in {store:?}ottla/{cluster_id}/metadata is damaged: {reason}"))
         })?;
-        // No running broker vouches for a partition without a leader, so the marks of its replicas count too.
-        let partitions = source.image().topics.iter().flat_map(|topic| topic.iter());
-        let stranded: OrdSet<_> =
-            partitions.filter(|(_, it)| it.leader.is_none()).flat_map(|(_, it)| it.replicas.iter().copied()).collect();
-        let leaders = source.image().brokers.iter().filter(|(id, broker)| !broker.is_fenced || stranded.contains(*id));
-        let complete_at =
-            leaders.map(|(id, _)| marks.iter().find(|mark| mark.broker == *id).map(|mark| mark.at)).min().flatten();
+        let coverage = source.coverage(&marks);
         let plans = stream::iter(partitions_of(&source))
             .map(async |(topic, log)| plan_partition(&backup, &topic, log).await.map(|plan| (log, (topic, plan))));
         let plans: Vec<_> = plans.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
         let mut plans: OrdMap<_, _> = plans.into_iter().collect();
-        for log in marks.iter().flat_map(|mark| &mark.logs) {
+        for log in &coverage.expected {
             plans.get_mut(log).into_iter().for_each(|(_, plan)| plan.expect_backup(&backup));
         }
         for (topic, _) in plans.values().filter(|(_, plan)| has_remote_segments(plan)) {
@@ -146,7 +139,7 @@ impl Restore {
         }
         let plan_of = |(topic, log)| plans.remove(&log).unwrap_or_else(|| (topic, PartitionPlan::empty(log)));
         let partitions = partitions_of(&source).into_iter().map(plan_of).collect();
-        Ok(Self { cluster_id, source, complete_at, partitions, config, store, bucket, backup })
+        Ok(Self { cluster_id, source, coverage, partitions, config, store, bucket, backup })
     }
 
     /// Writes the log directories, and returns the id of the new cluster. Calls `on_restored` for each partition, with

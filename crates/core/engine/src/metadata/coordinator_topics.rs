@@ -21,6 +21,12 @@ pub(crate) enum CoordinatorTopic {
     RemoteLog,
 }
 
+/// Returns whether a backup includes a topic. A restore aborts all open transactions, and lists the remote segments
+/// from the bucket, so it needs neither of those topics.
+pub(crate) fn has_backup(topic: &str) -> bool {
+    ![TRANSACTION_TOPIC, REMOTE_LOG_METADATA_TOPIC].contains(&topic)
+}
+
 /// The settings with which a coordinator's topic is created.
 #[derive(Debug)]
 pub(crate) struct TopicDefinition {

@@ -14,7 +14,7 @@ mod share_partition_key;
 pub(crate) mod tests;
 
 pub use change::{Change, HostedPartition};
-pub(crate) use coordinator_topics::CoordinatorTopic;
+pub(crate) use coordinator_topics::{CoordinatorTopic, has_backup};
 pub use effective::topic_config;
 pub(crate) use effective::{TopicConfigs, layers};
 pub(crate) use features::{

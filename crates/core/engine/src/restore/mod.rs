@@ -2,6 +2,7 @@
 //!
 //! One node restores all partitions. It is their only in-sync replica, and the brokers that join copy them from it.
 
+mod coverage;
 mod offsets;
 
 use alloc::format;
@@ -18,6 +19,7 @@ use ottla_protocol::messages::{
 };
 use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 
+pub use self::coverage::Coverage;
 use crate::config::{NodeConfig, REMOTE_STORAGE_READ_ONLY};
 use crate::metadata::{ConfigResource, CoordinatorTopic, Image, NO_LEADER, ResourceType, Topic, topic_config};
 use crate::raft::batches::{Content, VersionedRecord};

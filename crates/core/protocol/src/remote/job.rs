@@ -52,12 +52,25 @@ pub enum RemoteJob {
 pub struct BackupMark {
     /// The broker.
     pub broker: NodeId,
-    /// The backup has all records that were committed before this time.
+    /// The backup has all records that this broker has committed before this time, in the partitions that it leads.
     pub at: Timestamp,
-    /// The partitions that have a backup, so that a restore can tell a lost one from an empty one.
-    pub logs: Vec<LogId>,
+    /// The logs that the broker has backed up, including those that it no longer leads.
+    pub logs: Vec<LogMark>,
     /// Whether the broker has written a mark before.
     pub has_predecessor: bool,
+}
+
+/// A leader's confirmation that the backup of a partition, or of the metadata, was complete.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LogMark {
+    /// The log.
+    pub log: LogId,
+    /// The leader's epoch; 0 for the metadata.
+    pub leader_epoch: LeaderEpoch,
+    /// The backup has all records that any leader up to that epoch has committed before this time.
+    pub at: Timestamp,
+    /// Whether there were any, so that a restore can tell a lost backup from an empty partition.
+    pub has_records: bool,
 }
 
 /// A request to back up a partition.

@@ -6,7 +6,7 @@ mod lineage;
 mod record;
 mod segment;
 
-pub use job::{BackupMark, LogBackup, MetadataBackup, RemoteJob, RemoteOutcome, RemoteReport};
+pub use job::{BackupMark, LogBackup, LogMark, MetadataBackup, RemoteJob, RemoteOutcome, RemoteReport};
 pub use lineage::{Lineage, Link};
 pub use record::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, metadata_partition};
 pub use segment::{RemoteSegment, SegmentState};

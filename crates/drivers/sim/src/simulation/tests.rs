@@ -1,6 +1,7 @@
 //! Tests of cluster formation and restarts.
 
 mod lost_data;
+mod remote_reads;
 mod scenarios;
 mod tiering;
 mod transactions;

@@ -219,6 +219,9 @@ impl Manifest {
         let chunk_bytes = if is_fixed { index.original_chunk_size } else { default_bytes };
         let (count, size) =
             (index.original_file_size.div_ceil(chunk_bytes) as usize, u64::from(index.original_file_size));
+        if !checksums.is_empty() && checksums.len() != count + 1 {
+            return Err("it does not have one checksum per chunk".to_owned());
+        }
         let sizes = self
             .compression
             .then(|| decode_sizes(&index.transformed_chunks, count).ok_or("its chunk index is malformed"))

@@ -3,6 +3,9 @@
 //! Twice per interval, a scan queues the partitions that have changed. The backup is *complete* as of the latest scan
 //! before which every change has been copied. The unfenced broker with the lowest id also copies the cluster's
 //! metadata.
+//!
+//! That time says nothing about the records that a new leader has inherited. So a broker also confirms each log on its
+//! own, and a restore combines those marks (`restore::Coverage`).
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -13,9 +16,7 @@ use core::ops::Range;
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
-use ottla_protocol::remote::{
-    BackupMark, LogBackup, MetadataBackup, REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteOutcome,
-};
+use ottla_protocol::remote::{BackupMark, LogBackup, LogMark, MetadataBackup, RemoteJob, RemoteOutcome};
 use ottla_protocol::wire::EncodeError;
 
 use super::queue::JobQueue;
@@ -23,7 +24,7 @@ use super::{Remote, start, status};
 use crate::context::{Context, RemoteTimer, Timer};
 use crate::effect::{Deferred, Effect};
 use crate::input::Input;
-use crate::metadata::TRANSACTION_TOPIC;
+use crate::metadata::has_backup;
 use crate::raft::batches::VersionedRecord;
 use crate::raft::snapshot_file;
 use crate::replica::{Replica, Replicas};
@@ -51,6 +52,8 @@ pub(super) struct Backups {
     has_scanned: bool,
     /// What the backup has of each partition, and of the metadata log.
     copied: OrdMap<LogId, Copied>,
+    /// When the backup of each log was last known to be complete.
+    confirmed: OrdMap<LogId, LogMark>,
     /// The logs that have changes without a copy.
     pending: OrdMap<LogId, Pending>,
     queue: JobQueue,
@@ -76,8 +79,16 @@ struct Copied {
 struct Pending {
     /// All changes before this time have been copied.
     since: Timestamp,
-    /// The end offset that the log had when its job was started, and that time; `None` while no job runs.
-    running: Option<(Offset, Timestamp)>,
+    running: Option<Running>,
+}
+
+/// The state of a log when its job was started.
+#[derive(Debug)]
+struct Running {
+    end: Offset,
+    started_at: Timestamp,
+    /// What the job confirms if it reaches `end`.
+    mark: Option<LogMark>,
 }
 
 impl Copied {
@@ -127,8 +138,11 @@ impl Backups {
         let is_verifying = started_at >= self.verify_at;
         let slice: Vec<&Replica> = replicas.iter_after(after).take(REPLICAS_PER_STEP).collect();
         for replica in slice.iter().filter(|replica| is_backed_up(replica)) {
-            if is_verifying || self.copied.get(&replica.log) != Some(&Copied::of(replica)) {
+            let is_changed = || is_verifying || self.copied.get(&replica.log) != Some(&Copied::of(replica));
+            if replica.high_watermark() > Offset::ZERO && is_changed() {
                 self.add_pending(replica.log);
+            } else if let Some(mark) = mark_of(replica, started_at) {
+                self.confirmed.insert(mark.log, mark);
             }
         }
         let delay_ms = if let Some(last) = slice.get(REPLICAS_PER_STEP - 1) {
@@ -138,6 +152,8 @@ impl Backups {
             let copied_end = self.copied.get(&LogId::METADATA).map(|copied| copied.offsets.end);
             if copies_metadata(cx) && (is_verifying || copied_end != Some(cx.image.end_offset)) {
                 self.add_pending(LogId::METADATA);
+            } else if copies_metadata(cx) {
+                self.confirmed.insert(LogId::METADATA, metadata_mark(started_at));
             }
             if is_verifying {
                 self.verify_at = Timestamp::new(started_at.get().saturating_add(VERIFY_INTERVAL_MS));
@@ -145,6 +161,7 @@ impl Backups {
             // Includes the logs that have waited for their lineage, and that this broker no longer leads.
             self.pending.iter().filter(|(_, it)| it.running.is_none()).for_each(|(log, _)| self.queue.push(*log));
             self.copied.retain(|log, _| *log == LogId::METADATA || replicas.get(*log).is_some_and(Replica::is_leader));
+            self.confirmed.retain(|log, _| *log == LogId::METADATA || replicas.get(*log).is_some());
             let oldest = self.pending.values().map(|pending| pending.since).min();
             self.mark(oldest.unwrap_or(started_at), cx);
             (self.scanned_at, self.has_scanned) = (started_at, true);
@@ -172,7 +189,7 @@ impl Backups {
         let is_known = self.has_scanned && (at > self.enabled_at || self.pending.is_empty());
         if is_known && !self.is_marking && self.attempted_mark < Some(at) {
             (self.is_marking, self.attempted_mark) = (true, Some(at));
-            let logs = self.copied.keys().copied().filter(|log| *log != LogId::METADATA).collect();
+            let logs = self.confirmed.values().copied().collect();
             let mark = BackupMark { broker: cx.config.node_id, at, logs, has_predecessor: self.marked_at.is_some() };
             start(RemoteJob::MarkBackedUp(mark), cx);
         }
@@ -180,7 +197,7 @@ impl Backups {
 
     fn start_job(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
         let Some(pending) = self.pending.get_mut(&log).filter(|pending| pending.running.is_none()) else { return };
-        let end = match replicas.get(log).filter(|replica| is_backed_up(replica)) {
+        let (end, mark) = match replicas.get(log).filter(|it| is_backed_up(it) && it.high_watermark() > Offset::ZERO) {
             // The next scan tries again. Until then, it is unknown which records need no copy.
             Some(replica) if replica.is_tiered() && replica.lineage().is_none() => return,
             Some(replica) => {
@@ -190,18 +207,18 @@ impl Backups {
                     RemoteJob::BackUpLog(LogBackup { log, leader_epoch, sequence, metadata_offset, uploaded_end, now }),
                     cx,
                 );
-                offsets.end
+                (offsets.end, mark_of(replica, now))
             }
             None if log == LogId::METADATA && copies_metadata(cx) => {
                 encode_metadata(cx);
-                cx.image.end_offset
+                (cx.image.end_offset, Some(metadata_mark(cx.now.wall)))
             }
             None => {
                 self.pending.remove(&log);
                 return;
             }
         };
-        pending.running = Some((end, cx.now.wall));
+        pending.running = Some(Running { end, started_at: cx.now.wall, mark });
         self.queue.on_started();
     }
 
@@ -254,9 +271,10 @@ impl Backups {
 
     fn on_copied(&mut self, log: LogId, result: Result<Copied, &str>, cx: &mut Context<'_>) {
         let pending = self.pending.get_mut(&log).expect("a log is pending while its job runs");
-        let (target, started_at) = pending.running.take().expect("each job is reported once");
+        let Running { end, started_at, mark } = pending.running.take().expect("each job is reported once");
         // The storage learns of the high watermark slightly later than this job may have started.
-        let is_complete = result.as_ref().is_ok_and(|copied| copied.offsets.end >= target);
+        let is_complete = result.as_ref().is_ok_and(|copied| copied.offsets.end >= end);
+        self.confirmed.extend(mark.filter(|_| is_complete).map(|mark| (log, mark)));
         self.queue.on_ended(!is_complete, cx);
         if !is_complete {
             self.queue.push(log);
@@ -290,11 +308,19 @@ impl Remote {
     }
 }
 
-/// A restore aborts all open transactions, and lists the remote segments from the bucket, so it needs neither topic.
 fn is_backed_up(replica: &Replica) -> bool {
-    replica.check_leader(None).is_ok()
-        && replica.high_watermark() > Offset::ZERO
-        && ![TRANSACTION_TOPIC, REMOTE_LOG_METADATA_TOPIC].contains(&&*replica.name.topic)
+    replica.check_leader(None).is_ok() && has_backup(&replica.name.topic)
+}
+
+/// Returns `None` while an earlier leader may have committed records beyond the high watermark.
+fn mark_of(replica: &Replica, at: Timestamp) -> Option<LogMark> {
+    let (log, leader_epoch, has_records) =
+        (replica.log, replica.leader_epoch(), replica.high_watermark() > Offset::ZERO);
+    replica.is_high_watermark_current().then_some(LogMark { log, leader_epoch, at, has_records })
+}
+
+const fn metadata_mark(at: Timestamp) -> LogMark {
+    LogMark { log: LogId::METADATA, leader_epoch: LeaderEpoch::new(0), at, has_records: true }
 }
 
 fn copies_metadata(cx: &Context<'_>) -> bool {

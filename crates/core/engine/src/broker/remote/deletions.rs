@@ -154,7 +154,7 @@ impl Remote {
         cx: &mut Context<'_>,
     ) {
         let deletion = self.tasks.get_mut(&log).and_then(|task| task.deletion.as_mut());
-        let Some(deletion) = deletion.filter(|deletion| deletion.stage == Stage::Running(ticket)) else { return };
+        let deletion = deletion.filter(|it| it.stage == Stage::Running(ticket)).expect("a running deletion stays");
         self.deletions.on_ended(has_store_failed(result), cx);
         self.touched.insert(log);
         if result.is_err() {

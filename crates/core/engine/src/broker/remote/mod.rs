@@ -9,6 +9,7 @@
 
 mod backups;
 mod deletions;
+mod leftovers;
 mod queue;
 mod restarts;
 mod segments;
@@ -27,6 +28,7 @@ use ottla_protocol::remote::{Lineage, RemoteJob, RemoteReport, SegmentState};
 
 use self::backups::Backups;
 use self::deletions::Deletion;
+use self::leftovers::Leftovers;
 use self::queue::{Backoff, JobQueue};
 use self::status::{Health, Operation};
 pub use self::status::{RemoteCounters, RemoteStatus, TieredPartition};
@@ -61,6 +63,7 @@ pub(super) struct Remote {
     /// When the latest timer that waits for `throttle` fires.
     quota_timer: Mono,
     deletions: JobQueue,
+    leftovers: Leftovers,
     /// The leader epoch of each follower's download.
     restarts: OrdMap<Ticket, LeaderEpoch>,
     backups: Backups,
@@ -103,6 +106,7 @@ impl Remote {
             throttle: Throttle::default(),
             quota_timer: Mono::default(),
             deletions: JobQueue::default(),
+            leftovers: Leftovers::default(),
             restarts: OrdMap::new(),
             backups: Backups::default(),
             health: Health::default(),
@@ -155,6 +159,9 @@ impl Remote {
     }
 
     pub(super) fn on_report(&mut self, report: &RemoteReport, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        if self.leftovers.on_report(report, cx) {
+            return;
+        }
         self.health.on_report(report, replicas, cx);
         let RemoteReport { ticket, job, result } = report;
         match job {
@@ -194,6 +201,7 @@ impl Remote {
         self.start_lookups(replicas, cx);
         self.start_uploads(cx);
         self.start_deletions(cx);
+        self.leftovers.flush(cx);
         self.backups.flush(replicas, cx);
         self.topic.send(cx);
     }

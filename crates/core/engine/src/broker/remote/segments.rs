@@ -42,6 +42,12 @@ impl Segments {
         Some(self.get(segment.log)?.by_start.get(&(segment.offsets.start, segment.id))?.1)
     }
 
+    /// Returns whether the deletion of a segment is known to have started.
+    pub(super) fn is_deleted(&self, segment: &RemoteSegment) -> bool {
+        self.state(segment) == Some(SegmentState::DeleteStarted)
+            || self.get(segment.log).is_some_and(|own| own.deleted_ids.contains(&segment.id))
+    }
+
     pub(super) fn logs(&self) -> impl Iterator<Item = LogId> {
         self.logs.keys().copied()
     }

@@ -49,7 +49,7 @@ impl Upload {
 
 impl Remote {
     /// `leader` is the local replica, if it leads and may modify the store.
-    pub(super) fn advance_upload(&mut self, log: LogId, leader: Option<&Replica>, cx: &Context<'_>) {
+    pub(super) fn advance_upload(&mut self, log: LogId, leader: Option<&Replica>, cx: &mut Context<'_>) {
         let task = self.tasks.get_mut(&log).expect("the caller has created the task");
         if let Some(Upload { segment, stage }) = &mut task.upload {
             match (*stage, self.topic.segments.state(segment)) {
@@ -63,6 +63,10 @@ impl Remote {
                 // Another leader may have deleted the segment before this broker has seen it.
                 (Stage::Starting, None) if leader.is_some() => {}
                 (Stage::Copying, _) | (Stage::Ending, Some(SegmentState::CopyStarted)) => {}
+                (Stage::Ending, _) if self.topic.segments.is_deleted(segment) => {
+                    self.leftovers.push(Arc::clone(segment), cx);
+                    task.upload = None;
+                }
                 (Stage::Starting | Stage::Ending, _) => task.upload = None,
             }
         }
@@ -179,8 +183,7 @@ impl Remote {
             self.topic.write(segment, state, cx);
             task.upload = Some(Upload { segment: Arc::clone(segment), stage: Stage::Ending });
         } else {
-            // The segment was deleted during the upload, so no other broker will remove the objects.
-            start(RemoteJob::Delete([Arc::clone(segment)].into()), cx);
+            self.leftovers.push(Arc::clone(segment), cx);
         }
         match result {
             Ok(_) => task.backoff = Backoff::default(),

@@ -9,15 +9,14 @@ use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 use ottla_storage::Operation;
 
 use super::super::bucket::StoreFault;
-use super::super::network::Fault;
 use super::scenarios::{MACHINES, SECOND_US};
 use super::{Plan, Simulation};
-use crate::simulation::{Host, PlannedTiering, PlannedTransactions};
+use crate::simulation::{PlannedTiering, PlannedTransactions};
 
-const FOREVER_US: u64 = 600 * SECOND_US;
+pub(super) const FOREVER_US: u64 = 600 * SECOND_US;
 
 /// Returns a plan with one tiered topic, whose segments are deleted from the disks soon after their upload.
-fn plan(machines: usize, configs: &[(&'static str, &str)]) -> Plan {
+pub(super) fn plan(machines: usize, configs: &[(&'static str, &str)]) -> Plan {
     let mut plan = Simulation::loaded_plan(0, machines, machines);
     let configs = [("remote.storage.enable", "true"), ("local.retention.ms", "200")].iter().chain(configs);
     plan.topics[0].configs = configs.map(|(name, value)| (*name, (*value).to_owned())).collect();
@@ -46,28 +45,28 @@ fn with_backups(plan: Plan) -> Plan {
 
 impl Simulation {
     /// Returns a cluster with active clients, once the leader has records that are only remote.
-    fn tiered(plan: Plan) -> Self {
+    pub(super) fn tiered(plan: Plan) -> Self {
         let mut sim = Self::under_plan(0, plan);
         sim.await_local_deletion();
         sim
     }
 
-    fn local_start(&self) -> Option<Offset> {
+    pub(super) fn local_start(&self) -> Option<Offset> {
         self.machines[self.leader()?].local_start_of(self.log())
     }
 
-    fn await_local_deletion(&mut self) {
+    pub(super) fn await_local_deletion(&mut self) {
         let before = self.local_start().max(Some(Offset::ZERO));
         self.run_until("a local segment is deleted", |sim| sim.local_start() > before);
     }
 
     /// Lets the clients finish. A test that then changes the log by itself cannot use the checkers of the history.
-    fn stop_clients(&mut self) {
+    pub(super) fn stop_clients(&mut self) {
         self.drain();
         self.run_until("the clients are done", Self::is_done);
     }
 
-    fn assert_caught_up(&mut self) {
+    pub(super) fn assert_caught_up(&mut self) {
         self.await_remote_storage();
         assert_eq!(self.anomalies, []);
     }
@@ -77,7 +76,7 @@ impl Simulation {
         assert_eq!(self.run().anomalies, []);
     }
 
-    fn count_objects(&self, text: &str) -> usize {
+    pub(super) fn count_objects(&self, text: &str) -> usize {
         self.tiering.bucket.store().objects.keys().filter(|key| key.contains(text)).count()
     }
 
@@ -129,7 +128,7 @@ fn retention_counts_each_byte_once_after_failed_uploads_and_a_leader_change() {
     sim.drain_and_verify();
 }
 
-/// KAFKA-19995 and KAFKA-19425.
+/// KAFKA-19995, and the plugin's issue 820.
 #[test]
 fn a_hung_store_delays_no_write_or_election_and_is_reported_as_lag() {
     let mut sim = Simulation::tiered(plan(MACHINES, &[]));
@@ -146,7 +145,7 @@ fn a_hung_store_delays_no_write_or_election_and_is_reported_as_lag() {
     sim.drain_and_verify();
 }
 
-/// KAFKA-17801. The last reader takes the aborted transactions from the new leader's remote segments.
+/// KAFKA-17801 and Redpanda's issue 7819. The last reader takes the aborted transactions from the new leader's remote segments.
 #[test]
 fn a_replica_with_an_empty_disk_skips_the_remote_records_and_can_lead() {
     let mut sim = Simulation::tiered(plan(MACHINES, &[]).with_transactions(PlannedTransactions::of(0)));
@@ -212,45 +211,6 @@ fn after_an_unclean_election_uploads_resume_where_the_histories_diverge() {
     assert_eq!(sim.count_objects(&suffix), 6, "each history has a segment with three objects");
 }
 
-/// KAFKA-16780, and the plugin's cancelled reads.
-#[test]
-fn reads_outlast_their_fetches_and_download_each_byte_once() {
-    let mut sim = Simulation::tiered(plan(1, &[]).with_transactions(PlannedTransactions::of(0)));
-    sim.await_local_deletion();
-    sim.drain();
-    sim.break_store(StoreFault::Slow, None, FOREVER_US);
-    while !sim.is_done() {
-        assert!(sim.step() && sim.now < 30 * SECOND_US, "the readers make no progress");
-    }
-    let store = sim.tiering.bucket.store();
-    let stored_bytes: u64 = store.objects.values().map(|it| it.len() as u64).sum();
-    assert!((10_000..=stored_bytes).contains(&store.downloaded_bytes), "{} of {stored_bytes}", store.downloaded_bytes);
-}
-
-#[test]
-fn a_read_continues_if_local_retention_deletes_the_marker_that_it_needs() {
-    let plan = plan(1, &[]).with_transactions(PlannedTransactions::of(0));
-    let mut sim = Simulation::tiered(Plan { work_us: 10 * SECOND_US, ..plan });
-    sim.break_store(StoreFault::Slow, None, FOREVER_US);
-    let report = sim.run();
-    assert_eq!(report.history.operations.iter().find(|op| op.error == Some("KAFKA_STORAGE_ERROR")), None);
-}
-
-#[test]
-fn a_damaged_download_is_no_longer_reported_once_the_object_can_be_read() {
-    let mut sim = Simulation::tiered(plan(1, &[]));
-    sim.drain();
-    sim.break_store(StoreFault::Corrupt, None, FOREVER_US);
-    let is_reported =
-        |sim: &Simulation| sim.machines[0].node().unwrap().problems().any(|it| matches!(it, Problem::Tiering(_)));
-    sim.run_until("a read fails", is_reported);
-    sim.heal_store();
-    // No client repeats the read.
-    let links: Vec<_> = (0..sim.clients.len()).map(|client| (Host::Client(client), Host::Machine(0))).collect();
-    sim.apply_network_fault(0, &links, Fault::Blocked, FOREVER_US);
-    sim.run_until("the problem is gone", |sim| !is_reported(sim));
-}
-
 /// KAFKA-15047 and KAFKA-20609.
 #[test]
 fn a_quiet_partition_with_future_timestamps_leaves_the_disk_and_then_causes_no_requests() {
@@ -264,6 +224,7 @@ fn a_quiet_partition_with_future_timestamps_leaves_the_disk_and_then_causes_no_r
     assert_eq!(sim.tiering.bucket.store().requests, requests);
 }
 
+/// Redpanda's issue 26052.
 #[test]
 fn uploads_and_backups_continue_after_records_are_deleted_inside_a_batch() {
     let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
@@ -276,6 +237,7 @@ fn uploads_and_backups_continue_after_records_are_deleted_inside_a_batch() {
     assert_eq!(sim.local_start(), sim.machines[0].end_of(sim.log()));
 }
 
+/// Redpanda's issues 10315 and 6844.
 #[test]
 fn a_topic_deletion_survives_a_restart_while_the_store_rejects_deletions() {
     let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
@@ -324,6 +286,7 @@ fn a_log_without_local_records_keeps_its_producers_if_a_checkpoint_fails() {
     sim.run_until("the node is back", Simulation::is_healthy);
 }
 
+/// Redpanda's issue 8959.
 #[test]
 fn an_idle_partition_completes_an_upload_that_a_crash_has_interrupted() {
     let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
@@ -370,6 +333,58 @@ fn a_late_retry_does_not_add_a_deleted_segment_again() {
     assert_eq!(sim.tiering.bucket.store().requests, requests);
 }
 
+/// KAFKA-19858 and KAFKA-19425.
+#[test]
+fn uploads_wait_for_two_replicas_of_the_metadata_topic_and_then_resume() {
+    let mut sim = Simulation::tiered(Plan { voters: 1, ..plan(MACHINES, &[("min.insync.replicas", "1")]) });
+    sim.stop_clients();
+    sim.assert_caught_up();
+    (1..MACHINES).for_each(|at| sim.stop(at));
+    sim.run_until("one replica remains", |sim| sim.leader() == Some(0) && sim.isr_size() == 1);
+    sim.run_for(SECOND_US);
+    let base = sim.produce(Timestamp::new(sim.wall()));
+    (1..MACHINES).for_each(|at| sim.isolate(at, 30 * SECOND_US));
+    sim.run_for(20 * SECOND_US);
+    assert_eq!(sim.local_start(), Some(base));
+    assert!(sim.machines[0].node().unwrap().problems().any(|it| matches!(it, Problem::Tiering(_))));
+    sim.run_for(10 * SECOND_US);
+    sim.assert_caught_up();
+    assert!(sim.local_start() > Some(base));
+}
+
+#[test]
+fn objects_that_arrive_after_the_deletion_of_their_segment_are_deleted_too() {
+    let mut sim = Simulation::tiered(plan(1, &[]));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    sim.break_store(StoreFault::Outage, None, FOREVER_US);
+    sim.produce(Timestamp::new(sim.wall()));
+    sim.run_until("an upload has failed", |sim| sim.tiering.abandoned().is_some());
+    sim.heal_store();
+    let key = format!("{}.log", sim.tiering.abandoned().unwrap());
+    sim.assert_caught_up();
+    sim.tiering.bucket.store().objects.insert(key.clone(), Bytes::new());
+    sim.run_until("the late object is deleted", |sim| sim.count_objects(&key) == 0);
+}
+
+#[test]
+fn a_restore_shows_no_time_after_records_that_a_former_leader_has_not_copied() {
+    for leave in [Simulation::stop, Simulation::crash] {
+        let mut sim = Simulation::tiered(with_backups(plan(MACHINES, &[])));
+        sim.stop_clients();
+        sim.assert_caught_up();
+        let leader = sim.leader().unwrap();
+        sim.break_store(StoreFault::Outage, Some(leader), FOREVER_US);
+        sim.produce(Timestamp::new(sim.wall()));
+        sim.run_for(2 * SECOND_US);
+        leave(&mut sim, leader);
+        for _ in 0..1000 {
+            sim.run_for(10_000);
+            assert_eq!(sim.check_coverage(), None);
+        }
+    }
+}
+
 /// KIP-950.
 #[test]
 fn turning_tiering_off_deletes_the_remote_records() {
@@ -399,9 +414,13 @@ fn each_check_detects_a_bucket_that_was_tampered_with() {
     assert_eq!(found.map(|it| it.unwrap().code), ["A47", "A48", "A49", "A49", "A50"]);
 
     bucket.store().objects.insert(key, content.unwrap());
+    assert_eq!(sim.check_caches(0).unwrap().code, "I39");
     sim.break_store(StoreFault::Outage, None, FOREVER_US);
-    sim.produce(Timestamp::new(sim.wall()));
+    let base = sim.produce(Timestamp::new(sim.wall()));
     assert_eq!(sim.find_remote_work().unwrap().code, "L8");
+    let committed_at = sim.tiering.commit_times.insert((log, base), 0).unwrap();
+    assert_eq!(sim.check_coverage().unwrap().code, "A50");
+    sim.tiering.commit_times.insert((log, base), committed_at);
 
     // Make the first batch look as if it had been written in another leader epoch.
     let first = sim.tiering.committed.get_mut(&(log, Offset::ZERO)).unwrap();

@@ -5,7 +5,7 @@
 //! | A47 | every record that is only remote is in a finished segment, whose objects exist | [`segments`] |
 //! | A48 | a segment equals the committed log, and ends below the last stable offset | [`segments`] |
 //! | A49 | no object changes, and none is deleted while it is needed | [`segments`] |
-//! | A50 | a restore gives a range of the committed log, without open or aborted transactions | [`restore`] |
+//! | A50 | a restore gives the committed log up to the time that it shows, without open transactions | [`restore`] |
 //! | I7 | a log that starts after remote records has the state of a full replay | [`segments`] |
 //! | I39 | the downloads of a node fit in its cache | this |
 //! | L8 | after the faults, uploads, deletions and backups catch up | [`progress`] |
@@ -44,12 +44,12 @@ pub(super) struct Tiering {
     random: Random,
     /// Every batch that has been below a high watermark, as it is stored.
     pub(super) committed: OrdMap<(LogId, Offset), Bytes>,
+    /// The wall-clock time at which each was committed, in ms.
+    pub(super) commit_times: OrdMap<(LogId, Offset), i64>,
     /// The segments in `__remote_log_metadata`, by the key of their objects without the suffix.
     segments: OrdMap<String, ListedSegment>,
     /// The objects that were written after the deletion of their segment or topic had started.
     late_objects: OrdSet<String>,
-    /// The partitions whose backup has ever had a manifest, as `<topic id>/<partition>`.
-    backed_up: OrdSet<String>,
 }
 
 #[derive(Debug)]
@@ -65,9 +65,9 @@ impl Tiering {
             bucket: SimBucket::new(seed),
             random: Random::stream(seed, "store faults"),
             committed: OrdMap::new(),
+            commit_times: OrdMap::new(),
             segments: OrdMap::new(),
             late_objects: OrdSet::new(),
-            backed_up: OrdSet::new(),
         }
     }
 
@@ -83,8 +83,10 @@ impl Tiering {
         self.segments.iter().filter(move |(_, it)| is_finished(it)).map(|(stem, it)| (stem, &*it.segment))
     }
 
-    fn has_manifest(&self, log: LogId) -> bool {
-        self.backed_up.contains(&format!("{}/{}", log.topic_id, log.partition))
+    /// Returns the key, without its suffix, of an upload that is being deleted without having finished.
+    #[cfg(test)]
+    pub(super) fn abandoned(&self) -> Option<&String> {
+        self.segments.iter().find(|(_, it)| it.state == SegmentState::DeleteStarted && !it.was_finished).map(|it| it.0)
     }
 
     fn apply(&mut self, record: RemoteRecord) {
@@ -120,6 +122,7 @@ impl Simulation {
             values.filter_map(|value| RemoteRecord::from_value(value).ok()?).for_each(|it| self.tiering.apply(it));
         }
         self.tiering.committed.insert((log, batch.base_offset), bytes.into());
+        self.tiering.commit_times.insert((log, batch.base_offset), self.wall());
     }
 
     /// Checks what a machine's remote jobs and tiered logs have done in the current event.
@@ -166,13 +169,14 @@ impl Simulation {
     pub(super) fn on_tiering_timer(&mut self) {
         let Some(planned) = self.plan.tiering() else { return };
         self.queue.push(self.now + self.tiering.random.below(2 * CHECK_INTERVAL_US), ScheduledEvent::Tiering);
-        let overfull = self.machines.iter().find(|it| it.cached_bytes() > planned.cache_bytes).map(|machine| {
-            let detail = format!("node {} holds {} bytes of downloads", machine.node_id(), machine.cached_bytes());
-            Anomaly { code: "I39", name: "cache-overflow", detail }
-        });
-        let restores = planned.backup_interval_ms > 0 && !self.is_draining && self.tiering.random.chance(1, 16);
+        let has_backups = planned.backup_interval_ms > 0;
+        let restores = has_backups && !self.is_draining && self.tiering.random.chance(1, 16);
         let wrong_restore = restores.then(|| self.check_restores()).flatten();
-        for anomaly in [overfull, self.find_remote_gap(), wrong_restore].into_iter().flatten() {
+        let wrong_time = (has_backups && self.tiering.random.chance(1, 3)).then(|| self.check_coverage()).flatten();
+        for anomaly in [self.check_caches(planned.cache_bytes), self.find_remote_gap(), wrong_restore, wrong_time]
+            .into_iter()
+            .flatten()
+        {
             if self.anomalies.iter().all(|earlier| earlier.code != anomaly.code) {
                 self.anomalies.push(anomaly);
             }
@@ -186,6 +190,12 @@ impl Simulation {
             let us = random.below(FAULT_MAX_US);
             self.break_store(fault, only.filter(|at| *at < self.machines.len()), us);
         }
+    }
+
+    pub(super) fn check_caches(&self, max_bytes: u64) -> Option<Anomaly> {
+        let machine = self.machines.iter().find(|it| it.cached_bytes() > max_bytes)?;
+        let detail = format!("node {} holds {} bytes of downloads", machine.node_id(), machine.cached_bytes());
+        Some(Anomaly { code: "I39", name: "cache-overflow", detail })
     }
 
     /// Makes the requests of one machine, or of all, fail for `us` µs or until the drain phase.

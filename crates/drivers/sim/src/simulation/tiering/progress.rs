@@ -3,9 +3,10 @@
 use ottla_engine::problem::Problem;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
-use ottla_protocol::remote::SegmentState;
+use ottla_protocol::remote::{RemoteSegment, SegmentState};
 
 use super::super::{Anomaly, PlannedTopic, Simulation};
+use crate::history::MachineFault;
 
 /// How long a segment may outlive `retention.ms`, in ms.
 const EXPIRED_WITHIN_MS: i64 = 2_000;
@@ -25,7 +26,8 @@ impl Simulation {
     pub(in crate::simulation) fn find_remote_work(&self) -> Option<Anomaly> {
         let mut logs = self.metadata.partitions().filter_map(|(log, topic, _)| Some((log, self.plan.topic(topic)?)));
         let behind = |detail| Anomaly { code: "L8", name: "tiering-behind", detail };
-        let work = self.find_reported_work().or_else(|| self.find_garbage()).map(behind);
+        let work =
+            self.find_reported_work().or_else(|| self.find_garbage()).or_else(|| self.find_unconfirmed()).map(behind);
         work.or_else(|| {
             logs.find_map(|(log, topic)| {
                 let leader = &self.machines[self.leader_of(log.topic_id, log.partition.get())?];
@@ -50,11 +52,32 @@ impl Simulation {
         })
     }
 
-    /// Returns an object that should have been deleted. No node can know of a write that has overtaken the deletion.
+    /// Returns an object that should have been deleted.
     fn find_garbage(&self) -> Option<String> {
+        // Only its writer knows of a segment that has overtaken its deletion. Such an object of the backup waits for
+        // the next copy of the metadata.
+        let is_forgotten = |key: &String| {
+            let listed = key.rsplit_once('.').and_then(|(stem, _)| self.tiering.segments.get(stem));
+            self.tiering.late_objects.contains(key) && listed.is_none_or(|it| self.has_restarted_since(&it.segment))
+        };
         let store = self.tiering.bucket.store();
-        let is_garbage = |key: &&String| self.is_being_deleted(key) && !self.tiering.late_objects.contains(*key);
-        store.objects.keys().find(is_garbage).map(|key| format!("{key} has not been deleted"))
+        let garbage = store.objects.keys().find(|key| self.is_being_deleted(key) && !is_forgotten(key));
+        garbage.map(|key| format!("{key} has not been deleted"))
+    }
+
+    fn has_restarted_since(&self, segment: &RemoteSegment) -> bool {
+        let created_at = (segment.created_at.get() - self.epoch_ms).unsigned_abs() * 1000;
+        self.history.fault_windows.iter().any(|it| {
+            it.kind == MachineFault::Down
+                && self.machines[it.machine].node_id() == segment.broker
+                && it.until >= created_at
+        })
+    }
+
+    fn find_unconfirmed(&self) -> Option<String> {
+        let coverage = self.has_backups().then(|| self.coverage())?;
+        let is_confirmed = coverage.as_ref().is_some_and(|it| it.complete_at.is_some() && it.unconfirmed.is_empty());
+        (!is_confirmed).then(|| format!("the backup is not confirmed: {coverage:?}"))
     }
 
     fn find_retention_work(&self, log: LogId, topic: &PlannedTopic, start: Offset) -> Option<String> {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use futures_util::FutureExt as _;
 use ottla_collections::OrdMap;
+use ottla_engine::restore::{Coverage, Source};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
     CleanupPolicy, DiskJob, DiskReport, LogConfig, LogId, LogOpen, LogRead, ReadSlice, Ticket, Tiering,
@@ -33,22 +34,53 @@ impl Simulation {
         })
     }
 
+    /// Checks that the backup has every batch that was committed before the time that a restore would show.
+    pub(in crate::simulation) fn check_coverage(&self) -> Option<Anomaly> {
+        let Coverage { complete_at, unconfirmed, expected } = self.coverage()?;
+        let complete_at = complete_at?.get();
+        self.metadata.partitions().find_map(|(log, topic, _)| {
+            let (backup, mut plan) = self.plan_restore(log, self.plan.topic(topic)?)?;
+            if expected.contains(&log) {
+                plan.expect_backup(&backup);
+            }
+            let missing = self.tiering.commit_times.range((log, plan.offsets.end)..).next();
+            let why = match missing.filter(|((other, _), at)| *other == log && **at < complete_at) {
+                _ if !plan.losses.is_empty() => format!("loses {:?}", plan.losses),
+                Some(((_, offset), at)) if !unconfirmed.contains(&log) => format!("lacks offset {offset} from {at}"),
+                _ => return None,
+            };
+            let detail = format!("{log}: at {} us, the backup is complete up to {complete_at}, but {why}", self.now);
+            Some(Anomaly { code: "A50", name: "wrong-restore", detail })
+        })
+    }
+
+    /// Returns `None` until the metadata has a backup.
+    pub(in crate::simulation) fn coverage(&self) -> Option<Coverage> {
+        let backup = self.backup()?;
+        let snapshot = backup.read_metadata().now_or_never().expect(NO_LATENCY).expect("no request fails")?;
+        let marks = backup.marks().now_or_never().expect(NO_LATENCY).expect("no request fails");
+        Some(Source::read(&snapshot).expect("no stored object is damaged").coverage(&marks))
+    }
+
     /// Returns `None` if no node is running, so that the cluster id is unknown.
+    fn backup(&self) -> Option<Backup> {
+        let cluster_id = self.machines.iter().find_map(Machine::cluster_id)?;
+        Some(Backup::new(Arc::new(self.tiering.bucket.clone()), "", cluster_id))
+    }
+
     pub(in crate::simulation) fn plan_restore(
         &self,
         log: LogId,
         topic: &PlannedTopic,
     ) -> Option<(Backup, PartitionPlan)> {
-        let cluster_id = self.machines.iter().find_map(Machine::cluster_id)?;
-        let backup = Backup::new(Arc::new(self.tiering.bucket.clone()), "", cluster_id);
+        let backup = self.backup()?;
         let plan = backup.plan(&topic.name, log).now_or_never().expect(NO_LATENCY).expect("no request fails");
         Some((backup, plan))
     }
 
     fn restore(&self, backup: &Backup, plan: &PartitionPlan, topic: &PlannedTopic) -> Result<(), String> {
         let log = plan.log;
-        // A partition's first backup writes its batches before it has a manifest.
-        if let Some(loss) = plan.losses.iter().find(|it| it.offsets.is_some() || self.tiering.has_manifest(log)) {
+        if let Some(loss) = plan.losses.first() {
             return Err(format!("loses records: {loss:?}"));
         }
         if plan.offsets.start > self.highest_start(log) {

@@ -18,8 +18,6 @@ impl Simulation {
             if content.is_some() && self.is_being_deleted(&key) {
                 self.tiering.late_objects.insert(key.clone());
             }
-            let manifest_dir = || Some(key.strip_suffix(".json")?.split_once("/logs/")?.1.rsplit_once('/')?.0);
-            self.tiering.backed_up.extend(manifest_dir().map(str::to_owned));
             match content {
                 Some(content) => store.objects.insert(key, content),
                 None => store.objects.remove(&key),

@@ -5,7 +5,7 @@
 //! | key | content |
 //! |---|---|
 //! | `metadata/<end offset>.checkpoint` | a snapshot of the metadata log; the highest offset counts |
-//! | `brokers/<id>` | the time at which the broker's backups were complete, and then a line for each partition |
+//! | `brokers/<id>` | the time at which the broker's backups were complete, and a [`LogMark`] on each further line |
 //! | `logs/<topic id>/<partition>/…` | see [`manifest`] |
 
 mod manifest;
@@ -15,9 +15,9 @@ mod write;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{NodeId, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
-use ottla_protocol::remote::{BackupMark, MetadataBackup};
+use ottla_protocol::remote::{BackupMark, LogMark, MetadataBackup};
 
 use self::manifest::Name;
 pub use self::restore::{Loss, PartitionPlan, RestoredLog};
@@ -67,8 +67,13 @@ impl Backup {
     /// A request has failed.
     pub async fn marks(&self) -> Outcome<Vec<BackupMark>> {
         let parse_log = |line: &str| {
-            let (id, partition) = line.split_once('/')?;
-            Some(LogId { topic_id: Uuid::parse(id)?, partition: PartitionId::new(partition.parse().ok()?) })
+            let [id, partition, epoch, at, has_records] = line.split(' ').collect::<Vec<_>>().try_into().ok()?;
+            Some(LogMark {
+                log: LogId { topic_id: Uuid::parse(id)?, partition: PartitionId::new(partition.parse().ok()?) },
+                leader_epoch: LeaderEpoch::new(epoch.parse().ok()?),
+                at: Timestamp::new(at.parse().ok()?),
+                has_records: has_records.parse().ok()?,
+            })
         };
         let parse = |key: &str, content: &[u8]| {
             let (broker, mut lines) = (key.rsplit('/').next()?.parse().ok()?, str::from_utf8(content).ok()?.lines());
@@ -88,7 +93,9 @@ impl Backup {
         if mark.has_predecessor && self.bucket.get(&key, Some(0..1)).await?.is_none() {
             return Err(damaged(&key, "it has disappeared, so the whole backup is checked and completed"));
         }
-        let logs = mark.logs.iter().map(|log| format!("{}/{}\n", log.topic_id, log.partition));
+        let logs = mark.logs.iter().map(|LogMark { log, leader_epoch, at, has_records }| {
+            format!("{} {} {} {} {has_records}\n", log.topic_id, log.partition, leader_epoch.get(), at.get())
+        });
         self.bucket
             .put_bytes(&key, [format!("{}\n", mark.at.get())].into_iter().chain(logs).collect::<String>().into())
             .await
@@ -104,10 +111,16 @@ impl Backup {
                 continue;
             }
             // A topic is also absent from a snapshot that is older than it. Its claims show that, so they go last.
-            let keys = self.bucket.list_keys(&format!("{}/logs/{id}", self.dir)).await?;
+            let dir = format!("{}/logs/{id}", self.dir);
             let claimed_at = |key: &String| Name::parse(key).and_then(Name::claimed_at);
-            if keys.iter().filter_map(claimed_at).any(|offset| offset <= job.end_offset) {
-                let (claims, others) = keys.into_iter().partition(|key| claimed_at(key).is_some());
+            let (claims, others): (Vec<_>, _) =
+                self.bucket.list_keys(&dir).await?.into_iter().partition(|key| claimed_at(key).is_some());
+            let is_deleted = match claims.iter().filter_map(claimed_at).min() {
+                Some(offset) => offset <= job.end_offset,
+                // These objects were written after an earlier deletion, unless the listing has missed a new claim.
+                None => self.bucket.list_keys(&dir).await?.iter().all(|key| claimed_at(key).is_none()),
+            };
+            if is_deleted {
                 self.bucket.delete_all(others).await?;
                 self.bucket.delete_all(claims).await?;
             }
