@@ -17,9 +17,8 @@ use ottla_protocol::ids::{
 use ottla_protocol::log::{
     CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind,
 };
-use ottla_protocol::records::{
-    BatchBuilder, BatchError, BatchView, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult, batches,
-    end_txn_batch,
+use ottla_protocol::records::{EndTxn, 
+    BatchBuilder, BatchError, BatchView, NewRecord, ProducerBatch, Records, TransactionResult, batches, end_txn_batch,
 };
 use ottla_storage::{
     Disk, DiskFile, FileMode, FileSlice, JournalConfig, LogManager, LogManagerConfig, MemDisk, StartError,

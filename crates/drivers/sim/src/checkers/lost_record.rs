@@ -7,7 +7,7 @@ use ottla_collections::OrdMap;
 use super::Anomaly;
 use super::acknowledged::by_partition;
 use super::deliveries::{Deliveries, Delivery};
-use super::polls::retained_offsets;
+use super::polls::{retained_offsets, was_briefly_deleted};
 use crate::history::{History, ShareOp, Verdict};
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
@@ -35,7 +35,9 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         for offset in offsets {
             while bounds.next_if(|(_, bound)| *bound <= offset).is_some() {}
             let (Some((due, bound)), deliveries) = (bounds.peek(), deliveries.get(tp, offset)) else { break };
-            if !deliveries.iter().filter_map(finished_at).any(|at| at <= *due) {
+            if !deliveries.iter().filter_map(finished_at).any(|at| at <= *due)
+                && !was_briefly_deleted(history, tp, offset, *due)
+            {
                 let when = if *due == u64::MAX { "the end".to_owned() } else { format!("{due} us") };
                 let count = deliveries.len();
                 let detail = format!(

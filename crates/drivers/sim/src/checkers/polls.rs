@@ -109,6 +109,16 @@ pub(super) fn retained_offsets(history: &History, is_read_committed: bool) -> Or
     retained_offsets
 }
 
+/// Returns whether a leader may have deleted a record by the time `at`, although the final log has it. A deletion that
+/// was not confirmed may have reached no other replica, and a share group skips its records meanwhile.
+pub(super) fn was_briefly_deleted(history: &History, tp: &Tp, offset: i64, at: u64) -> bool {
+    history
+        .operations
+        .iter()
+        .filter(|op| op.outcome == Outcome::Unknown && op.invoked <= at)
+        .any(|op| matches!(&op.kind, OpKind::DeleteRecords { tp: own, before, .. } if own == tp && offset < *before))
+}
+
 /// Returns the first offset of a partition affected by a dropped fsync, or `i64::MAX` if there is none.
 pub(super) fn first_lost_offset(history: &History, tp: &Tp) -> i64 {
     history.losses_of(tp).map(|loss| loss.from).min().unwrap_or(i64::MAX)

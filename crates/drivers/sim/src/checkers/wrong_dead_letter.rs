@@ -5,7 +5,7 @@ use ottla_collections::OrdSet;
 
 use super::Anomaly;
 use super::deliveries::{Deliveries, Delivery};
-use super::polls::{first_lost_offset, retained_offsets};
+use super::polls::{first_lost_offset, retained_offsets, was_briefly_deleted};
 use crate::history::{DeadLetter, History, SHARE_GROUP, ShareRules, Tp, Verdict};
 
 const REJECTED: &str = "Offset rejected by client.";
@@ -14,7 +14,10 @@ const EXHAUSTED: &str = "Offset delivery count exceeded the threshold.";
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules.filter(|rules| rules.has_dead_letters) else { return Vec::new() };
     let (deliveries, retained) = (Deliveries::of(history), retained_offsets(history, false));
-    let is_retained = |tp: &Tp, offset| retained.get(tp).is_some_and(|offsets| offsets.contains(&offset));
+    let is_retained = |tp: &Tp, offset| {
+        retained.get(tp).is_some_and(|offsets| offsets.contains(&offset))
+            && !was_briefly_deleted(history, tp, offset, u64::MAX)
+    };
     let (mut details, mut covered) = (Vec::new(), OrdSet::new());
     for letter in &history.dead_letters {
         let (partition, offset) = (letter.header("partition").parse(), letter.header("offset").parse().unwrap_or(-1));
@@ -44,7 +47,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let is_last = it.count >= rules.delivery_limit;
             it.confirmed().any(|(_, verdict)| verdict == Verdict::Reject || (verdict == Verdict::Release && is_last))
         };
-        let is_unaccepted = is_retained(tp, offset) && !deliveries.iter().any(|it| it.may_have(Verdict::Accept));
+        let is_unaccepted = !deliveries.iter().any(|it| it.may_have(Verdict::Accept)) && is_retained(tp, offset);
         if (is_unaccepted || deliveries.iter().any(is_given_up)) && !covered.contains(&(tp.clone(), offset)) {
             details.push(format!(
                 "{tp}@{offset} was not accepted in {} deliveries, but has no dead letter",

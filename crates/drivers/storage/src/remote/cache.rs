@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::FutureExt as _;
-use futures_util::future::{BoxFuture, Shared};
+use futures_util::future::{BoxFuture, Shared, select_all};
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::Uuid;
 use parking_lot::Mutex;
@@ -36,7 +36,7 @@ pub(super) enum Need {
 pub(super) type Download = Shared<BoxFuture<'static, Outcome<Bytes>>>;
 
 /// The downloads that are in flight or complete. A download continues if the read that has started it gives up.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Cache {
     max_bytes: u64,
     executor: Arc<dyn Executor>,
@@ -81,32 +81,42 @@ impl Cache {
         self.state.lock().entries.contains_key(&key)
     }
 
-    /// Returns the download of about `size_bytes` for `key`, after starting it if necessary.
+    /// Returns the download of about `size_bytes` for `key`, after starting `request` if necessary. If too much is in
+    /// flight, the download waits for room.
     ///
     /// # Errors
-    /// Fails if there is no room, because too much is in flight or unread.
+    /// There is no room for read-ahead.
     pub(super) fn get(
         &self,
         key: Key,
         size_bytes: u64,
         need: Need,
-        start: impl FnOnce() -> BoxFuture<'static, Outcome<Bytes>>,
+        request: BoxFuture<'static, Outcome<Bytes>>,
     ) -> Outcome<Download> {
         let mut state = self.state.lock();
         if let Some(download) = state.touch(key, need) {
             return Ok(download);
         }
-        let size_bytes = size_bytes + ENTRY_OVERHEAD_BYTES;
+        let (content_bytes, size_bytes) = (size_bytes, size_bytes + ENTRY_OVERHEAD_BYTES);
         let is_allowed = need == Need::Now || state.unread_bytes + size_bytes <= self.max_bytes / 2;
         if !is_allowed || !state.make_room(size_bytes, self.max_bytes) {
-            return Err(unavailable("too many downloads are in flight; raise ottla.remote.storage.cache.bytes".into()));
+            if need == Need::Soon {
+                return Err(unavailable("the cache has no room for read-ahead".into()));
+            }
+            // Only downloads in flight are left.
+            let (cache, others) = (self.clone(), Vec::from_iter(state.entries.values().map(|it| it.download.clone())));
+            let retry = async move {
+                drop(select_all(others).await);
+                cache.get(key, content_bytes, need, request)?.await
+            };
+            return Ok(retry.boxed().shared());
         }
         // Update the entry before any reader sees the result, so that a retry does not find the failed download.
         let shared = Arc::downgrade(&self.state);
         let on_done = move |result: &Outcome<Bytes>| {
             shared.upgrade().inspect(|state| state.lock().on_done(key, result.is_ok()));
         };
-        let download = start().inspect(on_done).boxed().shared();
+        let download = request.inspect(on_done).boxed().shared();
         let is_unread = need == Need::Soon;
         state.size_bytes += size_bytes;
         state.unread_bytes += if is_unread { size_bytes } else { 0 };
@@ -163,5 +173,46 @@ impl State {
         entry.used_at.inspect(|at| _ = self.by_use.remove(at));
         self.size_bytes -= entry.size_bytes;
         self.unread_bytes -= if entry.is_unread { entry.size_bytes } else { 0 };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicBool, Ordering};
+    use std::task::Poll;
+
+    use super::*;
+
+    /// Leaves each download to its readers.
+    #[derive(Debug)]
+    struct Idle;
+
+    impl Executor for Idle {
+        fn spawn(&self, _: BoxFuture<'static, ()>) {}
+
+        fn run_blocking(&self, _: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
+            unreachable!("the cache never blocks")
+        }
+    }
+
+    #[test]
+    fn a_read_waits_for_room_and_read_ahead_does_not() {
+        let (cache, is_open) = (Cache::new(3000, Arc::new(Idle)), Arc::new(AtomicBool::new(false)));
+        let get = |at, need| {
+            let is_open = Arc::clone(&is_open);
+            let request = std::future::poll_fn(move |cx| {
+                cx.waker().wake_by_ref();
+                if is_open.load(Ordering::Relaxed) { Poll::Ready(Ok(Bytes::new())) } else { Poll::Pending }
+            });
+            cache.get((Uuid::ZERO, Part::Chunk(at)), 900, need, request.boxed())
+        };
+        let downloads = [0, 1, 2, 3].map(|at| get(at, Need::Now).unwrap());
+        assert!(get(4, Need::Soon).is_err());
+        assert!(downloads.iter().all(|it| it.clone().now_or_never().is_none()));
+        is_open.store(true, Ordering::Relaxed);
+        for download in downloads.into_iter().rev() {
+            assert_eq!(download.now_or_never(), Some(Ok(Bytes::new())));
+            assert!(cache.size_bytes() <= 3000);
+        }
     }
 }

@@ -39,10 +39,9 @@ pub(super) struct Position {
 
 impl RemoteStorage {
     pub(super) fn download_manifest(&self, segment: &RemoteSegment, need: Need) -> Outcome<Download> {
-        self.cache.get((segment.id, Part::Manifest), MANIFEST_BYTES, need, || {
-            let (bucket, key) = (Arc::clone(&self.bucket), key(&self.config.key_prefix, segment, MANIFEST));
-            async move { bucket.require(&key, None).await }.boxed()
-        })
+        let (bucket, key) = (Arc::clone(&self.bucket), key(&self.config.key_prefix, segment, MANIFEST));
+        let request = async move { bucket.require(&key, None).await };
+        self.cache.get((segment.id, Part::Manifest), MANIFEST_BYTES, need, request.boxed())
     }
 
     pub(super) async fn open<'a>(&'a self, segment: &'a RemoteSegment, need: Need) -> Outcome<OpenSegment<'a>> {
@@ -100,20 +99,19 @@ impl OpenSegment<'_> {
         need: Need,
     ) -> Outcome<Download> {
         let RemoteStorage { config, bucket, cache, .. } = self.storage;
-        cache.get((self.segment.id, part), decompressed_bytes.unwrap_or(range.end - range.start), need, || {
-            let (bucket, key) = (Arc::clone(bucket), key(&config.key_prefix, self.segment, suffix));
-            let download = async move {
-                let bytes = bucket.require(&key, Some(range.clone())).await?;
-                if checksum.is_some_and(|checksum| checksum != crc32c::crc32c(&bytes)) {
-                    return Err(damaged(&key, format_args!("bytes {range:?} have a wrong checksum")));
-                }
-                let Some(size_bytes) = decompressed_bytes else { return Ok(bytes) };
-                let content = decompress(Compression::Zstd, &bytes, size_bytes).ok();
-                let content = content.filter(|content| content.len() as u64 == size_bytes);
-                content.map(Bytes::from).ok_or_else(|| damaged(&key, format_args!("bytes {range:?} do not decompress")))
-            };
-            download.boxed()
-        })
+        let size_bytes = decompressed_bytes.unwrap_or(range.end - range.start);
+        let (bucket, key) = (Arc::clone(bucket), key(&config.key_prefix, self.segment, suffix));
+        let download = async move {
+            let bytes = bucket.require(&key, Some(range.clone())).await?;
+            if checksum.is_some_and(|checksum| checksum != crc32c::crc32c(&bytes)) {
+                return Err(damaged(&key, format_args!("bytes {range:?} have a wrong checksum")));
+            }
+            let Some(size_bytes) = decompressed_bytes else { return Ok(bytes) };
+            let content = decompress(Compression::Zstd, &bytes, size_bytes).ok();
+            let content = content.filter(|content| content.len() as u64 == size_bytes);
+            content.map(Bytes::from).ok_or_else(|| damaged(&key, format_args!("bytes {range:?} do not decompress")))
+        };
+        cache.get((self.segment.id, part), size_bytes, need, download.boxed())
     }
 
     async fn index(&self, span: Span) -> Outcome<Bytes> {

@@ -91,7 +91,12 @@ fn a41_a_delivery_count_repeats_or_exceeds_the_limit() {
 
 #[test]
 fn a42_the_group_passes_an_unfinished_record() {
+    let delete =
+        |at, before| op(at, Outcome::Unknown, OpKind::DeleteRecords { tp: tp(0), before, low_watermark: None });
     assert_codes(&[
+        (&[delete(20, 1), describe(100, 1)], &[]),
+        (&[delete(20, 0), describe(100, 1)], &["A42"]),
+        (&[describe(20, 1), delete(100, 1)], &["A42"]),
         (&[acknowledge(20, "a", Release, Outcome::Ok), describe(100, 1)], &["A42"]),
         (&[describe(20, 1), acknowledge(100, "a", Accept, Outcome::Ok)], &["A42"]),
         (&[acknowledge(20, "a", Accept, Outcome::Unknown), describe(100, 1)], &[]),
