@@ -145,7 +145,8 @@ fn a_hung_store_delays_no_write_or_election_and_is_reported_as_lag() {
     sim.drain_and_verify();
 }
 
-/// KAFKA-17801 and Redpanda's issue 7819. The last reader takes the aborted transactions from the new leader's remote segments.
+/// KAFKA-17801 and Redpanda's issue 7819. The last reader takes the aborted transactions from the new leader's
+/// remote segments.
 #[test]
 fn a_replica_with_an_empty_disk_skips_the_remote_records_and_can_lead() {
     let mut sim = Simulation::tiered(plan(MACHINES, &[]).with_transactions(PlannedTransactions::of(0)));
@@ -383,6 +384,20 @@ fn a_restore_shows_no_time_after_records_that_a_former_leader_has_not_copied() {
             assert_eq!(sim.check_coverage(), None);
         }
     }
+}
+
+#[test]
+fn batches_without_a_manifest_are_a_loss_even_if_no_mark_lists_their_partition() {
+    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let dir = format!("/logs/{}/0/", sim.log().topic_id);
+    let mut store = sim.tiering.bucket.store();
+    let manifest = store.objects.keys().find(|key| key.contains(&dir) && key.ends_with(".json")).unwrap().clone();
+    store.objects.retain(|key, _| !key.contains(&dir));
+    store.objects.insert(manifest.replace(".json", ".log"), Bytes::from_static(b"batches"));
+    drop(store);
+    assert_eq!(sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap().1.losses.len(), 1);
 }
 
 /// KIP-950.

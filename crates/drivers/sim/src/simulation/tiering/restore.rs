@@ -45,7 +45,7 @@ impl Simulation {
             }
             let missing = self.tiering.commit_times.range((log, plan.offsets.end)..).next();
             let why = match missing.filter(|((other, _), at)| *other == log && **at < complete_at) {
-                _ if !plan.losses.is_empty() => format!("loses {:?}", plan.losses),
+                _ if expected.contains(&log) && !plan.losses.is_empty() => format!("loses {:?}", plan.losses),
                 Some(((_, offset), at)) if !unconfirmed.contains(&log) => format!("lacks offset {offset} from {at}"),
                 _ => return None,
             };
@@ -80,7 +80,8 @@ impl Simulation {
 
     fn restore(&self, backup: &Backup, plan: &PartitionPlan, topic: &PlannedTopic) -> Result<(), String> {
         let log = plan.log;
-        if let Some(loss) = plan.losses.first() {
+        // A first backup writes its batches before it has a manifest. `check_coverage` detects a lost manifest.
+        if let Some(loss) = plan.losses.iter().find(|it| it.offsets.is_some()) {
             return Err(format!("loses records: {loss:?}"));
         }
         if plan.offsets.start > self.highest_start(log) {

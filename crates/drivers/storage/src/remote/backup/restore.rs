@@ -99,6 +99,10 @@ impl Backup {
             Err(error) if error.kind == StorageErrorKind::RemoteCorrupt => {
                 return Ok(PartitionPlan { losses: vec![Loss { offsets: None, reason: error.detail }], ..plan });
             }
+            Ok(None) if objects.iter().any(|(_, size)| *size > 0) => {
+                let reason = format!("{} has batches but no manifest", self.log_dir(log));
+                return Ok(PartitionPlan { losses: vec![Loss { offsets: None, reason }], ..plan });
+            }
             other => other?.unwrap_or_default(),
         };
         plan.offsets = plan.manifest.offsets();
