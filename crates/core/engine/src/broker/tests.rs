@@ -376,13 +376,13 @@ fn follower_describes_its_producers() {
 }
 
 #[test]
-fn out_of_sync_follower_does_not_make_a_consumer_reset_its_position() {
-    let fetch_beyond_end = |cluster: &mut Cluster| consumer_fetch_error(cluster, -1, 15);
-    assert_eq!(fetch_beyond_end(&mut Fixture::new(&[2, 1]).cluster), ErrorCode::OffsetOutOfRange.code());
+fn out_of_sync_follower_serves_no_consumer_and_does_not_make_it_reset_its_position() {
+    let fetch = |cluster: &mut Cluster| [0, 15].map(|offset| consumer_fetch_error(cluster, -1, offset));
+    assert_eq!(fetch(&mut Fixture::new(&[2, 1]).cluster), [0, ErrorCode::OffsetOutOfRange.code()]);
     let mut cluster = Cluster::new(&[2, 3]);
     cluster.create("orders", &[&[2, 3]]);
     assert_eq!(cluster.reassign("orders", Some(vec![2, 3, 1])), 0);
-    assert_eq!(fetch_beyond_end(&mut cluster), ErrorCode::NotLeaderOrFollower.code());
+    assert_eq!(fetch(&mut cluster), [ErrorCode::NotLeaderOrFollower.code(); 2]);
 }
 
 #[test]

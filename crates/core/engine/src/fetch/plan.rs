@@ -124,14 +124,13 @@ impl FetchRequester {
         let replica = self
             .replica_for(log, request.current_leader_epoch, view.replicas)
             .map_err(|code| if code == ErrorCode::KafkaStorageError { self.storage_error() } else { code })?;
-        // Do not serve reads from a follower that is fenced, shutting down, or withdrawn because its disk is full or
-        // its log is corrupt. DeleteRecords does not wait for such a follower, so it could return deleted records. A
-        // repair may need such a follower, and drops deleted records itself.
-        let partition = || view.image.partition(log);
-        let is_withdrawn = || partition().is_some_and(|partition| partition.is_lost(view.config.node_id));
-        let is_out_of_sync = || partition().is_some_and(|partition| !partition.isr.contains(&view.config.node_id));
+        // Do not serve reads from a follower that is out of sync, fenced, shutting down or withdrawn. DeleteRecords may
+        // not have waited for it, so it could return deleted records. A repair may need such a follower, and drops
+        // deleted records itself.
+        let node = view.config.node_id;
         let is_left_out = || {
-            !view.image.is_active(view.config.node_id) || is_withdrawn() || (replica.was_withdrawn && is_out_of_sync())
+            !view.image.is_active(node)
+                || view.image.partition(log).is_some_and(|it| it.is_lost(node) || !it.isr.contains(&node))
         };
         if !replica.is_leader() && !self.is_repair && is_left_out() {
             return Err(ErrorCode::NotLeaderOrFollower);
@@ -142,10 +141,9 @@ impl FetchRequester {
         }
         // A consumer that sends no leader epoch may mistake a follower for the leader, and fetch an offset that only
         // the leader has. Return NOT_LEADER_OR_FOLLOWER in that case. Apache Kafka returns OFFSET_OUT_OF_RANGE, which
-        // makes the consumer reset a valid position just because this replica is behind, or has applied retention
-        // first.
+        // makes the consumer reset a valid position just because this replica has applied retention first.
         let is_deleted = from < replica.log_start_offset() && request.current_leader_epoch.is_none() && !self.is_repair;
-        if !replica.is_leader() && (is_deleted || (from > replica.log_end_offset() && is_out_of_sync())) {
+        if !replica.is_leader() && is_deleted {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         // A leader that has lost contact with the controller may have a successor, from which the consumer has read.

@@ -176,8 +176,6 @@ pub(crate) struct Replica {
     is_corrupt: bool,
     /// Whether the log has damage that no other replica can repair.
     pub(crate) has_unrepairable_damage: bool,
-    /// Whether this replica has ever been withdrawn, and may therefore have missed a DeleteRecords request.
-    pub(crate) was_withdrawn: bool,
     recent_appends: RecentAppends,
     awaiting_flush: VecDeque<WrittenAppend>,
     /// Appends that are ackable but not yet below the high watermark.
@@ -240,7 +238,6 @@ impl Replica {
             is_disk_full: false,
             is_corrupt: false,
             has_unrepairable_damage: false,
-            was_withdrawn: false,
             recent_appends: RecentAppends::default(),
             awaiting_flush: VecDeque::new(),
             awaiting_commit: VecDeque::new(),

@@ -225,9 +225,6 @@ impl WithdrawalHandle<'_> {
     fn restore(&mut self, log: LogId, cx: &mut Context<'_>) {
         let previous = self.withdrawals.states.get(&log).copied();
         self.enter(log, State::Restoring, cx);
-        if let Some(replica) = self.shared.replicas.get_mut(log) {
-            replica.was_withdrawn = true;
-        }
         if let (
             Some(State::AwaitingSpace { .. } | State::Repairing { is_accepted: true } | State::Refetching),
             Some(replica),
