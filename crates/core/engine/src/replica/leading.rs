@@ -193,8 +193,12 @@ impl Replica {
 
     /// Returns the low watermark: the lowest log start offset among the live replicas.
     pub(crate) fn lowest_log_start(&self) -> Offset {
-        let followers = self.leadership.as_ref().and_then(Leadership::lowest_log_start);
-        followers.map_or(self.log_start_offset, |lowest| lowest.min(self.log_start_offset))
+        self.followers_log_start().map_or(self.log_start_offset, |lowest| lowest.min(self.log_start_offset))
+    }
+
+    /// Returns the lowest log start offset among the live followers, if this replica leads any.
+    pub(crate) fn followers_log_start(&self) -> Option<Offset> {
+        self.leadership.as_ref()?.lowest_log_start()
     }
 
     /// Selects an in-sync follower that satisfies `is_candidate` to serve a consumer at offset `from` (KIP-392).

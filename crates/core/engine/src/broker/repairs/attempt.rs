@@ -99,6 +99,14 @@ impl Repairs {
             self.attempt = Some(Attempt { source: None, call: None, remote_read: Some(ticket), ..attempt });
             return;
         }
+        // A new leader may have missed a deletion that its followers have applied.
+        if let Some(replica) = shared.replicas.get_mut(attempt.log).filter(|_| attempt.is_lacking)
+            && let Some(start) = replica.followers_log_start()
+            && start > attempt.range.offsets.start.max(replica.log_start_offset())
+        {
+            replica.raise_log_start(start);
+            return replica.follow_log_start(cx.effects);
+        }
         match attempt.given_up.take().filter(|_| attempt.is_lacking) {
             Some((source, batch)) => self.write_repair(Attempt { source: Some(source), ..attempt }, batch, cx),
             None => {

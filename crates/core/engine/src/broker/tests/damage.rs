@@ -146,6 +146,20 @@ fn damage_is_unrepairable_only_after_every_replica_has_said_so_twice() {
 }
 
 #[test]
+fn leader_deletes_damaged_records_only_if_every_follower_has_deleted_them() {
+    for (starts, expected) in [([7, 8], Some(7)), ([5, 8], Some(5)), ([4, 8], None), ([0, 8], None)] {
+        let (mut f, _storage) = Fixture::damaged(&[1, 2, 3]);
+        for (follower, start) in [2, 3].into_iter().zip(starts) {
+            fetch_with_log_start(&mut f.cluster, follower, f.log.topic_id, start..10);
+        }
+        f.respond_to_repair(Err(ErrorCode::OffsetOutOfRange));
+        f.respond_to_repair(Err(ErrorCode::OffsetOutOfRange));
+        let start = |job: &DiskJob| if let DiskJob::AdvanceLogStart(_, to) = job { Some(to.get()) } else { None };
+        assert_eq!(f.cluster.node.jobs.iter().find_map(start), expected);
+    }
+}
+
+#[test]
 fn replica_that_violates_an_invariant_is_withdrawn_and_replaced() {
     let mut f = Fixture::new(&[1, 2, 3]);
     f.report(DiskReport::Flushed(f.log, Ok(FlushReport { up_to: Offset::new(5) })));
