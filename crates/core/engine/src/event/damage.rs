@@ -28,7 +28,7 @@ pub enum DamageChange {
     Repaired {
         /// Their offsets.
         offsets: Range<Offset>,
-        /// The broker that supplied them, unless none had to be fetched.
+        /// The broker that supplied them, unless remote storage did or none had to be fetched.
         source: Option<NodeId>,
         /// The number of bytes written.
         bytes: u64,
@@ -77,7 +77,8 @@ impl DamageChange {
         match self {
             Self::Found { reason, .. } => visit("reason", Text(reason)),
             Self::Repaired { source, bytes, .. } => {
-                visit("source", source.map_or(Null, |node| Integer(node.get().into())));
+                let other = if *bytes > 0 { Text("remote storage") } else { Null };
+                visit("source", source.map_or(other, |node| Integer(node.get().into())));
                 visit("bytes", Integer(i64::try_from(*bytes).unwrap_or(i64::MAX)));
             }
             Self::Unrepairable { .. } => visit("reason", Text(NO_INTACT_COPY)),

@@ -65,7 +65,8 @@ pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: 
         let age_ms = cx.now.wall.get().saturating_sub(link.segment.max_timestamp.get());
         link.offsets.end <= uploaded_end && (is_excess || config.retention_ms.is_some_and(|ms| age_ms > ms))
     };
-    if let Some(end) = lineage.contiguous_from(start).take_while(is_expired).last().map(|link| link.offsets.end)
+    // Missing records expire with the segment after them, so that a gap does not stop retention.
+    if let Some(end) = lineage.from(start).iter().take_while(is_expired).last().map(|link| link.offsets.end)
         && let Some(replica) = replicas.get_mut(log)
     {
         replica.raise_log_start(end);

@@ -160,7 +160,7 @@ impl Remote {
 
     pub(super) fn on_report(&mut self, report: &RemoteReport, replicas: &mut Replicas, cx: &mut Context<'_>) {
         if self.leftovers.on_report(report, cx) {
-            return;
+            return self.health.on_leftovers_deleted(&report.result);
         }
         self.health.on_report(report, replicas, cx);
         let RemoteReport { ticket, job, result } = report;

@@ -242,6 +242,13 @@ impl Health {
         }
     }
 
+    /// Leftovers belong to no replica, so a failure shows in the metrics and in the check of the store.
+    pub(super) fn on_leftovers_deleted(&mut self, result: &Result<RemoteOutcome, StorageError>) {
+        self.is_checked &= !has_store_failed(result);
+        self.status.deletions.jobs += 1;
+        self.status.deletions.errors += u64::from(result.is_err());
+    }
+
     fn on_checked(&mut self, result: &Result<RemoteOutcome, StorageError>, cx: &mut Context<'_>) {
         self.is_checking = false;
         let was_failing = self.store_error.is_some();
