@@ -8,7 +8,9 @@
 //! | I25 | no data batch has a lower epoch than an earlier batch or marker of its producer |
 //! | A23 | every transaction ends soon after the faults stop, so the last stable offset reaches the high watermark |
 
-use ottla_collections::{OrdMap, OrdSet};
+use std::ops::Range;
+
+use ottla_collections::OrdMap;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, PendingBatch};
 use ottla_protocol::records::BatchView;
@@ -69,8 +71,17 @@ impl Ledger {
         !self.open.is_empty()
     }
 
+    /// Returns whether a batch within `offsets` belongs to an open transaction.
+    pub(super) fn has_open_batch(&self, log: LogId, offsets: Range<i64>) -> bool {
+        let indexes = self.open.iter().filter(|((other, _), _)| *other == log).flat_map(|(_, indexes)| indexes);
+        indexes
+            .map(|index| &self.logs[&log].0.batches[*index].offsets)
+            .any(|it| it.start < offsets.end && offsets.start < it.end)
+    }
+
     /// Returns the log and first offset of each open transaction.
-    pub(super) fn open_transactions(&self) -> OrdSet<(LogId, i64)> {
+    #[cfg(test)]
+    pub(super) fn open_transactions(&self) -> ottla_collections::OrdSet<(LogId, i64)> {
         self.open.iter().map(|((log, _), indexes)| (*log, self.logs[log].0.batches[indexes[0]].offsets.start)).collect()
     }
 

@@ -51,7 +51,6 @@ impl Simulation {
             let end = others.fold(from, |end, other| if other.contains(&end) { other.end } else { end });
             self.metadata.has_topic(log.topic_id) && end < offsets.end
         };
-        let is_open = |(other, first): &(LogId, i64)| *other == log && *first < offsets.end.get();
         match new {
             None if listed.was_finished && is_needed() => {
                 anomaly("A49", "unsafe-write", "was deleted, but has the only remote copy of records in the log")
@@ -59,7 +58,8 @@ impl Simulation {
             Some(new) if suffix == "log" && *new != self.tiering.committed(log, offsets.clone()) => {
                 anomaly("A48", "wrong-segment", &format!("differs from the committed batches at {offsets:?}"))
             }
-            Some(_) if self.ledger.open_transactions().iter().any(is_open) => {
+            // A replica that starts after all batches of a transaction never learns of it.
+            Some(_) if self.ledger.has_open_batch(log, self.highest_start(log).get()..offsets.end.get()) => {
                 anomaly("A48", "wrong-segment", "ends above the last stable offset")
             }
             _ => None,
