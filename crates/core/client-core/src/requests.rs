@@ -31,6 +31,8 @@ const FIRST_VERSION_WITH_GROUPS: i16 = 8;
 const LAST_FETCH_VERSION_WITH_NAMES: i16 = 12;
 /// The size limit of a Fetch response. A broker returns the first batch even if it is larger (KIP-74).
 const FETCH_MAX_BYTES: i32 = 1024 * 1024;
+/// The default of `remote.fetch.max.wait.ms`.
+const FETCH_MAX_WAIT_MS: i32 = 500;
 
 /// The committed offsets of a group.
 pub type CommittedOffsets = BTreeMap<TopicPartition, Offset>;
@@ -73,7 +75,8 @@ pub fn listed_offsets(response: ListOffsetsResponse) -> BTreeMap<TopicPartition,
     flatten(topics, |it| (it.partition_index, check(it.error_code).map(|()| Offset::from_wire(it.offset))))
 }
 
-/// Fetches the batches at each position, without a session and without waiting for new records.
+/// Fetches the batches at each position, without a session. Waits briefly if none has records, because those in remote
+/// storage have to be downloaded first.
 pub fn fetch<'a>(
     positions: impl IntoIterator<Item = (&'a TopicPartition, Offset)>,
     partition_max_bytes: i32,
@@ -85,7 +88,14 @@ pub fn fetch<'a>(
     });
     let topics = by_topic(entries, |topic, _, partitions| FetchTopic { topic, partitions, ..Default::default() });
     let isolation_level = isolation_level as i8;
-    let request = FetchRequest { max_bytes: FETCH_MAX_BYTES, isolation_level, topics, ..Default::default() };
+    let request = FetchRequest {
+        min_bytes: 1,
+        max_bytes: FETCH_MAX_BYTES,
+        max_wait_ms: FETCH_MAX_WAIT_MS,
+        isolation_level,
+        topics,
+        ..Default::default()
+    };
     VersionedRequest::at_most(LAST_FETCH_VERSION_WITH_NAMES, request)
 }
 

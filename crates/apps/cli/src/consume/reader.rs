@@ -234,7 +234,8 @@ impl<'a> Reader<'a> {
         }
         if let Some(partition) = self.ends.first_unread().filter(|_| self.idle_time >= self.cx.timeout()) {
             let message = format!("cannot read partition {partition} within {}", format_duration(self.cx.timeout()));
-            let why = failure.map_or_else(|| "it may have no leader".to_owned(), |error| error.to_string());
+            let why = failure
+                .map_or_else(|| "it may have no leader, or unreadable records".to_owned(), |error| error.to_string());
             return Err(Error::new(Exit::TimedOut, message)
                 .why(why)
                 .hint("`ottla cluster health`, or a longer --timeout"));

@@ -90,7 +90,8 @@ impl Query for ScanQuery {
         let Ok(ResponseBody::Fetch(response)) = reply else { return self.pending.clear() };
         let topics = response.responses.into_iter().map(|topic| (topic.topic, topic.partitions));
         let returned: BTreeMap<_, _> = requests::flatten(topics, |data| (data.partition_index, data));
-        self.size_bytes += returned.values().map(|data| records(data).len()).sum::<usize>();
+        let size_bytes: usize = returned.values().map(|data| records(data).len()).sum();
+        self.size_bytes += size_bytes;
         for (index, (position, before)) in self.in_flight.drain(..).enumerate().rev() {
             let data = returned.get(&position.partition);
             let scan = data.map_or(before, |data| before.advance(data));
@@ -106,9 +107,9 @@ impl Query for ScanQuery {
                 // Move this scan to the back of the queue, so that one large aborted transaction cannot use up the byte
                 // and time limits.
                 self.pending.push_back((position, scan));
-            } else if index > 0 {
-                // No progress: the next batch may exceed the fetch size limits. Move the scan to the front, because the
-                // first partition of a request is exempt from those limits.
+            } else if index > 0 || size_bytes > data.map_or(0, |data| records(data).len()) {
+                // No progress: the next batch may exceed the fetch size limits, or other records were ready before it
+                // was downloaded. Move the scan to the front, because the first partition is exempt from those limits.
                 self.pending.push_front((position, scan));
             }
         }
