@@ -11,6 +11,7 @@ pub mod journal;
 pub mod records;
 pub mod recovery;
 pub mod registry;
+pub mod remote;
 pub mod sasl;
 pub mod schemas;
 pub mod seeds;
@@ -24,12 +25,13 @@ pub struct Target {
     pub seeds: fn() -> Vec<Vec<u8>>,
 }
 
-pub const TARGETS: [Target; 10] = [
+pub const TARGETS: [Target; 11] = [
     Target { name: "records", run: records::run, seeds: seeds::records },
     Target { name: "compression", run: compression::run, seeds: seeds::compression },
     Target { name: "frames", run: frames::run, seeds: seeds::frames },
     Target { name: "journal", run: journal::run, seeds: seeds::journal },
     Target { name: "recovery", run: recovery::run, seeds: seeds::recovery },
+    Target { name: "remote", run: remote::run, seeds: remote::seeds },
     Target { name: "clients", run: clients::run, seeds: seeds::clients },
     Target { name: "schemas", run: schemas::run, seeds: seeds::schemas },
     Target { name: "registry", run: registry::run, seeds: seeds::registry },
