@@ -7,13 +7,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use ottla_client::admin::NewTopic;
-use ottla_client::transport::Connector;
-use ottla_client::{AdminConfig, Builder, ConsumerConfig, ProducerConfig, Record, Result, Settings};
-use ottla_operations::registry::{Definition, Location, Normalize, Registry};
+use ottla_client::{AdminConfig, ConsumerConfig, ProducerConfig, Record, Result};
+use ottla_operations::registry::{Definition, Normalize};
 use ottla_protocol::random::split_mix;
 use ottla_schema::{Format, Schema, wire};
 use serde_json::json;
 use tokio::time::MissedTickBehavior;
+
+use crate::own_cluster::OwnCluster;
 
 const TOPIC: &str = "orders";
 const PARTITIONS: i32 = 3;
@@ -27,7 +28,6 @@ const SCHEMA: &str = r#"{
         {"name": "total", "type": "int"}
     ]
 }"#;
-const REGISTRY_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// These configs keep the log at a few megabytes, however long the demo runs. `segment.ms` is short because retention
 /// deletes only closed segments.
@@ -43,20 +43,6 @@ struct Source {
     interval: Duration,
     /// Makes a key and a value from a random number.
     record: fn(u64) -> (Option<String>, serde_json::Value),
-}
-
-/// How the clients reach the cluster.
-#[derive(Clone, Copy)]
-struct Cluster<'a> {
-    bootstrap: &'a str,
-    properties: &'a [(String, String)],
-}
-
-impl Cluster<'_> {
-    fn builder<C: Settings>(self) -> Builder<C> {
-        let security = self.properties.iter().filter(|(key, _)| Connector::is_property(key));
-        Builder::new(self.bootstrap).set_all(security.cloned())
-    }
 }
 
 #[derive(Debug)]
@@ -98,22 +84,12 @@ const GROUPS: [(&str, u32, &str); 2] = [("billing", 3, "1000"), ("analytics", 2,
 
 /// Creates the topic on a new cluster of `brokers` brokers, and runs the clients until the future is dropped.
 ///
-/// Only the security settings in `properties` are used. They apply to both the brokers and the schema registry.
-///
 /// # Errors
 /// The schema cannot be registered, or the topic cannot be created. Later errors are logged, and the failed client
 /// restarts.
-pub async fn run(
-    bootstrap: &str,
-    properties: &[(String, String)],
-    brokers: usize,
-    registry_url: Option<&str>,
-) -> Result<Infallible, String> {
-    let schema = match registry_url {
-        Some(url) => Some(register_schema(url, properties).await.map_err(|error| error.to_string())?),
-        None => None,
-    };
-    let (schema, cluster) = (schema.as_ref(), Cluster { bootstrap, properties });
+pub async fn run(cluster: OwnCluster<'_>, brokers: usize) -> Result<Infallible, String> {
+    let schema = register_schema(cluster).await.map_err(|error| error.to_string())?;
+    let schema = schema.as_ref();
     create_topic(cluster, brokers, schema).await.map_err(|error| error.to_string())?;
 
     let producers =
@@ -127,16 +103,15 @@ pub async fn run(
     unreachable!("the clients never stop")
 }
 
-async fn register_schema(url: &str, properties: &[(String, String)]) -> crate::error::Result<RegisteredSchema> {
-    let properties = properties.iter().cloned().collect();
-    let mut registry = Registry::new(url, Location::Brokers, &properties, REGISTRY_TIMEOUT)?;
+async fn register_schema(cluster: OwnCluster<'_>) -> crate::error::Result<Option<RegisteredSchema>> {
+    let Some(mut registry) = cluster.registry()? else { return Ok(None) };
     let definition = Definition { format: Format::Avro, text: SCHEMA.to_owned(), references: Vec::new() };
     let subject = format!("{TOPIC}-value");
     let id = registry.register(&subject, &definition, Normalize::AsConfigured).await?;
-    Ok(RegisteredSchema { id, schema: registry.parse(&definition, None).await? })
+    Ok(Some(RegisteredSchema { id, schema: registry.parse(&definition, None).await? }))
 }
 
-async fn create_topic(cluster: Cluster<'_>, brokers: usize, schema: Option<&RegisteredSchema>) -> Result<()> {
+async fn create_topic(cluster: OwnCluster<'_>, brokers: usize, schema: Option<&RegisteredSchema>) -> Result<()> {
     let replication_factor = i16::try_from(brokers).unwrap_or(i16::MAX).min(3);
     let mut topic = NewTopic::new(TOPIC).partitions(PARTITIONS).replication_factor(replication_factor);
     topic = RETENTION.into_iter().fold(topic, |topic, (key, value)| topic.config(key, value));
@@ -154,7 +129,7 @@ async fn keep_running<F: Future<Output = Result<Infallible>>>(client_id: String,
     }
 }
 
-async fn produce(cluster: Cluster<'_>, source: &Source, schema: Option<&RegisteredSchema>) -> Result<Infallible> {
+async fn produce(cluster: OwnCluster<'_>, source: &Source, schema: Option<&RegisteredSchema>) -> Result<Infallible> {
     let builder =
         cluster.builder::<ProducerConfig>().client_id(source.client_id).set("allow.auto.create.topics", "false");
     let producer = builder.set_all(source.properties.iter().copied()).build()?;
@@ -173,7 +148,7 @@ async fn produce(cluster: Cluster<'_>, source: &Source, schema: Option<&Register
     }
 }
 
-async fn consume(cluster: Cluster<'_>, group: &str, number: u32, commit_interval_ms: &str) -> Result<Infallible> {
+async fn consume(cluster: OwnCluster<'_>, group: &str, number: u32, commit_interval_ms: &str) -> Result<Infallible> {
     let properties = [
         ("group.id", group),
         ("auto.offset.reset", "earliest"),

@@ -1,5 +1,6 @@
 //! `--demo`: runs sample clients against the nodes of this process.
 
+use ottla_cli::OwnCluster;
 use ottla_server::Addresses;
 use tokio::task::JoinHandle;
 
@@ -16,7 +17,9 @@ impl Demo {
         let brokers = nodes.iter().filter_map(|node| node.kafka()).count();
         let properties = admin.map(|admin| admin.properties).unwrap_or_default();
         Self(tokio::spawn(async move {
-            let Err(error) = Box::pin(ottla_cli::run_demo(&bootstrap, &properties, brokers, registry.as_deref())).await;
+            let cluster =
+                OwnCluster { bootstrap: &bootstrap, registry_url: registry.as_deref(), properties: &properties };
+            let Err(error) = Box::pin(ottla_cli::run_demo(cluster, brokers)).await;
             tracing::error!(%error, "Cannot start the demo clients");
         }))
     }

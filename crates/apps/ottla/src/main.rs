@@ -18,6 +18,7 @@ mod start;
 mod start_args;
 mod stdin;
 mod support;
+mod test_mode;
 mod urls;
 
 use std::process::ExitCode;

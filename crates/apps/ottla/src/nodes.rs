@@ -13,6 +13,7 @@ use std::process::ExitCode;
 use std::str::FromStr;
 use std::time::Instant;
 
+use ottla_cli::Contents;
 use ottla_console::Console;
 use ottla_server::Cluster;
 use ottla_server::config::NodeConfig;
@@ -24,7 +25,7 @@ use crate::secure::{AdminAccess, Secure};
 use crate::signals::{EXIT_INTERRUPTED, Signals};
 use crate::start_args::StartArgs;
 use crate::stdin::read_lines;
-use crate::{explorer, exposure};
+use crate::{explorer, exposure, test_mode};
 
 /// A command read from standard input.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,6 +56,7 @@ pub(crate) async fn run(
     configs: Vec<NodeConfig>,
     args: &StartArgs,
     secure: Option<&Secure>,
+    contents: Option<&Contents>,
     started_at: Instant,
 ) -> anyhow::Result<ExitCode> {
     let console = &args.explorer.console();
@@ -73,6 +75,9 @@ pub(crate) async fn run(
     };
     if !is_interrupted {
         let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&cluster.addresses()))?;
+        if let Some(contents) = contents {
+            test_mode::announce(contents, &cluster.addresses(), admin.as_ref()).await?;
+        }
         announce_ready(&cluster, console, args, admin.as_ref(), started_at)?;
         let _demo = args.demo.then(|| Demo::start(&cluster.addresses(), admin));
         read_lines(line_sender);

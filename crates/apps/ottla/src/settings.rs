@@ -7,8 +7,8 @@ use ottla_server::config::{
     NodeConfig, Origin, Settings, Sources, advertised, controller_listener, host_with_port, resolve,
 };
 
-use crate::secure;
 use crate::start_args::StartArgs;
+use crate::{secure, test_mode};
 
 /// The default data directory.
 const DEFAULT_DATA: &str = "ottla-data";
@@ -19,6 +19,10 @@ pub(crate) fn sources(
     settings: &[String],
     data: Option<&PathBuf>,
 ) -> Result<Sources, Vec<String>> {
+    Ok(with_data(configured(file, settings)?, data))
+}
+
+fn configured(file: Option<&PathBuf>, settings: &[String]) -> Result<Sources, Vec<String>> {
     let mut sources = Sources::default();
     if let Some(path) = file {
         sources.file(path).map_err(|error| vec![format!("{:#}", anyhow!(error))])?;
@@ -30,17 +34,28 @@ pub(crate) fn sources(
         let (key, value) = setting.split_once('=').ok_or_else(malformed)?;
         sources.put(key.trim(), value.trim(), Origin::Set);
     }
+    Ok(sources)
+}
+
+fn with_data(mut sources: Sources, data: Option<&PathBuf>) -> Sources {
     if let Some(data) = data {
         sources.put("log.dirs", data.display().to_string(), Origin::Flag("--data"));
     } else if sources.get("log.dirs").is_none() && sources.get("log.dir").is_none() {
         sources.put("log.dirs", DEFAULT_DATA, Origin::Flag("--data"));
     }
-    Ok(sources)
+    sources
 }
 
 /// Returns the raw configuration sources and the settings resolved from them, or a list of configuration errors.
 pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources, Settings), Vec<String>> {
-    let mut sources = sources(args.config.as_ref(), &args.settings, data)?;
+    args.check_test_mode().map_err(|error| vec![error.to_owned()])?;
+    let sources = configured(args.config.as_ref(), &args.settings)?;
+    if args.test {
+        test_mode::check_no_directory(&sources)?;
+    } else if std::env::var_os(test_mode::CREATE_TOPICS).is_some() {
+        tracing::warn!("Ignoring {}, which needs --test or OTTLA_TEST_MODE=true", test_mode::CREATE_TOPICS);
+    }
+    let mut sources = with_data(sources, data);
     if !args.join.is_empty() {
         // `join::complete_config` adds the remaining settings after it has queried the cluster.
         sources.take("controller.quorum.voters");
@@ -54,6 +69,9 @@ pub(crate) fn read(args: &StartArgs, data: Option<&PathBuf>) -> Result<(Sources,
         sources.put("ottla.registry.enable", "false", Origin::Flag("--no-registry"));
     }
     sources.image_defaults();
+    if args.test {
+        test_mode::add_defaults(args, &mut sources);
+    }
     if args.secure.is_enabled {
         secure::properties::enable(&mut sources)?;
     }

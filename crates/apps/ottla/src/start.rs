@@ -7,9 +7,11 @@ use std::slice;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use ottla_cli::Contents;
 use ottla_console::Console;
 use ottla_server::config::{NodeConfig, Settings, Sources, resolve};
 use ottla_server::{ListenError, NodeError, RunningNode, TempDir, cluster_configs};
+use rustix::process::getppid;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::banner::Banner;
@@ -17,6 +19,7 @@ use crate::demo::Demo;
 use crate::secure::{self, Secure};
 use crate::signals::{EXIT_INTERRUPTED, Signals};
 use crate::start_args::StartArgs;
+use crate::test_mode::{self, Claim};
 use crate::{explorer, exposure, join, logging, nodes, platform, settings};
 
 /// Exit code for an invalid setting or config file.
@@ -27,6 +30,8 @@ struct Plan {
     sources: Sources,
     settings: Settings,
     secure: Option<Secure>,
+    /// What to create in test mode.
+    contents: Option<Contents>,
 }
 
 /// Runs the command.
@@ -52,7 +57,14 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         Ok(dir) => dir,
         Err(error) => return log_failure(&error.into()),
     };
-    let data = temporary.as_ref().map(|dir| &dir.path).or(args.data.as_ref());
+    let claim = match temporary.as_ref().filter(|_| args.test).map(Claim::new).transpose() {
+        Ok(claim) => claim,
+        Err(error) => return log_failure(&anyhow::Error::new(error).context("cannot lock the temporary directory")),
+    };
+    if args.test {
+        runtime.spawn(test_mode::exit_with(getppid()));
+    }
+    let data = claim.as_ref().map(|it| &it.data).or(temporary.as_ref().map(|it| &it.path)).or(args.data.as_ref());
     let plan = match runtime.block_on(plan(args, data)) {
         Ok(plan) => plan,
         Err(errors) => {
@@ -100,12 +112,13 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
 async fn plan(args: &StartArgs, data: Option<&PathBuf>) -> Result<Plan, Vec<String>> {
     let describe = |error: anyhow::Error| vec![format!("{error:#}")];
     let (mut sources, settings) = settings::read(args, data)?;
+    let contents = args.test.then(|| test_mode::read_contents(args)).transpose().map_err(|error| vec![error])?;
     if !args.secure.is_enabled {
         secure::marker::check_absent(&settings.node).map_err(describe)?;
-        return Ok(Plan { sources, settings, secure: None });
+        return Ok(Plan { sources, settings, secure: None, contents });
     }
     let secure = Secure::prepare(args, &settings.node, &mut sources).await.map_err(describe)?;
-    Ok(Plan { settings: resolve(&sources)?, sources, secure: Some(secure) })
+    Ok(Plan { settings: resolve(&sources)?, sources, secure: Some(secure), contents })
 }
 
 /// Runs an in-process cluster of `count` nodes.
@@ -124,7 +137,8 @@ fn run_cluster(
             return ExitCode::from(EXIT_SETTINGS);
         }
     };
-    match runtime.block_on(nodes::run(signals, configs, args, plan.secure.as_ref(), started_at)) {
+    match runtime.block_on(nodes::run(signals, configs, args, plan.secure.as_ref(), plan.contents.as_ref(), started_at))
+    {
         Ok(code) => code,
         Err(error) => {
             let hint = error.downcast_ref().and_then(port_in_use_hint);
@@ -188,6 +202,9 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     let addresses = node.addresses();
     // Write the files before the log line, so that a script waiting for the line can rely on them.
     let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&[addresses]))?;
+    if let Some(contents) = &plan.contents {
+        test_mode::announce(contents, &[addresses], admin.as_ref()).await?;
+    }
     if let Some(path) = &args.ready_file {
         addresses.write(path)?;
     }

@@ -5,6 +5,7 @@ use std::net::Ipv6Addr;
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::BoolishValueParser;
 use ottla_server::observe::LogLevels;
 
 use crate::explorer::ExplorerArgs;
@@ -29,6 +30,13 @@ pub(crate) struct StartArgs {
     /// groups "billing" and "analytics" read it.
     #[arg(long, conflicts_with_all = ["data", "join"])]
     pub(crate) demo: bool,
+    /// Run for an application's tests: with temporary data, on free ports, and with groups that form at once. Prints the
+    /// addresses as one line of JSON when it is ready, and exits when the parent process does.
+    #[arg(long, env = "OTTLA_TEST_MODE", value_parser = BoolishValueParser::new())]
+    pub(crate) test: bool,
+    /// With --test, first create the topics, schemas and records in this JSON file. KAFKA_CREATE_TOPICS adds topics.
+    #[arg(long, value_name = "FILE", env = "OTTLA_TEST_INIT")]
+    pub(crate) init: Option<PathBuf>,
     /// The IP address or host name to bind for Kafka clients, HTTP and the schema registry; 0.0.0.0 binds all
     /// interfaces [default: localhost].
     #[arg(long, value_name = "ADDRESS", value_parser = parse_host)]
@@ -75,7 +83,7 @@ pub(crate) struct StartArgs {
     #[arg(long, value_enum, default_value = "text", env = "OTTLA_LOG_FORMAT")]
     pub(crate) log_format: LogFormat,
     /// The log level: error, warn, info, debug or trace. Accepts levels per logger, as in info,ottla::event=debug
-    /// [default: info, or warn for --demo on a terminal].
+    /// [default: info, or warn for --test and for --demo on a terminal].
     #[arg(long, value_name = "LEVEL", env = "OTTLA_LOG")]
     log_level: Option<LogLevels>,
 }
@@ -84,14 +92,25 @@ impl StartArgs {
     /// Returns the log filter. A demo on a terminal is quiet, because the lines about its topics and groups would
     /// scroll the banner away. It still confirms the commands that stop and start its nodes.
     pub(crate) fn log_levels(&self) -> LogLevels {
-        let is_quiet = self.demo && stderr().is_terminal();
+        let is_quiet = self.test || (self.demo && stderr().is_terminal());
         let default = if is_quiet { "warn,ottla::nodes=info" } else { "info" };
         self.log_level.clone().unwrap_or_else(|| default.parse().expect("both defaults are valid"))
     }
 
+    /// Checks the flags that depend on test mode. The parser would treat `OTTLA_TEST_MODE=false` like the flag.
+    pub(crate) const fn check_test_mode(&self) -> Result<(), &'static str> {
+        if self.test && (self.data.is_some() || !self.join.is_empty()) {
+            Err("test mode (--test or OTTLA_TEST_MODE) runs a temporary cluster, and cannot use --data or --join")
+        } else if !self.test && self.init.is_some() {
+            Err("--init and OTTLA_TEST_INIT need --test")
+        } else {
+            Ok(())
+        }
+    }
+
     /// Returns whether the data is removed on exit.
     pub(crate) const fn is_temporary(&self) -> bool {
-        self.ephemeral || self.demo
+        self.ephemeral || self.demo || self.test
     }
 }
 

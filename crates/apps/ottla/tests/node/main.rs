@@ -37,4 +37,5 @@ mod security;
 mod signals;
 mod sim;
 mod startup;
+mod test_mode;
 mod transactions;

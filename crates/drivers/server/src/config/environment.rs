@@ -22,14 +22,17 @@ const CLUSTER_ID: &str = "CLUSTER_ID";
 const CLUSTER_ID_KEY: &str = "ottla.cluster.id";
 /// The image's cluster id when `CLUSTER_ID` is not set.
 const IMAGE_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
-/// `OTTLA_*` variables that configure the command line rather than the node.
-const NOT_SETTINGS: [&str; 7] = [
+/// The variables that configure the command line rather than the node.
+const NOT_SETTINGS: [&str; 10] = [
+    "KAFKA_CREATE_TOPICS",
     "OTTLA_BOOTSTRAP",
     "OTTLA_CONNECT",
     "OTTLA_LOG",
     "OTTLA_LOG_FORMAT",
     "OTTLA_NO_EXPLORER",
     "OTTLA_REGISTRY",
+    "OTTLA_TEST_INIT",
+    "OTTLA_TEST_MODE",
     "OTTLA_WEB_DIR",
 ];
 /// The directory in which the image looks for the files that [`SECRET_FILES`] name.
@@ -230,6 +233,9 @@ enum Variable {
 }
 
 fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
+    if NOT_SETTINGS.contains(&name) {
+        return Variable::Unrelated;
+    }
     if name == CLUSTER_ID {
         // Other platforms also set `CLUSTER_ID`, so use it only if it is a valid Kafka cluster id or other variables
         // configure a broker.
@@ -238,9 +244,7 @@ fn classify(name: &str, value: &str, is_for_broker: bool) -> Variable {
     }
     if let Some(key) = property_name(name, OTTLA_PREFIX) {
         let own = format!("ottla.{key}");
-        return if NOT_SETTINGS.contains(&name) {
-            Variable::Unrelated
-        } else if is_service_link(name, value) {
+        return if is_service_link(name, value) {
             Variable::Ignored
         } else {
             Variable::Property(if broker::find(&own).is_some() { own } else { key })

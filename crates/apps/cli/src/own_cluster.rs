@@ -1,0 +1,36 @@
+//! How the clients that `ottla start` runs reach the nodes of the same process.
+
+use std::time::Duration;
+
+use ottla_client::transport::Connector;
+use ottla_client::{Builder, Settings};
+use ottla_operations::registry::{Location, Registry};
+
+use crate::error::Result;
+
+const REGISTRY_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The addresses of a cluster that has just started, and the admin's client settings.
+#[derive(Clone, Copy)]
+#[allow(missing_debug_implementations, reason = "the properties can include a password")]
+pub struct OwnCluster<'a> {
+    /// `bootstrap.servers`.
+    pub bootstrap: &'a str,
+    /// The schema registry, if there is one.
+    pub registry_url: Option<&'a str>,
+    /// Only the security settings are used. They apply to both the brokers and the schema registry.
+    pub properties: &'a [(String, String)],
+}
+
+impl OwnCluster<'_> {
+    pub(crate) fn builder<C: Settings>(self) -> Builder<C> {
+        let security = self.properties.iter().filter(|(key, _)| Connector::is_property(key));
+        Builder::new(self.bootstrap).set_all(security.cloned())
+    }
+
+    pub(crate) fn registry(self) -> Result<Option<Registry>> {
+        let properties = self.properties.iter().cloned().collect();
+        let connect = |url| Registry::new(url, Location::Brokers, &properties, REGISTRY_TIMEOUT);
+        Ok(self.registry_url.map(connect).transpose()?)
+    }
+}

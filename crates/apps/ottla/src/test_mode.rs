@@ -1,0 +1,141 @@
+//! `--test`: a temporary node or cluster for an application's tests.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use ottla_cli::{Contents, OwnCluster};
+use ottla_server::config::{Origin, Sources};
+use ottla_server::{Addresses, TempDir};
+use rustix::process::{Pid, Signal, getpid, getppid, kill_process};
+
+use crate::secure::AdminAccess;
+use crate::start_args::StartArgs;
+use crate::urls;
+
+/// Lists topics in the syntax of the `kafka-docker` image.
+pub(crate) const CREATE_TOPICS: &str = "KAFKA_CREATE_TOPICS";
+const PARENT_CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// The file that marks a directory of test mode. Its process holds a lock on the directory.
+const MARKER: &str = "test-mode";
+
+/// The delays that let a group collect members, which a test would only wait for.
+const DELAYS: [&str; 5] = [
+    "group.consumer.assignment.interval.ms",
+    "group.initial.rebalance.delay.ms",
+    "group.share.assignment.interval.ms",
+    "group.streams.assignment.interval.ms",
+    "group.streams.initial.rebalance.delay.ms",
+];
+/// One partition per node makes each node a coordinator, and is created much faster than fifty.
+const PARTITION_COUNTS: [&str; 3] = [
+    "offsets.topic.num.partitions",
+    "share.coordinator.state.topic.num.partitions",
+    "transaction.state.log.num.partitions",
+];
+
+/// Adds the settings that no other source has.
+pub(crate) fn add_defaults(args: &StartArgs, sources: &mut Sources) {
+    let nodes = args.nodes.unwrap_or(1).to_string();
+    let listener = if args.secure.is_enabled { "SASL_SSL://localhost:0" } else { "PLAINTEXT://localhost:0" };
+    // An advertised port would not be the free one.
+    let listeners = sources.get("advertised.listeners").is_none().then_some(("listeners", listener));
+    let ports = listeners.into_iter().chain([("ottla.http.listener", "localhost:0")]);
+    for (key, value) in ports.chain(DELAYS.map(|key| (key, "0"))).chain(PARTITION_COUNTS.map(|key| (key, &*nodes))) {
+        if sources.get(key).is_none() {
+            sources.put(key, value, Origin::Flag("--test"));
+        }
+    }
+}
+
+/// Rejects a configured directory. A stray variable must not turn a node with real data into an empty, temporary one.
+pub(crate) fn check_no_directory(sources: &Sources) -> Result<(), Vec<String>> {
+    match ["log.dirs", "log.dir", "metadata.log.dir"].into_iter().find_map(|key| Some((key, sources.get(key)?))) {
+        Some((key, entry)) => {
+            Err(vec![format!("{}: test mode keeps its data in a temporary directory; remove {key}", entry.origin)])
+        }
+        None => Ok(()),
+    }
+}
+
+/// Reads the file of `--init`, and [`CREATE_TOPICS`].
+pub(crate) fn read_contents(args: &StartArgs) -> Result<Contents, String> {
+    let mut contents = args.init.as_deref().map(Contents::read).transpose()?.unwrap_or_default();
+    let topics = std::env::var_os(CREATE_TOPICS).unwrap_or_default();
+    contents.add_topics(&topics.to_string_lossy()).map_err(|error| format!("{CREATE_TOPICS}: {error}"))?;
+    Ok(contents)
+}
+
+/// Creates the contents, and then prints the addresses as one line of JSON.
+pub(crate) async fn announce(
+    contents: &Contents,
+    nodes: &[&Addresses],
+    admin: Option<&AdminAccess>,
+) -> anyhow::Result<()> {
+    let (bootstrap, registry_url) = (ottla_server::bootstrap_servers(nodes), urls::registry(nodes));
+    let properties = admin.map_or(&[][..], |admin| &admin.properties);
+    let cluster = OwnCluster { bootstrap: &bootstrap, registry_url: registry_url.as_deref(), properties };
+    Box::pin(contents.create(cluster)).await.map_err(anyhow::Error::msg)?;
+    let node = |it: &&Addresses| {
+        let kafka = ottla_server::bootstrap_servers(&[it]);
+        serde_json::json!({ "node_id": it.node_id, "kafka": kafka, "http_url": urls::http(it) })
+    };
+    let json = serde_json::json!({
+        "bootstrap_servers": bootstrap,
+        "registry_url": registry_url,
+        "http_url": nodes.iter().find_map(|it| urls::http(it)),
+        "client_properties": serde_json::Map::from_iter(properties.iter().map(|(key, it)| (key.clone(), it.as_str().into()))),
+        "cluster_id": nodes.first().map(|it| &it.cluster_id),
+        "nodes": Vec::from_iter(nodes.iter().map(node)),
+        "pid": std::process::id(),
+    });
+    // This also ends a process whose parent had exited before it was watched.
+    writeln!(io::stdout(), "{json}").context("cannot print the addresses")
+}
+
+/// Shuts this process down once `parent` is no longer its parent.
+///
+/// Linux could send a signal instead, but does so when the *thread* ends that has started the process.
+pub(crate) async fn exit_with(parent: Option<Pid>) {
+    while getppid() == parent {
+        tokio::time::sleep(PARENT_CHECK_INTERVAL).await;
+    }
+    tracing::info!("The parent process has exited");
+    kill_process(getpid(), Signal::TERM).expect("a process may signal itself");
+}
+
+/// Marks a temporary directory as being in use, until this value is dropped or the process ends.
+#[derive(Debug)]
+pub(crate) struct Claim {
+    pub(crate) data: PathBuf,
+    _lock: File,
+}
+
+impl Claim {
+    /// Also starts to remove the directories that killed processes have left behind.
+    pub(crate) fn new(dir: &TempDir) -> io::Result<Self> {
+        let lock = File::open(&dir.path)?;
+        lock.lock()?;
+        File::create(dir.path.join(MARKER))?;
+        std::thread::Builder::new().name("ottla-cleanup".to_owned()).spawn(|| {
+            let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
+            for entry in entries.filter(|it| it.file_name().as_encoded_bytes().starts_with(b"ottla-")) {
+                // Most failures mean that the directory is in use, or is another user's.
+                drop(remove_abandoned(&entry.path()));
+            }
+        })?;
+        Ok(Self { data: dir.path.join("data"), _lock: lock })
+    }
+}
+
+fn remove_abandoned(dir: &Path) -> io::Result<()> {
+    // Look for the marker first. Until it exists, the owner may still be about to lock the directory.
+    fs::metadata(dir.join(MARKER))?;
+    let lock = File::open(dir)?;
+    lock.try_lock()?;
+    // The marker goes last, so that an interrupted removal is repeated.
+    drop(fs::remove_dir_all(dir.join("data")));
+    fs::remove_dir_all(dir)
+}
