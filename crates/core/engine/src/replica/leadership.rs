@@ -262,10 +262,11 @@ impl Leadership {
         Some(with_epochs)
     }
 
-    /// Returns the lowest log start offset among the live followers, meaning those that are eligible for the ISR.
+    /// Returns the lowest log start offset among the live followers, meaning those that are in the ISR or eligible
+    /// for it. A member of the ISR that is not eligible may already have been elected, in metadata that comes next.
     pub(super) fn lowest_log_start(&self) -> Option<Offset> {
-        let live = self.followers.values().filter(|follower| follower.is_eligible);
-        live.map(|follower| follower.log_start_offset).min()
+        let live = self.followers.iter().filter(|(node, follower)| follower.is_eligible || self.isr.contains(node));
+        live.map(|(_, follower)| follower.log_start_offset).min()
     }
 
     /// Among the in-sync followers that satisfy `is_candidate` and can serve offset `from`, returns the one with the

@@ -186,6 +186,16 @@ fn nothing_is_acknowledged_or_committed_under_min_isr() {
     assert_eq!((b.high_watermark(), b.acked()), (1, vec![(1, Ok(0))]));
 }
 
+/// A snapshot shows a deposed leader that its successor has restarted, before it shows the election.
+#[test]
+fn low_watermark_includes_an_ineligible_follower_until_it_has_left_the_isr() {
+    for (isr, expected) in [(&[1, 2][..], Some(Offset::ZERO)), (&[1], None)] {
+        let mut h = leader(isr, 1);
+        h.fetched_by(2, 0, false, after(0));
+        assert_eq!(h.replica.followers_log_start(), expected);
+    }
+}
+
 #[test]
 fn former_leader_acknowledges_nothing() {
     let mut b = leader(&[1, 2, 3], 1);
