@@ -122,14 +122,18 @@ impl Machine {
                 process.opened.entry(*log).and_modify(|opened| opened.end = done.log_end_offset);
             }
             (_, DiskReport::LogStartAdvanced(log, Ok(start))) => {
-                process.opened.entry(*log).and_modify(|opened| opened.start = *start);
+                if let Some(opened) = process.opened.get_mut(log) {
+                    // This is how a leader applies retention to remote records.
+                    if opened.start < opened.local_start {
+                        note_retention(self.retention_ends.entry(*log).or_default(), opened);
+                    }
+                    opened.start = *start;
+                }
             }
             (_, DiskReport::RetentionApplied(log, Ok(passes))) => {
                 if let Some((opened, pass)) = process.opened.get_mut(log).zip(passes.last()) {
                     (opened.start, opened.local_start) = (pass.log_start_offset, pass.local_log_start_offset);
-                    let (end, uncommitted) = self.retention_ends.entry(*log).or_default();
-                    *end = opened.end.max(*end);
-                    *uncommitted = (opened.end.get() - opened.high_watermark.get()).max(*uncommitted);
+                    note_retention(self.retention_ends.entry(*log).or_default(), opened);
                 }
             }
             (_, DiskReport::Flushed(log, Ok(flushed))) => self.log_history.flushed(*log, flushed.up_to),
@@ -169,4 +173,9 @@ impl Machine {
         }
         Some(DiskReport::Cleaned(original, done))
     }
+}
+
+fn note_retention((end, uncommitted): &mut (Offset, i64), log: &OpenedLog) {
+    *end = log.end.max(*end);
+    *uncommitted = (log.end.get() - log.high_watermark.get()).max(*uncommitted);
 }
