@@ -122,17 +122,18 @@ impl Restore {
             Err(_) => backup.read_metadata().await?,
             Ok(snapshot) => snapshot,
         };
-        let source = Source::read(&snapshot.unwrap_or_default());
+        let (snapshot, snapshot_end) = snapshot.unwrap_or_default();
+        let source = Source::read(&snapshot);
         let mut source = source.or_else(|reason| {
             refuse(format!("the snapshot in {store:?}ottla/{cluster_id}/metadata is damaged: {reason}"))
         })?;
-        let coverage = source.coverage(&marks);
+        let coverage = source.coverage(&marks, snapshot_end);
         let plans = stream::iter(partitions_of(&source))
             .map(async |(topic, log)| plan_partition(&backup, &topic, log).await.map(|plan| (log, (topic, plan))));
         let plans: Vec<_> = plans.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await?;
         let mut plans: OrdMap<_, _> = plans.into_iter().collect();
-        for log in &coverage.expected {
-            plans.get_mut(log).into_iter().for_each(|(_, plan)| plan.expect_backup(&backup));
+        for (log, confirmed) in &coverage.expected {
+            plans.get_mut(log).into_iter().for_each(|(_, plan)| plan.expect_backup(&backup, *confirmed));
         }
         for (topic, _) in plans.values().filter(|(_, plan)| has_remote_segments(plan)) {
             source.enable_tiering(topic, &config, random::id());

@@ -170,6 +170,26 @@ fn a_failing_store_is_reported_and_deletes_no_local_segment() {
 }
 
 #[test]
+fn a_store_without_the_earlier_segments_gets_no_uploads() {
+    let site = Site::new();
+    assert!(site.start_source().stop().success());
+    fs::rename(site.0.join("bucket"), site.0.join("unmounted")).unwrap();
+    fs::create_dir(site.0.join("bucket")).unwrap();
+    let node = site.start("source", &[]);
+    let mut client = Client::connect(node.kafka);
+    for value in RECORDS..2 * RECORDS {
+        client.produce("tiered", batch(&[vec![value; 100_000]])).unwrap().unwrap();
+    }
+    wait_until(|| failed_checks(&node).contains("Check ottla.remote.storage.url"));
+    assert_eq!(site.logs("/tiered-"), [] as [PathBuf; 0]);
+
+    assert!(node.stop().success());
+    fs::remove_dir_all(site.0.join("bucket")).unwrap();
+    fs::rename(site.0.join("unmounted"), site.0.join("bucket")).unwrap();
+    assert_eq!(count_records(&site.start("source", &[]), "tiered"), 2 * RECORDS);
+}
+
+#[test]
 fn a_restored_cluster_has_the_same_offsets_and_modifies_the_store_only_once_the_source_is_gone() {
     let site = Site::new();
     let source = site.start_source();

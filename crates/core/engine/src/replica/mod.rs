@@ -390,7 +390,7 @@ impl Replica {
         } else if self.is_tiered() {
             "move the partition and force an election, to continue after its remote records"
         } else {
-            "delete the topic to continue without its records"
+            "restore any backup to another directory, and then delete the topic to continue without its records"
         };
         self.fail(Cause::Storage, &format!("{}. Otherwise {otherwise}", error.detail), &mut Vec::new(), events);
     }

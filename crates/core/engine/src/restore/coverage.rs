@@ -2,8 +2,8 @@
 
 use alloc::vec::Vec;
 
-use ottla_collections::{OrdMap, OrdSet};
-use ottla_protocol::ids::{LeaderEpoch, Timestamp};
+use ottla_collections::OrdMap;
+use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp};
 use ottla_protocol::log::LogId;
 use ottla_protocol::remote::BackupMark;
 
@@ -18,19 +18,26 @@ pub struct Coverage {
     pub complete_at: Option<Timestamp>,
     /// The partitions that were created, or have changed their leader, too recently to be confirmed.
     pub unconfirmed: Vec<LogId>,
-    /// The logs that must have a backup.
-    pub expected: OrdSet<LogId>,
+    /// The logs that must have a backup, each with the last leader epoch that has confirmed it and its end at the time.
+    pub expected: OrdMap<LogId, (LeaderEpoch, Offset)>,
 }
 
 impl Source {
     /// Combines the brokers' marks. Read them before any other object, so that those are at least as recent.
+    /// `snapshot_end` is the end offset of the snapshot from which this source was read.
     #[must_use]
-    pub fn coverage(&self, marks: &[BackupMark]) -> Coverage {
-        let (mut latest, mut expected) = (OrdMap::<LogId, (LeaderEpoch, Timestamp)>::new(), OrdSet::new());
+    pub fn coverage(&self, marks: &[BackupMark], snapshot_end: Offset) -> Coverage {
+        let (mut latest, mut expected) = (OrdMap::<LogId, (LeaderEpoch, Timestamp)>::new(), OrdMap::new());
         for mark in marks.iter().flat_map(|mark| &mark.logs) {
+            if mark.log == LogId::METADATA && mark.end_offset > snapshot_end {
+                continue;
+            }
             let own = (mark.leader_epoch, mark.at);
             latest.insert(mark.log, latest.get(&mark.log).map_or(own, |other| own.max(*other)));
-            expected.extend(mark.has_records.then_some(mark.log));
+            if mark.end_offset > Offset::ZERO {
+                let own = (mark.leader_epoch, mark.end_offset);
+                expected.insert(mark.log, expected.get(&mark.log).map_or(own, |other| own.max(*other)));
+            }
         }
         let unfenced = self.image.brokers.iter().filter(|(_, broker)| !broker.is_fenced);
         let brokers = unfenced.map(|(id, _)| marks.iter().find(|mark| mark.broker == *id).map(|mark| mark.at));

@@ -17,8 +17,9 @@ pub enum RemoteJob {
         /// Whether the check must not modify the bucket.
         is_read_only: bool,
     },
-    /// Verify these records in the local log, and upload them.
-    Upload(Arc<RemoteSegment>),
+    /// Verify these records in the local log, and upload them. The second field is an earlier segment, if the log has
+    /// one. The job then fails if the store has no segment of the partition, because it is probably the wrong store.
+    Upload(Arc<RemoteSegment>, Option<Arc<RemoteSegment>>),
     /// Delete the objects of these segments.
     Delete(Vec<Arc<RemoteSegment>>),
     /// Delete all segments of a partition of the deleted topic with this name.
@@ -69,8 +70,8 @@ pub struct LogMark {
     pub leader_epoch: LeaderEpoch,
     /// The backup has all records that any leader up to that epoch has committed before this time.
     pub at: Timestamp,
-    /// Whether there were any, so that a restore can tell a lost backup from an empty partition.
-    pub has_records: bool,
+    /// The offset after those records, so that a restore notices a backup that is lost or outdated.
+    pub end_offset: Offset,
 }
 
 /// A request to back up a partition.

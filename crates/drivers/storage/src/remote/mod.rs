@@ -83,7 +83,7 @@ impl RemoteStorage {
             let done = |()| RemoteOutcome::Done;
             match job {
                 RemoteJob::Check { is_read_only } => self.check(is_read_only).await.map(done),
-                RemoteJob::Upload(segment) => self.upload(segment).boxed().await.map(done),
+                RemoteJob::Upload(segment, earlier) => self.upload(segment, earlier).boxed().await.map(done),
                 RemoteJob::Delete(segments) => self.delete(&segments).await.map(done),
                 RemoteJob::DeletePartition(log, topic) => self.delete_partition(log, &topic).await.map(done),
                 RemoteJob::Read(read, lineage) => {

@@ -9,7 +9,7 @@ use ottla_protocol::remote::RemoteSegment;
 use parking_lot::Mutex;
 
 use super::RemoteStorage;
-use super::bucket::Outcome;
+use super::bucket::{Outcome, damaged};
 use super::manifest::{INDEXES, LOG, MANIFEST, Manifest, key, partition_dir};
 use crate::log::Export;
 
@@ -37,7 +37,10 @@ impl Source {
 }
 
 impl RemoteStorage {
-    pub(super) async fn upload(&self, segment: Arc<RemoteSegment>) -> Outcome<()> {
+    pub(super) async fn upload(&self, segment: Arc<RemoteSegment>, earlier: Option<Arc<RemoteSegment>>) -> Outcome<()> {
+        if let Some(earlier) = earlier {
+            self.check_history(&earlier).await?;
+        }
         let (id, chunk_bytes, remote) = (segment.log, self.config.chunk_bytes, Arc::clone(&segment));
         let export = self.with_log(id, move |log| log.begin_export(Arc::clone(&remote))).await?;
         let source = Arc::new(Mutex::new(Source { export, checksums: Vec::new(), missing_bytes: 0 }));
@@ -57,6 +60,24 @@ impl RemoteStorage {
         let (manifest, indexes) = Manifest::new(&segment, chunk_bytes, checksums, &indexes);
         self.bucket.put_bytes(&key(INDEXES), indexes.into()).await?;
         self.bucket.put_bytes(&key(MANIFEST), manifest.encode().into()).await
+    }
+
+    /// Fails if the store has neither this segment nor any other of its partition. An upload to a wrong URL or to an
+    /// empty mount point would succeed, and the local copy of its records would then be deleted.
+    async fn check_history(&self, segment: &RemoteSegment) -> Outcome<()> {
+        let prefix = &self.config.key_prefix;
+        let (manifest, dir) = (key(prefix, segment, MANIFEST), partition_dir(prefix, &segment.topic, segment.log));
+        if self.bucket.get(&manifest, Some(0..1)).await?.is_some()
+            || self.bucket.list_keys(&dir).await?.iter().any(|key| key.ends_with(MANIFEST))
+        {
+            return Ok(());
+        }
+        let reason = format!(
+            "it is missing, like all other segments of the partition. Check ottla.remote.storage.url. If they are lost, \
+             delete the records before offset {}",
+            segment.offsets.end
+        );
+        Err(damaged(&manifest, reason))
     }
 
     pub(super) async fn delete(&self, segments: &[Arc<RemoteSegment>]) -> Outcome<()> {

@@ -153,7 +153,7 @@ impl Backups {
             if copies_metadata(cx) && (is_verifying || copied_end != Some(cx.image.end_offset)) {
                 self.add_pending(LogId::METADATA);
             } else if copies_metadata(cx) {
-                self.confirmed.insert(LogId::METADATA, metadata_mark(started_at));
+                self.confirmed.insert(LogId::METADATA, metadata_mark(started_at, cx.image.end_offset));
             }
             if is_verifying {
                 self.verify_at = Timestamp::new(started_at.get().saturating_add(VERIFY_INTERVAL_MS));
@@ -211,7 +211,7 @@ impl Backups {
             }
             None if log == LogId::METADATA && copies_metadata(cx) => {
                 encode_metadata(cx);
-                (cx.image.end_offset, Some(metadata_mark(cx.now.wall)))
+                (cx.image.end_offset, Some(metadata_mark(cx.now.wall, cx.image.end_offset)))
             }
             None => {
                 self.pending.remove(&log);
@@ -314,13 +314,12 @@ fn is_backed_up(replica: &Replica) -> bool {
 
 /// Returns `None` while an earlier leader may have committed records beyond the high watermark.
 fn mark_of(replica: &Replica, at: Timestamp) -> Option<LogMark> {
-    let (log, leader_epoch, has_records) =
-        (replica.log, replica.leader_epoch(), replica.high_watermark() > Offset::ZERO);
-    replica.is_high_watermark_current().then_some(LogMark { log, leader_epoch, at, has_records })
+    let (log, leader_epoch, end_offset) = (replica.log, replica.leader_epoch(), replica.high_watermark());
+    replica.is_high_watermark_current().then_some(LogMark { log, leader_epoch, at, end_offset })
 }
 
-const fn metadata_mark(at: Timestamp) -> LogMark {
-    LogMark { log: LogId::METADATA, leader_epoch: LeaderEpoch::new(0), at, has_records: true }
+const fn metadata_mark(at: Timestamp, end_offset: Offset) -> LogMark {
+    LogMark { log: LogId::METADATA, leader_epoch: LeaderEpoch::new(0), at, end_offset }
 }
 
 fn copies_metadata(cx: &Context<'_>) -> bool {

@@ -165,7 +165,7 @@ impl Remote {
         self.health.on_report(report, replicas, cx);
         let RemoteReport { ticket, job, result } = report;
         match job {
-            RemoteJob::Upload(segment) => self.on_uploaded(segment, result, cx),
+            RemoteJob::Upload(segment, _) => self.on_uploaded(segment, result, cx),
             RemoteJob::Delete(segments) => self.on_deleted(segments[0].log, *ticket, result, cx),
             RemoteJob::DeletePartition(log, _) => self.on_deleted(*log, *ticket, result, cx),
             RemoteJob::LoadPrefix(segment) => self.on_prefix_loaded(segment.log, *ticket, result, replicas, cx),

@@ -180,7 +180,7 @@ impl Health {
         let RemoteStatus { uploads, reads, deletions, restarts, backups, .. } = &mut self.status;
         let (counters, subject) = match job {
             RemoteJob::Check { .. } => return self.on_checked(result, cx),
-            RemoteJob::Upload(segment) => (uploads, Some((segment.log, Operation::Upload))),
+            RemoteJob::Upload(segment, _) => (uploads, Some((segment.log, Operation::Upload))),
             RemoteJob::Delete(segments) => (deletions, Some((segments[0].log, Operation::Delete))),
             RemoteJob::DeletePartition(..) => (deletions, None),
             RemoteJob::LoadPrefix(segment) => (restarts, Some((segment.log, Operation::Restart))),
@@ -190,7 +190,7 @@ impl Health {
         counters.jobs += 1;
         counters.errors += u64::from(result.is_err());
         match (job, result) {
-            (RemoteJob::Upload(segment), Ok(_)) => {
+            (RemoteJob::Upload(segment, _), Ok(_)) => {
                 counters.bytes += u64::from(segment.size_bytes);
                 report(
                     segment.log,

@@ -31,6 +31,8 @@ const MAX_UPLOADS: usize = 4;
 #[derive(Debug)]
 pub(super) struct Upload {
     pub(super) segment: Arc<RemoteSegment>,
+    /// The last segment in the lineage when the upload was planned.
+    earlier: Option<Arc<RemoteSegment>>,
     stage: Stage,
 }
 
@@ -51,7 +53,7 @@ impl Remote {
     /// `leader` is the local replica, if it leads and may modify the store.
     pub(super) fn advance_upload(&mut self, log: LogId, leader: Option<&Replica>, cx: &mut Context<'_>) {
         let task = self.tasks.get_mut(&log).expect("the caller has created the task");
-        if let Some(Upload { segment, stage }) = &mut task.upload {
+        if let Some(Upload { segment, stage, .. }) = &mut task.upload {
             match (*stage, self.topic.segments.state(segment)) {
                 (Stage::Starting, Some(SegmentState::CopyStarted)) if leader.is_some_and(is_copying) => {
                     self.uploads.push(log)
@@ -127,7 +129,9 @@ impl Remote {
                     offsets: next.offsets,
                 };
                 self.topic.write(&segment, SegmentState::CopyStarted, cx);
-                task.upload = Some(Upload { segment: Arc::new(segment), stage: Stage::Starting });
+                let earlier = replica.lineage().and_then(|lineage| lineage.from(replica.log_start_offset()).last());
+                let earlier = earlier.map(|link| Arc::clone(&link.segment));
+                task.upload = Some(Upload { segment: Arc::new(segment), earlier, stage: Stage::Starting });
                 task.backoff.start(RemoteTimer::Partition(log), cx);
             }
             // The segment waits for replication or for a transaction, and neither touches the partition.
@@ -158,7 +162,7 @@ impl Remote {
             upload.stage = Stage::Copying;
             self.throttle.record(now, upload.segment.size_bytes.into());
             self.uploads.on_started();
-            start(RemoteJob::Upload(Arc::clone(&upload.segment)), cx);
+            start(RemoteJob::Upload(Arc::clone(&upload.segment), upload.earlier.clone()), cx);
         }
         if !self.uploads.is_empty() && self.quota_timer <= now && self.throttle.is_exceeded(now) {
             self.quota_timer = self.throttle.available_at(now);
@@ -181,7 +185,7 @@ impl Remote {
         if exists && self.topic.segments.state(segment) == Some(SegmentState::CopyStarted) {
             let state = if result.is_ok() { SegmentState::CopyFinished } else { SegmentState::DeleteStarted };
             self.topic.write(segment, state, cx);
-            task.upload = Some(Upload { segment: Arc::clone(segment), stage: Stage::Ending });
+            task.upload = Some(Upload { segment: Arc::clone(segment), earlier: None, stage: Stage::Ending });
         } else {
             self.leftovers.push(Arc::clone(segment), cx);
         }

@@ -51,7 +51,7 @@ impl Broker {
             }
             RemoteJob::LoadPrefix(_)
             | RemoteJob::Check { .. }
-            | RemoteJob::Upload(_)
+            | RemoteJob::Upload(..)
             | RemoteJob::Delete(_)
             | RemoteJob::DeletePartition(..)
             | RemoteJob::BackUpLog(_)

@@ -418,6 +418,44 @@ fn batches_without_a_manifest_are_a_loss_even_if_no_mark_lists_their_partition()
 
 /// KIP-950.
 #[test]
+fn outdated_objects_do_not_pass_for_the_backup_that_the_marks_confirm() {
+    for dir in ["/logs/", "/metadata/"] {
+        let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+        sim.stop_clients();
+        sim.assert_caught_up();
+        let old = sim.tiering.bucket.store().objects.clone();
+        let first = sim.produce(Timestamp::new(sim.wall()));
+        sim.alter_topic(&[("max.message.bytes", "2000000")]);
+        sim.run_for(2 * SECOND_US);
+        sim.tiering.bucket.store().objects.retain(|key, _| !key.contains(dir));
+        sim.tiering.bucket.store().objects.extend(old.into_iter().filter(|(key, _)| key.contains(dir)));
+        let (coverage, (backup, mut plan)) =
+            (sim.coverage().unwrap(), sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap());
+        plan.expect_backup(&backup, coverage.expected[&sim.log()]);
+        let lost = Vec::from_iter(plan.losses.iter().map(|loss| loss.offsets.clone().unwrap().start));
+        assert_eq!(
+            (lost, coverage.complete_at.is_some()),
+            if dir == "/logs/" { (vec![first], true) } else { (vec![], false) }
+        );
+    }
+}
+
+#[test]
+fn damaged_indexes_of_the_last_segment_are_a_loss_instead_of_a_failure() {
+    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let last = sim.produce(Timestamp::new(sim.wall()));
+    sim.run_for(2 * SECOND_US);
+    let is_last = |key: &String| key.contains(&format!("/0/{:020}-", last.get())) && key.ends_with(".indexes");
+    for (_, indexes) in sim.tiering.bucket.store().objects.iter_mut().filter(|(key, _)| is_last(key)) {
+        *indexes = indexes.iter().map(|byte| !byte).collect();
+    }
+    let (_, plan) = sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap();
+    assert_eq!((plan.offsets.end, plan.losses[0].offsets.as_ref().map(|it| it.start)), (last, Some(last)));
+}
+
+#[test]
 fn turning_tiering_off_deletes_the_remote_records() {
     let mut sim = Simulation::tiered(plan(1, &[]));
     sim.stop_clients();

@@ -40,12 +40,12 @@ impl Simulation {
         let complete_at = complete_at?.get();
         self.metadata.partitions().find_map(|(log, topic, _)| {
             let (backup, mut plan) = self.plan_restore(log, self.plan.topic(topic)?)?;
-            if expected.contains(&log) {
-                plan.expect_backup(&backup);
+            if let Some(confirmed) = expected.get(&log) {
+                plan.expect_backup(&backup, *confirmed);
             }
             let missing = self.tiering.commit_times.range((log, plan.offsets.end)..).next();
             let why = match missing.filter(|((other, _), at)| *other == log && **at < complete_at) {
-                _ if expected.contains(&log) && !plan.losses.is_empty() => format!("loses {:?}", plan.losses),
+                _ if expected.contains_key(&log) && !plan.losses.is_empty() => format!("loses {:?}", plan.losses),
                 Some(((_, offset), at)) if !unconfirmed.contains(&log) => format!("lacks offset {offset} from {at}"),
                 _ => return None,
             };
@@ -57,9 +57,9 @@ impl Simulation {
     /// Returns `None` until the metadata has a backup.
     pub(in crate::simulation) fn coverage(&self) -> Option<Coverage> {
         let backup = self.backup()?;
-        let snapshot = backup.read_metadata().now_or_never().expect(NO_LATENCY).expect("no request fails")?;
+        let (snapshot, end) = backup.read_metadata().now_or_never().expect(NO_LATENCY).expect("no request fails")?;
         let marks = backup.marks().now_or_never().expect(NO_LATENCY).expect("no request fails");
-        Some(Source::read(&snapshot).expect("no stored object is damaged").coverage(&marks))
+        Some(Source::read(&snapshot).expect("no stored object is damaged").coverage(&marks, end))
     }
 
     /// Returns `None` if no node is running, so that the cluster id is unknown.

@@ -146,6 +146,11 @@ impl Backup {
     }
 }
 
+/// Returns the epoch of the leader that has written the latest manifest among the sorted `objects`.
+pub(super) fn writer_of(objects: &[(Name, u64)]) -> Option<LeaderEpoch> {
+    objects.iter().rfind(|(name, _)| name.kind == Kind::Manifest).map(|(name, _)| LeaderEpoch::new(name.leader_epoch))
+}
+
 /// Returns whether a part is among the sorted `objects`, with the right size.
 pub(super) fn exists(part: &Part, objects: &[(Name, u64)]) -> bool {
     Name::parse(&part.name).is_some_and(|name| objects.binary_search(&(name, part.size_bytes)).is_ok())

@@ -15,7 +15,7 @@ mod write;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, PartitionId, Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::remote::{BackupMark, LogMark, MetadataBackup};
 
@@ -52,13 +52,15 @@ impl Backup {
         Ok(ids)
     }
 
-    /// Returns the latest metadata snapshot, or `None` if there is none.
+    /// Returns the latest metadata snapshot with its end offset, or `None` if there is none.
     ///
     /// # Errors
     /// A request has failed, or the source has just replaced the snapshot.
-    pub async fn read_metadata(&self) -> Outcome<Option<Bytes>> {
+    pub async fn read_metadata(&self) -> Outcome<Option<(Bytes, Offset)>> {
         let Some(key) = self.snapshots().await?.into_iter().max() else { return Ok(None) };
-        self.bucket.require(&key, None).await.map(Some)
+        let end = key.rsplit(['/', '.']).nth(1).and_then(|digits| Offset::from_wire(digits.parse().ok()?));
+        let end = end.ok_or_else(|| damaged(&key, "its name is not an offset"))?;
+        Ok(Some((self.bucket.require(&key, None).await?, end)))
     }
 
     /// Returns the mark of each broker that has an intact one.
@@ -67,12 +69,12 @@ impl Backup {
     /// A request has failed.
     pub async fn marks(&self) -> Outcome<Vec<BackupMark>> {
         let parse_log = |line: &str| {
-            let [id, partition, epoch, at, has_records] = line.split(' ').collect::<Vec<_>>().try_into().ok()?;
+            let [id, partition, epoch, at, end] = line.split(' ').collect::<Vec<_>>().try_into().ok()?;
             Some(LogMark {
                 log: LogId { topic_id: Uuid::parse(id)?, partition: PartitionId::new(partition.parse().ok()?) },
                 leader_epoch: LeaderEpoch::new(epoch.parse().ok()?),
                 at: Timestamp::new(at.parse().ok()?),
-                has_records: has_records.parse().ok()?,
+                end_offset: Offset::from_wire(end.parse().ok()?)?,
             })
         };
         let parse = |key: &str, content: &[u8]| {
@@ -93,8 +95,8 @@ impl Backup {
         if mark.has_predecessor && self.bucket.get(&key, Some(0..1)).await?.is_none() {
             return Err(damaged(&key, "it has disappeared, so the whole backup is checked and completed"));
         }
-        let logs = mark.logs.iter().map(|LogMark { log, leader_epoch, at, has_records }| {
-            format!("{} {} {} {} {has_records}\n", log.topic_id, log.partition, leader_epoch.get(), at.get())
+        let logs = mark.logs.iter().map(|LogMark { log, leader_epoch, at, end_offset }| {
+            format!("{} {} {} {} {end_offset}\n", log.topic_id, log.partition, leader_epoch.get(), at.get())
         });
         self.bucket
             .put_bytes(&key, [format!("{}\n", mark.at.get())].into_iter().chain(logs).collect::<String>().into())

@@ -12,7 +12,7 @@ use ottla_protocol::records::{BatchView, EndTxn, TransactionResult, batches, end
 use ottla_protocol::remote::{Lineage, RemoteSegment};
 
 use super::Backup;
-use super::manifest::{LogManifest, exists};
+use super::manifest::{LogManifest, exists, writer_of};
 use crate::LogManager;
 use crate::remote::RemoteStorage;
 use crate::remote::bucket::{Outcome, concurrently, damaged};
@@ -32,6 +32,8 @@ pub struct PartitionPlan {
     /// The records that are listed in the backup, but cannot be restored.
     pub losses: Vec<Loss>,
     manifest: LogManifest,
+    /// The epoch of the leader that has written the manifest, if there is one.
+    writer: Option<LeaderEpoch>,
 }
 
 /// Records whose object is missing or damaged.
@@ -63,13 +65,21 @@ impl PartitionPlan {
     #[must_use]
     pub fn empty(log: LogId) -> Self {
         let (lineage, losses, manifest) = Default::default();
-        Self { log, offsets: Offset::ZERO..Offset::ZERO, lineage, size_bytes: 0, losses, manifest }
+        Self { log, offsets: Offset::ZERO..Offset::ZERO, lineage, size_bytes: 0, losses, manifest, writer: None }
     }
 
-    /// Records that the partition is known to have a backup, which is a loss if none was found.
-    pub fn expect_backup(&mut self, backup: &Backup) {
-        if self.offsets.end == Offset::ZERO && self.manifest.timestamp_ms == 0 && self.losses.is_empty() {
-            self.losses.push(Loss { offsets: None, reason: format!("{} has no manifest", backup.log_dir(self.log)) });
+    /// Records that the leader in `epoch` has confirmed a backup up to `end`, which is a loss if less was found.
+    pub fn expect_backup(&mut self, backup: &Backup, (epoch, end): (LeaderEpoch, Offset)) {
+        let (dir, listed_end) = (backup.log_dir(self.log), self.manifest.offsets().end);
+        match self.writer {
+            None if self.losses.is_empty() => {
+                self.losses.push(Loss { offsets: None, reason: format!("{dir} has no manifest") });
+            }
+            // After an unclean election, a later leader can have fewer records.
+            Some(writer) if writer <= epoch && listed_end < end => {
+                self.lose(listed_end..end, &format!("the latest manifest in {dir} is missing"));
+            }
+            None | Some(_) => {}
         }
     }
 
@@ -105,12 +115,23 @@ impl Backup {
             }
             other => other?.unwrap_or_default(),
         };
+        plan.writer = writer_of(&objects);
         plan.offsets = plan.manifest.offsets();
         let (mut parts, listed_end) = (std::mem::take(&mut plan.manifest.parts), plan.offsets.end);
         let mut local_start = Offset::new(plan.manifest.uploaded_end);
         if plan.offsets.start < local_start {
             let remote = plan.offsets.start..local_start;
-            plan.lineage = Lineage::new(&self.list_segments(topic, log).await?, &plan.manifest.epochs(), &remote);
+            let mut segments = self.list_segments(topic, log).await?;
+            // The local log needs the producer state at its start, which only the end of a segment provides.
+            let anchor_end = loop {
+                plan.lineage = Lineage::new(&segments, &plan.manifest.epochs(), &remote);
+                match plan.lineage.from(remote.start).iter().rfind(|link| link.is_whole()) {
+                    Some(link) if self.has_damaged_indexes(&link.segment).await? => {
+                        segments.retain(|segment| segment.id != link.segment.id);
+                    }
+                    anchor => break anchor.map(|link| link.offsets.end),
+                }
+            };
             let mut from = remote.start;
             while let Some(gap) = plan.lineage.first_gap(&(from..remote.end)) {
                 from = gap.end;
@@ -118,10 +139,8 @@ impl Backup {
                 let dir = partition_dir(&self.key_prefix, topic, log);
                 plan.lose(gap, &format!("their segment in {dir} lacks one of its three objects, or has a damaged one"));
             }
-            // The local log needs the producer state at its start, which only the end of a segment provides.
-            let anchor = plan.lineage.from(remote.start).iter().rfind(|link| link.is_whole());
-            if plan.offsets.start < remote.end && anchor.is_none_or(|link| link.offsets.end < remote.end) {
-                local_start = anchor.map_or(plan.offsets.start, |link| link.offsets.end);
+            if plan.offsets.start < remote.end && anchor_end < Some(remote.end) {
+                local_start = anchor_end.unwrap_or(plan.offsets.start);
                 parts.clear();
             }
         }
@@ -148,6 +167,12 @@ impl Backup {
         plan.size_bytes = parts.iter().map(|part| part.size_bytes).sum();
         (plan.manifest.parts, plan.manifest.uploaded_end) = (parts, local_start.get());
         Ok(plan)
+    }
+
+    async fn has_damaged_indexes(&self, segment: &RemoteSegment) -> Outcome<bool> {
+        let get = async |suffix| self.bucket.get(&key(&self.key_prefix, segment, suffix), None).await;
+        let checksum = get(MANIFEST).await?.and_then(|bytes| Manifest::decode(&bytes).ok()?.indexes_checksum());
+        Ok(checksum.is_some() && checksum != get(INDEXES).await?.map(|bytes| crc32c::crc32c(&bytes)))
     }
 
     /// Returns the segments whose three objects exist, sorted by their first offset.

@@ -14,12 +14,12 @@ use std::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 use ottla_collections::OrdSet;
-use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{EpochCache, LogId, LogRead, StorageErrorKind};
 use ottla_protocol::remote::LogBackup;
 
 use super::Backup;
-use super::manifest::{Kind, LogManifest, Name, Part, exists};
+use super::manifest::{Kind, LogManifest, Name, Part, exists, writer_of};
 use crate::log::{Destination, Log};
 use crate::remote::RemoteStorage;
 use crate::remote::bucket::{Outcome, unavailable};
@@ -160,10 +160,8 @@ impl RemoteStorage {
 /// Returns a manifest with the parts of `previous` that are still valid.
 fn adopt(previous: LogManifest, objects: &[(Name, u64)], view: &View, job: &LogBackup) -> LogManifest {
     // This replica may have missed a deletion. After an unclean election, it may instead have other records there.
-    let writer = objects.iter().rfind(|(name, _)| name.kind == Kind::Manifest).map(|(name, _)| name.leader_epoch);
-    let is_shared = |end: &Offset| {
-        *end <= view.end && view.epochs.epoch_at(Offset::new(end.get() - 1)).map(LeaderEpoch::get) <= writer
-    };
+    let is_shared =
+        |end: &Offset| *end <= view.end && view.epochs.epoch_at(Offset::new(end.get() - 1)) <= writer_of(objects);
     let log_start = Some(previous.offsets().start).filter(is_shared).unwrap_or_default().max(view.committed.start);
     let shared = view.committed.start.max(previous.offsets().start)..view.end.min(previous.offsets().end);
     let valid_end = view.epochs.first_difference(&previous.epochs(), &shared);
