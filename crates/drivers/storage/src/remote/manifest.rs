@@ -90,6 +90,8 @@ struct Metadata {
     /// The CRC-32C of each chunk, followed by that of the indexes and of this manifest's other fields.
     #[serde(default)]
     ottla_checksums: Vec<u32>,
+    #[serde(flatten, skip_serializing)]
+    unknown: BTreeMap<String, serde_json::Value>,
 }
 
 /// One unit of download.
@@ -151,6 +153,7 @@ impl Manifest {
             segment_leader_epochs: segment.epochs.entries().iter().map(|(epoch, at)| (epoch.get(), at.get())).collect(),
             txn_idx_empty: !segment.has_abort_markers,
             ottla_checksums: checksums,
+            unknown: BTreeMap::new(),
         };
         let (version, remote_log_segment_metadata) = ("1".to_owned(), metadata);
         let mut manifest = Self {
@@ -176,6 +179,10 @@ impl Manifest {
         let mut manifest: Self = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
         if manifest.encryption.is_some() {
             return Err("the segment is encrypted by the plugin, which Ottla does not support".to_owned());
+        }
+        // The plugin writes no arrays. A damaged name must not turn off the verification of the other objects.
+        if manifest.remote_log_segment_metadata.unknown.values().any(serde_json::Value::is_array) {
+            return Err("the name of its checksums is damaged".to_owned());
         }
         let expected = manifest.remote_log_segment_metadata.ottla_checksums.pop();
         if expected.is_some_and(|expected| expected != manifest.checksum()) {
@@ -281,6 +288,30 @@ fn decode_sizes(text: &str, count: usize) -> Option<Vec<u64>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_flipped_bit_turns_the_checksums_off() {
+        let segment = RemoteSegment {
+            log: LogId::METADATA,
+            topic: "t".into(),
+            id: Uuid::ZERO,
+            offsets: Offset::ZERO..Offset::new(5),
+            size_bytes: 100,
+            max_timestamp: Timestamp::new(1),
+            epochs: EpochCache::default(),
+            has_abort_markers: true,
+            broker: NodeId::new(1),
+            created_at: Timestamp::new(1),
+        };
+        let intact = Manifest::new(&segment, 100, vec![7], &ExportedIndexes::default()).0.encode();
+        let summary = |it: Manifest| (it.indexes_checksum(), it.checksum());
+        let expected = summary(Manifest::decode(&intact).unwrap());
+        for bit in 0..8 * intact.len() {
+            let mut bytes = intact.clone();
+            bytes[bit / 8] ^= 1 << (bit % 8);
+            assert!(Manifest::decode(&bytes).map_or(true, |it| summary(it) == expected), "bit {bit}");
+        }
+    }
 
     #[test]
     fn the_chunk_sizes_that_the_plugin_has_written_are_decoded() {
