@@ -108,8 +108,8 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     }
     if !args.accept_loss && restore.coverage.complete_at.is_none() {
         bail!(
-            "a broker has not finished its first backup, or the latest object in ottla/{0}/brokers or ottla/{0}/metadata \
-             is lost. Pass --accept-loss to restore what there is",
+            "a broker has not finished its first backup, or the latest object in ottla/{0}/brokers or \
+             ottla/{0}/metadata is lost. Pass --accept-loss to restore what there is",
             restore.cluster_id
         );
     }

@@ -30,8 +30,8 @@ pub(crate) struct StartArgs {
     /// groups "billing" and "analytics" read it.
     #[arg(long, conflicts_with_all = ["data", "join"])]
     pub(crate) demo: bool,
-    /// Run for an application's tests: with temporary data, on free ports, and with groups that form at once. Prints the
-    /// addresses as one line of JSON when it is ready, and exits when the parent process does.
+    /// Run for an application's tests: with temporary data, on free ports, and with groups that form at once. Prints
+    /// the addresses as one line of JSON when it is ready, and exits when the parent process does.
     #[arg(long, env = "OTTLA_TEST_MODE", value_parser = BoolishValueParser::new())]
     pub(crate) test: bool,
     /// With --test, first create the topics, schemas and records in this JSON file. KAFKA_CREATE_TOPICS adds topics.

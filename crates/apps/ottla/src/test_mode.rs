@@ -82,11 +82,12 @@ pub(crate) async fn announce(
         let kafka = ottla_server::bootstrap_servers(&[it]);
         serde_json::json!({ "node_id": it.node_id, "kafka": kafka, "http_url": urls::http(it) })
     };
+    let properties = serde_json::Map::from_iter(properties.iter().map(|(key, it)| (key.clone(), it.as_str().into())));
     let json = serde_json::json!({
         "bootstrap_servers": bootstrap,
         "registry_url": registry_url,
         "http_url": nodes.iter().find_map(|it| urls::http(it)),
-        "client_properties": serde_json::Map::from_iter(properties.iter().map(|(key, it)| (key.clone(), it.as_str().into()))),
+        "client_properties": properties,
         "cluster_id": nodes.first().map(|it| &it.cluster_id),
         "nodes": Vec::from_iter(nodes.iter().map(node)),
         "pid": std::process::id(),

@@ -42,7 +42,8 @@ fn the_declared_contents_exist_when_the_addresses_are_printed() {
         r#"{"schemas": [{"subject": "orders-value", "file": "order.avsc"}], "topics": [
             {"name": "orders", "partitions": 2, "configs": {"ottla.value.payload.validation": true},
              "records": [{"key": "k", "value": {"total": 7}, "partition": 1}]},
-            {"name": "plain", "records": [{"value": {"b":1.10,"a":2}}, {"value": {"base64": "/w=="}}, {"key": "k"}]}]}"#,
+            {"name": "plain", "records": [{"value": {"b":1.10,"a":2}}, {"value": {"base64": "/w=="}}, {"key": "k"}]}
+        ]}"#,
     );
     for nodes in [1, 3] {
         let mut start = start(&dir, &[&init, &format!("--nodes={nodes}")]);

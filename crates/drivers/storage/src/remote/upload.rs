@@ -73,8 +73,8 @@ impl RemoteStorage {
             return Ok(());
         }
         let reason = format!(
-            "it is missing, like all other segments of the partition. Check ottla.remote.storage.url. If they are lost, \
-             delete the records before offset {}",
+            "it is missing, like all other segments of the partition. Check ottla.remote.storage.url. If they are \
+             lost, delete the records before offset {}",
             segment.offsets.end
         );
         Err(damaged(&manifest, reason))

@@ -124,7 +124,7 @@ impl Backup {
             let mut segments = self.list_segments(topic, log).await?;
             // The local log needs the producer state at its start, which only the end of a segment provides.
             let anchor_end = loop {
-                plan.lineage = Lineage::new(&segments, &plan.manifest.epochs(), &remote);
+                plan.lineage = Lineage::ending_with_whole_segment(&segments, &plan.manifest.epochs(), &remote);
                 match plan.lineage.from(remote.start).iter().rfind(|link| link.is_whole()) {
                     Some(link) if self.has_damaged_indexes(&link.segment).await? => {
                         segments.retain(|segment| segment.id != link.segment.id);
