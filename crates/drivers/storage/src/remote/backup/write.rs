@@ -166,8 +166,9 @@ fn adopt(previous: LogManifest, objects: &[(Name, u64)], view: &View, job: &LogB
     let shared = view.committed.start.max(previous.offsets().start)..view.end.min(previous.offsets().end);
     let valid_end = view.epochs.first_difference(&previous.epochs(), &shared);
     let (mut parts, lost): (Vec<_>, _) = previous.parts.into_iter().partition(|part| part.offsets().end <= valid_end);
-    // The backup of a compacted log is rewritten once it is mostly garbage, or may have missed a tombstone.
-    let is_stale = view.delete_retention_ms.is_some_and(|retention_ms| {
+    // The backup of a compacted log is rewritten once it is mostly garbage, or may have missed a tombstone. A new
+    // leader first waits until its high watermark has caught up, because the backup would otherwise lose its end.
+    let is_stale = view.delete_retention_ms.filter(|_| view.committed.end >= valid_end).is_some_and(|retention_ms| {
         let size_bytes: u64 = parts.iter().map(|part| part.size_bytes).sum();
         size_bytes > 2 * view.size_bytes || job.now.get().saturating_sub(previous.timestamp_ms) >= retention_ms
     });
@@ -213,4 +214,43 @@ fn read(log: &Log, mut offsets: Range<Offset>, max_bytes: u64) -> Outcome<(Bytes
         offsets.start = slice.next_offset;
     }
     Ok((bytes.freeze(), offsets.start))
+}
+
+#[cfg(test)]
+mod tests {
+    use ottla_protocol::ids::{LeaderEpoch, Timestamp};
+
+    use super::*;
+
+    #[test]
+    fn a_compacted_backup_is_not_rewritten_up_to_an_earlier_high_watermark() {
+        let (name, end) = (Name { leader_epoch: 0, sequence: 1, kind: Kind::Batches, number: 1 }, Offset::new(10));
+        let part = Part { name: name.to_string(), start: 0, end: end.get(), size_bytes: 100, crc32c: 0 };
+        let previous = LogManifest {
+            log_end_offset: end.get(),
+            leader_epochs: vec![(0, 0)],
+            parts: vec![part],
+            ..Default::default()
+        };
+        let job = LogBackup {
+            log: LogId::METADATA,
+            leader_epoch: LeaderEpoch::new(1),
+            sequence: 1,
+            metadata_offset: Offset::ZERO,
+            uploaded_end: Offset::ZERO,
+            now: Timestamp::new(1),
+        };
+        for (high_watermark, kept_parts) in [(Offset::new(9), 1), (end, 0)] {
+            let view = View {
+                committed: Offset::ZERO..high_watermark,
+                local_start: Offset::ZERO,
+                end,
+                epochs: previous.epochs(),
+                size_bytes: 1,
+                delete_retention_ms: Some(0),
+                changes: (0, 0),
+            };
+            assert_eq!(adopt(previous.clone(), &[(name, 100)], &view, &job).parts.len(), kept_parts);
+        }
+    }
 }
