@@ -46,11 +46,13 @@ impl Source {
         for topic in self.image.topics.iter().filter(|topic| has_backup(&topic.name)) {
             for (index, partition) in topic.iter() {
                 let log = LogId { topic_id: topic.id, partition: index };
-                // A deposed leader keeps confirming its own records. The current leader's mark covers those that came
-                // after them, but nothing covers the records of a leader in between.
-                match latest.get(&log).filter(|(epoch, _)| epoch.get() >= partition.leader_epoch.get() - 1) {
-                    Some((_, at)) => complete_at = complete_at.min(Some(*at)),
-                    None => unconfirmed.push(log),
+                // The previous leader's mark limits the time, but a deposed leader keeps confirming its own records.
+                // Its successor may have committed more, and have lost the partition before it has copied them.
+                let epoch = partition.leader_epoch.get();
+                let mark = latest.get(&log).filter(|(own, _)| own.get() >= epoch - 1);
+                complete_at = mark.map_or(complete_at, |(_, at)| complete_at.min(Some(*at)));
+                if mark.is_none_or(|(own, _)| own.get() < epoch && partition.leader.is_some()) {
+                    unconfirmed.push(log);
                 }
             }
         }

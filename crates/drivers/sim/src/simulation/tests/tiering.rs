@@ -403,6 +403,22 @@ fn a_restore_shows_no_time_after_records_that_a_former_leader_has_not_copied() {
 }
 
 #[test]
+fn the_mark_of_a_deposed_leader_does_not_confirm_the_records_of_its_successor() {
+    let mut sim = Simulation::tiered(with_backups(plan(MACHINES, &[])));
+    sim.stop_clients();
+    sim.assert_caught_up();
+    sim.crash_for(sim.leader().unwrap(), FOREVER_US);
+    sim.run_for(5 * SECOND_US);
+    assert_eq!(sim.coverage().unwrap().unconfirmed, []);
+    // This is the successor's mark after it has restarted without a copy of the partition.
+    let key = format!("/brokers/{}", sim.machines[sim.leader().unwrap()].node_id());
+    for (_, mark) in sim.tiering.bucket.store().objects.iter_mut().filter(|(it, _)| it.ends_with(&key)) {
+        mark.truncate(mark.iter().position(|byte| *byte == b'\n').unwrap());
+    }
+    assert!(sim.coverage().unwrap().unconfirmed.contains(&sim.log()));
+}
+
+#[test]
 fn batches_without_a_manifest_are_a_loss_even_if_no_mark_lists_their_partition() {
     let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
     sim.stop_clients();
