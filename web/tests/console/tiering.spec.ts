@@ -1,0 +1,35 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, expectLoaded, rowOf } from "../harness/console";
+import { startNode } from "../harness/node";
+import { test } from "../harness/test";
+
+test("a tiered topic shows where its records are, and a search finds a remote record", async ({ page }) => {
+  const store = mkdtempSync(join(tmpdir(), "ottla-store-"));
+  const settings = [
+    `ottla.remote.storage.url=${store}`,
+    "log.retention.check.interval.ms=100",
+    "rlmm.config.remote.log.metadata.topic.num.partitions=1",
+  ];
+  const node = await startNode(...settings.map((setting) => `--set=${setting}`));
+  try {
+    await node.ottla("topic create old -p 1 -c remote.storage.enable=true -c local.retention.ms=1".split(" "));
+    await node.ottla(["produce", "old", "first", "second", "third"]);
+    await page.goto(`${node.url}topics/old/partitions`);
+    for (const column of ["Local from", "Remote until"]) {
+      const headers = page.getByRole("table", { name: "Partitions" }).getByRole("columnheader");
+      await expect(headers.filter({ hasText: column })).toBeVisible();
+      const index = (await headers.allInnerTexts()).findIndex((text) => text.includes(column));
+      await expect(rowOf(page, "In sync").locator("> *").nth(index)).toHaveText("3", { timeout: 30_000 });
+    }
+    await expectLoaded(page);
+
+    await page.goto(`${node.url}topics/old/records?filter=second`);
+    await expect(rowOf(page, "second")).toHaveCount(1);
+    await expect(rowOf(page, "first")).toHaveCount(0);
+  } finally {
+    await node.stop();
+    rmSync(store, { recursive: true });
+  }
+});
