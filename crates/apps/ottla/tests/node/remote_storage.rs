@@ -127,7 +127,7 @@ fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
     // A tiered topic does not inherit compaction, which would end its tiering.
     let node = site.start("source", &["--set=log.cleanup.policy=compact,delete"]);
     wait_until(|| describe(&node, "tiered")["uploaded_end_offset"].as_i64() >= Some(20));
-    // The time lag needs a remote record, which one measurement must wait for.
+    // The time lag needs a remote record.
     assert_eq!(run(&node, &["group", "seek", "late", "--create", "--to", "0", "-t", "tiered", "--yes"]).0, 0);
     wait_until(|| run(&node, &["group", "lag", "late"]).1[0]["lag_ms"].is_i64());
     assert_eq!(count_records(&node, "tiered"), RECORDS);

@@ -93,11 +93,16 @@ impl Simulation {
         let log = LogId { topic_id: topic.id, partition: PartitionId::new(tp.partition) };
         let bytes = self.dump_both_tiers(machine, log);
         let (mut records, next) = value::read(&bytes);
-        let start = self.history.operations.iter().filter_map(|op| match &op.kind {
-            OpKind::StartOffset { tp: at, offset: Some(offset) } if at == tp => Some(*offset),
-            OpKind::Poll { tp: at, response: Some(response), .. } if at == tp => Some(response.log_start_offset),
-            OpKind::DeleteRecords { tp: at, low_watermark: Some(low), .. } if at == tp => Some(*low),
-            _ => None,
+        let start = self.history.operations.iter().filter_map(|op| {
+            let start = match &op.kind {
+                OpKind::StartOffset { tp: at, offset: Some(offset) } if at == tp => *offset,
+                OpKind::Poll { tp: at, response: Some(response), .. } if at == tp => response.log_start_offset,
+                OpKind::DeleteRecords { tp: at, low_watermark: Some(low), .. } if at == tp => *low,
+                _ => return None,
+            };
+            // A dropped fsync may since have made the log end, and therefore start, below that offset.
+            let mut losses = self.history.losses_of(tp);
+            (!losses.any(|loss| op.completed <= loss.observed_until && loss.recovered_end < start)).then_some(start)
         });
         let config = self.plan.topic(&topic.name);
         let is_compacted = config.is_some_and(PlannedTopic::is_compacted);
