@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use anyhow::Context as _;
 use ottla_cli::{Contents, OwnCluster};
 use ottla_server::config::{Origin, Sources};
 use ottla_server::{Addresses, TempDir};
-use rustix::process::{Pid, Signal, getpid, getppid, kill_process};
+use rustix::process::{Pid, Signal, geteuid, getpid, getppid, kill_process};
 
 use crate::secure::AdminAccess;
 use crate::start_args::StartArgs;
@@ -123,7 +124,7 @@ impl Claim {
         std::thread::Builder::new().name("ottla-cleanup".to_owned()).spawn(|| {
             let entries = fs::read_dir(std::env::temp_dir()).into_iter().flatten().flatten();
             for entry in entries.filter(|it| it.file_name().as_encoded_bytes().starts_with(b"ottla-")) {
-                // Most failures mean that the directory is in use, or is another user's.
+                // Most failures mean that the directory is in use, or is not one of test mode.
                 drop(remove_abandoned(&entry.path()));
             }
         })?;
@@ -132,11 +133,34 @@ impl Claim {
 }
 
 fn remove_abandoned(dir: &Path) -> io::Result<()> {
-    // Look for the marker first. Until it exists, the owner may still be about to lock the directory.
+    // Anyone can create an entry here, such as a link to a directory with real data.
+    let entry = fs::symlink_metadata(dir)?;
+    if !entry.is_dir() || entry.uid() != geteuid().as_raw() {
+        return Ok(());
+    }
+    // Look for the marker before locking. Until it exists, the owner may still be about to lock the directory.
     fs::metadata(dir.join(MARKER))?;
     let lock = File::open(dir)?;
     lock.try_lock()?;
     // The marker goes last, so that an interrupted removal is repeated.
     drop(fs::remove_dir_all(dir.join("data")));
     fs::remove_dir_all(dir)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_cleanup_does_not_follow_a_link() {
+        let dir = TempDir::create().unwrap();
+        let (target, link) = (dir.path.join("target"), dir.path.join("link"));
+        fs::create_dir_all(target.join("data")).unwrap();
+        File::create(target.join(MARKER)).unwrap();
+        std::os::unix::fs::symlink(&target, &link).unwrap();
+        remove_abandoned(&link).unwrap();
+        assert!(target.join("data").exists());
+        remove_abandoned(&target).unwrap();
+        assert!(!target.exists());
+    }
 }
