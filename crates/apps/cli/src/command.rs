@@ -57,6 +57,9 @@ enum Kind {
     Migrate(crate::migrate::MigrateArgs),
     /// Verify, print and repair the files of a stopped node.
     Log(crate::log::LogArgs),
+    /// Inject faults into a cluster that runs in test mode.
+    #[command(alias = "faults")]
+    Fault(crate::fault::FaultArgs),
     /// Measure throughput and latency.
     Bench(crate::bench::BenchArgs),
     /// Save the connection settings of clusters under names.
@@ -86,6 +89,7 @@ impl Kind {
             Self::Doctor(_) => Box::pin(crate::doctor::run(cx)).await,
             Self::Migrate(args) => Box::pin(crate::migrate::run(args, cx, support)).await,
             Self::Bench(args) => Box::pin(crate::bench::run(args, cx)).await,
+            Self::Fault(args) => Box::pin(crate::fault::run(args, cx)).await,
             Self::Log(args) => crate::log::run(args, cx),
             Self::Profile(args) => crate::profile::run(args, cx),
             Self::Completion(args) => crate::completion::run(&args, root()),
@@ -139,7 +143,7 @@ fn block_on(cx: &Context, command: impl Future<Output = Result<()>>) -> Result<(
 impl Subcommand for Command {
     fn augment_subcommands(program: clap::Command) -> clap::Command {
         Kind::augment_subcommands(program).mut_subcommands(|command| match command.get_name() {
-            "log" => command.mut_subcommands(OutputArgs::augment_args),
+            "log" | "fault" => command.mut_subcommands(OutputArgs::augment_args),
             name if Kind::has_subcommand(name) => add_shared_flags(command),
             _ => command,
         })
@@ -171,8 +175,11 @@ impl FromArgMatches for Command {
         while let Some((_, inner)) = command.subcommand() {
             command = inner;
         }
-        let read =
-            if matches!(kind, Kind::Log(_)) { GlobalArgs::without_connection } else { GlobalArgs::from_arg_matches };
+        let read = if matches!(kind, Kind::Log(_) | Kind::Fault(_)) {
+            GlobalArgs::without_connection
+        } else {
+            GlobalArgs::from_arg_matches
+        };
         Ok(Self { kind, globals: read(command)?, is_dry_run: DryRun::is_in(command) })
     }
 

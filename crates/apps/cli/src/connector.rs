@@ -1,11 +1,11 @@
 //! `ottla connector`.
 
 use clap::{Args, Subcommand};
-use ottla_operations::connect::{self, Action, Connector, Worker};
+use ottla_operations::connect::{Action, Connector, Worker};
 use serde_json::json;
 
 use crate::context::Context;
-use crate::error::{Error, Result};
+use crate::error::Result;
 use crate::help::examples;
 use crate::output::{Cell, Report, Table};
 
@@ -66,10 +66,4 @@ fn report(connectors: &[Connector]) -> Report {
     });
     let table = Table::new(["NAME", "TYPE", "STATE", "TASKS"], rows);
     Report::new("Connector", connectors).table(table).if_empty("No connectors.")
-}
-
-impl From<connect::Error> for Error {
-    fn from(error: connect::Error) -> Self {
-        Self::new(error.failure.into(), error.message)
-    }
 }

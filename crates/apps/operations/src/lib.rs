@@ -28,6 +28,7 @@ pub mod reassign;
 pub mod records;
 pub mod registry;
 pub mod responsive;
+pub mod rest;
 pub mod seek;
 pub mod shell;
 pub mod text;

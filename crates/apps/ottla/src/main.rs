@@ -5,6 +5,7 @@ mod console;
 mod demo;
 mod explorer;
 mod exposure;
+mod fault_api;
 mod join;
 mod logging;
 mod nodes;

@@ -1,6 +1,7 @@
 //! `--nodes N`: a whole cluster in one process, for development, tests and demos.
 //!
-//! Each node has its own ports, log directories and threads. Commands on standard input control the nodes:
+//! Each node has its own ports, log directories and threads. In test mode, the fault API controls the nodes.
+//! Otherwise commands on standard input do:
 //!
 //! | command | effect on node 2 |
 //! |---|---|
@@ -10,43 +11,37 @@
 
 use std::io::{IsTerminal as _, stderr, stdin};
 use std::process::ExitCode;
-use std::str::FromStr;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use ottla_cli::Contents;
+use ottla_cli::{Contents, NodeAction};
 use ottla_console::Console;
-use ottla_server::Cluster;
 use ottla_server::config::NodeConfig;
-use tokio::sync::mpsc;
+use ottla_server::http::AllowedHosts;
+use ottla_server::{Cluster, RunningNode};
+use tokio::sync::{mpsc, oneshot};
 
 use crate::banner::{Banner, FAILOVER_HINT};
 use crate::demo::Demo;
+use crate::fault_api::{Call, Command, FaultApi};
 use crate::secure::{AdminAccess, Secure};
 use crate::signals::{EXIT_INTERRUPTED, Signals};
 use crate::start_args::StartArgs;
 use crate::stdin::read_lines;
-use crate::{explorer, exposure, test_mode};
+use crate::test_mode::{self, OwnAddresses};
+use crate::{explorer, exposure};
 
-/// A command read from standard input.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum NodeCommand {
-    Stop(i32),
-    Kill(i32),
-    Start(i32),
-}
+/// How long a restarted node may take to become ready. That includes the session timeout of its previous run.
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 
-impl FromStr for NodeCommand {
-    type Err = ();
-
-    fn from_str(line: &str) -> Result<Self, ()> {
-        let (verb, id) = line.trim().split_once(' ').ok_or(())?;
-        let id = id.trim().parse().map_err(|_| ())?;
-        match verb {
-            "stop" => Ok(Self::Stop(id)),
-            "kill" => Ok(Self::Kill(id)),
-            "start" => Ok(Self::Start(id)),
-            _ => Err(()),
-        }
+/// Parses a line of standard input.
+fn parse_command(line: &str) -> Option<NodeAction> {
+    let (verb, id) = line.trim().split_once(' ')?;
+    let node = id.trim().parse().ok()?;
+    match verb {
+        "stop" => Some(NodeAction::StopNode { node }),
+        "kill" => Some(NodeAction::KillNode { node }),
+        "start" => Some(NodeAction::StartNode { node }),
+        _ => None,
     }
 }
 
@@ -75,33 +70,37 @@ pub(crate) async fn run(
     };
     if !is_interrupted {
         let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&cluster.addresses()))?;
-        if let Some(contents) = contents {
-            test_mode::announce(contents, &cluster.addresses(), admin.as_ref()).await?;
+        let (call_sender, mut calls) = mpsc::unbounded_channel();
+        let mut test = None;
+        match contents {
+            Some(contents) => {
+                test = Some((contents, start_test(&cluster, contents, args, admin.as_ref(), call_sender).await?));
+            }
+            None => read_lines(line_sender),
         }
         announce_ready(&cluster, console, args, admin.as_ref(), started_at)?;
         let _demo = args.demo.then(|| Demo::start(&cluster.addresses(), admin));
-        read_lines(line_sender);
-        loop {
-            tokio::select! {
-                signal = signals.next() => {
-                    tracing::info!("Received {signal}; shutting down the cluster");
-                    break;
-                }
-                Some(line) = lines.recv() => {
-                    tokio::select! {
-                        () = execute_command(&line, &mut cluster) => {}
-                        signal = signals.next() => {
-                            tracing::info!("Received {signal}; shutting down the cluster");
-                            break;
-                        }
+        let serve = async {
+            loop {
+                tokio::select! {
+                    Some(line) = lines.recv() => execute_line(&line, &mut cluster).await,
+                    Some((command, outcome)) = calls.recv() => {
+                        let (contents, own) = test.as_ref().expect("only test mode has a fault API");
+                        execute_call(command, outcome, &mut cluster, contents, own).await;
+                    }
+                    (id, error) = cluster.failed() => {
+                        tracing::error!("Node {id} failed: {error}");
+                        drop(cluster.take(id));
                     }
                 }
-                (id, error) = cluster.failed() => {
-                    tracing::error!("Node {id} failed: {error}");
-                    drop(cluster.take(id));
-                }
             }
+        };
+        tokio::select! {
+            signal = signals.next() => tracing::info!("Received {signal}; shutting down the cluster"),
+            () = serve => {}
         }
+        // Held requests would delay the shutdown.
+        cluster.faults().clear();
     }
     tokio::select! {
         stopped = cluster.stop() => {
@@ -116,6 +115,25 @@ pub(crate) async fn run(
             Ok(ExitCode::from(EXIT_INTERRUPTED))
         }
     }
+}
+
+/// Creates the declared contents, starts the fault API, and prints the addresses.
+async fn start_test(
+    cluster: &Cluster,
+    contents: &Contents,
+    args: &StartArgs,
+    admin: Option<&AdminAccess>,
+    calls: mpsc::UnboundedSender<Call>,
+) -> anyhow::Result<OwnAddresses> {
+    let nodes = cluster.addresses();
+    let (first, config) = nodes.first().zip(cluster.configs().values().next()).expect("a cluster has a node");
+    let own = OwnAddresses::new(&nodes, config, admin);
+    Box::pin(contents.create(own.cluster())).await.map_err(anyhow::Error::msg)?;
+    let (faults, ids) = (cluster.faults().clone(), cluster.configs().keys().copied().collect());
+    let address = test_mode::fault_address(args, first, config);
+    let api = FaultApi { faults, nodes: ids, own: own.clone(), calls };
+    test_mode::announce(&nodes, &own, api.serve(address, AllowedHosts::new(config, &[address])).await?)?;
+    Ok(own)
 }
 
 /// Writes the ready file, logs the addresses and prints the banner.
@@ -140,56 +158,98 @@ fn announce_ready(
         registry = (!registry.is_empty()).then(|| registry.join(",")),
         cluster_id = addresses.first().map(|it| it.cluster_id.as_str()),
         after_ms = started_at.elapsed().as_secs_f64() * 1000.0,
-        "{} nodes are ready",
-        addresses.len()
+        "{}",
+        if addresses.len() == 1 { "Node is ready".to_owned() } else { format!("{} nodes are ready", addresses.len()) }
     );
     if let (Some(first), Some(config)) = (addresses.first(), cluster.configs().values().next()) {
         exposure::log(&addresses, config);
         explorer::announce(console, first);
     }
-    if stdin().is_terminal() && !stderr().is_terminal() {
+    if !args.test && stdin().is_terminal() && !stderr().is_terminal() {
         tracing::info!("{FAILOVER_HINT}");
     }
     let log_dirs: Vec<_> = cluster.configs().values().flat_map(|config| config.log_dirs.clone()).collect();
-    Banner::new(&addresses, &log_dirs, console, admin, args.demo).print();
+    if !args.test {
+        Banner::new(&addresses, &log_dirs, console, admin, args.demo).print();
+    }
     Ok(())
 }
 
-async fn execute_command(line: &str, cluster: &mut Cluster) {
-    let Ok(command) = line.parse() else {
+async fn execute_line(line: &str, cluster: &mut Cluster) {
+    let Some(action) = parse_command(line) else {
         return tracing::warn!(
             "Unknown command {:?}; expected stop N, kill N or start N, where N is a node id",
             line.trim()
         );
     };
-    let (NodeCommand::Stop(id) | NodeCommand::Kill(id) | NodeCommand::Start(id)) = command;
-    if !cluster.configs().contains_key(&id) {
-        return tracing::warn!("Node {id} does not exist");
+    match execute(action, cluster).await {
+        Ok(done) => tracing::info!("{done}"),
+        Err(error) => return tracing::warn!("{error}"),
     }
+    if let NodeAction::StartNode { node: id } = action
+        && let Some(became_ready) = cluster.node(id).map(RunningNode::became_ready)
+    {
+        tokio::spawn(async move {
+            if became_ready.await {
+                tracing::info!("Node {id} is ready again");
+            }
+        });
+    }
+}
+
+async fn execute_call(
+    command: Command,
+    outcome: oneshot::Sender<Result<String, String>>,
+    cluster: &mut Cluster,
+    contents: &Contents,
+    own: &OwnAddresses,
+) {
     let done = match command {
-        NodeCommand::Start(_) if cluster.node(id).is_some() => Ok("is already running"),
-        NodeCommand::Start(_) => cluster.restart(id).await.map(|node| {
-            let became_ready = node.became_ready();
-            tokio::spawn(async move {
-                if became_ready.await {
-                    tracing::info!("Node {id} is ready again");
-                }
-            });
-            "is starting"
-        }),
-        NodeCommand::Stop(_) | NodeCommand::Kill(_) => match cluster.take(id) {
-            Some(node) if command == NodeCommand::Stop(id) => node.stop().await.map(|()| "shut down cleanly"),
-            Some(node) => {
+        Command::Node(action) => execute(action, cluster).await,
+        Command::Reset => match cluster.reset().await {
+            Ok(()) => Box::pin(contents.create(own.cluster())).await.map(|()| "The cluster is reset".to_owned()),
+            Err(error) => Err(format!("{:#}", anyhow::Error::new(error))),
+        },
+    };
+    // Without a majority, a node cannot become ready until the test starts another.
+    let has_majority = cluster.addresses().len() * 2 > cluster.configs().len();
+    let starting = match command {
+        Command::Node(NodeAction::StartNode { node }) if done.is_ok() && has_majority => Some(node),
+        Command::Node(_) | Command::Reset => None,
+    };
+    let starting = starting.and_then(|id| Some((id, cluster.node(id)?.became_ready())));
+    tokio::spawn(async move {
+        let done = match starting {
+            Some((id, became_ready)) => match tokio::time::timeout(READY_TIMEOUT, became_ready).await {
+                Ok(true) => Ok(format!("Node {id} is ready again")),
+                Ok(false) | Err(_) => Err(format!("Node {id} has not become ready; see its log")),
+            },
+            None => done,
+        };
+        drop(outcome.send(done.map(|text| text + ".")));
+    });
+}
+
+/// Returns a sentence about the outcome. Does not wait until a node that starts is ready.
+async fn execute(action: NodeAction, cluster: &mut Cluster) -> Result<String, String> {
+    let (NodeAction::StopNode { node: id } | NodeAction::KillNode { node: id } | NodeAction::StartNode { node: id }) =
+        action;
+    if !cluster.configs().contains_key(&id) {
+        return Err(format!("Node {id} does not exist"));
+    }
+    let done = match action {
+        NodeAction::StartNode { .. } if cluster.node(id).is_some() => Ok("is already running"),
+        NodeAction::StartNode { .. } => cluster.restart(id).await.map(|_| "is starting"),
+        NodeAction::StopNode { .. } | NodeAction::KillNode { .. } => match cluster.take(id) {
+            Some(node) if action == (NodeAction::KillNode { node: id }) => {
                 node.kill().await;
                 Ok("was killed")
             }
+            Some(node) => node.stop().await.map(|()| "shut down cleanly"),
             None => Ok("is already stopped"),
         },
     };
-    match done {
-        Ok(what) => tracing::info!("Node {id} {what}"),
-        Err(error) => tracing::error!("Node {id}: {:#}", anyhow::Error::new(error)),
-    }
+    done.map(|what| format!("Node {id} {what}")).map_err(|error| format!("Node {id}: {:#}", anyhow::Error::new(error)))
 }
 
 #[cfg(test)]
@@ -198,11 +258,11 @@ mod tests {
 
     #[test]
     fn node_commands_are_parsed() {
-        assert_eq!(" stop 2 ".parse(), Ok(NodeCommand::Stop(2)));
-        assert_eq!("kill  3".parse(), Ok(NodeCommand::Kill(3)));
-        assert_eq!("start 1".parse(), Ok(NodeCommand::Start(1)));
+        assert_eq!(parse_command(" stop 2 "), Some(NodeAction::StopNode { node: 2 }));
+        assert_eq!(parse_command("kill  3"), Some(NodeAction::KillNode { node: 3 }));
+        assert_eq!(parse_command("start 1"), Some(NodeAction::StartNode { node: 1 }));
         for wrong in ["", "stop", "stop two", "burn 2", "stop 2 3"] {
-            assert!(wrong.parse::<NodeCommand>().is_err(), "{wrong:?}");
+            assert_eq!(parse_command(wrong), None, "{wrong:?}");
         }
     }
 }

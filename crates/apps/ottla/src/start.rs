@@ -82,7 +82,7 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         // Remove any ready file from an earlier run, because it would signal readiness too early.
         let _ = std::fs::remove_file(path);
     }
-    if let Some(count) = args.nodes.filter(|count| *count > 1) {
+    if let Some(count) = args.nodes.filter(|count| *count > 1).or(args.test.then_some(1)) {
         return run_cluster(&runtime, signals, args, &plan, count, started_at);
     }
     let node = &plan.settings.node;
@@ -121,7 +121,7 @@ async fn plan(args: &StartArgs, data: Option<&PathBuf>) -> Result<Plan, Vec<Stri
     Ok(Plan { settings: resolve(&sources)?, sources, secure: Some(secure), contents })
 }
 
-/// Runs an in-process cluster of `count` nodes.
+/// Runs an in-process cluster of `count` nodes. Test mode does so even for one, in order to stop and start it.
 fn run_cluster(
     runtime: &Runtime,
     signals: Signals,
@@ -130,7 +130,11 @@ fn run_cluster(
     count: u16,
     started_at: Instant,
 ) -> ExitCode {
-    let configs = match cluster_configs(&plan.sources, &plan.settings.node, count) {
+    let configs = match count {
+        1 => test_mode::only_node(plan.sources.clone(), &plan.settings.node).map(|config| vec![config]),
+        _ => cluster_configs(&plan.sources, &plan.settings.node, count),
+    };
+    let configs = match configs {
         Ok(configs) => configs,
         Err(errors) => {
             errors.iter().for_each(|error| tracing::error!("{error}"));
@@ -144,7 +148,8 @@ fn run_cluster(
             let hint = error.downcast_ref().and_then(port_in_use_hint);
             let code = log_failure(&error.context("Cluster failed"));
             if let Some(hint) = hint {
-                tracing::error!("{hint}. With --nodes, the nodes use consecutive ports");
+                let detail = if count > 1 { ". With --nodes, the nodes use consecutive ports" } else { "" };
+                tracing::error!("{hint}{detail}");
             }
             code
         }
@@ -202,9 +207,6 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     let addresses = node.addresses();
     // Write the files before the log line, so that a script waiting for the line can rely on them.
     let admin = secure.map_or(Ok(None), |secure| secure.write_client_settings(&[addresses]))?;
-    if let Some(contents) = &plan.contents {
-        test_mode::announce(contents, &[addresses], admin.as_ref()).await?;
-    }
     if let Some(path) = &args.ready_file {
         addresses.write(path)?;
     }

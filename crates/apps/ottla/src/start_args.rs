@@ -30,13 +30,16 @@ pub(crate) struct StartArgs {
     /// groups "billing" and "analytics" read it.
     #[arg(long, conflicts_with_all = ["data", "join"])]
     pub(crate) demo: bool,
-    /// Run for an application's tests: with temporary data, on free ports, and with groups that form at once. Prints
-    /// the addresses as one line of JSON when it is ready, and exits when the parent process does.
+    /// Run for an application's tests: with temporary data, on free ports, with groups that form at once and a fault
+    /// API. Prints the addresses as one line of JSON when it is ready, and exits when the parent process does.
     #[arg(long, env = "OTTLA_TEST_MODE", value_parser = BoolishValueParser::new())]
     pub(crate) test: bool,
     /// With --test, first create the topics, schemas and records in this JSON file. KAFKA_CREATE_TOPICS adds topics.
     #[arg(long, value_name = "FILE", env = "OTTLA_TEST_INIT")]
     pub(crate) init: Option<PathBuf>,
+    /// With --test, the port of the fault API [default: a free port].
+    #[arg(long, value_name = "N", env = "OTTLA_TEST_FAULT_PORT")]
+    pub(crate) fault_port: Option<u16>,
     /// The IP address or host name to bind for Kafka clients, HTTP and the schema registry; 0.0.0.0 binds all
     /// interfaces [default: localhost].
     #[arg(long, value_name = "ADDRESS", value_parser = parse_host)]
@@ -103,6 +106,8 @@ impl StartArgs {
             Err("test mode (--test or OTTLA_TEST_MODE) runs a temporary cluster, and cannot use --data or --join")
         } else if !self.test && self.init.is_some() {
             Err("--init and OTTLA_TEST_INIT need --test")
+        } else if !self.test && self.fault_port.is_some() {
+            Err("--fault-port and OTTLA_TEST_FAULT_PORT need --test, because only test mode has a fault API")
         } else {
             Ok(())
         }

@@ -2,14 +2,16 @@
 
 use std::fs::{self, File};
 use std::io::{self, Write as _};
+use std::net::{Ipv4Addr, SocketAddr};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use ottla_access::SecurityProtocol;
 use ottla_cli::{Contents, OwnCluster};
-use ottla_server::config::{Origin, Sources};
-use ottla_server::{Addresses, TempDir};
+use ottla_server::config::{NodeConfig, Origin, Sources, resolve};
+use ottla_server::{Addresses, BoundListener, TempDir, local_address};
 use rustix::process::{Pid, Signal, geteuid, getpid, getppid, kill_process};
 
 use crate::secure::AdminAccess;
@@ -69,25 +71,64 @@ pub(crate) fn read_contents(args: &StartArgs) -> Result<Contents, String> {
     Ok(contents)
 }
 
-/// Creates the contents, and then prints the addresses as one line of JSON.
-pub(crate) async fn announce(
-    contents: &Contents,
-    nodes: &[&Addresses],
-    admin: Option<&AdminAccess>,
-) -> anyhow::Result<()> {
-    let (bootstrap, registry_url) = (ottla_server::bootstrap_servers(nodes), urls::registry(nodes));
-    let properties = admin.map_or(&[][..], |admin| &admin.properties);
-    let cluster = OwnCluster { bootstrap: &bootstrap, registry_url: registry_url.as_deref(), properties };
-    Box::pin(contents.create(cluster)).await.map_err(anyhow::Error::msg)?;
+/// Returns the configuration of a single node. As with `--nodes`, its data gets a directory of its own, so that a reset
+/// keeps the files of `--secure`.
+pub(crate) fn only_node(mut sources: Sources, node: &NodeConfig) -> Result<NodeConfig, Vec<String>> {
+    sources.put("log.dirs", format!("{}/node1", node.metadata_log_dir), Origin::Flag("--test"));
+    Ok(resolve(&sources)?.node)
+}
+
+/// How this process reaches its own nodes as a client.
+#[derive(Clone)]
+pub(crate) struct OwnAddresses {
+    bootstrap: String,
+    registry_url: Option<String>,
+    properties: Vec<(String, String)>,
+}
+
+impl OwnAddresses {
+    pub(crate) fn new(nodes: &[&Addresses], config: &NodeConfig, admin: Option<&AdminAccess>) -> Self {
+        // In a container, the first listener often advertises an address that only the host can reach.
+        let address = |node: &&Addresses| {
+            let first = node.for_clients().next()?;
+            let is_usable =
+                |it: &&BoundListener| *it.name == *config.replication.listener && it.protocol == first.protocol;
+            Some(local_address(*node.for_clients().find(is_usable).unwrap_or(first).addresses.first()?).to_string())
+        };
+        Self {
+            bootstrap: Vec::from_iter(nodes.iter().filter_map(address)).join(","),
+            registry_url: urls::registry(nodes),
+            properties: admin.map(|admin| admin.properties.clone()).unwrap_or_default(),
+        }
+    }
+
+    pub(crate) fn cluster(&self) -> OwnCluster<'_> {
+        let Self { bootstrap, registry_url, properties } = self;
+        OwnCluster { bootstrap, registry_url: registry_url.as_deref(), properties }
+    }
+}
+
+/// Returns where the fault API listens. It has no login, so only this machine may reach that of a secured cluster.
+pub(crate) fn fault_address(args: &StartArgs, node: &Addresses, config: &NodeConfig) -> SocketAddr {
+    let mut protocols = node.for_clients().map(|it| it.protocol).chain([node.http_protocol, node.registry_protocol]);
+    let is_open = config.security.authorizer.is_none() && protocols.all(|it| it == SecurityProtocol::Plaintext);
+    let ip = node.http.first().filter(|_| is_open).map_or(Ipv4Addr::LOCALHOST.into(), SocketAddr::ip);
+    SocketAddr::new(ip, args.fault_port.unwrap_or(0))
+}
+
+/// Prints the addresses as one line of JSON.
+pub(crate) fn announce(nodes: &[&Addresses], own: &OwnAddresses, fault_api: SocketAddr) -> anyhow::Result<()> {
+    let OwnAddresses { registry_url, properties, .. } = own;
     let node = |it: &&Addresses| {
         let kafka = ottla_server::bootstrap_servers(&[it]);
         serde_json::json!({ "node_id": it.node_id, "kafka": kafka, "http_url": urls::http(it) })
     };
     let properties = serde_json::Map::from_iter(properties.iter().map(|(key, it)| (key.clone(), it.as_str().into())));
     let json = serde_json::json!({
-        "bootstrap_servers": bootstrap,
+        "bootstrap_servers": ottla_server::bootstrap_servers(nodes),
         "registry_url": registry_url,
         "http_url": nodes.iter().find_map(|it| urls::http(it)),
+        "fault_url": format!("http://{}", local_address(fault_api)),
         "client_properties": properties,
         "cluster_id": nodes.first().map(|it| &it.cluster_id),
         "nodes": Vec::from_iter(nodes.iter().map(node)),

@@ -8,6 +8,7 @@
 pub mod connection;
 pub mod discovery;
 pub mod disk;
+pub mod faults;
 mod inbox;
 pub mod registry;
 pub mod validation;

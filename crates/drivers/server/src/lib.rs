@@ -9,6 +9,7 @@ pub mod config;
 pub mod descriptors;
 pub mod driver;
 mod fairness;
+pub mod faults;
 pub mod frame;
 mod histogram;
 pub mod http;

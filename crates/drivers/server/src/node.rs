@@ -21,6 +21,7 @@ use crate::bind;
 use crate::bind::ListenError;
 use crate::descriptors::{Descriptors, Shares};
 use crate::driver::{Clock, Driver, NodeState};
+use crate::faults::Faults;
 use crate::http::{self, AllowedHosts, HttpState, NodeView};
 use crate::join::{JoinError, find_cluster, log_dir_owner};
 use crate::lag::LagMonitor;
@@ -114,14 +115,15 @@ impl PreparedNode {
     }
 
     /// Starts the node without waiting for it to become ready. It shares the process's file descriptors with others,
-    /// `nodes` in total.
+    /// `nodes` in total, and its fault rules if it has any.
     pub(crate) async fn start(
         self,
         nodes: usize,
+        faults: Option<Faults>,
         routes: impl FnOnce(NodeView) -> Router + Send + 'static,
     ) -> Result<RunningNode, NodeError> {
         let Self { ports, mut threads } = self;
-        let (services, addresses) = threads.run(ports.start(nodes, routes)).await.ok_or_else(driver_gone)??;
+        let (services, addresses) = threads.run(ports.start(nodes, faults, routes)).await.ok_or_else(driver_gone)??;
         threads.driver = Some(Arc::clone(&services.driver));
         Ok(RunningNode { state: services.driver.state(), services, addresses, threads })
     }
@@ -159,6 +161,7 @@ impl BoundNode {
     async fn start(
         self,
         nodes: usize,
+        faults: Option<Faults>,
         routes: impl FnOnce(NodeView) -> Router,
     ) -> Result<(Services, Addresses), NodeError> {
         let Self { mut config, clock, security, bound, http, registry: registry_port } = self;
@@ -207,7 +210,7 @@ impl BoundNode {
             driver.set_remote(Remote::start(&config, store, Arc::clone(driver.storage()), cores())?);
         }
         security.attach(&driver, &config.cluster_id);
-        let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config);
+        let net = Net::new(Arc::clone(&driver), clock, limits, Arc::clone(&security), &config, faults);
         tokio::spawn(Arc::clone(&net.traffic_history).record(Arc::clone(&counters)));
         let endpoints = Endpoints::new(&config, &addresses, security.connectors());
         let registry = Registry::start(&driver, clock, &config, endpoints.clone(), cores());
@@ -277,7 +280,7 @@ impl RunningNode {
         config: NodeConfig,
         routes: impl FnOnce(NodeView) -> Router + Send + 'static,
     ) -> Result<Self, NodeError> {
-        PreparedNode::bind(config).await?.start(1, routes).await
+        PreparedNode::bind(config).await?.start(1, None, routes).await
     }
 
     /// Waits until the node has finished starting.

@@ -219,6 +219,12 @@ impl Display for Error {
     }
 }
 
+impl From<ottla_operations::rest::Error> for Error {
+    fn from(error: ottla_operations::rest::Error) -> Self {
+        Self::new(error.failure.into(), error.message)
+    }
+}
+
 impl From<Signal> for Error {
     fn from(signal: Signal) -> Self {
         let mut error = Self::new(Exit::Failure, "interrupted");

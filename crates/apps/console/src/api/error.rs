@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use ottla_client::{Error as ClientError, ErrorCode, ProduceError};
 use ottla_operations::failure::{self, Failure, Rejection};
 use ottla_operations::text::abbreviate;
-use ottla_operations::{connect, registry};
+use ottla_operations::{registry, rest};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -187,8 +187,8 @@ impl From<registry::Error> for ApiError {
     }
 }
 
-impl From<connect::Error> for ApiError {
-    fn from(error: connect::Error) -> Self {
+impl From<rest::Error> for ApiError {
+    fn from(error: rest::Error) -> Self {
         Self::new(error.failure.into(), error.message)
     }
 }

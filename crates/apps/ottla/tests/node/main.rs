@@ -9,6 +9,7 @@ mod cluster;
 mod console;
 mod crash;
 mod explorer;
+mod faults;
 mod groups;
 mod health;
 mod hostile;

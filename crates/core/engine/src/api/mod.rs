@@ -154,11 +154,10 @@ pub(crate) fn error_response(body: &RequestBody, version: i16, error: &ApiError)
     Some(table::descriptor(body)?.error_body(version, error))
 }
 
-/// Builds the response to a request that is not valid in the connection's current SASL state. Returns `None` if the
-/// API is not supported.
+/// Builds the response with which a driver fails a whole request. Returns `None` if the API is not supported.
 #[must_use]
-pub fn illegal_sasl_state(body: &RequestBody, version: i16) -> Option<ResponseBody> {
-    error_response(body, version, &ErrorCode::IllegalSaslState.into())
+pub fn failure(body: &RequestBody, version: i16, code: ErrorCode) -> Option<ResponseBody> {
+    error_response(body, version, &code.into())
 }
 
 /// Checks a request's permissions, and removes its denied entries. If nothing may be served, returns `Err` with the

@@ -108,6 +108,9 @@ pub struct NodeConfig {
     /// Whether `node.id` was just auto-assigned, in which case another new node may have picked the same id. Set by the
     /// driver.
     pub is_id_provisional: bool,
+    /// The lowest producer id that the controller allocates. A driver raises it when it replaces a cluster whose
+    /// producers may still be running.
+    pub first_producer_id: i64,
     /// Whether a new broker must have every listener that all other brokers have. The driver sets this for `--join`,
     /// because an operator who uses that flag may not know the cluster's listeners.
     pub requires_cluster_listeners: bool,
@@ -271,6 +274,7 @@ impl NodeConfig {
         Ok(Self {
             node_id,
             is_id_provisional: false,
+            first_producer_id: 0,
             requires_cluster_listeners: false,
             has_unchecked_defaults: false,
             is_broker,

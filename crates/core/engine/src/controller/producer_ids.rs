@@ -19,7 +19,7 @@ impl Controller {
         if let Err(code) = self.check_epoch(request.broker_id, request.broker_epoch) {
             return error_response(code);
         }
-        let producer_id_start = self.image.producer_ids.next_producer_id;
+        let producer_id_start = self.image.producer_ids.next_producer_id.max(self.config.first_producer_id);
         let Some(next_producer_id) = producer_id_start.checked_add(i64::from(BLOCK_SIZE)) else {
             return error_response(ErrorCode::UnknownServerError);
         };

@@ -81,7 +81,7 @@ impl Node {
         let api = request.body.api_key();
         match (from, Route::of(listener_of(from), api)) {
             (Requester::Client(_) | Requester::Peer(_), Some(Route::Authentication)) => {
-                let response = api::illegal_sasl_state(&request.body, request.version);
+                let response = api::failure(&request.body, request.version, ErrorCode::IllegalSaslState);
                 self.broker(io).1.respond(request.id, response.expect("an API with a route has a descriptor"));
             }
             (Requester::Client(_), Some(_)) if self.broker.is_stopping() => {

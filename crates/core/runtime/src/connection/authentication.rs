@@ -12,7 +12,7 @@
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use ottla_access::Principal;
-use ottla_engine::api::illegal_sasl_state;
+use ottla_engine::api::failure;
 use ottla_engine::{Mono, Now};
 use ottla_protocol::ErrorCode;
 use ottla_protocol::frame::{DecodedRequest, EncodedFrame, RequestHeader, decode_supported_request, encode_response};
@@ -149,7 +149,7 @@ impl Authentication {
                 return Action::Verify(session, body.auth_bytes, Exchange { mechanism, header: Some(header) });
             }
             (State::Exchanging { .. }, Some((header, body))) => {
-                let response = illegal_sasl_state(&body, header.version);
+                let response = failure(&body, header.version, ErrorCode::IllegalSaslState);
                 let outcome = response.map(|body| Outcome::respond(&header, body)).unwrap_or_default();
                 outcome.and_fail(format!("received {api} instead of SaslAuthenticate"))
             }

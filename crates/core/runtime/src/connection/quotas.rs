@@ -224,7 +224,8 @@ impl Throttle {
         self.busy_micros.fetch_add(u64::try_from(time.as_micros()).unwrap_or_default(), Ordering::Relaxed);
     }
 
-    fn mute(&self, now: Mono, delay_ms: u32) {
+    /// Mutes the connection for at least `delay_ms` from `now`.
+    pub fn mute(&self, now: Mono, delay_ms: u32) {
         if delay_ms > 0 {
             self.muted_until.fetch_max(now.plus_ms(delay_ms.into()).as_micros(), Ordering::Relaxed);
         }

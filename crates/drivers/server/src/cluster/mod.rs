@@ -3,8 +3,8 @@
 mod configs;
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
+use std::{fmt, fs};
 
 use axum::Router;
 use futures_util::StreamExt as _;
@@ -16,6 +16,7 @@ use tracing::Instrument as _;
 
 pub use self::configs::cluster_configs;
 use crate::config::{NodeConfig, Origin, Sources, resolve};
+use crate::faults::Faults;
 use crate::http::NodeView;
 use crate::node::{NodeError, PreparedNode, RunningNode};
 use crate::ready::{Addresses, bootstrap_servers};
@@ -24,6 +25,8 @@ use crate::temp_dir::TempDir;
 /// The properties that [`cluster_configs`] replaces, whatever their values.
 const ASSIGNED: [&str; 5] =
     ["node.id", "broker.id", "process.roles", "controller.quorum.voters", "controller.quorum.bootstrap.servers"];
+/// A producer can outlive a reset. If a new one got the same id, its batches would be dropped as duplicates.
+const PRODUCER_IDS_PER_RESET: i64 = 1_000_000_000;
 
 /// Nodes that are each a broker and a voter, with ids from 1. Each has its own ports, log directories and threads.
 ///
@@ -33,6 +36,7 @@ pub struct Cluster {
     /// Includes the ports bound at the first start, so that a restart reuses them.
     configs: BTreeMap<i32, NodeConfig>,
     routes: Arc<dyn Fn(NodeView) -> Router + Send + Sync>,
+    faults: Faults,
     /// Declared last, so that it is removed after the nodes have stopped.
     data: Option<TempDir>,
 }
@@ -88,11 +92,13 @@ impl Cluster {
         }
         let voters: Vec<_> = prepared.iter_mut().filter_map(|node| as_voter(node.config())).collect();
         let configs = prepared.iter_mut().map(PreparedNode::config).map(|config| {
-            config.quorum.voters.clone_from(&voters);
+            if config.quorum.voters.iter().any(|(_, endpoint)| endpoint.port == 0) {
+                config.quorum.voters.clone_from(&voters);
+            }
             (config.node_id.get(), config.clone())
         });
-        let mut cluster =
-            Self { running: BTreeMap::new(), configs: configs.collect(), routes: Arc::new(routes), data: None };
+        let (configs, routes) = (configs.collect(), Arc::new(routes));
+        let mut cluster = Self { running: BTreeMap::new(), configs, routes, faults: Faults::default(), data: None };
         for node in prepared {
             cluster.run(node).await?;
         }
@@ -101,8 +107,9 @@ impl Cluster {
 
     async fn run(&mut self, mut node: PreparedNode) -> Result<&mut RunningNode, NodeError> {
         let (id, routes) = (node.config().node_id.get(), Arc::clone(&self.routes));
-        let starting = node.start(self.configs.len(), move |view| routes(view));
+        let starting = node.start(self.configs.len(), Some(self.faults.clone()), move |view| routes(view));
         let node = starting.instrument(tracing::error_span!("node", id)).await?;
+        self.configs.entry(id).and_modify(|config| config.cluster_id.clone_from(&node.addresses().cluster_id));
         Ok(self.running.entry(id).or_insert(node))
     }
 
@@ -160,6 +167,34 @@ impl Cluster {
         }
         let node = PreparedNode::bind(config).instrument(tracing::error_span!("node", id)).await?;
         self.run(node).await
+    }
+
+    /// Returns the rules that inject faults into the requests of clients. Initially there are none.
+    #[must_use]
+    pub const fn faults(&self) -> &Faults {
+        &self.faults
+    }
+
+    /// Removes all fault rules and **the nodes' log directories**, starts all nodes again, and waits until they are
+    /// ready. The cluster keeps its id and its ports.
+    ///
+    /// # Errors
+    /// A directory cannot be removed, or a node cannot start.
+    pub async fn reset(&mut self) -> Result<(), NodeError> {
+        join_all(std::mem::take(&mut self.running).into_values().map(RunningNode::kill)).await;
+        self.faults.clear();
+        for config in self.configs.values_mut() {
+            config.first_producer_id += PRODUCER_IDS_PER_RESET;
+            for dir in config.log_dirs.iter().chain([&config.metadata_log_dir]) {
+                if fs::exists(dir)? {
+                    fs::remove_dir_all(dir)?;
+                }
+            }
+        }
+        for id in Vec::from_iter(self.configs.keys().copied()) {
+            self.restart(id).await?;
+        }
+        self.ready().await
     }
 
     /// Waits until a running node hits a fatal error, and returns its id and the error.

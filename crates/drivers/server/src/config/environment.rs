@@ -23,14 +23,16 @@ const CLUSTER_ID_KEY: &str = "ottla.cluster.id";
 /// The image's cluster id when `CLUSTER_ID` is not set.
 const IMAGE_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// The variables that configure the command line rather than the node.
-const NOT_SETTINGS: [&str; 10] = [
+const NOT_SETTINGS: [&str; 12] = [
     "KAFKA_CREATE_TOPICS",
     "OTTLA_BOOTSTRAP",
     "OTTLA_CONNECT",
+    "OTTLA_FAULT_URL",
     "OTTLA_LOG",
     "OTTLA_LOG_FORMAT",
     "OTTLA_NO_EXPLORER",
     "OTTLA_REGISTRY",
+    "OTTLA_TEST_FAULT_PORT",
     "OTTLA_TEST_INIT",
     "OTTLA_TEST_MODE",
     "OTTLA_WEB_DIR",

@@ -29,7 +29,6 @@ use super::Net;
 use super::close_reason::CloseReason;
 use super::open_connections::Registration;
 use super::request::{self, Incoming};
-use super::split_request;
 use super::transport::Transport;
 use super::writer::{WriteStatus, Writer};
 use crate::frame::{Frame, FrameError, FrameReader, MAX_READ};
@@ -161,8 +160,8 @@ impl Connection {
     /// Submits complete frames to the core, stopping at the first one that must be deferred.
     fn submit_frames(&mut self) {
         let mut batch = Vec::new();
-        // There is at most one split request, because later requests are not pipelined behind it.
-        let mut split = None;
+        // There is at most one task, because later requests are not pipelined behind its request.
+        let mut task = None;
         while self.draining.is_none() {
             let frame = match self.deferred.take().map_or_else(|| self.reader.next_frame(), |frame| Ok(Some(frame))) {
                 Ok(Some(frame)) => frame,
@@ -186,7 +185,7 @@ impl Connection {
             }
             match request::decode(&self.net, &self.registration.peer, &self.origin, frame, None) {
                 Ok(Incoming::Request(request, responder)) => batch.push((request, responder)),
-                Ok(Incoming::Split(request)) => split = Some(request),
+                Ok(Incoming::Task(future)) => task = Some(future),
                 Ok(Incoming::Completed) => {}
                 Ok(Incoming::Expensive(frame)) => {
                     self.deferred = Some(frame);
@@ -202,8 +201,8 @@ impl Connection {
         } else if !batch.is_empty() {
             self.net.driver.submit_coalesced(self.registration.peer.origin.connection, batch);
         }
-        if let Some(request) = split {
-            tokio::spawn(split_request::serve(Arc::clone(&self.net), request));
+        if let Some(task) = task {
+            tokio::spawn(task);
         }
     }
 
@@ -213,7 +212,9 @@ impl Connection {
     fn may_submit(&self, frame: &Frame) -> bool {
         let is_ordinary = frame.cost() == Cost::Cheap && !self.is_for_authentication(frame);
         let is_open = self.writer.is_empty() && self.muted_until.is_none();
-        is_ordinary && is_open && self.registration.peer.outbox.may_start(&frame.bytes)
+        let outbox = &self.registration.peer.outbox;
+        let is_serial = self.net.injector.as_ref().is_some_and(|it| it.faults.can_fire());
+        is_ordinary && is_open && if is_serial { outbox.in_flight() == 0 } else { outbox.may_start(&frame.bytes) }
     }
 
     /// Sends completed responses in request order, stopping at the first request that is still pending. Returns true if

@@ -5,6 +5,7 @@ mod close_reason;
 mod closed_connections;
 mod connection;
 mod diagnostics;
+mod injection;
 mod memory_pressure;
 mod open_connections;
 mod outbox;
@@ -30,11 +31,13 @@ use tokio::sync::Semaphore;
 
 use crate::driver::{Clock, Driver, SecuritySink};
 use crate::fairness::FairSemaphore;
+use crate::faults::Faults;
 use crate::frame::budget::Budget;
 use crate::security::Security;
 use accept::AcceptRate;
 use closed_connections::ClosedConnections;
 pub(crate) use diagnostics::rebalance_to_json;
+use injection::Injector;
 use open_connections::OpenConnections;
 use request_stats::RequestStats;
 use traffic_history::TrafficHistory;
@@ -78,6 +81,7 @@ pub struct Net {
     semaphores: Semaphores,
     security: Arc<Security>,
     accept_rate: AcceptRate,
+    injector: Option<Injector>,
     /// The number of users deleted since startup.
     deleted_users: AtomicU64,
     pub(crate) traffic_history: Arc<TrafficHistory>,
@@ -142,6 +146,7 @@ impl Net {
         limits: Limits,
         security: Arc<Security>,
         config: &NodeConfig,
+        faults: Option<Faults>,
     ) -> Arc<Self> {
         let net = Arc::new(Self {
             driver,
@@ -155,6 +160,7 @@ impl Net {
             semaphores: Semaphores::default(),
             security,
             accept_rate: AcceptRate::of(config),
+            injector: faults.map(|faults| Injector { faults, node: config.node_id, clock }),
             deleted_users: AtomicU64::new(0),
             traffic_history: Arc::default(),
         });

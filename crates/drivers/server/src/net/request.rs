@@ -7,16 +7,18 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
+use futures_util::future::BoxFuture;
 use ottla_access::acl::{Action, CLUSTER_NAME, Operation, ResourceType};
 use ottla_engine::api::{ListenerType, Split, is_node_request};
 use ottla_engine::effect::{Deferred, Response};
 use ottla_engine::input::{ConnectionId, Origin, Request};
 use ottla_protocol::messages::ApiKey;
-use ottla_runtime::connection::{Admitted, Cost, Decoded, Meter, Outcome};
+use ottla_runtime::connection::{Admitted, Cost, Decoded, Meter, Outcome, RequestHead};
 
+use super::injection::Start;
 use super::peer::Peer;
 use super::request_stats::RequestTimer;
-use super::split_request::SplitRequest;
+use super::split_request::{self, SplitRequest};
 use super::{Net, diagnostics};
 use crate::driver::{Clock, Responder};
 use crate::fairness::{FairPermit, FairSemaphore, Owner};
@@ -26,8 +28,8 @@ use crate::frame::Frame;
 pub(super) enum Incoming {
     /// A request for the core.
     Request(Box<Request>, Box<dyn Responder>),
-    /// A request that is served in parts.
-    Split(Box<SplitRequest>),
+    /// A request that needs a task of its own, because it is served in parts or must wait.
+    Task(BoxFuture<'static, ()>),
     /// A request whose response is already in the outbox.
     Completed,
     /// An expensive request, which must be decoded again once it has a permit.
@@ -49,13 +51,13 @@ pub(super) fn semaphore<'a>(net: &'a Net, frame: &Frame) -> Option<&'a FairSemap
 /// Fails if the request is malformed or unsupported, or comes from a client beyond the connection limit. The caller
 /// must then close the connection.
 pub(super) fn decode(
-    net: &Net,
+    net: &Arc<Net>,
     peer: &Arc<Peer>,
     origin: &Arc<Origin>,
     frame: Frame,
     permit: Option<FairPermit>,
 ) -> Result<Incoming, String> {
-    let received = match net.admission.decode(peer.listener_type, origin, &frame.bytes, frame.cost())? {
+    let mut received = match net.admission.decode(peer.listener_type, origin, &frame.bytes, frame.cost())? {
         Decoded::Request(received) => received,
         Decoded::Unsupported(head, response) => {
             peer.outbox.complete(peer.outbox.push(head, (frame.charge, None)), Outcome::Frame(response));
@@ -73,24 +75,63 @@ pub(super) fn decode(
         return Err("the connection limit is reached, and the remaining connections are reserved for nodes".to_owned());
     }
     let timer = net.request_stats.begin(request, peer.listener_type);
-    let Admitted { head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
+    let injector = net.injector.as_ref().filter(|_| peer.listener_type == ListenerType::Broker);
+    let fault = injector.and_then(|it| Some((it, it.intercept(&net.driver, peer, &mut received.request)?)));
+    let Admitted { mut head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
+    let is_split = matches!(split, Split::Parts(_));
+    head.pipelined_api = head.pipelined_api.filter(|_| fault.is_none());
     // A request that fits in one step no longer needs its permit.
-    let number = peer.outbox.push(head, (frame.charge, permit.filter(|_| matches!(split, Split::Parts(_)))));
-    let peer = Arc::clone(peer);
-    Ok(match split {
-        Split::Whole(request) => {
-            let responder = Box::new(OutboxResponder { peer, number, meter, timer, clock: net.clock });
-            let responder = diagnostics::attach(net, &request, responder);
-            Incoming::Request(request, responder)
+    let number = peer.outbox.push(head, (frame.charge, permit.filter(|_| is_split)));
+    let large = (!matches!(split, Split::Whole(_))).then_some(head);
+    let responder = Box::new(OutboxResponder { peer: Arc::clone(peer), number, meter, timer, clock: net.clock, large });
+    let (start, responder) = match fault {
+        Some((injector, fault)) => injector.inject(fault, peer, responder),
+        None => (Start::Now, responder as Box<dyn Responder>),
+    };
+    Ok(match start {
+        Start::Now => prepare(net, peer, number, split, responder),
+        Start::After(faults, wait) => {
+            let (net, peer) = (Arc::clone(net), Arc::clone(peer));
+            Incoming::Task(Box::pin(async move {
+                faults.wait(wait).await;
+                prepare(&net, &peer, number, split, responder).start(&net);
+            }))
         }
-        Split::Parts(parts) => Incoming::Split(Box::new(SplitRequest { parts, peer, meter, timer, number, head })),
-        Split::Rejected(body) => {
-            let response = Response::Body(Box::new(body));
-            timer.finish(&response);
-            peer.outbox.complete(number, head.encode(response));
+        Start::Never(response) => {
+            responder.respond(response, false);
             Incoming::Completed
         }
     })
+}
+
+/// `number` is the request's place in the outbox.
+fn prepare(net: &Arc<Net>, peer: &Arc<Peer>, number: u64, split: Split, responder: Box<dyn Responder>) -> Incoming {
+    match split {
+        Split::Whole(request) => {
+            let responder = diagnostics::attach(net, &request, responder);
+            Incoming::Request(request, responder)
+        }
+        Split::Parts(parts) => {
+            let request = Box::new(SplitRequest { parts, peer: Arc::clone(peer), number, responder });
+            Incoming::Task(Box::pin(split_request::serve(Arc::clone(net), request)))
+        }
+        Split::Rejected(body) => {
+            responder.respond(Response::Body(Box::new(body)), false);
+            Incoming::Completed
+        }
+    }
+}
+
+impl Incoming {
+    /// Starts a request on its own, instead of in a batch.
+    pub(super) fn start(self, net: &Net) {
+        match self {
+            Self::Request(request, responder) => net.driver.submit([(request, responder)]),
+            Self::Task(task) => drop(tokio::spawn(task)),
+            Self::Completed => {}
+            Self::Expensive(_) => unreachable!("a request that is started on its own has a permit or is decoded"),
+        }
+    }
 }
 
 /// Applies the connection limits to a connection that has not been admitted yet.
@@ -116,6 +157,8 @@ struct OutboxResponder {
     meter: Option<Meter>,
     timer: RequestTimer,
     clock: Clock,
+    /// Set if the response may be large. Encoding it is slow, so that is not left to a network thread.
+    large: Option<RequestHead>,
 }
 
 impl Responder for OutboxResponder {
@@ -128,7 +171,11 @@ impl Responder for OutboxResponder {
             meter.finish(&self.peer.throttle, &mut response, self.clock.mono());
         }
         self.timer.finish(&response);
-        self.peer.outbox.complete_batched(self.number, Outcome::Response(response), more_follow);
+        let outcome = match self.large {
+            Some(head) => head.encode(response),
+            None => Outcome::Response(response),
+        };
+        self.peer.outbox.complete_batched(self.number, outcome, more_follow);
     }
 
     fn build_and_respond(self: Box<Self>, response: Deferred<Response>) {

@@ -11,12 +11,10 @@ use std::time::{Duration, Instant};
 use ottla_engine::api::RequestParts;
 use ottla_engine::effect::Response;
 use ottla_engine::input::ConnectionId;
-use ottla_runtime::connection::{Meter, RequestHead};
 use tokio::sync::oneshot;
 
 use super::Net;
 use super::peer::Peer;
-use super::request_stats::RequestTimer;
 use crate::driver::Responder;
 
 /// A split request and its slot in the connection's outbox.
@@ -24,10 +22,8 @@ use crate::driver::Responder;
 pub(super) struct SplitRequest {
     pub(super) parts: RequestParts,
     pub(super) peer: Arc<Peer>,
-    pub(super) meter: Option<Meter>,
-    pub(super) timer: RequestTimer,
     pub(super) number: u64,
-    pub(super) head: RequestHead,
+    pub(super) responder: Box<dyn Responder>,
 }
 
 /// Forwards the response for one part to the task that serves the request.
@@ -93,13 +89,7 @@ fn serve_slice(net: &Net, mut request: Box<SplitRequest>, response: Option<Respo
             return Slice::Expired(request);
         }
         let Some(part) = request.parts.next_part() else {
-            let mut response = request.parts.into_response();
-            if let Some(meter) = request.meter {
-                meter.finish(&request.peer.throttle, &mut response, net.clock.mono());
-            }
-            request.timer.finish(&response);
-            // Encoding a large response is slow, so do not leave it to a network thread.
-            request.peer.outbox.complete(request.number, request.head.encode(response));
+            request.responder.respond(request.parts.into_response(), false);
             return Slice::Done;
         };
         let (sender, mut receiver) = oneshot::channel();

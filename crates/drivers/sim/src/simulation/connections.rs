@@ -10,6 +10,7 @@ use ottla_collections::OrdMap;
 use ottla_engine::input::{ConnectionId, Origin};
 use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::ApiKey;
+use ottla_runtime::faults::Amendment;
 
 use super::host::Host;
 use super::machine::{ADMIN, Listener, Sender, Task, host};
@@ -69,6 +70,8 @@ pub(super) struct Connection {
     pub(super) in_flight: VecDeque<InFlightCall>,
     /// The topics of each pending Produce request with acks=all, by correlation id.
     pub(super) acks_all_requests: OrdMap<i32, Vec<TopicId>>,
+    /// What fault rules do to the responses of pending requests, by correlation id.
+    pub(super) amendments: OrdMap<i32, Amendment>,
     /// Whether a `CallTimeout` event is scheduled.
     pub(super) has_timeout_check: bool,
     /// Whether a `PartitionTimeout` event is scheduled.
@@ -113,6 +116,7 @@ impl Connections {
             backlog: VecDeque::new(),
             in_flight: VecDeque::new(),
             acks_all_requests: OrdMap::new(),
+            amendments: OrdMap::new(),
             has_timeout_check: false,
             has_partition_timeout: false,
             drops_requests: false,

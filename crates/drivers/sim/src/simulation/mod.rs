@@ -42,6 +42,7 @@ mod queue;
 mod raw;
 mod reassignments;
 mod replicas;
+mod request_faults;
 mod schemas;
 mod setup;
 mod share_bugs;
@@ -57,6 +58,7 @@ mod wire;
 use ottla_engine::input::ConnectionId;
 use ottla_protocol::ids::{Offset, TopicId};
 use ottla_protocol::log::LogId;
+use ottla_runtime::faults::Rules;
 
 use self::clients::SimClient;
 use self::connections::{Connections, Packet};
@@ -187,6 +189,7 @@ pub struct Simulation {
     pauses: Pauses,
     disk_swaps: DiskSwaps,
     late_requests: LateRequests,
+    rules: Rules,
     /// The fault to inject into the next coordinator that ends a transaction.
     coordinator_fault: Option<CoordinatorFault>,
     network: Random,
@@ -242,6 +245,7 @@ impl Simulation {
             machines,
             connections: Connections::default(),
             clients: if plan.has_workload() { clients::build_clients(seed, &plan) } else { Vec::new() },
+            rules: request_faults::rules_of(seed, &plan),
             plan,
             now: 0,
             epoch_ms: EPOCH_MS,

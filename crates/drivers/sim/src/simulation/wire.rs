@@ -8,7 +8,7 @@ use ottla_runtime::connection::Received;
 use super::connections::{Caller, Packet};
 use super::leaders::produced_topics;
 use super::machine::OutgoingResponse;
-use super::{ConnectionId, Host, Observation, ScheduledEvent, Simulation};
+use super::{ConnectionId, Host, Observation, ScheduledEvent, Simulation, request_faults};
 use crate::checkers::Anomaly;
 use crate::client::{Client, ClientEvent, ClientIo};
 use crate::history::Server;
@@ -29,7 +29,7 @@ impl Simulation {
         if !self.plan.has_workload() {
             return self.machines[machine].on_request(self.now, self.epoch_ms, received);
         }
-        if self.maybe_delay(machine, &received.request) {
+        if self.maybe_intercept(machine, &mut received) || self.maybe_delay(machine, &received.request) {
             return;
         }
         let (id, server) = (received.request.origin.connection, Server { machine, incarnation });
@@ -57,7 +57,10 @@ impl Simulation {
         if self.plan.has_workload() && self.on_probe_response(id, body.as_ref()) {
             return;
         }
-        let Some(mut body) = body else { return self.reset(id) };
+        let amendment = self.connections.get_mut(id).and_then(|it| it.amendments.remove(&correlation_id));
+        let Some(mut body) = body.and_then(|body| request_faults::amend(body, amendment)) else {
+            return self.reset(id);
+        };
         if self.plan.has_workload() {
             self.plan.bug.tamper_with_share_response(&mut body, &mut self.faults);
             self.record_share_response(id, &body);

@@ -58,6 +58,7 @@ impl Api for FetchRequest {
             |partition_index| PartitionData { partition_index, error_code, high_watermark: -1, ..Default::default() };
         let topics = self.topics.iter().map(|topic| FetchableTopicResponse {
             topic: topic.topic.clone(),
+            topic_id: topic.topic_id,
             partitions: topic.partitions.iter().map(|it| failed(it.partition)).collect(),
             ..Default::default()
         });

@@ -7,15 +7,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ottla_engine::Mono;
-use tokio::runtime::Handle;
 use tokio::time::Sleep;
 
 use super::Connection;
 use crate::fairness::{FairPermit, FairSemaphore, Owner};
 use crate::frame::Frame;
 use crate::net::close_reason::CloseReason;
-use crate::net::request::{self, Incoming};
-use crate::net::{Net, split_request};
+use crate::net::{Net, request};
 
 impl Connection {
     /// Waits until another round may make progress.
@@ -68,19 +66,9 @@ impl Connection {
     /// Decodes and submits an expensive request on a blocking thread, to keep it off the network threads.
     async fn submit_expensive(&self, frame: Frame, permit: FairPermit) -> Result<(), CloseReason> {
         let (net, peer) = (Arc::clone(&self.net), Arc::clone(&self.registration.peer));
-        let (origin, runtime) = (Arc::clone(&self.origin), Handle::current());
+        let origin = Arc::clone(&self.origin);
         let served = tokio::task::spawn_blocking(move || {
-            match request::decode(&net, &peer, &origin, frame, Some(permit))? {
-                Incoming::Request(request, responder) => net.driver.submit([(request, responder)]),
-                Incoming::Split(request) => drop(runtime.spawn(split_request::serve(net, request))),
-                Incoming::Completed => {}
-                Incoming::Expensive(_) => {
-                    return Err(
-                        "internal error: an expensive request was deferred although it holds a permit".to_owned()
-                    );
-                }
-            }
-            Ok(())
+            request::decode(&net, &peer, &origin, frame, Some(permit)).map(|request| request.start(&net))
         });
         served.await.map_err(|_| CloseReason::Disconnected)?.map_err(CloseReason::Rejected)
     }

@@ -1,0 +1,75 @@
+//! The actions on partitions.
+
+use std::time::Duration;
+
+use ottla_client::admin::{Election, Results};
+use ottla_client::{Admin, ErrorCode, NodeId, Offset, TopicPartition};
+
+use crate::error::{Error, Result};
+
+pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
+pub(super) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+/// How often an action checks whether it has taken effect. The caller limits the total time.
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// Makes DeleteRecords delete up to the high watermark.
+const HIGH_WATERMARK: i64 = -1;
+
+/// Makes `node`, or any other broker, the preferred replica and then the leader. Returns that broker.
+pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node: Option<i32>) -> Result<NodeId> {
+    let metadata = admin.metadata().await?;
+    let state = metadata.partition(partition).ok_or_else(|| Error::usage(format!("{partition} does not exist")))?;
+    let mut brokers = state.isr.iter().copied().chain(metadata.brokers.iter().map(|broker| broker.id));
+    let leader = match node {
+        Some(id) => brokers.find(|it| it.get() == id).ok_or_else(|| format!("node {id} is not running")),
+        None => brokers.find(|it| Some(*it) != state.leader).ok_or_else(|| "this needs another node".to_owned()),
+    };
+    let leader = leader.map_err(Error::usage)?;
+    // A broker without a replica replaces the last one, so that the replication factor stays.
+    let others = state.replicas.iter().copied().filter(|it| *it != leader);
+    let replicas = [leader].into_iter().chain(others).take(state.replicas.len()).collect();
+    all(admin.alter_partition_reassignments([(partition.clone(), Some(replicas))]).await)?;
+    while admin.metadata().await?.partition(partition).is_none_or(|it| it.leader != Some(leader)) {
+        let is_pending = |code| matches!(code, ErrorCode::PreferredLeaderNotAvailable | ErrorCode::ElectionNotNeeded);
+        match all(admin.elect_leaders(Election::Preferred, [partition.clone()]).await) {
+            Err(error) if !error.code().is_some_and(is_pending) => return Err(error.into()),
+            _ => tokio::time::sleep(POLL_INTERVAL).await,
+        }
+    }
+    Ok(leader)
+}
+
+/// Returns the partition of an internal topic whose leader coordinates `id`.
+pub(super) async fn coordinator_partition(admin: &Admin, topic: &str, id: &str) -> Result<TopicPartition> {
+    // The first lookup of a coordinator creates the topic. The id itself need not exist.
+    if topic == OFFSETS_TOPIC {
+        drop(admin.find_group_coordinators([id.to_owned()]).await);
+    } else {
+        drop(admin.describe_transactions([id.to_owned()]).await);
+    }
+    let count = admin.describe_topic(topic).await?.partitions.len().try_into().unwrap_or(i32::MAX);
+    Ok(TopicPartition::new(topic, ottla_protocol::group::coordinator_partition(id, count).get()))
+}
+
+pub(super) async fn delete_records(
+    admin: &Admin,
+    topic: &str,
+    partition: Option<i32>,
+    offset: Option<u64>,
+) -> Result<String> {
+    let described = admin.describe_topic(topic).await?;
+    let selected = described.topic_partitions().filter(|it| partition.is_none_or(|index| index == it.partition.get()));
+    let offset = Offset::new(offset.map_or(HIGH_WATERMARK, |it| it.try_into().unwrap_or(i64::MAX)));
+    let mut starts = Vec::new();
+    for (partition, start) in admin.delete_records(Vec::from_iter(selected.map(|it| (it, offset)))).await {
+        let start = start.map_err(|error| Error::from(error).context(format!("cannot delete from {partition}")))?;
+        starts.push(format!("{partition} starts at offset {start}."));
+    }
+    if starts.is_empty() {
+        return Err(Error::usage(format!("the topic {topic} has no such partition")));
+    }
+    Ok(starts.join(" "))
+}
+
+fn all<K>(results: Results<K, ()>) -> ottla_client::Result<()> {
+    results.into_values().collect()
+}

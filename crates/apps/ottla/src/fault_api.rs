@@ -1,0 +1,156 @@
+//! The HTTP API with which a test injects faults. `docs/faults.md` describes it.
+//!
+//! It has a port of its own, because it must outlive the nodes that it stops.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use axum::extract::rejection::JsonRejection;
+use axum::extract::{Path, RawQuery, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use axum::{Json, Router};
+use ottla_cli::{Action, NodeAction};
+use ottla_server::faults::{ActiveRule, EXEMPT_CLIENT_ID, Faults, Rule};
+use ottla_server::http::AllowedHosts;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::net::TcpListener;
+use tokio::sync::{mpsc, oneshot};
+
+use crate::test_mode::OwnAddresses;
+
+/// What only the owner of the nodes can do.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Command {
+    Node(NodeAction),
+    Reset,
+}
+
+/// A command, and where to send a sentence about its outcome.
+pub(crate) type Call = (Command, oneshot::Sender<Result<String, String>>);
+
+/// The state of the handlers.
+pub(crate) struct FaultApi {
+    pub(crate) faults: Faults,
+    pub(crate) nodes: Vec<i32>,
+    pub(crate) own: OwnAddresses,
+    pub(crate) calls: mpsc::UnboundedSender<Call>,
+}
+
+type Api = State<Arc<FaultApi>>;
+
+struct Failure(StatusCode, String);
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Wait {
+    #[serde(default)]
+    hits: u64,
+    timeout_ms: Option<u64>,
+}
+
+const DEFAULT_WAIT_MS: u64 = 10_000;
+
+impl FaultApi {
+    /// Serves the API in the background, and returns the address with the actual port.
+    pub(crate) async fn serve(self, address: SocketAddr, hosts: AllowedHosts) -> anyhow::Result<SocketAddr> {
+        let failed = || format!("cannot listen for the fault API on {address}; choose another port with --fault-port");
+        let listener = TcpListener::bind(address).await.with_context(failed)?;
+        let address = listener.local_addr()?;
+        let router = Router::new()
+            .route("/rules", get(list_rules).post(add_rule).delete(remove_rules))
+            .route("/rules/{id}", get(get_rule).delete(remove_rule))
+            .route("/actions", post(perform))
+            .route("/reset", post(reset))
+            .with_state(Arc::new(self));
+        tokio::spawn(axum::serve(listener, hosts.protect(router)).into_future());
+        Ok(address)
+    }
+
+    fn check_node(&self, id: i32) -> Result<(), Failure> {
+        let message = || format!("node {id} does not exist; the nodes are {:?}", self.nodes);
+        self.nodes.contains(&id).then_some(()).ok_or_else(|| invalid(message()))
+    }
+
+    async fn call(&self, command: Command) -> Result<String, String> {
+        let (sender, outcome) = oneshot::channel();
+        drop(self.calls.send((command, sender)));
+        outcome.await.unwrap_or_else(|_| Err("the cluster is shutting down".to_owned()))
+    }
+}
+
+async fn list_rules(State(api): Api) -> Json<Vec<ActiveRule>> {
+    Json(api.faults.list())
+}
+
+async fn add_rule(State(api): Api, rule: Result<Json<Rule>, JsonRejection>) -> Result<Response, Failure> {
+    let Json(rule) = rule?;
+    rule.node.into_iter().try_for_each(|id| api.check_node(id))?;
+    Ok((StatusCode::CREATED, Json(api.faults.add(rule).map_err(invalid)?)).into_response())
+}
+
+async fn remove_rules(State(api): Api) -> Json<Vec<ActiveRule>> {
+    Json(api.faults.clear())
+}
+
+async fn get_rule(
+    State(api): Api,
+    Path(id): Path<u64>,
+    RawQuery(query): RawQuery,
+) -> Result<Json<ActiveRule>, Failure> {
+    let Wait { hits, timeout_ms } = serde_urlencoded::from_str(&query.unwrap_or_default()).map_err(invalid)?;
+    let timeout = Duration::from_millis(timeout_ms.unwrap_or(DEFAULT_WAIT_MS));
+    drop(tokio::time::timeout(timeout, api.faults.wait_for_hits(id, hits)).await);
+    let rule = api.faults.wait_for_hits(id, 0).await.ok_or_else(|| unknown_rule(id))?;
+    if rule.hits < hits {
+        let message = format!("rule {id} has {} of {hits} hits, and has selected {} requests", rule.hits, rule.matches);
+        return Err(Failure(StatusCode::CONFLICT, message));
+    }
+    Ok(Json(rule))
+}
+
+async fn remove_rule(State(api): Api, Path(id): Path<u64>) -> Result<Json<ActiveRule>, Failure> {
+    api.faults.remove(id).map(Json).ok_or_else(|| unknown_rule(id))
+}
+
+async fn perform(State(api): Api, action: Result<Json<Value>, JsonRejection>) -> Result<Json<Value>, Failure> {
+    report(match Action::try_from(action?.0).map_err(invalid)? {
+        Action::Node(action) => api.call(Command::Node(action)).await,
+        Action::Client(action) => action.perform(api.own.cluster(), EXEMPT_CLIENT_ID).await,
+    })
+}
+
+/// Requires JSON, because a web page can send any other POST to any address.
+async fn reset(State(api): Api, body: Result<Json<Value>, JsonRejection>) -> Result<Json<Value>, Failure> {
+    drop(body?);
+    report(api.call(Command::Reset).await)
+}
+
+fn report(outcome: Result<String, String>) -> Result<Json<Value>, Failure> {
+    outcome.map(|message| Json(json!({ "message": message }))).map_err(|error| Failure(StatusCode::CONFLICT, error))
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
+fn invalid(error: impl ToString) -> Failure {
+    Failure(StatusCode::BAD_REQUEST, error.to_string())
+}
+
+fn unknown_rule(id: u64) -> Failure {
+    Failure(StatusCode::NOT_FOUND, format!("rule {id} does not exist"))
+}
+
+impl From<JsonRejection> for Failure {
+    fn from(rejection: JsonRejection) -> Self {
+        invalid(rejection.body_text())
+    }
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        (self.0, Json(json!({ "error": self.1 }))).into_response()
+    }
+}

@@ -1,0 +1,193 @@
+//! The definition of a rule, and what makes one invalid.
+
+use ottla_engine::api::ListenerType;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::messages::ApiKey;
+use serde::{Deserialize, Serialize};
+
+use super::errors;
+use super::selection::{GROUP_APIS, PARTITION_APIS, TRANSACTION_APIS};
+
+/// What a rule does to a request.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Effect {
+    /// The response has the code [`Rule::error`].
+    #[default]
+    Error,
+    /// The connection closes without a response.
+    Disconnect,
+    /// The request waits for [`Rule::ms`].
+    Delay,
+    /// The request waits until the rule is removed.
+    Hold,
+    /// The response has a throttle time of [`Rule::ms`], for which the connection is muted (KIP-219).
+    Throttle,
+}
+
+/// Whether an effect precedes or follows the work of the broker.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum When {
+    /// The broker has not applied the request.
+    #[default]
+    Before,
+    /// The broker has applied the request.
+    After,
+}
+
+/// Changes how the requests that match all of its selectors are answered. `None` selects everything.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Rule {
+    /// What happens to a request.
+    pub effect: Effect,
+    /// When it happens.
+    #[serde(default)]
+    pub when: When,
+    /// The code of [`Effect::Error`].
+    #[serde(default, with = "by_name")]
+    pub error: Option<ErrorCode>,
+    /// The duration of [`Effect::Delay`] and [`Effect::Throttle`].
+    pub ms: Option<u32>,
+    /// Selects an API.
+    #[serde(default, with = "by_name")]
+    pub api: Option<ApiKey>,
+    /// Selects the requests that list this topic. An error fails only its partitions.
+    pub topic: Option<String>,
+    /// Narrows `topic` to one partition.
+    pub partition: Option<i32>,
+    /// Selects the requests that name this group.
+    pub group: Option<String>,
+    /// Selects the requests that name this transactional id.
+    pub transactional_id: Option<String>,
+    /// Selects the requests with this `client.id`.
+    pub client_id: Option<String>,
+    /// Selects the requests to the node with this id.
+    pub node: Option<i32>,
+    /// The number of selected requests that pass before the rule can fire.
+    #[serde(default)]
+    pub skip: u64,
+    /// The highest number of hits.
+    pub times: Option<u64>,
+    /// The probability with which the rule fires, in (0, 1].
+    pub probability: Option<f64>,
+    /// Determines the sequence of decisions for `probability`.
+    #[serde(default)]
+    pub seed: u64,
+}
+
+/// Explains why a rule could never fire, or would simulate something that no broker does.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct InvalidRule(pub String);
+
+impl Rule {
+    pub(super) fn check(&self) -> Result<(), InvalidRule> {
+        self.check_fields().map_err(str::to_owned).and_then(|()| self.check_apis()).map_err(InvalidRule)
+    }
+
+    fn check_fields(&self) -> Result<(), &'static str> {
+        let is_timed = matches!(self.effect, Effect::Delay | Effect::Throttle);
+        let violations = [
+            (self.effect == Effect::Error && self.error.zip(self.api).is_none(), "an error needs `api` and `error`"),
+            (self.effect != Effect::Error && self.error.is_some(), "`error` applies only to the effect error"),
+            (is_timed && self.ms.is_none_or(|ms| ms == 0), "a delay or a throttle needs `ms`, of at least 1"),
+            (!is_timed && self.ms.is_some(), "`ms` applies only to the effects delay and throttle"),
+            (self.partition.is_some() && self.topic.is_none(), "`partition` needs `topic`"),
+            (self.partition.is_some_and(i32::is_negative), "`partition` cannot be negative"),
+            (self.times == Some(0), "`times` must be at least 1; omit it for no limit"),
+            (self.probability.is_some_and(|it| !(it > 0.0 && it <= 1.0)), "`probability` must be above 0 and up to 1"),
+            (self.seed != 0 && self.probability.is_none(), "`seed` needs `probability`"),
+        ];
+        violations.into_iter().find(|(is_violated, _)| *is_violated).map_or(Ok(()), |(_, message)| Err(message))
+    }
+
+    /// Checks that some request can match all selectors, and that it can fail with the rule's error.
+    fn check_apis(&self) -> Result<(), String> {
+        let mut apis = self.api.map_or_else(|| ApiKey::ALL.to_vec(), |api| vec![api]);
+        apis.retain(|api| ListenerType::Broker.supports(*api) && !errors::EXEMPT_APIS.contains(api));
+        if apis.is_empty() {
+            return Err("rules apply only to the APIs that clients use once they are logged in".to_owned());
+        }
+        let topic_apis = [PARTITION_APIS, &[ApiKey::Metadata]].concat();
+        for (field, is_set, selectable) in [
+            ("topic", self.topic.is_some(), &*topic_apis),
+            ("partition", self.partition.is_some(), PARTITION_APIS),
+            ("group", self.group.is_some(), GROUP_APIS),
+            ("transactional_id", self.transactional_id.is_some(), TRANSACTION_APIS),
+        ] {
+            apis.retain(|api| !is_set || selectable.contains(api));
+            if apis.is_empty() {
+                let selectable = list(selectable);
+                return Err(format!("no request can match, because `{field}` selects only these APIs: {selectable}"));
+            }
+        }
+        self.api.zip(self.error).map_or(Ok(()), |(api, error)| self.check_error(api, error))
+    }
+
+    fn check_error(&self, api: ApiKey, error: ErrorCode) -> Result<(), String> {
+        let mut possible = errors::possible(api).ok_or_else(|| {
+            let apis = Vec::from_iter(ApiKey::ALL.iter().copied().filter(|api| errors::possible(*api).is_some()));
+            format!("an error cannot be injected into {}, but only into {}", api.name(), list(&apis))
+        })?;
+        if !possible.contains(&error) {
+            return Err(format!("{} cannot return {}; it can return {}", api.name(), error.name(), list(&possible)));
+        }
+        possible.retain(|code| errors::may_follow_effect(*code));
+        if self.when == When::After && !possible.contains(&error) {
+            let (error, possible) = (error.name(), list(&possible));
+            return Err(format!("{error} means that nothing was applied; use `before`, or one of {possible}"));
+        }
+        Ok(())
+    }
+}
+
+/// A value that JSON refers to by its name in the protocol.
+trait Named: Copy + 'static {
+    const ALL: &[Self];
+    /// Completes "expected ...".
+    const EXPECTED: &str;
+
+    fn name(self) -> &'static str;
+}
+
+impl Named for ApiKey {
+    const ALL: &[Self] = Self::ALL;
+    const EXPECTED: &str = "the name of an API, such as Produce or OffsetCommit";
+
+    fn name(self) -> &'static str {
+        Self::name(self)
+    }
+}
+
+impl Named for ErrorCode {
+    const ALL: &[Self] = Self::ALL;
+    const EXPECTED: &str = "the name of an error code, such as NOT_LEADER_OR_FOLLOWER";
+
+    fn name(self) -> &'static str {
+        Self::name(self)
+    }
+}
+
+fn list<T: Named>(values: &[T]) -> String {
+    Vec::from_iter(values.iter().map(|it| it.name())).join(", ")
+}
+
+mod by_name {
+    use serde::de::{Error as _, Unexpected};
+    use serde::{Deserialize as _, Deserializer, Serialize as _, Serializer};
+
+    use super::Named;
+
+    #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+    pub(super) fn serialize<T: Named, S: Serializer>(value: &Option<T>, to: S) -> Result<S::Ok, S::Error> {
+        value.map(T::name).serialize(to)
+    }
+
+    pub(super) fn deserialize<'de, T: Named, D: Deserializer<'de>>(from: D) -> Result<Option<T>, D::Error> {
+        let Some(name) = Option::<String>::deserialize(from)? else { return Ok(None) };
+        let value = T::ALL.iter().copied().find(|it| it.name().eq_ignore_ascii_case(&name));
+        value.map(Some).ok_or_else(|| D::Error::invalid_value(Unexpected::Str(&name), &T::EXPECTED))
+    }
+}
