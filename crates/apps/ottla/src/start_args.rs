@@ -95,9 +95,12 @@ impl StartArgs {
     /// Returns the log filter. A demo on a terminal is quiet, because the lines about its topics and groups would
     /// scroll the banner away. It still confirms the commands that stop and start its nodes.
     pub(crate) fn log_levels(&self) -> LogLevels {
-        let is_quiet = self.test || (self.demo && stderr().is_terminal());
-        let default = if is_quiet { "warn,ottla::nodes=info" } else { "info" };
-        self.log_level.clone().unwrap_or_else(|| default.parse().expect("both defaults are valid"))
+        let default = match () {
+            () if self.test => "warn",
+            () if self.demo && stderr().is_terminal() => "warn,ottla::nodes=info",
+            () => "info",
+        };
+        self.log_level.clone().unwrap_or_else(|| default.parse().expect("all defaults are valid"))
     }
 
     /// Checks the flags that depend on test mode. The parser would treat `OTTLA_TEST_MODE=false` like the flag.

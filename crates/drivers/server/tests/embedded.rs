@@ -4,7 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use ottla_client::admin::NewTopic;
-use ottla_client::{Admin, AutoOffsetReset, Consumer, Producer, Record};
+use ottla_client::{Admin, AutoOffsetReset, Consumer, Offset, Producer, Record};
+use ottla_server::faults::{ApiKey, Effect, Rule, When};
 use ottla_server::{Cluster, NodeError};
 
 type Result<T = ()> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -52,7 +53,11 @@ async fn exercise(cluster: &mut Cluster, is_killed: bool) -> Result {
     let servers = cluster.bootstrap_servers();
     Admin::builder(&servers).connect().await?.create_topic(NewTopic::new("orders")).await?;
     let producer = Producer::builder(&servers).connect().await?;
-    producer.send(Record::new("orders").value("first")).await?.await?;
+    let rule = Rule { effect: Effect::Disconnect, when: When::After, api: Some(ApiKey::Produce), ..Rule::default() };
+    let rule = cluster.faults().add(Rule { times: Some(1), ..rule })?;
+    // The producer is idempotent, so its retry adds no second record.
+    assert_eq!(producer.send(Record::new("orders").value("first")).await?.await?.offset, Some(Offset::new(0)));
+    cluster.faults().wait_for_hits(rule.id, 1).await.ok_or("the rule is gone")?;
     producer.close().await?;
 
     if !is_killed {

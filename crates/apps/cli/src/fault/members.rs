@@ -1,6 +1,8 @@
 //! The actions on groups. They send the requests that a member would.
 
-use ottla_client::admin::{GroupDescription, GroupType, MemberDescription};
+use std::time::Duration;
+
+use ottla_client::admin::{GroupDescription, GroupType};
 use ottla_client::{Admin, ErrorCode, Target};
 use ottla_protocol::messages::join_group_request::JoinGroupRequestProtocol;
 use ottla_protocol::messages::leave_group_request::MemberIdentity;
@@ -67,10 +69,9 @@ async fn rebalance_classic(admin: &Admin, joiner: &Admin, id: &str, group: &Grou
         ottla_client::Error::check(first.error_code, None)?;
     }
     join.member_id.clone_from(&first.member_id);
-    let has_joined = |group: &GroupDescription| group.members.iter().any(|it| it.id == first.member_id);
     tokio::select! {
         joined = joiner.call(coordinator, join) => ottla_client::Error::check(joined?.error_code, None)?,
-        described = wait_for(admin, id, has_joined) => drop(described?),
+        listed = wait_for_member(admin, id, &first.member_id) => listed?,
     }
     leave(admin, id, group, &first.member_id).await
 }
@@ -88,17 +89,37 @@ async fn rebalance_consumer(admin: &Admin, id: &str, group: &GroupDescription) -
     };
     let joined = admin.call(Target::Broker(group.coordinator), join).await?;
     ottla_client::Error::check(joined.error_code, joined.error_message.as_deref())?;
-    let count = |group: &GroupDescription| -> usize {
-        let held = |it: &MemberDescription| it.assignment.as_ref().filter(|_| it.id != member_id).map_or(0, Vec::len);
-        group.members.iter().map(held).sum()
-    };
-    let is_revoking = |now: &GroupDescription| count(now) < count(group);
-    let now = wait_for(admin, id, |now| is_revoking(now) || now.state == STABLE).await?;
-    leave(admin, id, group, &member_id).await?;
-    if !is_revoking(&now) {
+    let group = describe(admin, id).await?;
+    if group.state == STABLE {
+        leave(admin, id, &group, &member_id).await?;
         return Err(Error::usage(format!("a new member of {id} would get no partition; use evict_member")));
     }
+    let (admin, id) = (admin.clone(), id.to_owned());
+    tokio::spawn(async move {
+        let (group_id, member_epoch) = (id.clone(), joined.member_epoch);
+        let heartbeat = ConsumerGroupHeartbeatRequest {
+            group_id,
+            member_id: member_id.clone(),
+            member_epoch,
+            ..Default::default()
+        };
+        let assignment = wait_for_partitions(&admin, Target::Broker(group.coordinator), heartbeat);
+        drop(tokio::time::timeout(Duration::from_millis(TIMEOUT_MS.unsigned_abs().into()), assignment).await);
+        // If this fails, the member's session expires.
+        drop(leave(&admin, &id, &group, &member_id).await);
+    });
     Ok(())
+}
+
+/// Sends heartbeats until the member has a partition, or a request fails.
+async fn wait_for_partitions(admin: &Admin, coordinator: Target, mut heartbeat: ConsumerGroupHeartbeatRequest) {
+    while let Ok(response) = admin.call(coordinator, heartbeat.clone()).await
+        && response.error_code == 0
+        && response.assignment.is_none_or(|it| it.topic_partitions.is_empty())
+    {
+        heartbeat.member_epoch = response.member_epoch;
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
 }
 
 pub(super) async fn expire_offsets(admin: &Admin, id: &str, topic: Option<&str>) -> Result<String> {
@@ -147,14 +168,11 @@ async fn call(admin: &Admin, target: Target, request: RequestBody) -> Result<()>
     Ok(ottla_client::Error::check(first, None)?)
 }
 
-async fn wait_for(admin: &Admin, id: &str, test: impl Fn(&GroupDescription) -> bool) -> Result<GroupDescription> {
-    loop {
-        let group = describe(admin, id).await?;
-        if test(&group) {
-            return Ok(group);
-        }
+async fn wait_for_member(admin: &Admin, id: &str, member_id: &str) -> Result<()> {
+    while !describe(admin, id).await?.members.iter().any(|it| it.id == member_id) {
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+    Ok(())
 }
 
 async fn describe(admin: &Admin, id: &str) -> Result<GroupDescription> {

@@ -218,9 +218,9 @@ async fn members_and_producers_notice_the_actions() {
                 {
                 }
             };
-            tokio::time::timeout(TEST_TIMEOUT, event).await.unwrap();
+            assert!(tokio::time::timeout(TEST_TIMEOUT, event).await.is_ok(), "{group}: {action:?}");
         };
-        let is_assigned = |it: &Rebalance| matches!(it, Rebalance::Assigned(_));
+        let is_assigned = |it: &Rebalance| matches!(it, Rebalance::Assigned(partitions) if !partitions.is_empty());
         expect(None, is_assigned).await;
         expect(Some("rebalance"), |it| matches!(it, Rebalance::Revoking(_))).await;
         expect(None, is_assigned).await;
