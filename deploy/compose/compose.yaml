@@ -12,8 +12,6 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  ulimits:
-    nofile: 524288
   # Healthy means that the node serves clients. To check that its replicas are in sync too, request /readyz.
   healthcheck:
     test: [CMD, ottla, cluster, info, --bootstrap, "localhost:9092", --timeout, 8s]
