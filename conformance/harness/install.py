@@ -129,6 +129,21 @@ def kcat():
         run("apt-get", "install", "-y", "--no-install-recommends", "kcat", env=env)
 
 
+def programs(name, system_tools, conda_tools):
+    """Finds the required programs on PATH.
+
+    `conda_tools` maps those that Debian does not package to their conda-forge packages. They are installed with
+    micromamba, if micromamba is available.
+    """
+    prefix = WORK_DIR / f"{name}-tools"
+    os.environ["PATH"] += os.pathsep + str(prefix / "bin")
+    if not all(map(shutil.which, conda_tools)) and shutil.which("micromamba"):
+        print(f"installing {', '.join(conda_tools)} ...", flush=True)
+        run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", *{*conda_tools.values()})
+    if missing := [tool for tool in (*system_tools, *conda_tools) if not shutil.which(tool)]:
+        raise HarnessError(f"not installed: {', '.join(missing)}; see conformance/README.md")
+
+
 INSTALLERS = {
     "confluent-kafka": python_clients,
     "kafka-python": python_clients,

@@ -3,13 +3,12 @@
 import argparse
 import functools
 import os
-import shutil
 import subprocess
 import sys
 
-from .. import reporting
+from .. import install, reporting
 from ..brokers import ottla_binary
-from ..paths import WORK_DIR, HarnessError, run
+from ..paths import WORK_DIR, HarnessError
 from . import chart_cases, host_cases
 from .containers import Runtime
 
@@ -18,7 +17,6 @@ Helm chart. Restarts their nodes under load. Needs root on Linux."""
 CASES = host_cases.CASES | chart_cases.CASES
 FAILURES = (HarnessError, OSError, subprocess.TimeoutExpired)
 SYSTEM_TOOLS = ["buildah", "curl", "ip", "openssl", "systemd-analyze"]
-# Each program, and its conda-forge package.
 CONDA_TOOLS = {
     "actionlint": "actionlint",
     "docker-compose": "docker-compose",
@@ -44,7 +42,7 @@ def entry():
         return
     directory = WORK_DIR / "run" / str(os.getpid())
     try:
-        install_tools()
+        install.programs("deploy", SYSTEM_TOOLS, CONDA_TOOLS)
         runtime = Runtime(directory, ottla_binary())
     except HarnessError as error:
         sys.exit(f"conformance: {error}")
@@ -53,17 +51,3 @@ def entry():
         for name, case in cases.items()
     )
     reporting.finish(passed, len(cases), directory, options.keep)
-
-
-def install_tools():
-    """Finds the required programs on PATH.
-
-    Programs that Debian does not package are installed with micromamba, if micromamba is available.
-    """
-    prefix = WORK_DIR / "deploy-tools"
-    os.environ["PATH"] += os.pathsep + str(prefix / "bin")
-    if not all(map(shutil.which, CONDA_TOOLS)) and shutil.which("micromamba"):
-        print("installing Helm, Kubernetes and Compose ...", flush=True)
-        run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", *{*CONDA_TOOLS.values()})
-    if missing := [tool for tool in (*SYSTEM_TOOLS, *CONDA_TOOLS) if not shutil.which(tool)]:
-        raise HarnessError(f"not installed: {', '.join(missing)}; see conformance/README.md")
