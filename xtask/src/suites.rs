@@ -90,6 +90,8 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(JAVA_TOOLS),
         Step::new("deploy", "the image, chart, Compose file and unit, with rolling restarts", deploy)
             .needs(&[CC, OPENSSL, PYTHON]),
+        Step::new("containers", "the images with Docker, the Testcontainers modules and Compose", containers)
+            .needs(CLIENT_TOOLS),
         Step::new("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults", monitoring)
             .needs(&[CC, PROMETHEUS, PYTHON]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
@@ -279,6 +281,10 @@ fn client(workspace: &Workspace) -> Result<()> {
 
 fn deploy(workspace: &Workspace) -> Result<()> {
     run_conformance(workspace, &[("deploy", &[])])
+}
+
+fn containers(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("containers", &[])])
 }
 
 fn monitoring(workspace: &Workspace) -> Result<()> {

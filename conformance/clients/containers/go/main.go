@@ -1,0 +1,34 @@
+// Starts a container with the Testcontainers module. harness/containers/modules.py describes the interface.
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"os"
+
+	"github.com/testcontainers/testcontainers-go/modules/kafka"
+)
+
+func main() {
+	if err := run(context.Background(), os.Args[1]); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(ctx context.Context, image string) error {
+	container, err := kafka.Run(ctx, image)
+	if err != nil {
+		return err
+	}
+	brokers, err := container.Brokers(ctx)
+	if err != nil {
+		return err
+	}
+	fmt.Println(brokers[0])
+	if _, err := io.ReadAll(os.Stdin); err != nil {
+		return err
+	}
+	return container.Terminate(ctx)
+}

@@ -1,0 +1,1 @@
+"""Tests of the container images with Docker, the Testcontainers modules and Compose."""
