@@ -141,8 +141,8 @@ def mounted_config(directory):
 
 
 def tls(_directory):
-    """The built-in health check must pass if the HTTP port uses TLS."""
-    wait_until_healthy(docker("run", "--detach", COMPAT_IMAGE, "/etc/kafka/docker/run", "--secure"))
+    """The built-in health check must pass if the HTTP port uses TLS, and if the container has several nodes."""
+    wait_until_healthy(docker("run", "--detach", COMPAT_IMAGE, "/etc/kafka/docker/run", "--secure", "--nodes", "3"))
 
 
 CASES = {
