@@ -60,6 +60,8 @@ pub(crate) struct Metadata {
     topics: OrdMap<Arc<str>, Topic>,
     /// Whether an entry was found to be missing or outdated since the last response.
     is_stale: bool,
+    /// Whether a topic has been added since the last request.
+    pub(crate) has_new_topic: bool,
 }
 
 impl Metadata {
@@ -67,6 +69,7 @@ impl Metadata {
     pub(crate) fn track(&mut self, name: &Arc<str>) {
         if !self.topics.contains_key(name) {
             let status = (!has_valid_length(name)).then_some(Err(ErrorCode::InvalidTopicException));
+            self.has_new_topic |= status.is_none();
             self.topics.insert(Arc::clone(name), Topic { status, ..Topic::default() });
         }
     }

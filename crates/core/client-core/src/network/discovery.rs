@@ -19,6 +19,8 @@ pub(super) struct Refresh {
     /// When the cached metadata was requested.
     requested_us: u64,
     not_before_us: u64,
+    /// Whether the last request has had its response.
+    is_answered: bool,
     /// The number of consecutive responses that changed nothing although the cached metadata was stale.
     unchanged: u32,
 }
@@ -50,12 +52,15 @@ impl<T> Network<T> {
         self.close_bootstrap();
         let is_needed = self.metadata.needs_update()
             || self.clock.has_elapsed(self.refresh.requested_us, self.config.metadata_max_age_ms);
-        if !is_needed || !self.clock.is_due(self.refresh.not_before_us) {
+        // The backoff separates repeated questions. As in Kafka's client, the first one about a topic does not wait.
+        let is_new = self.metadata.has_new_topic && self.refresh.is_answered;
+        if !is_needed || !(is_new || self.clock.is_due(self.refresh.not_before_us)) {
             return;
         }
         let Some(peer) = self.any_broker() else { return };
         // If this broker is unresponsive, try another one long before the request times out.
         self.refresh.not_before_us = self.clock.schedule_after(UNRESPONSIVE_MS);
+        (self.metadata.has_new_topic, self.refresh.is_answered) = (false, false);
         let (topics, may_create) = (self.metadata.topics_to_request(), self.config.allow_auto_create_topics);
         self.send_for(Call::new(peer, ApiKey::Metadata), Purpose::Metadata, |version| MetadataRequest {
             topics: Some(topics),
@@ -72,7 +77,7 @@ impl<T> Network<T> {
         let has_changed = self.metadata.apply(response);
         let unchanged = if was_needed && !has_changed { self.refresh.unchanged.saturating_add(1) } else { 0 };
         let not_before_us = add_ms(self.clock.now_us(), self.retry_backoff_ms(unchanged));
-        self.refresh = Refresh { requested_us, not_before_us, unchanged };
+        self.refresh = Refresh { requested_us, not_before_us, is_answered: true, unchanged };
         if unchanged >= UNCHANGED_RESPONSES_MAX {
             let brokers = self.metadata.brokers.keys().copied().map(Peer::Broker);
             // Skip failing brokers. Each failed connection triggers a metadata update, whose response leads back here,

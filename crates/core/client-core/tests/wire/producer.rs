@@ -71,6 +71,18 @@ fn keys_are_partitioned_like_other_clients() {
 }
 
 #[test]
+fn only_the_first_metadata_request_for_a_topic_skips_the_backoff() {
+    let mut it = producer(&[]);
+    it.client.load_metadata(it.now, "missing");
+    it.advance(0);
+    assert_eq!(std::mem::take(&mut it.requested_topics), ["missing", "t"]);
+    it.advance(50);
+    assert!(it.requested_topics.is_empty());
+    it.advance(200);
+    assert_eq!(it.requested_topics, ["missing", "t"]);
+}
+
+#[test]
 fn sticky_partitioner_switches_partition_per_batch() {
     let mut it = producer(&[("acks", "0")]);
     for _ in 0..10 {
