@@ -20,12 +20,14 @@ pub struct OwnCluster<'a> {
     pub registry_url: Option<&'a str>,
     /// Only the security settings are used. They apply to both the brokers and the schema registry.
     pub properties: &'a [(String, String)],
+    /// `client.id`, unless a client sets its own.
+    pub client_id: &'a str,
 }
 
 impl OwnCluster<'_> {
     pub(crate) fn builder<C: Settings>(self) -> Builder<C> {
         let security = self.properties.iter().filter(|(key, _)| Connector::is_property(key));
-        Builder::new(self.bootstrap).set_all(security.cloned())
+        Builder::new(self.bootstrap).set("client.id", self.client_id).set_all(security.cloned())
     }
 
     pub(crate) fn registry(self) -> Result<Option<Registry>> {

@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use axum::extract::rejection::JsonRejection;
+use axum::extract::rejection::{JsonRejection, PathRejection};
 use axum::extract::{Path, RawQuery, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use ottla_cli::{Action, NodeAction};
-use ottla_server::faults::{ActiveRule, EXEMPT_CLIENT_ID, Faults, Rule};
+use ottla_server::faults::{ActiveRule, Faults, Rule};
 use ottla_server::http::AllowedHosts;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -54,6 +54,7 @@ struct Wait {
 }
 
 const DEFAULT_WAIT_MS: u64 = 10_000;
+const ROUTES: &str = "expected POST /rules, /actions or /reset, or else GET or DELETE /rules or /rules/ID";
 
 impl FaultApi {
     /// Serves the API in the background, and returns the address with the actual port.
@@ -66,14 +67,18 @@ impl FaultApi {
             .route("/rules/{id}", get(get_rule).delete(remove_rule))
             .route("/actions", post(perform))
             .route("/reset", post(reset))
+            .fallback(async || Failure(StatusCode::NOT_FOUND, ROUTES.to_owned()))
+            .method_not_allowed_fallback(async || Failure(StatusCode::METHOD_NOT_ALLOWED, ROUTES.to_owned()))
             .with_state(Arc::new(self));
         tokio::spawn(axum::serve(listener, hosts.protect(router)).into_future());
         Ok(address)
     }
 
-    fn check_node(&self, id: i32) -> Result<(), Failure> {
-        let message = || format!("node {id} does not exist; the nodes are {:?}", self.nodes);
-        self.nodes.contains(&id).then_some(()).ok_or_else(|| invalid(message()))
+    fn check_node(&self, id: Option<i32>) -> Result<(), Failure> {
+        match id.filter(|id| !self.nodes.contains(id)) {
+            Some(id) => Err(invalid(format!("node {id} does not exist; the nodes are {:?}", self.nodes))),
+            None => Ok(()),
+        }
     }
 
     async fn call(&self, command: Command) -> Result<String, String> {
@@ -87,9 +92,9 @@ async fn list_rules(State(api): Api) -> Json<Vec<ActiveRule>> {
     Json(api.faults.list())
 }
 
-async fn add_rule(State(api): Api, rule: Result<Json<Rule>, JsonRejection>) -> Result<Response, Failure> {
-    let Json(rule) = rule?;
-    rule.node.into_iter().try_for_each(|id| api.check_node(id))?;
+async fn add_rule(State(api): Api, rule: Result<Json<Value>, JsonRejection>) -> Result<Response, Failure> {
+    let rule: Rule = serde_json::from_value(rule?.0).map_err(invalid)?;
+    api.check_node(rule.node)?;
     Ok((StatusCode::CREATED, Json(api.faults.add(rule).map_err(invalid)?)).into_response())
 }
 
@@ -99,10 +104,12 @@ async fn remove_rules(State(api): Api) -> Json<Vec<ActiveRule>> {
 
 async fn get_rule(
     State(api): Api,
-    Path(id): Path<u64>,
+    id: Result<Path<u64>, PathRejection>,
     RawQuery(query): RawQuery,
 ) -> Result<Json<ActiveRule>, Failure> {
-    let Wait { hits, timeout_ms } = serde_urlencoded::from_str(&query.unwrap_or_default()).map_err(invalid)?;
+    let Path(id) = id.map_err(invalid)?;
+    let wait = serde_urlencoded::from_str(&query.unwrap_or_default());
+    let Wait { hits, timeout_ms } = wait.map_err(|error| invalid(format!("expected ?hits=N&timeout_ms=N: {error}")))?;
     let timeout = Duration::from_millis(timeout_ms.unwrap_or(DEFAULT_WAIT_MS));
     drop(tokio::time::timeout(timeout, api.faults.wait_for_hits(id, hits)).await);
     let rule = api.faults.wait_for_hits(id, 0).await.ok_or_else(|| unknown_rule(id))?;
@@ -113,14 +120,17 @@ async fn get_rule(
     Ok(Json(rule))
 }
 
-async fn remove_rule(State(api): Api, Path(id): Path<u64>) -> Result<Json<ActiveRule>, Failure> {
+async fn remove_rule(State(api): Api, id: Result<Path<u64>, PathRejection>) -> Result<Json<ActiveRule>, Failure> {
+    let Path(id) = id.map_err(invalid)?;
     api.faults.remove(id).map(Json).ok_or_else(|| unknown_rule(id))
 }
 
 async fn perform(State(api): Api, action: Result<Json<Value>, JsonRejection>) -> Result<Json<Value>, Failure> {
-    report(match Action::try_from(action?.0).map_err(invalid)? {
+    let action = Action::try_from(action?.0).map_err(invalid)?;
+    api.check_node(action.node())?;
+    report(match action {
         Action::Node(action) => api.call(Command::Node(action)).await,
-        Action::Client(action) => action.perform(api.own.cluster(), EXEMPT_CLIENT_ID).await,
+        Action::Client(action) => action.perform(api.own.cluster()).await,
     })
 }
 

@@ -63,6 +63,9 @@ pub(crate) async fn run(
             return Ok(ExitCode::SUCCESS);
         }
     };
+    if args.test {
+        test_mode::hold_clients(cluster.faults());
+    }
     let (line_sender, mut lines) = mpsc::unbounded_channel();
     let is_interrupted = tokio::select! {
         ready = cluster.ready() => { ready?; false }
@@ -99,9 +102,9 @@ pub(crate) async fn run(
             signal = signals.next() => tracing::info!("Received {signal}; shutting down the cluster"),
             () = serve => {}
         }
-        // Held requests would delay the shutdown.
-        cluster.faults().clear();
     }
+    // Held requests would delay the shutdown.
+    cluster.faults().clear();
     tokio::select! {
         stopped = cluster.stop() => {
             stopped?;
@@ -129,6 +132,7 @@ async fn start_test(
     let (first, config) = nodes.first().zip(cluster.configs().values().next()).expect("a cluster has a node");
     let own = OwnAddresses::new(&nodes, config, admin);
     Box::pin(contents.create(own.cluster())).await.map_err(anyhow::Error::msg)?;
+    cluster.faults().clear();
     let (faults, ids) = (cluster.faults().clone(), cluster.configs().keys().copied().collect());
     let address = test_mode::fault_address(args, first, config);
     let api = FaultApi { faults, nodes: ids, own: own.clone(), calls };
@@ -206,10 +210,15 @@ async fn execute_call(
 ) {
     let done = match command {
         Command::Node(action) => execute(action, cluster).await,
-        Command::Reset => match cluster.reset().await {
-            Ok(()) => Box::pin(contents.create(own.cluster())).await.map(|()| "The cluster is reset".to_owned()),
-            Err(error) => Err(format!("{:#}", anyhow::Error::new(error))),
-        },
+        Command::Reset => {
+            test_mode::hold_clients(cluster.faults());
+            let done = match cluster.reset().await {
+                Ok(()) => Box::pin(contents.create(own.cluster())).await,
+                Err(error) => Err(format!("{:#}", anyhow::Error::new(error))),
+            };
+            cluster.faults().clear();
+            done.map(|()| "The cluster is reset".to_owned())
+        }
     };
     // Without a majority, a node cannot become ready until the test starts another.
     let has_majority = cluster.addresses().len() * 2 > cluster.configs().len();
@@ -232,8 +241,7 @@ async fn execute_call(
 
 /// Returns a sentence about the outcome. Does not wait until a node that starts is ready.
 async fn execute(action: NodeAction, cluster: &mut Cluster) -> Result<String, String> {
-    let (NodeAction::StopNode { node: id } | NodeAction::KillNode { node: id } | NodeAction::StartNode { node: id }) =
-        action;
+    let id = action.node();
     if !cluster.configs().contains_key(&id) {
         return Err(format!("Node {id} does not exist"));
     }

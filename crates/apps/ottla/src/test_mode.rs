@@ -11,6 +11,7 @@ use anyhow::Context as _;
 use ottla_access::SecurityProtocol;
 use ottla_cli::{Contents, OwnCluster};
 use ottla_server::config::{NodeConfig, Origin, Sources, resolve};
+use ottla_server::faults::{EXEMPT_CLIENT_ID, Effect, Faults, Rule};
 use ottla_server::{Addresses, BoundListener, TempDir, local_address};
 use rustix::process::{Pid, Signal, geteuid, getpid, getppid, kill_process};
 
@@ -104,8 +105,15 @@ impl OwnAddresses {
 
     pub(crate) fn cluster(&self) -> OwnCluster<'_> {
         let Self { bootstrap, registry_url, properties } = self;
-        OwnCluster { bootstrap, registry_url: registry_url.as_deref(), properties }
+        OwnCluster { bootstrap, registry_url: registry_url.as_deref(), properties, client_id: EXEMPT_CLIENT_ID }
     }
+}
+
+/// Replaces all rules with one that holds every request, until the caller clears it. Otherwise a client could use the
+/// declared topics before they are complete, or create them with other settings.
+pub(crate) fn hold_clients(faults: &Faults) {
+    faults.clear();
+    faults.add(Rule { effect: Effect::Hold, ..Rule::default() }).expect("the rule is valid");
 }
 
 /// Returns where the fault API listens. It has no login, so only this machine may reach that of a secured cluster.

@@ -13,6 +13,7 @@ use crate::own_cluster::OwnCluster;
 
 /// How long an action may take.
 const TIMEOUT: Duration = Duration::from_secs(30);
+const NEEDS_ONE_ID: &str = "name either a group or a transactional id";
 
 /// Any action.
 #[derive(Debug)]
@@ -110,32 +111,66 @@ pub enum ClientAction {
 }
 
 impl TryFrom<Value> for Action {
-    type Error = serde_json::Error;
+    type Error = String;
 
-    fn try_from(json: Value) -> Result<Self, Self::Error> {
-        if json["action"].as_str().is_some_and(|name| name.ends_with("_node")) {
+    fn try_from(json: Value) -> Result<Self, String> {
+        let name = json["action"].as_str().unwrap_or_default().replace('_', "-");
+        let action = if NodeAction::has_subcommand(&name) {
             serde_json::from_value(json).map(Self::Node)
-        } else {
+        } else if ClientAction::has_subcommand(&name) {
             serde_json::from_value(json).map(Self::Client)
+        } else {
+            let all = ClientAction::augment_subcommands(NodeAction::augment_subcommands(clap::Command::default()));
+            let names = Vec::from_iter(all.get_subcommands().map(|it| it.get_name().replace('-', "_")));
+            return Err(format!("`action` must be one of {}", names.join(", ")));
+        };
+        match action.map_err(|error| error.to_string())? {
+            Self::Client(ClientAction::MoveCoordinator { group, transactional_id, .. })
+                if group.is_some() == transactional_id.is_some() =>
+            {
+                Err(NEEDS_ONE_ID.to_owned())
+            }
+            action @ (Self::Node(_) | Self::Client(_)) => Ok(action),
         }
     }
 }
 
+impl Action {
+    /// Returns the id of the node that the action names, if any.
+    #[must_use]
+    pub const fn node(&self) -> Option<i32> {
+        match self {
+            Self::Node(action) => Some(action.node()),
+            Self::Client(ClientAction::MoveLeader { node, .. } | ClientAction::MoveCoordinator { node, .. }) => *node,
+            Self::Client(_) => None,
+        }
+    }
+}
+
+impl NodeAction {
+    /// Returns the node's id.
+    #[must_use]
+    pub const fn node(self) -> i32 {
+        let (Self::StopNode { node } | Self::KillNode { node } | Self::StartNode { node }) = self;
+        node
+    }
+}
+
 impl ClientAction {
-    /// Returns, as a sentence, what has been done. All requests have the `client.id` `client_id`.
+    /// Returns, as a sentence, what has been done.
     ///
     /// # Errors
     /// What the action refers to does not exist or is in the wrong state, or the cluster does not respond.
-    pub async fn perform(&self, cluster: OwnCluster<'_>, client_id: &str) -> Result<String, String> {
-        match tokio::time::timeout(TIMEOUT, Box::pin(self.try_perform(cluster, client_id))).await {
+    pub async fn perform(&self, cluster: OwnCluster<'_>) -> Result<String, String> {
+        match tokio::time::timeout(TIMEOUT, Box::pin(self.try_perform(cluster))).await {
             Ok(result) => result.map_err(|error| error.to_string()),
             Err(_) => Err(format!("no effect after {} s; is a majority of the nodes running?", TIMEOUT.as_secs())),
         }
     }
 
-    async fn try_perform(&self, cluster: OwnCluster<'_>, client_id: &str) -> Result<String> {
-        let connect = || cluster.builder::<AdminConfig>().set("client.id", client_id).connect();
-        let admin = &connect().await?;
+    async fn try_perform(&self, cluster: OwnCluster<'_>) -> Result<String> {
+        let connect = || cluster.builder::<AdminConfig>().connect();
+        let admin = &connect().await.map_err(|error| Error::from(error).context("this needs a running node"))?;
         match self {
             Self::MoveLeader { topic, partition, node } => {
                 let partition = TopicPartition::new(topic.as_str(), *partition);
@@ -143,13 +178,9 @@ impl ClientAction {
                 Ok(format!("Node {leader} leads {partition}."))
             }
             Self::MoveCoordinator { group, transactional_id, node } => {
-                let (topic, id) = match (group, transactional_id) {
-                    (Some(id), None) => (partitions::OFFSETS_TOPIC, id),
-                    (None, Some(id)) => (partitions::TRANSACTIONS_TOPIC, id),
-                    _ => return Err(Error::usage("name either a group or a transactional id")),
-                };
-                let partition = partitions::coordinator_partition(admin, topic, id).await?;
-                Ok(format!("Node {} coordinates {id}.", partitions::move_leader(admin, &partition, *node).await?))
+                let id = group.as_ref().or(transactional_id.as_ref()).ok_or_else(|| Error::usage(NEEDS_ONE_ID))?;
+                let coordinator = partitions::move_coordinator(admin, group.is_some(), id, *node).await?;
+                Ok(format!("Node {coordinator} coordinates {id}."))
             }
             Self::Rebalance { group } => {
                 members::rebalance(admin, &connect().await?, group).await?;
@@ -161,7 +192,7 @@ impl ClientAction {
             Self::FenceProducer { transactional_id: id } => {
                 // Fencing would create an id that does not exist.
                 for described in admin.describe_transactions([id.clone()]).await.into_values() {
-                    described?;
+                    described.map_err(|error| Error::from(error).context(format!("cannot fence {id}")))?;
                 }
                 admin.fence_producer(id).await?;
                 Ok(format!("Fenced the producer of {id}."))

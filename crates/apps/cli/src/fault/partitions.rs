@@ -4,11 +4,12 @@ use std::time::Duration;
 
 use ottla_client::admin::{Election, Results};
 use ottla_client::{Admin, ErrorCode, NodeId, Offset, TopicPartition};
+use ottla_protocol::group::coordinator_partition;
 
 use crate::error::{Error, Result};
 
-pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
-pub(super) const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+const OFFSETS_TOPIC: &str = "__consumer_offsets";
+const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 /// How often an action checks whether it has taken effect. The caller limits the total time.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Makes DeleteRecords delete up to the high watermark.
@@ -38,16 +39,22 @@ pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node:
     Ok(leader)
 }
 
-/// Returns the partition of an internal topic whose leader coordinates `id`.
-pub(super) async fn coordinator_partition(admin: &Admin, topic: &str, id: &str) -> Result<TopicPartition> {
-    // The first lookup of a coordinator creates the topic. The id itself need not exist.
-    if topic == OFFSETS_TOPIC {
-        drop(admin.find_group_coordinators([id.to_owned()]).await);
-    } else {
-        drop(admin.describe_transactions([id.to_owned()]).await);
-    }
+/// Moves the leader of the partition that stores a group or a transactional id, which need not exist.
+pub(super) async fn move_coordinator(admin: &Admin, is_group: bool, id: &str, node: Option<i32>) -> Result<NodeId> {
+    // The first request creates the internal topic. Each one is retried until the coordinator has loaded.
+    let wait_for_coordinator = async || {
+        if is_group {
+            drop(admin.list_group_offsets([id.to_owned()]).await);
+        } else {
+            drop(admin.describe_transactions([id.to_owned()]).await);
+        }
+    };
+    wait_for_coordinator().await;
+    let topic = if is_group { OFFSETS_TOPIC } else { TRANSACTIONS_TOPIC };
     let count = admin.describe_topic(topic).await?.partitions.len().try_into().unwrap_or(i32::MAX);
-    Ok(TopicPartition::new(topic, ottla_protocol::group::coordinator_partition(id, count).get()))
+    let leader = move_leader(admin, &TopicPartition::new(topic, coordinator_partition(id, count).get()), node).await?;
+    wait_for_coordinator().await;
+    Ok(leader)
 }
 
 pub(super) async fn delete_records(

@@ -6,7 +6,8 @@ use std::process::Stdio;
 
 use ottla_client::{AutoOffsetReset, Consumer, ConsumerEvent, GroupProtocol, Producer, Rebalance, Record};
 use ottla_protocol::ErrorCode;
-use ottla_protocol::messages::{InitProducerIdRequest, ResponseBody};
+use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
+use ottla_protocol::messages::{InitProducerIdRequest, MetadataRequest, ResponseBody};
 use serde_json::{Value, json};
 
 use crate::testkit::{Client, Process, TEST_TIMEOUT, batch, command, eventually, http, produce_request, run_json};
@@ -117,7 +118,10 @@ fn mistakes_are_explained_and_only_test_mode_has_the_api() {
         ("POST /actions", r#"{"action": "kill_node", "id": 1}"#, 400, "unknown field `id`"),
         ("POST /actions", r#"{"action": "move_leader", "topic": "orders", "partition": 0}"#, 409, "another node"),
         ("POST /actions", r#"{"action": "evict_member", "group": "typo"}"#, 409, "typo"),
-        ("POST /actions", r#"{"action": "fence_producer", "transactional_id": "typo"}"#, 409, ""),
+        ("POST /actions", r#"{"action": "fence_producer", "transactional_id": "typo"}"#, 409, "typo"),
+        ("POST /actions", r#"{"action": "explode"}"#, 400, "kill_node, start_node, move_leader"),
+        ("POST /actions", r#"{"action": "move_coordinator"}"#, 400, "either a group"),
+        ("GET /reset", "", 405, "expected POST"),
         ("DELETE /rules/7", "", 404, "rule 7 does not exist"),
     ] {
         let (actual, response) = cluster.http(line, &[http::JSON], body);
@@ -159,6 +163,24 @@ fn a_reset_restores_the_declared_contents_and_reuses_no_producer_id() {
         assert_eq!(metadata.cluster_id.as_deref(), Some(cluster.field("cluster_id")));
         assert!(producer_id() > first_id);
     }
+}
+
+#[test]
+fn a_client_cannot_create_a_declared_topic_during_a_reset() {
+    let cluster = TestCluster::start("orders:3", &[]);
+    let topics = Some(vec![MetadataRequestTopic { name: Some("orders".into()), ..Default::default() }]);
+    let request = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() }.into();
+    let address = cluster.field("bootstrap_servers").parse().unwrap();
+    std::thread::scope(|scope| {
+        let resets = scope.spawn(|| (0..5).for_each(|_| drop(cluster.fault("reset"))));
+        while !resets.is_finished() {
+            if let Ok(ResponseBody::Metadata(it)) =
+                Client::try_connect(address).and_then(|mut it| it.request(9, &request))
+            {
+                assert_eq!(it.topics[0].partitions.len(), 3);
+            }
+        }
+    });
 }
 
 #[test]

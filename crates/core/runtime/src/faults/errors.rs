@@ -109,3 +109,9 @@ pub(super) const fn may_follow_effect(code: ErrorCode) -> bool {
             | UnknownServerError
     )
 }
+
+/// Returns the code that stands for `code` in a response of this version (KIP-588).
+pub(super) fn at_version(code: ErrorCode, api: ApiKey, version: i16) -> ErrorCode {
+    let first_version = if api == ApiKey::InitProducerId { 4 } else { 2 };
+    if code == ProducerFenced && version < first_version { InvalidProducerEpoch } else { code }
+}

@@ -187,7 +187,8 @@ impl ActiveRule {
             Effect::Disconnect => (close(), false),
             Effect::Error => {
                 let version = if rule.api == Some(ApiKey::Fetch) { FETCH_WITHOUT_SESSIONS } else { request.version };
-                let failed = failure(&selected, version, rule.error.expect("a valid error rule has a code"));
+                let code = rule.error.expect("a valid error rule has a code");
+                let failed = failure(&selected, version, errors::at_version(code, selected.api_key(), version));
                 // Without a response, closing the connection is the only way to report an error.
                 let is_silent = matches!(&selected, RequestBody::Produce(it) if it.acks == 0);
                 let has_rest = rule.when == When::Before && remove(&mut request.body, &is_selected);

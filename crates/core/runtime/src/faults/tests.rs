@@ -126,6 +126,7 @@ fn a_fetch_session_ends_before_a_rule_looks_for_its_topic() {
     };
     assert_eq!((full.error_code, full.responses[0].topic_id), (0, ORDERS));
     assert_eq!(full.responses[0].partitions[0].error_code, ErrorCode::OffsetOutOfRange.code());
+    assert!(full.responses[0].partitions[0].records.is_some());
     assert_eq!(rules.list()[0].hits, 1);
 }
 

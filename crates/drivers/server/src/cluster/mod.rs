@@ -175,14 +175,13 @@ impl Cluster {
         &self.faults
     }
 
-    /// Removes all fault rules and **the nodes' log directories**, starts all nodes again, and waits until they are
-    /// ready. The cluster keeps its id and its ports.
+    /// Kills the nodes, **removes their log directories**, starts all of them again, and waits until they are ready.
+    /// The cluster keeps its id, its ports and its fault rules.
     ///
     /// # Errors
     /// A directory cannot be removed, or a node cannot start.
     pub async fn reset(&mut self) -> Result<(), NodeError> {
         join_all(std::mem::take(&mut self.running).into_values().map(RunningNode::kill)).await;
-        self.faults.clear();
         for config in self.configs.values_mut() {
             config.first_producer_id += PRODUCER_IDS_PER_RESET;
             for dir in config.log_dirs.iter().chain([&config.metadata_log_dir]) {

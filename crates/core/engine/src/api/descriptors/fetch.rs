@@ -54,8 +54,10 @@ impl Api for FetchRequest {
         if is_session_error || version >= FIRST_VERSION_WITH_IDS {
             return FetchResponse { error_code, ..Default::default() };
         }
+        // librdkafka cannot parse a response with null records.
         let failed =
-            |partition_index| PartitionData { partition_index, error_code, high_watermark: -1, ..Default::default() };
+            PartitionData { error_code, high_watermark: -1, records: Some(Records::EMPTY), ..Default::default() };
+        let failed = |partition_index| PartitionData { partition_index, ..failed.clone() };
         let topics = self.topics.iter().map(|topic| FetchableTopicResponse {
             topic: topic.topic.clone(),
             topic_id: topic.topic_id,
