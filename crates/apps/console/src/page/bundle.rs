@@ -6,7 +6,7 @@ use std::path::PathBuf;
 pub(super) const INDEX: &str = "index.html";
 
 #[derive(rust_embed::Embed)]
-#[folder = "../../../web/dist"]
+#[folder = "bundle"]
 #[allow_missing = true]
 struct BuiltIn;
 

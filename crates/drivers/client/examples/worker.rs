@@ -1,0 +1,1 @@
+../../../../examples/queue/worker.rs
