@@ -49,9 +49,10 @@ Usage: cargo xtask COMMAND
       Build the explorer as a static site in target/site, with the engine in WebAssembly. Needs Node.js and xz.
       --check also tests the site in Chromium and compares 100 simulations with the native build.
 
-  dist [--binary FILE]
-      Build the release archive for this platform, and its checksum, in target/dist. Needs Node.js.
-      --binary packages an existing release binary instead of building one.
+  dist [archives] [packages] [images] [--target TARGET]... [--profile NAME] [--binary FILE]
+      Build a release in target/dist, with licence notices, an SBOM and checksums. See docs/releasing.md.
+      The packages and images are made from the archives in that directory. Without a step, all three run.
+      --target selects the archives, --profile replaces the release profile, and --binary packs an existing binary.
 
   codegen [--definitions DIR] [--check]
       Generate crates/core/protocol/src/messages from Apache Kafka's message definitions, which Maven downloads unless
@@ -75,8 +76,7 @@ fn main() -> Result<()> {
         ["web"] => web::build(&workspace),
         ["site"] => web::build_site(&workspace),
         ["site", "--check"] => web::check_site(&workspace),
-        ["dist"] => dist::run(&workspace, None),
-        ["dist", "--binary", binary] => dist::run(&workspace, Some(binary)),
+        ["dist", args @ ..] => dist::run(&workspace, args),
         ["codegen", args @ ..] => codegen::run(&workspace, &codegen_options(args)?),
         [] | ["help" | "--help" | "-h"] => {
             print!("{HELP}");

@@ -21,6 +21,9 @@ pub(crate) fn command(program: impl AsRef<OsStr>) -> Command {
 pub(crate) trait Run {
     /// Runs the command with its output on the terminal. A non-zero exit status is an error.
     fn run(&mut self) -> Result<()>;
+
+    /// Like `run`, but returns the trimmed standard output.
+    fn read(&mut self) -> Result<String>;
 }
 
 impl Run for Command {
@@ -29,6 +32,13 @@ impl Run for Command {
         let status = self.status().with_context(|| format!("cannot start {program}"))?;
         ensure!(status.success(), "{program} failed ({status})");
         Ok(())
+    }
+
+    fn read(&mut self) -> Result<String> {
+        let program = self.get_program().display().to_string();
+        let output = self.stderr(Stdio::inherit()).output().with_context(|| format!("cannot start {program}"))?;
+        ensure!(output.status.success(), "{program} failed ({})", output.status);
+        Ok(String::from_utf8(output.stdout)?.trim().to_owned())
     }
 }
 

@@ -1,5 +1,6 @@
 //! External programs that steps depend on.
 
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -10,6 +11,9 @@ use crate::workspace::Workspace;
 
 const CARGO_DENY: &str = "cargo-deny@0.20.2";
 const RUFF: &str = "ruff==0.14.10";
+const ZIGBUILD: [&str; 2] = ["cargo-zigbuild==0.24.1", "ziglang==0.17.1"];
+/// Where Debian installs the libraries for ARM64 on other machines.
+pub(crate) const ARM64_ROOT: &str = "/usr/aarch64-linux-gnu";
 
 /// A program that must be installed on the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,6 +47,13 @@ pub(crate) const PROMETHEUS: Tool =
 /// The probe also looks in `/usr/lib/postgresql`, because Debian keeps PostgreSQL's server programs outside `PATH`.
 pub(crate) const POSTGRES: Tool =
     Tool::new("PostgreSQL", ("sh", &["-c", "command -v initdb || ls /usr/lib/postgresql/*/bin/initdb"]), "postgresql");
+pub(crate) const QEMU: Tool = Tool::new("QEMU's user mode", ("qemu-aarch64", &["--version"]), "qemu-user");
+pub(crate) const ARM64_LIBC: Tool = Tool {
+    variable: Some("QEMU_LD_PREFIX"),
+    ..Tool::new("glibc for ARM64 (or its root in QEMU_LD_PREFIX)", ("ls", &[ARM64_ROOT]), "libc6-arm64-cross")
+};
+pub(crate) const BUSYBOX: Tool =
+    Tool::new("Debian's static BusyBox", ("ls", &["/usr/share/doc/busybox-static/copyright"]), "busybox-static");
 pub(crate) const CHROMIUM: Tool = Tool {
     variable: Some("CHROMIUM"),
     ..Tool::new("Chromium (or its path in CHROMIUM)", ("chromium", &["--version"]), "chromium")
@@ -124,11 +135,28 @@ pub(crate) fn install_cargo_deny(workspace: &Workspace) -> Option<Command> {
 
 /// Returns the path of ruff, installing the pinned version into the target directory on first use.
 pub(crate) fn ruff(workspace: &Workspace) -> Result<PathBuf> {
-    let venv = workspace.target.join("tools").join(RUFF.replace("==", "-"));
-    let ruff = venv.join("bin/ruff");
-    if !ruff.exists() {
+    Ok(python_environment(workspace, &[RUFF])?.join("bin/ruff"))
+}
+
+/// Returns the command `cargo zigbuild`, installing it and Zig into the target directory on first use.
+pub(crate) fn cargo_zigbuild(workspace: &Workspace) -> Result<Command> {
+    require([PYTHON])?;
+    let venv = python_environment(workspace, &ZIGBUILD)?;
+    let mut command = workspace.command(venv.join("bin/cargo-zigbuild"), &["zigbuild"]);
+    command.env("CARGO_ZIGBUILD_PYTHON_PATH", venv.join("bin/python"));
+    command.env("CARGO_ZIGBUILD_CACHE_DIR", venv.join("cache"));
+    Ok(command)
+}
+
+/// Returns a virtual environment with a pinned tool and its companions, creating it on first use.
+fn python_environment(workspace: &Workspace, packages: &[&str]) -> Result<PathBuf> {
+    let venv = workspace.target.join("tools").join(packages[0].replace("==", "-"));
+    let marker = venv.join(format!("installed-{}", packages.join("-")));
+    if !marker.exists() {
         Command::new("python3").args(["-m", "venv"]).arg(&venv).run()?;
-        Command::new(venv.join("bin/pip")).args(["install", "--quiet", "--disable-pip-version-check", RUFF]).run()?;
+        let install = ["install", "--quiet", "--disable-pip-version-check"];
+        Command::new(venv.join("bin/pip")).args(install).args(packages).run()?;
+        File::create(marker)?;
     }
-    Ok(ruff)
+    Ok(venv)
 }

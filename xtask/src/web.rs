@@ -88,7 +88,7 @@ pub(crate) fn check_site(workspace: &Workspace) -> Result<()> {
 }
 
 /// Installs the packages listed in `package-lock.json`, unless `node_modules` is up to date.
-fn install_packages(workspace: &Workspace) -> Result<()> {
+pub(crate) fn install_packages(workspace: &Workspace) -> Result<()> {
     let needed = format!("the web pages need Node.js {MIN_NODE_VERSION} or later (https://nodejs.org)");
     let version = output("node", &["--version"]).with_context(|| format!("{needed}, which is not installed"))?;
     let major = version.trim_start_matches('v').split('.').next().and_then(|major| major.parse().ok());
