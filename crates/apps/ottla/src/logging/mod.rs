@@ -85,4 +85,8 @@ fn log_panic(info: &panic::PanicHookInfo<'_>) {
     let backtrace = if backtrace.status() == BacktraceStatus::Captured { backtrace.to_string() } else { String::new() };
     QUEUE.push(format!("thread '{}' {info}\n{backtrace}", thread::current().name().unwrap_or("<unnamed>")).into());
     flush();
+    // A node must not continue without one of its threads. `cargo install` does not get the workspace's profiles.
+    if cfg!(all(panic = "unwind", not(debug_assertions))) {
+        std::process::abort();
+    }
 }
