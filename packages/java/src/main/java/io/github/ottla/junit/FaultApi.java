@@ -1,0 +1,49 @@
+package io.github.ottla.junit;
+
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpRequest.BodyPublisher;
+import java.net.http.HttpRequest.BodyPublishers;
+import java.net.http.HttpResponse;
+import java.net.http.HttpResponse.BodyHandlers;
+import java.util.Map;
+
+/** The client of the fault API. */
+record FaultApi(String url) {
+    private static final HttpClient HTTP =
+            HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).proxy(HttpClient.Builder.NO_PROXY).build();
+
+    Json get(String path) {
+        return send("GET", path, BodyPublishers.noBody());
+    }
+
+    Json post(String path, Map<String, ?> fields) {
+        return send("POST", path, BodyPublishers.ofString(Json.write(fields)));
+    }
+
+    void delete(String path) {
+        send("DELETE", path, BodyPublishers.noBody());
+    }
+
+    private Json send(String method, String path, BodyPublisher body) {
+        HttpRequest request = HttpRequest.newBuilder(URI.create(url + path))
+                .method(method, body)
+                .header("Content-Type", "application/json")
+                .build();
+        try {
+            HttpResponse<String> response = HTTP.send(request, BodyHandlers.ofString());
+            Json json = Json.parse(response.body());
+            if (response.statusCode() >= 400) {
+                throw new OttlaException(json.get("error").text() + " (HTTP " + response.statusCode() + ")");
+            }
+            return json;
+        } catch (IOException error) {
+            throw new OttlaException("cannot reach the fault API at " + url, error);
+        } catch (InterruptedException error) {
+            Thread.currentThread().interrupt();
+            throw new OttlaException("interrupted while waiting for the fault API", error);
+        }
+    }
+}

@@ -1,0 +1,68 @@
+package io.github.ottla.junit;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.BufferedReader;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+
+/** A process of {@code ottla start --test}. */
+final class OttlaProcess {
+    private static final long STOP_TIMEOUT_SECONDS = 30;
+
+    private final Process process;
+    private final InputStream logFile;
+    private final ByteArrayOutputStream log = new ByteArrayOutputStream();
+
+    OttlaProcess(List<String> args) throws IOException {
+        List<String> command = new ArrayList<>(List.of(Binary.path(), "start", "--test"));
+        command.addAll(args);
+        // A pipe would block the nodes once it is full.
+        Path path = Files.createTempFile("ottla-", ".log");
+        try {
+            process = new ProcessBuilder(command).redirectError(path.toFile()).start();
+            logFile = Files.newInputStream(path);
+        } finally {
+            Files.delete(path);
+        }
+    }
+
+    /** Returns the line that the process prints when it is ready. */
+    String readyLine() throws IOException {
+        try (BufferedReader stdout = process.inputReader(UTF_8)) {
+            String line = stdout.readLine();
+            if (line == null) {
+                int status = process.onExit().join().exitValue();
+                throw new OttlaException("ottla exited with status " + status + " before it was ready:\n" + log());
+            }
+            return line;
+        }
+    }
+
+    synchronized String log() {
+        try {
+            logFile.transferTo(log);
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+        return log.toString(UTF_8);
+    }
+
+    void stop() {
+        process.destroy();
+        process.onExit().completeOnTimeout(process, STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS).join();
+        process.destroyForcibly().onExit().join();
+        try {
+            logFile.close();
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+    }
+}

@@ -1,0 +1,75 @@
+import { OttlaError } from "./error";
+
+/** An effect, and the requests that it applies to. These are the fault API's fields, in camel case. */
+export type RuleOptions = (
+  | { effect: "error"; api: string; error: string }
+  | { effect: "delay" | "throttle"; ms: number }
+  | { effect: "disconnect" | "hold" }
+) & {
+  /** Whether the rule fires before (the default) or after the broker has applied the request. */
+  when?: "before" | "after";
+  /** An API's name in the protocol, such as `Produce`. */
+  api?: string;
+  topic?: string;
+  partition?: number;
+  group?: string;
+  transactionalId?: string;
+  clientId?: string;
+  node?: number;
+  /** Lets this many matching requests pass first. */
+  skip?: number;
+  /** Fires at most this many times. */
+  times?: number;
+  probability?: number;
+  seed?: number;
+};
+
+/** A rule in the cluster. Its methods fail once it is removed. */
+export class Rule {
+  readonly #url: string;
+
+  /** @internal */
+  constructor(url: string) {
+    this.#url = url;
+  }
+
+  /** Returns how often the rule has fired. */
+  async hits(): Promise<number> {
+    return (await request<{ hits: number }>("GET", this.#url)).hits;
+  }
+
+  /** Returns how many requests the rule has selected. */
+  async matches(): Promise<number> {
+    return (await request<{ matches: number }>("GET", this.#url)).matches;
+  }
+
+  /** Waits until the rule has fired this often. Rejects after the timeout. */
+  async waitForHits(hits: number, { timeoutMs = 10_000 } = {}): Promise<void> {
+    await request("GET", `${this.#url}?hits=${hits}&timeout_ms=${timeoutMs}`);
+  }
+
+  /** Removes the rule. Its delayed and held requests continue. */
+  async remove(): Promise<void> {
+    await request("DELETE", this.#url);
+  }
+}
+
+/** Calls the fault API. */
+export async function request<T>(method: "GET" | "POST" | "DELETE", url: string, fields?: object): Promise<T> {
+  const body = fields && JSON.stringify(withSnakeCaseKeys(fields));
+  const response = await fetch(url, { method, body, headers: { "Content-Type": "application/json" } }).catch(
+    (cause: unknown) => {
+      throw new OttlaError(`cannot reach the fault API at ${url}`, { cause });
+    },
+  );
+  if (!response.ok) {
+    const { error } = (await response.json()) as { error: string };
+    throw new OttlaError(`${error} (HTTP ${response.status})`);
+  }
+  return (await response.json()) as T;
+}
+
+function withSnakeCaseKeys(fields: object): object {
+  const snakeCase = (key: string) => key.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [snakeCase(key), value]));
+}

@@ -1,0 +1,6 @@
+"""Starts a temporary Kafka-compatible cluster for tests, and injects faults into it."""
+
+from ._cluster import Cluster, Node
+from ._faults import OttlaError, Rule
+
+__all__ = ["Cluster", "Node", "OttlaError", "Rule"]
