@@ -88,6 +88,8 @@ pub(crate) const SOAK: Suite = Suite {
             .needs(&[CC, JAVA, MAVEN, POSTGRES, PYTHON]),
         Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
             .needs(JAVA_TOOLS),
+        Step::new("fixtures", "the packages for pytest, Node.js and JUnit, with their guide's examples", fixtures)
+            .needs(&[CC, JAVA, MAVEN, NODE, PYTHON]),
         Step::new("deploy", "the image, chart, Compose file and unit, with rolling restarts", deploy)
             .needs(&[CC, OPENSSL, PYTHON]),
         Step::new("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults", monitoring)
@@ -275,6 +277,10 @@ fn pipeline(workspace: &Workspace) -> Result<()> {
 
 fn client(workspace: &Workspace) -> Result<()> {
     run_conformance(workspace, &[("client", &[]), ("client", &["--broker", "ottla", "--only", "groups"])])
+}
+
+fn fixtures(workspace: &Workspace) -> Result<()> {
+    run_conformance(workspace, &[("fixtures", &[])])
 }
 
 fn deploy(workspace: &Workspace) -> Result<()> {
