@@ -41,7 +41,7 @@ impl Server {
     /// # Errors
     /// The URL is invalid, or needs root certificates that cannot be loaded.
     pub fn new(kind: &'static str, url: &str) -> Result<Self, String> {
-        let url = Url::parse(url.trim()).map_err(|_| "expected a URL such as http://localhost:8083")?;
+        let url = Url::parse(url.trim()).map_err(|_| "expected a URL of the form http://HOST:PORT")?;
         let properties = url.is_https.then(|| ("security.protocol".to_owned(), "SSL".to_owned())).into_iter().collect();
         Ok(Self { kind, url, transport: Connector::from_properties(&properties).map_err(|error| error.message)? })
     }

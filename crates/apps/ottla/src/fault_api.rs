@@ -98,8 +98,8 @@ async fn add_rule(State(api): Api, rule: Result<Json<Value>, JsonRejection>) -> 
     Ok((StatusCode::CREATED, Json(api.faults.add(rule).map_err(invalid)?)).into_response())
 }
 
-async fn remove_rules(State(api): Api) -> Json<Vec<ActiveRule>> {
-    Json(api.faults.clear())
+async fn remove_rules(State(api): Api, RawQuery(query): RawQuery) -> Result<Json<Vec<ActiveRule>>, Failure> {
+    query.map_or_else(|| Ok(Json(api.faults.clear())), |_| Err(invalid("to remove one rule, use DELETE /rules/ID")))
 }
 
 async fn get_rule(

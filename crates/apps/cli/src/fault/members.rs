@@ -77,6 +77,11 @@ async fn rebalance_classic(admin: &Admin, joiner: &Admin, id: &str, group: &Grou
 }
 
 async fn rebalance_consumer(admin: &Admin, id: &str, group: &GroupDescription) -> Result<()> {
+    if !group.members.iter().any(|it| it.assignment.as_ref().is_some_and(|partitions| partitions.len() > 1)) {
+        return Err(Error::usage(format!(
+            "no member of {id} has a partition to spare for a new one; use evict_member"
+        )));
+    }
     let member_id = format!("ottla-faults-{}", ottla_operations::now_ms());
     let assigned = group.members.iter().flat_map(|it| it.assignment.iter().flatten()).cloned();
     let join = ConsumerGroupHeartbeatRequest {
@@ -89,12 +94,7 @@ async fn rebalance_consumer(admin: &Admin, id: &str, group: &GroupDescription) -
     };
     let joined = admin.call(Target::Broker(group.coordinator), join).await?;
     ottla_client::Error::check(joined.error_code, joined.error_message.as_deref())?;
-    let group = describe(admin, id).await?;
-    if group.state == STABLE {
-        leave(admin, id, &group, &member_id).await?;
-        return Err(Error::usage(format!("a new member of {id} would get no partition; use evict_member")));
-    }
-    let (admin, id) = (admin.clone(), id.to_owned());
+    let (admin, id, group) = (admin.clone(), id.to_owned(), group.clone());
     tokio::spawn(async move {
         let (group_id, member_epoch) = (id.clone(), joined.member_epoch);
         let heartbeat = ConsumerGroupHeartbeatRequest {

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use ottla_client::admin::{Election, Results};
-use ottla_client::{Admin, ErrorCode, NodeId, Offset, TopicPartition};
+use ottla_client::{Admin, ErrorCode, NodeId, Offset, Target, TopicPartition};
 use ottla_protocol::group::coordinator_partition;
+use ottla_protocol::messages::DescribeClusterRequest;
 
 use crate::error::{Error, Result};
 
@@ -19,12 +20,22 @@ const HIGH_WATERMARK: i64 = -1;
 pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node: Option<i32>) -> Result<NodeId> {
     let metadata = admin.metadata().await?;
     let state = metadata.partition(partition).ok_or_else(|| Error::usage(format!("{partition} does not exist")))?;
-    let mut brokers = state.isr.iter().copied().chain(metadata.brokers.iter().map(|broker| broker.id));
-    let leader = match node {
-        Some(id) => brokers.find(|it| it.get() == id).ok_or_else(|| format!("node {id} is not running")),
-        None => brokers.find(|it| Some(*it) != state.leader).ok_or_else(|| "this needs another node".to_owned()),
-    };
-    let leader = leader.map_err(Error::usage)?;
+    // The metadata lists a killed broker until its session expires.
+    let mut running = Vec::new();
+    for broker in &metadata.brokers {
+        if admin.call(Target::Broker(broker.id), DescribeClusterRequest::default()).await.is_ok() {
+            running.push(broker.id);
+        }
+    }
+    let in_sync = Vec::from_iter(state.isr.iter().copied().filter(|it| running.contains(it)));
+    // A broker that is not in sync has to copy the records from the leader.
+    let can_copy = state.leader.is_some_and(|it| running.contains(&it));
+    let mut candidates = in_sync.into_iter().chain(running.into_iter().filter(|_| can_copy));
+    let leader =
+        candidates.find(|it| node.map_or(Some(*it) != state.leader, |id| id == it.get())).ok_or_else(|| {
+            let broker = node.map_or("another node".to_owned(), |id| format!("node {id}"));
+            Error::usage(format!("this needs {broker} to be running, and to have or get the records of {partition}"))
+        })?;
     // A broker without a replica replaces the last one, so that the replication factor stays.
     let others = state.replicas.iter().copied().filter(|it| *it != leader);
     let replicas = [leader].into_iter().chain(others).take(state.replicas.len()).collect();
@@ -67,7 +78,12 @@ pub(super) async fn delete_records(
     let selected = described.topic_partitions().filter(|it| partition.is_none_or(|index| index == it.partition.get()));
     let offset = Offset::new(offset.map_or(HIGH_WATERMARK, |it| it.try_into().unwrap_or(i64::MAX)));
     let mut starts = Vec::new();
-    for (partition, start) in admin.delete_records(Vec::from_iter(selected.map(|it| (it, offset)))).await {
+    let mut results = admin.delete_records(Vec::from_iter(selected.map(|it| (it, offset)))).await;
+    let shorter =
+        results.iter().filter(|(_, it)| it.as_ref().is_err_and(|it| it.code() == Some(ErrorCode::OffsetOutOfRange)));
+    let shorter = Vec::from_iter(shorter.map(|(partition, _)| (partition.clone(), Offset::new(HIGH_WATERMARK))));
+    results.extend(admin.delete_records(shorter).await);
+    for (partition, start) in results {
         let start = start.map_err(|error| Error::from(error).context(format!("cannot delete from {partition}")))?;
         starts.push(format!("{partition} starts at offset {start}."));
     }

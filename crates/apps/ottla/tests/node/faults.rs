@@ -140,9 +140,11 @@ fn a_reset_restores_the_declared_contents_and_reuses_no_producer_id() {
         let cluster = TestCluster::start("orders:1:1", args);
         let producer_id = || {
             let request = InitProducerIdRequest { transactional_id: None, ..Default::default() }.into();
-            eventually(|| match cluster.connect(0).request(4, &request).unwrap() {
-                ResponseBody::InitProducerId(it) if it.error_code == 0 => Some(it.producer_id),
-                _ => None,
+            eventually(|| {
+                let ResponseBody::InitProducerId(it) = cluster.connect(0).request(4, &request).unwrap() else {
+                    return None;
+                };
+                (it.error_code == 0).then_some(it.producer_id)
             })
         };
         let first_id = producer_id();
@@ -212,8 +214,12 @@ fn leaders_and_coordinators_move_and_nodes_return_with_their_data() {
         cluster.fault(action);
     }
     assert_eq!(eventually(|| cluster.connect(2).fetch_all("orders").ok().filter(|it| !it.is_empty())).len(), 3);
-    cluster.fault("delete-records orders --offset 2");
-    assert_eq!(cluster.connect(2).fetch("orders", 2).unwrap().len(), 1);
+    for (offset, start) in [(2, 2), (99, 3)] {
+        let deleted = cluster.fault(&format!("delete-records orders --offset {offset}"));
+        assert_eq!(deleted["message"], format!("orders-0 starts at offset {start}."));
+    }
+    cluster.fault("kill-node 1");
+    assert_ne!(cluster.try_fault("move-leader orders 0 --node 1").0, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -132,7 +132,10 @@ impl Rule {
             format!("an error cannot be injected into {}, but only into {}", api.name(), list(&apis))
         })?;
         if !possible.contains(&error) {
-            return Err(format!("{} cannot return {}; it can return {}", api.name(), error.name(), list(&possible)));
+            // The list for a share session has only the errors that fail the whole request.
+            let scope = if matches!(api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge) { " as a whole" } else { "" };
+            let (api, error) = (api.name(), error.name());
+            return Err(format!("{api}{scope} cannot return {error}; it can return {}", list(&possible)));
         }
         possible.retain(|code| errors::may_follow_effect(*code));
         if self.when == When::After && !possible.contains(&error) {
