@@ -112,7 +112,10 @@ impl Simulation {
         let first =
             dump::headers(log, &bytes).0.first().map(|first| first.base_offset).or_else(|| machine.start_of(log));
         let first = first.filter(|_| !is_compacted).map_or(0, Offset::get);
-        let start = start.chain(self.deleted_around_damage(leader, log).map(Offset::get)).fold(first, i64::max);
+        // Remote retention advances it before the leader has deleted its own copy. A29 checks that it was entitled to.
+        let tiered = machine.start_of(log).filter(|_| config.is_some_and(PlannedTopic::is_tiered));
+        let deleted = tiered.into_iter().chain(self.deleted_around_damage(leader, log));
+        let start = start.chain(deleted.map(Offset::get)).fold(first, i64::max);
         records.retain(|record| record.offset >= start);
         let setting = |key: &str| config.and_then(|topic| topic.setting(key));
         FinalLog {
