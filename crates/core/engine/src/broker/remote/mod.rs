@@ -148,6 +148,11 @@ impl Remote {
 
     pub(super) fn on_response(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
         let changes = self.topic.on_response(call, body, cx);
+        for segment in changes.added {
+            if let Some(upload) = self.tasks.get_mut(&segment.log).and_then(|task| task.upload.as_mut()) {
+                upload.is_listed |= upload.segment.id == segment.id;
+            }
+        }
         self.touched
             .extend(changes.logs.into_iter().filter(|log| self.topic.is_loaded(*log) || self.tasks.contains_key(log)));
         if !changes.loaded.is_empty() {

@@ -6,6 +6,7 @@
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -56,6 +57,8 @@ pub(super) struct MetadataTopic {
 pub(super) struct Changes {
     /// The partitions whose segments have changed.
     pub(super) logs: Vec<LogId>,
+    /// The segments whose upload has started.
+    pub(super) added: Vec<Arc<RemoteSegment>>,
     /// The partitions of the topic that have just been loaded.
     pub(super) loaded: Vec<PartitionId>,
     /// Describes a record that was skipped.
@@ -212,7 +215,12 @@ impl MetadataTopic {
                     .ok()
                     .map(|it| RemoteRecord::from_value(Bytes::copy_from_slice(it.value.unwrap_or_default())));
                 match record {
-                    Some(Ok(record)) => changes.logs.extend(record.map(|record| self.segments.apply(record, image))),
+                    Some(Ok(record)) => {
+                        if let Some(RemoteRecord::Added { segment, .. }) = &record {
+                            changes.added.push(Arc::clone(segment));
+                        }
+                        changes.logs.extend(record.map(|record| self.segments.apply(record, image)));
+                    }
                     Some(Err(_)) | None => {
                         let (partition, offset) = (log.partition, batch.header().base_offset);
                         changes.malformed = Some(format!(

@@ -34,6 +34,8 @@ pub(super) struct Upload {
     /// The last segment in the lineage when the upload was planned.
     earlier: Option<Arc<RemoteSegment>>,
     stage: Stage,
+    /// Whether COPY_SEGMENT_STARTED has been read back. The same response may also have deleted the segment.
+    pub(super) is_listed: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,7 +55,7 @@ impl Remote {
     /// `leader` is the local replica, if it leads and may modify the store.
     pub(super) fn advance_upload(&mut self, log: LogId, leader: Option<&Replica>, cx: &mut Context<'_>) {
         let task = self.tasks.get_mut(&log).expect("the caller has created the task");
-        if let Some(Upload { segment, stage, .. }) = &mut task.upload {
+        if let Some(Upload { segment, stage, is_listed, .. }) = &mut task.upload {
             match (*stage, self.topic.segments.state(segment)) {
                 (Stage::Starting, Some(SegmentState::CopyStarted)) if leader.is_some_and(is_copying) => {
                     self.uploads.push(log)
@@ -62,8 +64,8 @@ impl Remote {
                     self.topic.write(segment, SegmentState::DeleteStarted, cx);
                     *stage = Stage::Ending;
                 }
-                // Another leader may have deleted the segment before this broker has seen it.
-                (Stage::Starting, None) if leader.is_some() => {}
+                // Otherwise another leader has deleted the segment, or may do so, or the topic has lost records.
+                (Stage::Starting, None) if leader.is_some() && !*is_listed && self.topic.is_loaded(log) => {}
                 (Stage::Copying, _) | (Stage::Ending, Some(SegmentState::CopyStarted)) => {}
                 (Stage::Ending, _) if self.topic.segments.is_deleted(segment) => {
                     self.leftovers.push(Arc::clone(segment), cx);
@@ -131,7 +133,8 @@ impl Remote {
                 self.topic.write(&segment, SegmentState::CopyStarted, cx);
                 let earlier = replica.lineage().and_then(|lineage| lineage.from(replica.log_start_offset()).last());
                 let earlier = earlier.map(|link| Arc::clone(&link.segment));
-                task.upload = Some(Upload { segment: Arc::new(segment), earlier, stage: Stage::Starting });
+                task.upload =
+                    Some(Upload { segment: Arc::new(segment), earlier, stage: Stage::Starting, is_listed: false });
                 task.backoff.start(RemoteTimer::Partition(log), cx);
             }
             // The segment waits for replication or for a transaction, and neither touches the partition.
@@ -185,7 +188,8 @@ impl Remote {
         if exists && self.topic.segments.state(segment) == Some(SegmentState::CopyStarted) {
             let state = if result.is_ok() { SegmentState::CopyFinished } else { SegmentState::DeleteStarted };
             self.topic.write(segment, state, cx);
-            task.upload = Some(Upload { segment: Arc::clone(segment), earlier: None, stage: Stage::Ending });
+            task.upload =
+                Some(Upload { segment: Arc::clone(segment), earlier: None, stage: Stage::Ending, is_listed: true });
         } else {
             self.leftovers.push(Arc::clone(segment), cx);
         }

@@ -5,7 +5,8 @@ use ottla_engine::problem::Problem;
 use ottla_protocol::ids::{NodeId, Offset, Timestamp};
 use ottla_protocol::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use ottla_protocol::messages::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
-use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
+use ottla_protocol::records::{BatchBuilder, NewRecord, batches};
+use ottla_protocol::remote::{REMOTE_LOG_METADATA_TOPIC, RemoteRecord, SegmentState};
 use ottla_storage::Operation;
 
 use super::super::bucket::StoreFault;
@@ -348,6 +349,33 @@ fn a_late_retry_does_not_add_a_deleted_segment_again() {
     }
     sim.run_for(SECOND_US);
     assert_eq!(sim.tiering.bucket.store().requests, requests);
+}
+
+#[test]
+fn uploads_continue_after_another_broker_has_deleted_one_before_its_start_was_read_back() {
+    let mut sim = Simulation::tiered(plan(MACHINES, &[]));
+    let (log, ..) = sim.metadata.partitions().find(|(_, topic, _)| *topic == REMOTE_LOG_METADATA_TOPIC).unwrap();
+    let leaders = [sim.leader_of(log.topic_id, 0).unwrap(), sim.leader().unwrap()];
+    let started = |sim: &Simulation| {
+        let bytes = sim.dump_both_tiers(&sim.machines[leaders[0]], log);
+        let value = batches(&bytes).last()?.ok()?.records()?.last()?.ok()?.value.map(Bytes::copy_from_slice)?;
+        let RemoteRecord::Added { segment, .. } = RemoteRecord::from_value(value).ok()?? else { return None };
+        Some(segment)
+    };
+    sim.run_until("no upload is starting", |sim| started(sim).is_none());
+    sim.run_until("an upload is starting", |sim| started(sim).is_some());
+    // Until this follower has left the ISR, nothing is committed. Then all three records are, at once.
+    sim.crash_for((0..MACHINES).find(|at| !leaders.contains(at)).unwrap(), 4 * SECOND_US);
+    let (segment, timestamp, mut batch) = (started(&sim).unwrap(), Timestamp::new(sim.wall()), BatchBuilder::default());
+    for state in [SegmentState::DeleteStarted, SegmentState::DeleteFinished] {
+        let value = segment.to_record(state, NodeId::new(9), timestamp, Offset::ZERO);
+        batch.push(&NewRecord { timestamp, key: None, value: Some(&value), headers: &[] });
+    }
+    sim.commit_batch(log, batch.build());
+    sim.run_until("the follower is back", Simulation::is_healthy);
+    sim.stop_clients();
+    sim.assert_caught_up();
+    assert!(!sim.tiering.late_objects.iter().any(|key| key.contains(&segment.id.to_string())), "the upload has run");
 }
 
 /// KAFKA-19858 and KAFKA-19425.

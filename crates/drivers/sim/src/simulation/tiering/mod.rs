@@ -49,7 +49,7 @@ pub(super) struct Tiering {
     /// The segments in `__remote_log_metadata`, by the key of their objects without the suffix.
     segments: OrdMap<String, ListedSegment>,
     /// The objects that were written after the deletion of their segment or topic had started.
-    late_objects: OrdSet<String>,
+    pub(super) late_objects: OrdSet<String>,
 }
 
 #[derive(Debug)]
