@@ -103,7 +103,11 @@ impl Machine {
                     opened.local_start = state.local_log_start_offset;
                     opened.high_watermark = opened.high_watermark.min(state.log_end_offset);
                     if matches!(job, DiskJob::Restart(_)) {
-                        (opened.high_watermark, opened.node_high_watermark) = (opened.end, opened.end);
+                        opened.high_watermark = opened.end;
+                    }
+                    // The node sends no update for a log that starts over.
+                    if !matches!(job, DiskJob::Truncate(..)) {
+                        opened.node_high_watermark = opened.end;
                     }
                 }
                 // A restart after remote records is no reset, because the log keeps their producer state.
