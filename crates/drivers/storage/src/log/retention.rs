@@ -205,8 +205,11 @@ impl Log {
         let first_base = self.segments.read().get(count).map_or(self.offsets().end, |first| first.base);
         self.sync_producer_snapshot(first_base)?;
         let new_start = if removal.is_local { Offset::ZERO } else { first_base };
+        // Recovery takes the missing segments of a tiered log for remote ones, so its new start has to be saved. The
+        // error makes the caller retry with the reserve.
+        let must_save = self.config().tiering.is_some() && new_start > self.offsets().start;
         let is_saved = match self.persist_start(new_start, removal.save_start) {
-            Err(error) if error.kind == StorageErrorKind::Full => false,
+            Err(error) if error.kind == StorageErrorKind::Full && !must_save => false,
             other => other.map(|()| !removal.is_local)?,
         };
         // Advance the log start offset before the files are renamed to `.deleted`. A reader that then finds a file

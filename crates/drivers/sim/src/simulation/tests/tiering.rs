@@ -289,19 +289,26 @@ fn a_log_without_local_records_keeps_its_producers_if_a_checkpoint_fails() {
 }
 
 #[test]
-fn retention_passes_records_whose_deletion_a_full_disk_could_not_record() {
-    let mut sim = Simulation::under_plan(0, plan(1, &[("retention.ms", "3000")]));
-    let starts = |sim: &Simulation| sim.machines[0].start_of(sim.log()).zip(sim.local_start()).unwrap();
-    sim.break_store(StoreFault::Outage, None, 4 * SECOND_US);
-    sim.run_for(2 * SECOND_US);
-    sim.machines[0].exhaust_disk();
-    sim.run_until("a segment expires", |sim| starts(sim).0 > Offset::ZERO);
-    sim.crash_for(0, 10_000);
-    sim.machines[0].free_disk(sim.now);
-    sim.run_until("the node is back", Simulation::is_healthy);
-    let (start, local_start) = starts(&sim);
-    assert!(start < local_start, "the log start offset {start} was saved");
-    sim.run_until("retention passes the gap", |sim| starts(sim).0 > local_start);
+fn retention_on_a_full_disk_deletes_only_what_it_can_record() {
+    for has_reserve in [true, false] {
+        let mut sim = Simulation::under_plan(0, Plan { fills_up: has_reserve, ..plan(1, &[("retention.ms", "3000")]) });
+        let starts = |sim: &Simulation| sim.machines[0].start_of(sim.log()).zip(sim.local_start()).unwrap();
+        sim.break_store(StoreFault::Outage, None, 8 * SECOND_US);
+        sim.run_for(2 * SECOND_US);
+        if has_reserve {
+            sim.machines[0].fill_disk(sim.now, 0);
+            sim.run_until("a segment expires", |sim| starts(sim).0 > Offset::ZERO);
+        } else {
+            sim.machines[0].exhaust_disk();
+            sim.run_for(3 * SECOND_US);
+        }
+        let (before, _) = starts(&sim);
+        sim.crash_for(0, 10_000);
+        sim.machines[0].free_disk(sim.now);
+        sim.run_until("the node is back", Simulation::is_healthy);
+        let (start, local_start) = starts(&sim);
+        assert!(before <= start && start == local_start, "{before}, {start}, {local_start}");
+    }
 }
 
 /// Redpanda's issue 8959.
