@@ -96,8 +96,9 @@ macro_rules! partitions {
                 (ResponseBody::Metadata(response), ResponseBody::Metadata(failed)) => {
                     for topic in failed.topics {
                         let key = (topic.name.as_deref().unwrap_or_default(), topic.topic_id);
-                        response.topics.retain(|it| !is_same(key, (it.name.as_deref().unwrap_or_default(), it.topic_id)));
-                        response.topics.push(topic);
+                        let topics = &mut response.topics;
+                        topics.retain(|it| !is_same(key, (it.name.as_deref().unwrap_or_default(), it.topic_id)));
+                        topics.push(topic);
                     }
                 }
                 (response, failed) => *response = failed,
