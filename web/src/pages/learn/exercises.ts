@@ -123,6 +123,12 @@ export const EXERCISES: Record<Exclude<(typeof CHAPTERS)[number]["slug"], "gloss
       },
       { text: "The record is still there.", run: "ottla consume ledger --exit-at-end", output: "survivor" },
       { text: "Restart the broker in the cluster’s terminal.", run: "start 2", isForNode: true },
+      {
+        text: "Broker 2 catches up, and returns to the ISR.",
+        run: "ottla topic describe ledger",
+        output: /0 +\d +2,3,1 +\d,\d,\d /,
+        isEventual: true,
+      },
     ],
   },
   fsync: {
