@@ -38,8 +38,8 @@ impl Segment {
         state.bytes_since_index_entry = AFTER_DAMAGE_BYTES;
     }
 
-    /// Rebuilds the indexes of a segment that needs no recovery, skipping any corrupt batches. `next` is the base
-    /// offset of the next segment.
+    /// Durably rebuilds the indexes of a segment that needs no recovery, skipping any corrupt batches. `next` is the
+    /// base offset of the next segment.
     pub(crate) fn rebuild_indexes(&self, next: Option<Offset>, index_interval_bytes: u32) -> Result<(), StorageError> {
         let mut cursor = self.cursor()?.with_end_offset(next.unwrap_or(Offset::new(i64::MAX)));
         let mut index_all = || {
@@ -50,7 +50,9 @@ impl Segment {
                 self.recover_batch(&batch, index_interval_bytes)?;
             }
             self.complete_indexes()?;
-            self.sync_indexes()
+            self.sync_indexes()?;
+            // The files may be new. In a compacted log, only they show that the segment has been truncated.
+            self.shared.disk.sync_dir(&self.dir).map_err(into_fatal).context("flush", &self.dir)
         };
         let indexed = index_all();
         let state = self.state();

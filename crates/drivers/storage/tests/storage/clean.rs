@@ -555,6 +555,22 @@ fn crash_during_compaction_loses_no_latest_value() {
     crash_at_every_mutation(false);
 }
 
+/// Nothing else would show that a compacted segment was truncated before the power loss.
+#[test]
+fn the_indexes_of_compacted_segments_survive_a_power_loss() {
+    for seed in 0..8 {
+        let disk = MemDisk::new(seed);
+        let (node, _) = random_log(&Harness::on(&disk), compacted());
+        clean(&node, Timestamp::new(0)).unwrap().unwrap();
+        let mut sealed = Vec::from_iter(files(&Harness::on(&disk)).into_keys());
+        sealed.pop();
+        let names = Harness::on(&disk.crash(CrashKind::Power { reorders_dir_entries: true })).names("d0/t-0");
+        for index in sealed.iter().flat_map(|file| ["index", "timeindex"].map(|suffix| file.replace("log", suffix))) {
+            assert!(names.contains(&index), "seed {seed}: {index}");
+        }
+    }
+}
+
 #[test]
 fn journal_replay_does_not_overwrite_compacted_segments() {
     crash_at_every_mutation(true);

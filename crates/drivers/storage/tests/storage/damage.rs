@@ -193,6 +193,26 @@ fn a_replica_that_has_compacted_more_or_less_can_be_the_source() {
     assert_eq!(dirty.damage(), []);
 }
 
+#[test]
+fn one_index_is_enough_to_show_that_a_compacted_segment_was_truncated() {
+    let source = Replica::new(Topic::Compacted);
+    for moment in [Moment::Stopped, Moment::Crashed] {
+        for file in &source.files(".log")[..3] {
+            // The last batch may be a marker, whose timestamp is too low for the time index.
+            for len in source.boundaries(file).into_iter().rev().skip(1) {
+                let replica = source.damaged(moment, |it| {
+                    it.harm(file, Harm::Truncate(len));
+                    it.harm(&file.replace(".log", ".index"), Harm::Delete);
+                });
+                // The first start has replaced the indexes.
+                let mut replica = replica.restart(CrashKind::Power { reorders_dir_entries: true });
+                replica.heal(&[&source]);
+                replica.assert_matches(&source, &format!("{moment:?}, {len} bytes of {file}"));
+            }
+        }
+    }
+}
+
 /// Where offset gaps are normal, nothing else shows that the second batch has lost its base offset.
 #[test]
 fn a_lost_write_that_ends_in_the_base_offset_of_a_compacted_batch_loses_no_record() {

@@ -151,7 +151,7 @@ impl Log {
         let is_damaged = !damage.is_empty();
         new.update_health(|health| (health.damage, health.is_marked) = (damage, old.health().is_marked));
         let indexed = new.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);
-        let indexed = indexed.and_then(|()| self.sync_dir(&self.dir)).and_then(|()| new.set_marked(is_damaged));
+        let indexed = indexed.and_then(|()| new.set_marked(is_damaged));
         new.close_indexes();
         if indexed.is_err() {
             new.suspect_anywhere();

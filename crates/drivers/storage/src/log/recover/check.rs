@@ -112,7 +112,7 @@ impl Recovery<'_> {
     }
 
     /// Returns whether compaction may have left offset gaps between batches.
-    fn allows_gaps(&self) -> bool {
+    pub(super) fn allows_gaps(&self) -> bool {
         self.config.cleanup_policy.compact || self.checkpointed.cleaned_to.is_some()
     }
 

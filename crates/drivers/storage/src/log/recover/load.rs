@@ -31,6 +31,9 @@ impl Recovery<'_> {
             let segment = segments.last().expect("the segment was just added");
             let is_trusted = self.checkpointed.is_clean || next.is_some_and(|next| next <= self.recovery_point());
             if !is_indexed && is_trusted {
+                if next.is_some() && self.allows_gaps() {
+                    mark_if_damaged(segment)?;
+                }
                 segment.rebuild_indexes(next, self.config.index_interval_bytes)?;
             } else if !is_indexed && self.recovery_point() > *base {
                 // The offset index and the time index are only valid together, and one is missing. Clear the offset
@@ -96,4 +99,12 @@ impl Recovery<'_> {
             Ok(Step::Batch { .. } | Step::End | Step::Corrupt { .. }) | Err(_) => None,
         })
     }
+}
+
+/// Creates the damage marker of a sealed segment if its headers show damage. In a compacted log, the index that is
+/// about to be replaced may be the only evidence that the file was longer.
+fn mark_if_damaged(segment: &Segment) -> Result<(), StorageError> {
+    let mut cursor = segment.cursor()?;
+    while cursor.next_valid()?.is_some() {}
+    if segment.is_suspect() { segment.set_marked(true) } else { Ok(()) }
 }
