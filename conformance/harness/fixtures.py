@@ -113,12 +113,7 @@ def entry():
     parser = argparse.ArgumentParser(prog="conformance/fixtures", description=__doc__)
     reporting.add_options(parser)
     options = parser.parse_args()
-    cases = reporting.matching(CASES, options.only)
-    if not cases:
-        parser.error("no case matches; see --list")
-    if options.list:
-        print(*cases, sep="\n")
-        return
+    cases = reporting.select(parser, options, CASES)
     directory = WORK_DIR / "run" / str(os.getpid())
     directory.mkdir(parents=True)
     passed = sum(reporting.run_case(name, partial(case, directory), HarnessError) for name, case in cases.items())

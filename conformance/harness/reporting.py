@@ -18,6 +18,17 @@ def matching(cases, globs):
     return {name: case for name, case in cases.items() if any(fnmatch.fnmatchcase(name, g) for g in globs or ["*"])}
 
 
+def select(parser, options, cases):
+    """Returns the cases that `--only` selects. Exits if there are none, or after printing them for `--list`."""
+    cases = matching(cases, options.only)
+    if not cases:
+        parser.error("no case matches; see --list")
+    if options.list:
+        print(*cases, sep="\n")
+        sys.exit()
+    return cases
+
+
 def run_case(name, case, failures, nodes=()):
     """Prints the result of a case, and returns whether it passed. `failures` are the exceptions that fail it."""
     started = time.monotonic()

@@ -31,12 +31,7 @@ def entry():
     parser = argparse.ArgumentParser(prog="conformance/deploy", description=DESCRIPTION)
     reporting.add_options(parser)
     options = parser.parse_args()
-    cases = reporting.matching(CASES, options.only)
-    if not cases:
-        parser.error("no case matches; see --list")
-    if options.list:
-        print("\n".join(cases))
-        return
+    cases = reporting.select(parser, options, CASES)
     if sys.platform != "linux" or os.geteuid() != 0:
         print("skipping all cases, because they need root on Linux")
         return

@@ -24,12 +24,7 @@ def main():
 
     from . import kafka_cases, s3_cases
 
-    cases = reporting.matching(kafka_cases.CASES | s3_cases.CASES, options.only)
-    if not cases:
-        parser.error("no case matches; see --list")
-    if options.list:
-        print(*cases, sep="\n")
-        return 0
+    cases = reporting.select(parser, options, kafka_cases.CASES | s3_cases.CASES)
     directory, failures = WORK_DIR / "run" / str(os.getpid()), (ClusterFailure, HarnessError, KafkaException, OSError)
     passed = sum(
         reporting.run_case(name, functools.partial(run_case, case, directory / name), failures)
