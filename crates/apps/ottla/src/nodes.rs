@@ -16,6 +16,7 @@ use std::time::{Duration, Instant};
 use ottla_cli::{Contents, NodeAction};
 use ottla_console::Console;
 use ottla_server::config::NodeConfig;
+use ottla_server::faults::Faults;
 use ottla_server::http::AllowedHosts;
 use ottla_server::{Cluster, RunningNode};
 use tokio::sync::{mpsc, oneshot};
@@ -56,16 +57,17 @@ pub(crate) async fn run(
 ) -> anyhow::Result<ExitCode> {
     let console = &args.explorer.console();
     let pages = console.clone();
+    let faults = Faults::default();
+    if args.test {
+        test_mode::hold_clients(&faults);
+    }
     let mut cluster = tokio::select! {
-        cluster = Cluster::launch(configs, move |node| pages.routes()(node)) => cluster?,
+        cluster = Cluster::launch(configs, faults, move |node| pages.routes()(node)) => cluster?,
         signal = signals.next() => {
             tracing::info!("Received {signal} during startup; exiting");
             return Ok(ExitCode::SUCCESS);
         }
     };
-    if args.test {
-        test_mode::hold_clients(cluster.faults());
-    }
     let (line_sender, mut lines) = mpsc::unbounded_channel();
     let is_interrupted = tokio::select! {
         ready = cluster.ready() => { ready?; false }

@@ -70,19 +70,20 @@ impl Cluster {
         let first = resolve(&sources).map_err(NodeError::Settings)?;
         first.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
         let configs = cluster_configs(&sources, &first.node, nodes).map_err(NodeError::Settings)?;
-        let mut cluster = Self::launch(configs, |_| Router::new()).await?;
+        let mut cluster = Self::launch(configs, Faults::default(), |_| Router::new()).await?;
         cluster.data = Some(data);
         cluster.ready().await?;
         Ok(cluster)
     }
 
-    /// Starts a node for each of [`cluster_configs`], without waiting until they are [ready](Self::ready). For
-    /// `routes`, see [`RunningNode::start`].
+    /// Starts a node for each of [`cluster_configs`], without waiting until they are [ready](Self::ready). `faults`
+    /// apply from the first request on. For `routes`, see [`RunningNode::start`].
     ///
     /// # Errors
     /// A node cannot start.
     pub async fn launch(
         configs: Vec<NodeConfig>,
+        faults: Faults,
         routes: impl Fn(NodeView) -> Router + Send + Sync + 'static,
     ) -> Result<Self, NodeError> {
         // Bind all ports first, because each node needs the addresses of the other voters.
@@ -98,7 +99,7 @@ impl Cluster {
             (config.node_id.get(), config.clone())
         });
         let (configs, routes) = (configs.collect(), Arc::new(routes));
-        let mut cluster = Self { running: BTreeMap::new(), configs, routes, faults: Faults::default(), data: None };
+        let mut cluster = Self { running: BTreeMap::new(), configs, routes, faults, data: None };
         for node in prepared {
             cluster.run(node).await?;
         }
@@ -169,7 +170,7 @@ impl Cluster {
         self.run(node).await
     }
 
-    /// Returns the rules that inject faults into the requests of clients. Initially there are none.
+    /// Returns the rules that inject faults into the requests of clients.
     #[must_use]
     pub const fn faults(&self) -> &Faults {
         &self.faults
