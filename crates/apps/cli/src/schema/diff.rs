@@ -1,11 +1,10 @@
 //! `ottla schema diff`.
 
 use clap::Args;
-use ottla_operations::registry::{Incompatibility, Registry, SubjectVersion, Version, pretty};
+use ottla_operations::registry::{Incompatibility, Registry, SubjectVersion, Version, diff_lines, pretty};
 use ottla_schema::wire::SchemaKey;
 use ottla_schema::{Budget, Comparison, Direction, Policy, Schema};
 use serde_json::json;
-use similar::TextDiff;
 
 use super::file::FileOptions;
 use super::register::explain;
@@ -125,6 +124,5 @@ fn compare(old: &Side, new: &Side, direction: Direction) -> Result<Vec<Incompati
 /// Returns a unified diff of the canonical texts, so that layout and comments make no difference.
 fn line_diff(old: &Side, new: &Side) -> String {
     let [old_text, new_text] = [old, new].map(|side| pretty(side.schema.format(), &side.schema.canonical()));
-    let diff = TextDiff::from_lines(old_text.as_str(), new_text.as_str());
-    diff.unified_diff().header(&old.label, &new.label).to_string()
+    diff_lines(&old_text, &new_text).unified_diff().header(&old.label, &new.label).to_string()
 }

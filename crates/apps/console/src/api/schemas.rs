@@ -1,19 +1,14 @@
 //! The subjects of the schema registry.
 
-use std::time::Duration;
-
 use ottla_operations::registry::{
-    Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, escape, if_found, pretty,
+    ChangeTag, Definition, Entry, Normalize, Reference, SubjectVersion, Verdict, Version, diff_lines, escape, if_found,
+    pretty,
 };
 use ottla_schema::Format;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use similar::{ChangeTag, TextDiff};
 
 use super::{ApiError, Code, List, Named, NoQuery, Result, Routes, User};
-
-/// After this time, the diff algorithm falls back to a result that may not be minimal.
-const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
 
 pub(super) fn routes(routes: &mut Routes) {
     routes.get("subjects", "Lists the subjects", subjects);
@@ -122,12 +117,12 @@ async fn schema(user: User, VersionQuery { subject, version }: VersionQuery) -> 
 async fn diff(user: User, DiffQuery { subject, from, to }: DiffQuery) -> Result<SchemaDiff> {
     let load = |version| schema(user.clone(), VersionQuery { subject: subject.clone(), version: Some(version) });
     let (old, new) = (load(from).await?.text, load(to).await?.text);
-    let lines = tokio::task::spawn_blocking(move || diff_lines(&old, &new)).await;
+    let lines = tokio::task::spawn_blocking(move || all_lines(&old, &new)).await;
     Ok(SchemaDiff { lines: lines.map_err(|error| ApiError::new(Code::Unavailable, error.to_string()))? })
 }
 
-fn diff_lines(old: &str, new: &str) -> Vec<DiffLine> {
-    let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(old, new);
+fn all_lines(old: &str, new: &str) -> Vec<DiffLine> {
+    let diff = diff_lines(old, new);
     let lines = diff.iter_all_changes().map(|line| {
         let change = match line.tag() {
             ChangeTag::Equal => LineChange::Same,

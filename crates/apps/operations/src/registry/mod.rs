@@ -2,6 +2,7 @@
 
 mod decoder;
 mod deletion;
+mod diff;
 mod encoder;
 mod error;
 pub(crate) mod http;
@@ -27,6 +28,7 @@ use serde_json::json;
 
 pub use self::decoder::{Decoder, Field};
 pub use self::deletion::Deletion;
+pub use self::diff::{ChangeTag, diff_lines};
 pub use self::encoder::Encoder;
 pub use self::error::{Error, ErrorKind, Result};
 use self::http::HttpClient;
