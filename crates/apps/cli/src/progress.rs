@@ -1,9 +1,11 @@
 //! Progress on standard error: a bar for terminals, or lines for logs and programs.
 
+use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum;
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use ottla_operations::units::format_bytes;
 use serde_json::json;
 use tokio::task::JoinHandle;
 
@@ -33,7 +35,7 @@ pub(crate) enum ProgressMode {
 
 /// The progress of one task. Dropping it erases the bar, or prints the task's last line.
 #[derive(Debug)]
-pub(crate) struct Progress {
+pub struct Progress {
     mode: ProgressMode,
     /// Holds the state in every mode, but is drawn only in `Auto`.
     bar: ProgressBar,
@@ -53,6 +55,20 @@ impl Progress {
             ProgressMode::None => None,
         };
         Self { mode, bar, refresher, updated_at: None.into() }
+    }
+
+    /// Starts a bar if standard error is a terminal, and lines of text otherwise. Needs a tokio runtime.
+    #[must_use]
+    pub fn on_stderr(label: &str) -> Self {
+        let mode = if std::io::stderr().is_terminal() { ProgressMode::Auto } else { ProgressMode::Plain };
+        Self::start(mode, &MultiProgress::new(), label.to_owned(), Some(0))
+    }
+
+    /// Shows how much of a transfer is done.
+    pub fn set_bytes(&self, done_bytes: u64, total_bytes: u64) {
+        self.bar.set_length(total_bytes);
+        self.set_position(done_bytes);
+        self.set_message(format!("{} of {}", format_bytes(done_bytes), format_bytes(total_bytes)));
     }
 
     pub(crate) fn set_position(&self, position: u64) {

@@ -39,7 +39,10 @@ pub(crate) fn parse_positive_duration(text: &str) -> Result<Duration, String> {
 
 /// Parses a time into milliseconds since the Unix epoch: `now`, `-2h` (ago), `@1700000000000`, or an ISO 8601 date
 /// with an optional time and offset. Without an offset, the local time zone applies.
-pub(crate) fn parse_time(text: &str) -> Result<i64, String> {
+///
+/// # Errors
+/// Returns a message that lists those forms.
+pub fn parse_time(text: &str) -> Result<i64, String> {
     let timestamp_ms = if text == "now" {
         Some(now_ms())
     } else if let Some(ago) = text.strip_prefix('-') {

@@ -1,5 +1,6 @@
 //! The `ottla` command-line tool.
 
+mod backup;
 mod banner;
 mod console;
 mod demo;
@@ -18,6 +19,7 @@ mod sim;
 mod start;
 mod start_args;
 mod stdin;
+mod store;
 mod support;
 mod test_mode;
 mod urls;
@@ -45,6 +47,9 @@ enum Command {
     Start(start_args::StartArgs),
     #[command(flatten)]
     Client(ottla_cli::Command),
+    /// Inspect, verify and delete backups.
+    #[command(subcommand)]
+    Backup(backup::StoreCommand),
     /// Create the first node of a cluster from a backup in object storage.
     Restore(restore::RestoreArgs),
     /// Serve the web console for any Kafka cluster.
@@ -75,6 +80,7 @@ fn main() -> ExitCode {
             }
             command.run(Cli::command, &support::OwnNode)
         }
+        Command::Backup(command) => backup::run(&command),
         Command::Restore(args) => restore::run(&args),
         Command::Console(args) => console::run(args),
         Command::Sim(args) => sim::run(&args),

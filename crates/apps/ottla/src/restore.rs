@@ -3,55 +3,48 @@
 use std::io::{Write as _, stderr, stdout};
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::time::{Duration, Instant};
 
-use anyhow::{anyhow, bail};
 use clap::Args;
-use ottla_cli::format_time;
+use ottla_cli::{Progress, format_time, parse_time};
 use ottla_operations::text::plural;
 use ottla_operations::units::format_bytes;
 use ottla_protocol::ids::Timestamp;
-use ottla_server::config::{NodeConfig, Origin, REMOTE_STORAGE_URL, resolve};
-use ottla_server::restore::{Loss, PartitionPlan, Restore, RestoreError, RestoreOptions};
+use ottla_restore::{At, Loss, PartitionPlan, Restore, RestoreOptions, check_source_is_gone};
+use ottla_server::config::{NodeConfig, cluster_defaults};
+use ottla_server::restore::{claim_log_dirs, write_node};
 
-use crate::{platform, settings};
-
-/// The time between two lines of progress.
-const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
+use crate::join::defaults;
+use crate::store::{self, StoreArgs, sleep_ms};
 
 /// Writes the data directory of a new cluster's first node, with the topics, offsets, configs, ACLs, users and schemas
 /// of the backup. Start that node with the source's settings, and join the others to it. Tiered records stay in the
 /// store.
 ///
-/// The store is only read, so a drill is safe while the source runs. If the command is interrupted, run it again.
+/// The backup is only read, so a drill is safe while the source runs. If the command is interrupted, run it again.
 ///
 /// Exit codes: 0 restored; 1 failure, or objects are missing or damaged; 2 invalid usage.
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
-    /// The store: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or an absolute path [default: the
-    /// store in the settings].
-    url: Option<String>,
+    #[command(flatten)]
+    store: StoreArgs,
     /// The empty data directory, or a comma-separated list of them [default: ./ottla-data].
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
-    /// The node's server.properties file.
-    #[arg(long, value_name = "FILE")]
-    config: Option<PathBuf>,
-    /// Set one property; may be repeated.
-    #[arg(long = "set", value_name = "KEY=VALUE")]
-    settings: Vec<String>,
+    /// Restore the state at this time, such as -2h or 2026-11-30T12:00Z [default: the latest].
+    #[arg(long, value_name = "TIME", value_parser = parse_time, allow_hyphen_values = true)]
+    at: Option<i64>,
+    /// Restore the restore point with this number.
+    #[arg(long, value_name = "N", conflicts_with = "at")]
+    point: Option<u64>,
     /// List what would be restored, and write nothing.
     #[arg(long)]
     dry_run: bool,
-    /// The id of the source, if the store has the backups of several clusters.
-    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
-    cluster_id: Option<String>,
     /// The number of brokers that the new cluster will have. No topic gets more replicas than that
     /// [default: as many as the source].
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     brokers: Option<u16>,
-    /// Confirm that the source will never run again. Without this, the new cluster uploads, deletes and backs up
-    /// nothing.
+    /// Replace the source, which must have stopped. Without this, the new cluster is a drill: it uploads, deletes and
+    /// backs up nothing.
     #[arg(long)]
     source_is_gone: bool,
     /// Finish even if objects are missing or damaged, without the records that are listed as lost.
@@ -59,88 +52,66 @@ pub(crate) struct RestoreArgs {
     accept_loss: bool,
 }
 
-/// Runs the command.
-pub(crate) fn run(args: &RestoreArgs) -> ExitCode {
-    platform::raise_open_file_limit();
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let Err(error) = runtime.map_err(Into::into).and_then(|runtime| runtime.block_on(restore(args))) else {
-        return ExitCode::SUCCESS;
-    };
-    let describe = |(id, at): &(String, Option<Timestamp>)| {
-        format!(
-            "
-  {id}, last updated {}",
-            at.map_or("never".to_owned(), |at| format_time(at.get()))
-        )
-    };
-    let next_step: String = match error.downcast_ref() {
-        Some(RestoreError::Ambiguous(all)) => {
-            format!(". Choose one with --cluster-id:{}", String::from_iter(all.iter().map(describe)))
-        }
-        Some(RestoreError::Loss) => {
-            ". Put them back, for example from the bucket's versions, or pass --accept-loss".into()
-        }
-        Some(RestoreError::Storage(_)) => ". Run the command again to continue".into(),
-        _ => String::new(),
-    };
-    let _ = writeln!(stderr(), "ottla restore: {error}{next_step}");
-    ExitCode::FAILURE
+impl RestoreArgs {
+    fn at(&self) -> At {
+        self.point.map(At::Point).or(self.at.map(|ms| At::Time(Timestamp::new(ms)))).unwrap_or(At::Latest)
+    }
 }
 
-fn node_config(args: &RestoreArgs) -> Result<NodeConfig, Vec<String>> {
-    let mut sources = settings::sources(args.config.as_ref(), &args.settings, args.data.as_ref())?;
-    if let Some(url) = &args.url {
-        sources.put(REMOTE_STORAGE_URL, url, Origin::Flag("URL"));
-    }
-    sources.image_defaults();
-    Ok(resolve(&sources)?.node)
+/// Runs the command.
+pub(crate) fn run(args: &RestoreArgs) -> ExitCode {
+    store::run("restore", restore(args))
 }
 
 async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
-    let config = node_config(args).map_err(|errors| anyhow!(errors.join("; ")))?;
+    let config = args.store.node_config(args.data.as_ref())?;
     if !args.dry_run {
-        Restore::claim_log_dirs(&config)?;
+        claim_log_dirs(&config)?;
     }
-    let restore = Restore::plan(config.clone(), args.cluster_id.clone()).await?;
+    let backup = args.store.backup(&config).await?;
+    if args.source_is_gone {
+        writeln!(stderr(), "Checking that the source is gone, which takes up to 25 s.")?;
+        check_source_is_gone(&backup, sleep_ms).await?;
+    }
+    let restore = Restore::plan(backup, config.clone(), args.at()).await?;
     print_plan(&restore)?;
-    if !args.accept_loss && restore.partitions.iter().any(|(_, plan)| !plan.losses.is_empty()) {
-        return Err(RestoreError::Loss.into());
-    }
-    if !args.accept_loss && restore.coverage.complete_at.is_none() {
-        bail!(
-            "a broker has not finished its first backup, or the latest object in ottla/{0}/brokers or \
-             ottla/{0}/metadata is lost. Pass --accept-loss to restore what there is",
-            restore.cluster_id
-        );
+    if !args.accept_loss {
+        restore.check_complete()?;
     }
     if args.dry_run {
         return Ok(());
     }
+    defaults::write(&config, &restore.point.defaults())?;
     let brokers = args.brokers.map_or(restore.source.image().brokers.len(), usize::from);
     let options = RestoreOptions { brokers, is_source_gone: args.source_is_gone, accepts_loss: args.accept_loss };
-    let total_bytes = format_bytes(restore.partitions.iter().map(|(_, plan)| plan.size_bytes).sum());
-    let (mut partitions, mut bytes, mut aborted, mut reported_at) = (0, 0, 0, Instant::now());
-    let restored = restore.run(options, |topic, plan, log| {
-        (partitions, bytes, aborted) = (partitions + 1, bytes + plan.size_bytes, aborted + log.aborted_transactions);
-        let planned = restore.partitions.iter().filter(|_| !plan.losses.is_empty()).find(|it| it.1.log == plan.log);
-        let new = plan.losses.iter().filter(|loss| planned.is_none_or(|it| !it.1.losses.contains(loss)));
-        new.chain(&log.loss).for_each(|loss| drop(print_loss(&topic.name, plan, loss)));
-        if reported_at.elapsed() >= PROGRESS_INTERVAL {
-            let (total, bytes) = (restore.partitions.len(), format_bytes(bytes));
-            let _ = writeln!(stderr(), "Restored {partitions} of {total} partitions, {bytes} of {total_bytes}");
-            reported_at = Instant::now();
-        }
+    let total_bytes = restore.partitions.iter().map(|(_, plan)| plan.size_bytes).sum();
+    let progress = Progress::on_stderr("Restoring");
+    let mut done_bytes = 0;
+    let mut aborted = 0;
+    let restored = write_node(&restore, &config, options, |topic, plan, log| {
+        done_bytes += plan.size_bytes;
+        aborted += log.aborted_transactions;
+        progress.set_bytes(done_bytes, total_bytes);
+        log.loss.iter().for_each(|loss| drop(print_loss(&topic.name, plan, loss)));
     });
     let cluster_id = restored.await?;
-    let mut out = stdout().lock();
-    writeln!(out, "\nRestored as the cluster {cluster_id} in {}.", config.log_dirs.join(","))?;
+    drop(progress);
+    writeln!(stdout(), "\nRestored as the cluster {cluster_id} in {}.", config.log_dirs.join(","))?;
     if aborted > 0 {
-        writeln!(out, "Aborted {} at the ends of partitions.", plural(aborted, "open transaction"))?;
+        writeln!(stdout(), "Aborted {} at the ends of partitions.", plural(aborted, "open transaction"))?;
     }
-    writeln!(
-        out,
-        "Start this node with the source's settings. The backup lacks those, such as the default retention."
-    )?;
+    Ok(print_next_steps(&restore, &config, options)?)
+}
+
+fn print_next_steps(restore: &Restore, config: &NodeConfig, options: RestoreOptions) -> std::io::Result<()> {
+    let RestoreOptions { brokers, is_source_gone, .. } = options;
+    let mut out = stdout().lock();
+    let pinned = cluster_defaults::pinned(&restore.point.defaults());
+    if !pinned.is_empty() {
+        writeln!(out, "These settings of the source are now cluster-wide configs, which override server.properties:")?;
+        pinned.iter().try_for_each(|(name, value)| writeln!(out, "  {name}={value}"))?;
+    }
+    writeln!(out, "Start this node with the source's settings, including its store.")?;
     if restore.source.is_secured() {
         writeln!(out, "The source has ACLs or users, so the node starts only with an authorizer.")?;
     }
@@ -148,7 +119,7 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
         let ids = Vec::from_iter(restore.source.other_brokers(config.node_id, brokers).iter().map(i32::to_string));
         writeln!(out, "Pass --controller-port. Then start the others with --join, and node.id {}.", ids.join(", "))?;
     }
-    if !args.source_is_gone {
+    if !is_source_gone {
         writeln!(
             out,
             "The cluster will not modify the store, and so has no backup. Once the source is gone for good, run\n  \
@@ -159,19 +130,17 @@ async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
 }
 
 fn print_plan(restore: &Restore) -> std::io::Result<()> {
-    let (mut out, id) = (stdout(), &restore.cluster_id);
-    match restore.coverage.complete_at {
+    let mut out = stdout();
+    let id = restore.backup.cluster_id();
+    let point = restore.point.summary();
+    match restore.complete_at {
         Some(at) => writeln!(out, "The backup of the cluster {id} is complete up to {}.", format_time(at.get()))?,
-        None => writeln!(out, "The backup of the cluster {id} may be incomplete.")?,
+        None => writeln!(out, "The backup of the cluster {id} is incomplete.")?,
     }
-    let topic_of = |id| restore.source.image().topics.by_id(id).map_or("", |topic| &topic.name);
-    for logs in restore.coverage.unconfirmed.chunk_by(|a, b| a.topic_id == b.topic_id) {
-        let names = Vec::from_iter(logs.iter().map(|log| format!("{}-{}", topic_of(log.topic_id), log.partition)));
-        writeln!(
-            out,
-            "May lack earlier records, because no leader has confirmed the backup yet: {}",
-            names.join(", ")
-        )?;
+    let time = format_time(point.latest.wall.get());
+    writeln!(out, "This is restore point {}, which has records up to {time}.", point.entry)?;
+    if let Some(damage) = &restore.damage {
+        writeln!(out, "Lost: the later restore points: {damage}")?;
     }
     let width = restore.partitions.iter().map(|(topic, _)| topic.name.len()).fold("TOPIC".len(), usize::max);
     writeln!(out, "\n{:width$}  PARTITIONS  {:>14}  {:>10}  {:>10}", "TOPIC", "OFFSETS", "DOWNLOAD", "TIERED")?;
@@ -182,7 +151,7 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
         let tiered =
             format_bytes(sum(|plan| plan.lineage.from(plan.offsets.start).iter().map(|it| it.size_bytes()).sum()));
         let (name, count) = (&partitions[0].0.name, partitions.len());
-        // The internal topics that a restore derives, or leaves empty, would look as if they were lost.
+        // An empty internal topic would look as if it were lost.
         if offsets == 0 && name.starts_with("__") {
             continue;
         }
@@ -195,9 +164,16 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
 }
 
 fn print_loss(topic: &str, plan: &PartitionPlan, Loss { offsets, reason }: &Loss) -> std::io::Result<()> {
-    let gap = offsets.as_ref().filter(|it| plan.offsets.start < it.start && it.end < plan.offsets.end);
-    let advice = gap.map(|it| format!(". Consumers will wait there until you move them to offset {}", it.end));
-    let offsets =
-        offsets.as_ref().map_or("all records".to_owned(), |it| format!("offsets {} to {}", it.start, it.end.get() - 1));
-    writeln!(stdout(), "Lost: {topic}-{}, {offsets}: {reason}{}", plan.log.partition, advice.unwrap_or_default())
+    let mut out = stdout().lock();
+    write!(
+        out,
+        "Lost: {topic}-{}, offsets {} to {}: {reason}",
+        plan.log.partition,
+        offsets.start,
+        offsets.end.get() - 1
+    )?;
+    if plan.offsets.start < offsets.start && offsets.end < plan.offsets.end {
+        write!(out, ". Consumers will wait there until you move them to offset {}", offsets.end)?;
+    }
+    writeln!(out)
 }

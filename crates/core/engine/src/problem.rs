@@ -36,7 +36,8 @@ pub enum Problem {
     RemoteStorageReadOnly,
     /// The replica's segments cannot be uploaded, read or deleted, or some of its records are in neither tier.
     Tiering(ReplicaProblem),
-    /// A restore would lose more than `ottla.backup.interval.ms`, for this reason.
+    /// A restore would lose more than `ottla.backup.interval.ms` of the cluster's writes, or the backup fails in
+    /// another way, for this reason.
     BackupOverdue(Arc<str>),
 }
 

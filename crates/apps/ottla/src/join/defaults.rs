@@ -1,4 +1,4 @@
-//! The [defaults](cluster_defaults) that a node has adopted from its cluster.
+//! The [defaults](cluster_defaults) that a node has adopted from its cluster, or from a backup.
 //!
 //! They are saved before the node starts, and apply to every later start, even without `--join` or while no other
 //! broker is reachable. Properties that the operator sets take precedence.
@@ -86,7 +86,7 @@ fn read(node: &NodeConfig) -> anyhow::Result<Properties> {
 }
 
 /// Replaces the file atomically and durably.
-fn write(node: &NodeConfig, adopted: &Properties) -> io::Result<()> {
+pub(crate) fn write(node: &NodeConfig, adopted: &Properties) -> io::Result<()> {
     let temporary = path(node).with_extension("defaults.tmp");
     fs::create_dir_all(&node.metadata_log_dir)?;
     let mut file = File::create(&temporary)?;

@@ -33,5 +33,5 @@ mod tiered;
 mod warning_limiter;
 mod withdrawals;
 
-pub use remote::{RemoteCounters, RemoteStatus, TieredPartition};
+pub use remote::{BackupStatus, RemoteCounters, RemoteStatus, TieredPartition};
 pub(crate) use router::Broker;

@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use ottla_collections::OrdSet;
 use ottla_protocol::messages::describe_configs_response::DescribeConfigsResourceResult;
 
+use super::remote_storage::{BACKUP_INTERVAL, BACKUP_RETENTION};
 use super::{ConfigKey, ConfigMap, Layers, Properties, Source, Status, broker, format_value, topic};
 
 /// The topic configs and broker properties for which a different value can lose records or committed offsets.
@@ -51,6 +52,10 @@ const BROKER_PROPERTIES: [&str; 16] = [
     "transaction.state.log.replication.factor",
     "transactional.id.expiration.ms",
 ];
+
+/// The topic configs by which records are deleted.
+const DELETING: [&str; 5] =
+    ["cleanup.policy", "delete.retention.ms", "min.compaction.lag.ms", "retention.bytes", "retention.ms"];
 
 /// One broker's entries in a DescribeConfigs response for [`property_names`], with synonyms.
 pub type Description = Vec<DescribeConfigsResourceResult>;
@@ -111,6 +116,31 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
         }
     }
     result
+}
+
+/// Returns the defaults and backup settings of a broker that are neither built in nor cluster-wide configs.
+pub(crate) fn for_backup(layers: Layers<'_>) -> Properties {
+    let none = ConfigMap::new();
+    let mut defaults = Properties::new();
+    for key in keys().chain(backup_keys()).filter(|key| !is_set(key, layers.cluster)) {
+        let own = value(key, [layers.broker, &none, layers.properties]);
+        if own != value(key, [&none; 3]) {
+            defaults.extend(names_of(key).next().map(|name| (name.into(), own)));
+        }
+    }
+    defaults
+}
+
+/// Returns those of the `defaults` in a backup that a restore makes cluster-wide configs. With another value, any
+/// one node could delete records or fail to back them up.
+#[must_use]
+pub fn pinned(defaults: &Properties) -> Properties {
+    let names = keys().filter(|key| DELETING.contains(&key.name)).chain(backup_keys()).flat_map(names_of);
+    names.filter_map(|name| Some((name.into(), defaults.get(name)?.clone()))).collect()
+}
+
+fn backup_keys() -> impl Iterator<Item = &'static ConfigKey> {
+    [BACKUP_INTERVAL, BACKUP_RETENTION].into_iter().filter_map(broker::find)
 }
 
 fn keys() -> impl Iterator<Item = &'static ConfigKey> {

@@ -9,7 +9,9 @@ use super::error::ConfigError;
 use super::layers::{ConfigMap, Layers};
 use super::node::NodeConfig;
 use super::reader::Reader;
-use super::remote_storage::REMOTE_STORAGE_READ_ONLY;
+use super::remote_storage::{
+    BACKUP_INTERVAL, BACKUP_REQUEST, BACKUP_RETENTION, PURGE_REQUEST, REMOTE_STORAGE_READ_ONLY,
+};
 use super::security::SecurityConfig;
 use super::security_keys;
 use super::share_partition::{DEAD_LETTER_AUTO_CREATE, DEAD_LETTER_PREFIX};
@@ -46,7 +48,10 @@ const RECONFIGURABLE: &[&str] = &[
     "log.cleaner.threads",
     "num.replica.fetchers",
     OFFSETS_AUTO_REPLICATION,
-    "ottla.backup.interval.ms",
+    BACKUP_INTERVAL,
+    BACKUP_REQUEST,
+    BACKUP_RETENTION,
+    PURGE_REQUEST,
     "ottla.log.scrub.bytes.per.second",
     "ottla.log.scrub.interval.ms",
     "producer.id.expiration.ms",

@@ -54,6 +54,7 @@ pub use listener::Listener;
 pub use modern_group::ModernGroupSettings;
 pub use node::{MetadataLogConfig, NodeConfig, PropertyReport, broker_synonym, check_properties};
 pub use registry::RegistryConfig;
+pub(crate) use remote_storage::{BACKUP_REQUEST, PURGE_REQUEST};
 pub use remote_storage::{REMOTE_STORAGE_READ_ONLY, REMOTE_STORAGE_URL, RemoteStorageConfig, Store};
 pub use security::{HttpSecurity, STANDARD_AUTHORIZER, SecurityConfig};
 pub use security_keys::{is_security_property, prefixed, unprefixed};

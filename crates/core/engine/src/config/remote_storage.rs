@@ -6,6 +6,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt;
 
+use ottla_protocol::remote::BackupRequests;
+
 use super::error::ConfigError;
 use super::reader::Reader;
 
@@ -13,6 +15,11 @@ use super::reader::Reader;
 pub const REMOTE_STORAGE_URL: &str = "ottla.remote.storage.url";
 /// The property that keeps brokers from modifying the store.
 pub const REMOTE_STORAGE_READ_ONLY: &str = "ottla.remote.storage.read.only";
+/// The properties of the backup.
+pub(crate) const BACKUP_INTERVAL: &str = "ottla.backup.interval.ms";
+pub(crate) const BACKUP_RETENTION: &str = "ottla.backup.retention.ms";
+pub(crate) const BACKUP_REQUEST: &str = "ottla.backup.request";
+pub(crate) const PURGE_REQUEST: &str = "ottla.backup.purge.request";
 const OPTIONS: &str = "ottla.remote.storage.options";
 const PLUGIN_CLASS: &str = "remote.log.storage.manager.class.name";
 const METADATA_CLASS: &str = "remote.log.metadata.manager.class.name";
@@ -52,6 +59,10 @@ pub struct RemoteStorageConfig {
     pub is_read_only: bool,
     /// `ottla.backup.interval.ms`, or `None` if there are no backups.
     pub backup_interval_ms: Option<i64>,
+    /// `ottla.backup.retention.ms`.
+    pub backup_retention_ms: i64,
+    /// `ottla.backup.request` and `ottla.backup.purge.request`.
+    pub backup_requests: BackupRequests,
     /// `remote.log.manager.copy.max.bytes.per.second`.
     pub copy_rate: i64,
     /// `remote.log.manager.fetch.max.bytes.per.second`.
@@ -118,7 +129,12 @@ impl Reader<'_> {
             chunk_bytes: self.unsigned("rsm.config.chunk.size"),
             cache_bytes: self.integer("ottla.remote.storage.cache.bytes").unsigned_abs(),
             is_read_only: self.boolean(REMOTE_STORAGE_READ_ONLY),
-            backup_interval_ms: Some(self.integer("ottla.backup.interval.ms")).filter(|ms| *ms > 0),
+            backup_interval_ms: Some(self.integer(BACKUP_INTERVAL)).filter(|ms| *ms > 0),
+            backup_retention_ms: self.integer(BACKUP_RETENTION),
+            backup_requests: BackupRequests {
+                backup: self.integer(BACKUP_REQUEST),
+                purge: self.integer(PURGE_REQUEST),
+            },
             copy_rate: self.integer("remote.log.manager.copy.max.bytes.per.second"),
             fetch_rate: self.integer("remote.log.manager.fetch.max.bytes.per.second"),
             fetch_max_wait_ms: self.integer("remote.fetch.max.wait.ms"),
@@ -137,8 +153,8 @@ impl Reader<'_> {
         let reject = |key: &str, message: String| Err(ConfigError::new(key, message));
         let (url, uses_plugin) = (self.text(REMOTE_STORAGE_URL), self.boolean("remote.log.storage.system.enable"));
         if url.is_none() && !uses_plugin {
-            return match self.integer("ottla.backup.interval.ms") {
-                1.. => reject("ottla.backup.interval.ms", format!("backups need a store; set {REMOTE_STORAGE_URL}")),
+            return match self.integer(BACKUP_INTERVAL) {
+                1.. => reject(BACKUP_INTERVAL, format!("backups need a store; set {REMOTE_STORAGE_URL}")),
                 _ => Ok(None),
             };
         }

@@ -79,7 +79,7 @@ pub(crate) enum RemoteTimer {
     Partition(LogId),
     /// Start the jobs that have waited for a backoff or for the quota.
     Jobs,
-    /// Look for the partitions whose backup is out of date.
+    /// Continue the backup, and update its health.
     Backup,
 }
 

@@ -17,12 +17,12 @@ pub(crate) enum CoordinatorTopic {
     Offsets,
     Transactions,
     ShareState,
-    /// Has no coordinator, and is created for the first tiered topic. All brokers read it.
+    /// Has no coordinator, and is created for the first tiered topic or backup. All brokers read it.
     RemoteLog,
 }
 
 /// Returns whether a backup includes a topic. A restore aborts all open transactions, and lists the remote segments
-/// from the bucket, so it needs neither of those topics.
+/// from its catalog, so it needs neither of those topics.
 pub(crate) fn has_backup(topic: &str) -> bool {
     ![TRANSACTION_TOPIC, REMOTE_LOG_METADATA_TOPIC].contains(&topic)
 }

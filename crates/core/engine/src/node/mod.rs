@@ -62,7 +62,7 @@ use connection_configs::ConnectionConfigs;
 use leaderless::Leaderless;
 use remote_controller::RemoteController;
 
-pub use crate::broker::{RemoteCounters, RemoteStatus, TieredPartition};
+pub use crate::broker::{BackupStatus, RemoteCounters, RemoteStatus, TieredPartition};
 pub use crate::replica::{LeaderReport, ReplicaReport, ReplicationReport};
 pub use crate::transaction::TransactionReport;
 pub use catch_up::{CatchUp, CatchUpStatus};

@@ -2,7 +2,7 @@
 //!
 //! One node restores all partitions. It is their only in-sync replica, and the brokers that join copy them from it.
 
-mod coverage;
+mod issued;
 mod offsets;
 
 use alloc::format;
@@ -12,16 +12,18 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, TopicId, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{
-    ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, TopicRecord,
+    ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord,
 };
-use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
+use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 
-pub use self::coverage::Coverage;
-use crate::config::{NodeConfig, REMOTE_STORAGE_READ_ONLY};
-use crate::metadata::{ConfigResource, CoordinatorTopic, Image, NO_LEADER, ResourceType, Topic, topic_config};
+pub use self::issued::IssuedIds;
+use crate::config::{
+    BACKUP_REQUEST, NodeConfig, PURGE_REQUEST, Properties, REMOTE_STORAGE_READ_ONLY, cluster_defaults,
+};
+use crate::metadata::{ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, topic_config};
 use crate::raft::batches::{Content, VersionedRecord};
 use crate::raft::peers::ReplicaKey;
 use crate::raft::snapshot_file;
@@ -32,9 +34,6 @@ use crate::snapshot_id::SnapshotId;
 pub const BROKER_EPOCH: i64 = 0;
 /// The id of the new cluster's first metadata snapshot.
 pub const SNAPSHOT: SnapshotId = SnapshotId { end_offset: Offset::new(1), epoch: 1 };
-/// The source may have used more leader epochs and producer ids than its backup shows, and clients may remember them.
-const SKIPPED_EPOCHS: i32 = 1000;
-const SKIPPED_PRODUCER_IDS: i64 = 1 << 30;
 
 /// The metadata of the cluster that is being restored.
 #[derive(Debug)]
@@ -53,10 +52,12 @@ pub struct Target<'a> {
     pub metadata_log_dir: Uuid,
     /// The number of brokers. See [`Source::other_brokers`].
     pub brokers: usize,
-    /// Whether the source may still be running, so that its objects must not be modified.
+    /// Whether this is a drill, which must not write to the store.
     pub is_read_only: bool,
     /// Every partition of the source.
     pub logs: &'a OrdMap<LogId, RestoredPartition>,
+    /// The ids that it must not issue.
+    pub issued: &'a IssuedIds,
 }
 
 /// A partition whose log has been restored.
@@ -68,8 +69,6 @@ pub struct RestoredPartition {
     pub leader_epoch: LeaderEpoch,
     /// The log directory that has the log.
     pub log_dir: Uuid,
-    /// The highest producer id in the log, or -1.
-    pub max_producer_id: i64,
 }
 
 impl Source {
@@ -102,33 +101,47 @@ impl Source {
         self.image.to_records().iter().any(is_security)
     }
 
-    /// Makes sure that a topic is tiered. Its partitions may have been backed up after tiering was turned on, and the
-    /// metadata before. `new_id` is for `__remote_log_metadata`, if that topic is also missing.
-    pub fn enable_tiering(&mut self, topic: &Topic, config: &NodeConfig, new_id: TopicId) {
-        let mut records = Vec::new();
-        if topic_config(&self.image, config, topic).log.tiering.is_none() {
-            let configs = [("remote.storage.enable", "true"), ("cleanup.policy", "delete")];
-            records.extend(configs.map(|(name, value)| set(ConfigResource::topic(&topic.name), name, value)));
+    /// Turns the [pinned](cluster_defaults::pinned) ones of the source's `defaults` into cluster-wide configs.
+    pub fn adopt_defaults(&mut self, defaults: &Properties) {
+        for (name, value) in cluster_defaults::pinned(defaults) {
+            self.image.replay(&set(ConfigResource::cluster(), &name, &value)).expect("any config can be replayed");
         }
-        if self.image.topics.by_name(REMOTE_LOG_METADATA_TOPIC).is_none() {
-            let definition = CoordinatorTopic::RemoteLog.definition(config);
-            let (name, topic_id) = (REMOTE_LOG_METADATA_TOPIC, new_id);
-            records.push(TopicRecord { name: name.into(), topic_id, ..Default::default() }.into());
-            let replicas: Vec<i32> = (1..=definition.replication_factor.into()).collect();
-            records.extend((0..definition.partitions).map(|partition_id| {
-                let replicas = replicas.clone();
-                PartitionRecord { partition_id, topic_id, replicas, ..Default::default() }.into()
-            }));
-            records.extend(definition.configs.iter().map(|(key, value)| set(ConfigResource::topic(name), key, value)));
-        }
-        records.iter().for_each(|record| self.image.replay(record).expect("the records are valid"));
     }
 
-    /// Returns the first leader epoch of a restored partition, whose last record has the epoch `latest`.
+    /// Makes sure that a topic is tiered. Its backup needs remote segments until shortly after tiering is turned off.
+    pub fn enable_tiering(&mut self, topic: &Topic, config: &NodeConfig) {
+        if topic_config(&self.image, config, topic).log.tiering.is_none() {
+            for (name, value) in [("remote.storage.enable", "true"), ("cleanup.policy", "delete")] {
+                self.image.replay(&set(ConfigResource::topic(&topic.name), name, value)).expect("the topic exists");
+            }
+        }
+    }
+
+    /// Returns the same metadata for another history.
+    ///
+    /// # Errors
+    /// Returns the reason if the metadata has no history, or already has a topic with that id.
+    pub fn with_history(&self, HistoryId(new): HistoryId) -> Result<Self, String> {
+        let old = self.image.topics.by_name(REMOTE_LOG_METADATA_TOPIC).map(|topic| topic.id);
+        let old =
+            old.ok_or_else(|| format!("the metadata lacks {REMOTE_LOG_METADATA_TOPIC}; choose an earlier time"))?;
+        let mut image = Image::default();
+        for mut record in self.image.to_records() {
+            #[expect(clippy::wildcard_enum_match_arm, reason = "no other record of a snapshot has a topic id")]
+            match &mut record {
+                MetadataRecord::TopicRecord(topic) if topic.topic_id == old => topic.topic_id = new,
+                MetadataRecord::PartitionRecord(partition) if partition.topic_id == old => partition.topic_id = new,
+                _ => {}
+            }
+            image.replay(&record).map_err(|error| error.to_string())?;
+        }
+        Ok(Self { image })
+    }
+
+    /// Returns the first leader epoch of a restored partition.
     #[must_use]
-    pub fn next_epoch(&self, log: LogId, latest: Option<LeaderEpoch>) -> LeaderEpoch {
-        let known = self.image.partition(log).map(|partition| partition.leader_epoch).max(latest);
-        LeaderEpoch::new(known.map_or(0, LeaderEpoch::get).saturating_add(SKIPPED_EPOCHS))
+    pub fn next_epoch(&self, log: LogId, issued: &IssuedIds) -> LeaderEpoch {
+        issued.first_epoch(log, self.image.partition(log).map(|partition| partition.leader_epoch))
     }
 
     /// Returns the ids that the other brokers must have if `node` is one of `count`. The source's ids come first.
@@ -153,8 +166,8 @@ impl Source {
             MetadataRecord::RegisterBrokerRecord(_)
             | MetadataRecord::RegisterControllerRecord(_)
             | MetadataRecord::ProducerIdsRecord(_) => false,
-            MetadataRecord::ConfigRecord(it) => {
-                it.resource_type != ResourceType::Broker.code() || it.resource_name.is_empty()
+            MetadataRecord::ConfigRecord(it) if it.resource_type == ResourceType::Broker.code() => {
+                it.resource_name.is_empty() && ![BACKUP_REQUEST, PURGE_REQUEST].contains(&&*it.name)
             }
             MetadataRecord::PartitionRecord(partition) => {
                 position += 1;
@@ -167,12 +180,7 @@ impl Source {
         records.push(
             RegisterBrokerRecord { broker_id, broker_epoch, fenced: true, log_dirs, ..Default::default() }.into(),
         );
-        let used = target
-            .logs
-            .values()
-            .map(|log| log.max_producer_id)
-            .fold(self.image.producer_ids.next_producer_id, i64::max);
-        let next_producer_id = used.saturating_add(SKIPPED_PRODUCER_IDS);
+        let next_producer_id = target.issued.first_producer_id();
         records.push(ProducerIdsRecord { broker_id, broker_epoch, next_producer_id, ..Default::default() }.into());
         records.push(set(ConfigResource::cluster(), REMOTE_STORAGE_READ_ONLY, &target.is_read_only.to_string()));
         let records: Vec<_> = records.into_iter().map(VersionedRecord::of).collect();
@@ -181,10 +189,10 @@ impl Source {
         snapshot.map_err(|error| format!("cannot encode the metadata: {error}"))
     }
 
-    /// Returns the topics in the order in which to restore them: last come those that refer to the offsets of others.
+    /// Returns the topics that have a backup. Last come those that refer to the offsets of others.
     #[must_use]
     pub fn topics(&self) -> Vec<Arc<Topic>> {
-        let mut topics: Vec<_> = self.image.topics.iter().cloned().collect();
+        let mut topics: Vec<_> = self.image.topics.iter().filter(|it| has_backup(&it.name)).cloned().collect();
         topics.sort_by_key(|topic| Self::refers_to_offsets(topic));
         topics
     }

@@ -1,7 +1,7 @@
 //! Limits the progress of groups to the restored records.
 //!
-//! Partitions are backed up at different times, so a group may have committed an offset whose records are lost. It
-//! would skip the new records that get those offsets.
+//! If objects are missing, a group may have committed an offset whose records are lost. It would skip the new records
+//! that get those offsets.
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
@@ -58,7 +58,11 @@ impl Source {
         match &mut record {
             GroupRecord::OffsetCommit(key, Some(value)) => {
                 let end = end_of(&key.topic, value.topic_id, key.partition);
-                (value.offset, value.leader_epoch) = (value.offset > end).then_some((end, -1))?;
+                if value.offset <= end {
+                    return None;
+                }
+                value.offset = end;
+                value.leader_epoch = -1;
             }
             GroupRecord::LegacyOffsetCommit(key, Some(value)) => {
                 value.offset = value.offset.min(end_of(&key.topic, Uuid::ZERO, key.partition));
@@ -108,7 +112,7 @@ mod tests {
     fn share_state_keeps_nothing_about_the_offsets_that_will_be_used_again() {
         let log = LogId { topic_id: Uuid::from_u128(9), partition: PartitionId::new(0) };
         let (end_offset, leader_epoch) = (Offset::new(10), LeaderEpoch::new(0));
-        let restored = RestoredPartition { end_offset, leader_epoch, log_dir: Uuid::ZERO, max_producer_id: -1 };
+        let restored = RestoredPartition { end_offset, leader_epoch, log_dir: Uuid::ZERO };
         let state = |start_offset, batches: &[(i64, i64)]| {
             let batch = |&(first_offset, last_offset)| StateBatch { first_offset, last_offset, ..Default::default() };
             let state_batches = batches.iter().map(batch).collect();

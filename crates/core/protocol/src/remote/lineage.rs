@@ -69,21 +69,6 @@ impl Lineage {
         Self((!links.is_empty()).then(|| links.into()))
     }
 
-    /// Like [`Self::new`], for a log that continues after `offsets`. That needs a whole last segment, so a longer one
-    /// that an earlier leader has left is not used in its place.
-    #[must_use]
-    pub fn ending_with_whole_segment(
-        segments: &[Arc<RemoteSegment>],
-        epochs: &EpochCache,
-        offsets: &Range<Offset>,
-    ) -> Self {
-        let is_too_long = |segment: &RemoteSegment| {
-            let shared = segment.offsets.start.max(offsets.start)..offsets.end;
-            segment.offsets.end > offsets.end && epochs.first_difference(&segment.epochs, &shared) == offsets.end
-        };
-        Self::new(segments.iter().filter(|segment| !is_too_long(segment)), epochs, offsets)
-    }
-
     /// Returns the links that end above `offset`.
     #[must_use]
     pub fn from(&self, offset: Offset) -> &[Link] {
@@ -147,19 +132,6 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn no_other_segment_hides_the_one_after_which_a_log_continues(
-            mut planned in vec((0..END, 1_i64..30, prop_oneof![Just(25), 1..END]), 0..8),
-            (middle, end) in (1_i64..20, 20..END),
-        ) {
-            planned.extend([(0, middle, 25), (middle, end - middle, 25)]);
-            planned.sort_unstable();
-            let segments: Vec<_> = planned.iter().map(|(start, len, fork)| segment(*start, *len, *fork)).collect();
-            let offsets = Offset::ZERO..Offset::new(end);
-            let lineage = Lineage::ending_with_whole_segment(&segments, &history(25), &offsets);
-            prop_assert_eq!(lineage.uploaded_end(offsets.start), offsets.end);
-        }
-
         /// Overlapping segments, several epochs per segment, and abandoned histories (KAFKA-15241, KAFKA-15479,
         /// KAFKA-16890, KAFKA-20732).
         #[test]

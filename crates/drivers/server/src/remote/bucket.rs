@@ -16,7 +16,7 @@ use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::{GetOptions, ObjectStore, ObjectStoreExt as _, RetryConfig, WriteMultipart};
+use object_store::{GetOptions, ObjectMeta, ObjectStore, ObjectStoreExt as _, PutMode, RetryConfig, WriteMultipart};
 use ottla_engine::config::Store;
 use ottla_storage::remote::{Bucket, Outcome, unavailable};
 
@@ -132,6 +132,17 @@ impl Operation<'_> {
         }
     }
 
+    async fn collect(
+        self,
+        mut listing: BoxStream<'_, object_store::Result<ObjectMeta>>,
+    ) -> Outcome<Vec<(String, u64)>> {
+        let mut objects = Vec::new();
+        while let Some(object) = self.request(listing.try_next()).await? {
+            objects.push((object.location.into(), object.size));
+        }
+        Ok(objects)
+    }
+
     fn fail<T>(self, error: &(dyn Error + 'static)) -> Outcome<T> {
         let Self(bucket, verb, key) = self;
         Err(unavailable(format!("cannot {verb} {}/{key}: {}", bucket.root, describe(error))))
@@ -201,16 +212,33 @@ impl Bucket for ObjectBucket {
         .boxed()
     }
 
-    fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<(String, u64)>>> {
-        let list = Operation(self, "list", prefix);
+    fn create<'a>(&'a self, key: &'a str, content: Bytes) -> BoxFuture<'a, Outcome<bool>> {
+        let create = Operation(self, "conditionally write", key);
         async move {
-            let (mut listing, mut objects) = (self.objects.list(Some(&list.path().await?)), Vec::new());
-            while let Some(object) = list.request(listing.try_next()).await? {
-                objects.push((object.location.into(), object.size));
-            }
-            Ok(objects)
+            let path = create.path().await?;
+            let request = self.objects.put_opts(&path, content.into(), PutMode::Create.into()).map(|it| match it {
+                Err(object_store::Error::AlreadyExists { .. } | object_store::Error::Precondition { .. }) => Ok(false),
+                other => other.map(|_| true),
+            });
+            create.request(request).await
         }
         .boxed()
+    }
+
+    fn list_after<'a>(&'a self, prefix: &'a str, key: &'a str) -> BoxFuture<'a, Outcome<Vec<String>>> {
+        let list = Operation(self, "list", prefix);
+        async move {
+            let after = Path::parse(key).or_else(|error| list.fail(&error))?;
+            let objects = list.collect(self.objects.list_with_offset(Some(&list.path().await?), &after)).await?;
+            // Some stores ignore the offset.
+            Ok(objects.into_iter().map(|(listed, _)| listed).filter(|listed| **listed > *key).collect())
+        }
+        .boxed()
+    }
+
+    fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<(String, u64)>>> {
+        let list = Operation(self, "list", prefix);
+        async move { list.collect(self.objects.list(Some(&list.path().await?))).await }.boxed()
     }
 
     fn list_dirs<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<String>>> {

@@ -1,8 +1,10 @@
 //! The object store that all machines share, and its faults.
 //!
-//! A write takes effect at its own time, even if its sender has crashed, is paused or has received an error.
+//! A write takes effect at its own time, even if its sender has crashed, is paused or has received an error. The
+//! condition of a conditional write is evaluated then too.
 
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bytes::Bytes;
@@ -30,7 +32,7 @@ pub(super) enum StoreFault {
     Outage,
     /// All time out.
     Hang,
-    /// A quarter fail or time out.
+    /// A quarter fail or time out. A conditional write may be retried, and then finds its own object.
     Flaky,
     /// A third of the downloads are short or have a flipped bit.
     Corrupt,
@@ -38,8 +40,15 @@ pub(super) enum StoreFault {
     NoDeletions,
 }
 
-/// A key with its new content, or with `None` if it is deleted.
-pub(super) type Write = (String, Option<Bytes>);
+/// A change to one object.
+#[derive(Debug)]
+pub(super) struct Write {
+    pub(super) key: String,
+    /// `None` if the object is deleted.
+    pub(super) content: Option<Bytes>,
+    /// For a conditional write, the flag that is set if it creates the object.
+    has_created: Option<Arc<AtomicBool>>,
+}
 
 #[derive(Debug)]
 pub(super) struct Store {
@@ -64,11 +73,27 @@ pub(super) struct SimBucket {
 }
 
 impl Store {
-    /// Advances the time, and returns the next write that is due. The caller applies it to `objects`.
+    /// Advances the time, and returns the next write that is due. The caller passes it to [`Self::apply`].
     pub(super) fn pop_due(&mut self, now: u64) -> Option<Write> {
         self.now = now;
-        self.in_flight.next_time().filter(|at| *at <= now)?;
-        self.in_flight.pop().map(|(_, write)| write)
+        while self.in_flight.next_time()? <= now {
+            let (_, write) = self.in_flight.pop()?;
+            if let Some(has_created) = &write.has_created {
+                if self.objects.contains_key(&write.key) {
+                    continue;
+                }
+                has_created.store(true, Ordering::Relaxed);
+            }
+            return Some(write);
+        }
+        None
+    }
+
+    pub(super) fn apply(&mut self, write: Write) {
+        match write.content {
+            Some(content) => self.objects.insert(write.key, content),
+            None => self.objects.remove(&write.key),
+        };
     }
 
     /// Returns the objects below the directory `prefix`.
@@ -87,7 +112,7 @@ impl Store {
         let (fault, random) = (self.fault_of(machine), &mut self.random);
         let max_us = if fault == Some(StoreFault::Slow) { 700_000 } else { *random.pick(&[2_000, 2_000, 20_000]) };
         let latency = [random.between(100, max_us), random.between(100, max_us)];
-        let is_deletion = matches!(write, Some((_, None)));
+        let is_deletion = matches!(write, Some(Write { content: None, .. }));
         let (latency, is_ok) = match fault {
             Some(StoreFault::Outage) => return (latency, false),
             Some(StoreFault::NoDeletions) if is_deletion => return (latency, false),
@@ -148,9 +173,13 @@ impl SimBucket {
         self.store.lock().expect("a panic ends the simulation")
     }
 
+    fn write(&self, key: &str, content: Option<Bytes>) -> Write {
+        Write { key: key.to_owned(), content, has_created: None }
+    }
+
     async fn request<T>(&self, write: Option<Write>, read: impl FnOnce(&mut Store) -> T) -> Outcome<T> {
         let Some((machine, scheduler)) = &self.machine else {
-            assert!(write.is_none(), "a restore does not modify the bucket");
+            assert!(write.is_none(), "a check does not modify the bucket");
             return Ok(read(&mut self.store()));
         };
         let ([there_us, back_us], is_ok) = self.store().accept(*machine, write);
@@ -169,9 +198,28 @@ impl Bucket for SimBucket {
     fn put<'a>(&'a self, key: &'a str, content: BoxStream<'a, Outcome<Bytes>>) -> BoxFuture<'a, Outcome<()>> {
         async move {
             let parts: Vec<Bytes> = content.try_collect().await?;
-            self.request(Some((key.to_owned(), Some(parts.concat().into()))), |_| ()).await
+            self.request(Some(self.write(key, Some(parts.concat().into()))), |_| ()).await
         }
         .boxed()
+    }
+
+    fn create<'a>(&'a self, key: &'a str, content: Bytes) -> BoxFuture<'a, Outcome<bool>> {
+        async move {
+            let has_created = Arc::new(AtomicBool::new(false));
+            let write = Write { has_created: Some(Arc::clone(&has_created)), ..self.write(key, Some(content)) };
+            let is_retry = |store: &mut Store| {
+                let fault = self.machine.as_ref().and_then(|(machine, _)| store.fault_of(*machine));
+                fault == Some(StoreFault::Flaky) && store.random.chance(1, 4)
+            };
+            let is_retry = self.request(Some(write), is_retry).await?;
+            Ok(has_created.load(Ordering::Relaxed) && !is_retry)
+        }
+        .boxed()
+    }
+
+    fn list_after<'a>(&'a self, prefix: &'a str, key: &'a str) -> BoxFuture<'a, Outcome<Vec<String>>> {
+        let is_later = move |other: &&String| other.as_str() > key;
+        self.request(None, move |store| store.below(prefix).map(|it| it.0).filter(is_later).cloned().collect()).boxed()
     }
 
     fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<(String, u64)>>> {
@@ -186,6 +234,6 @@ impl Bucket for SimBucket {
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> BoxFuture<'a, Outcome<()>> {
-        self.request(Some((key.to_owned(), None)), |_| ()).boxed()
+        self.request(Some(self.write(key, None)), |_| ()).boxed()
     }
 }

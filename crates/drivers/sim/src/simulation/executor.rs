@@ -36,6 +36,19 @@ pub(super) struct Inline;
 
 struct Woken(AtomicBool);
 
+/// Returns the result of a future that uses only [`Inline`] and a bucket without latency.
+pub(super) fn at_once<T>(future: impl Future<Output = T>) -> T {
+    let woken = Arc::new(Woken(AtomicBool::new(false)));
+    let waker = Waker::from(Arc::clone(&woken));
+    let mut future = std::pin::pin!(future);
+    loop {
+        if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(&waker)) {
+            return result;
+        }
+        assert!(woken.0.swap(false, Ordering::Relaxed), "a check has nothing to wait for");
+    }
+}
+
 impl<T: 'static> Futures<T> {
     pub(super) fn new(delays: Random) -> Self {
         let requests = Requests { now: 0, delays, spawned: Vec::new(), timers: Vec::new() };

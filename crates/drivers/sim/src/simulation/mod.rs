@@ -8,6 +8,7 @@
 //! | drain | finish pending work and read to the end | none |
 
 mod access;
+mod backup_requests;
 mod bucket;
 mod calls;
 mod clients;

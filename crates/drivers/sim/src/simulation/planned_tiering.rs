@@ -8,6 +8,8 @@ use crate::random::Random;
 pub struct PlannedTiering {
     /// `ottla.backup.interval.ms`, or 0 without backups.
     pub backup_interval_ms: u64,
+    /// `ottla.backup.retention.ms`.
+    pub backup_retention_ms: u64,
     /// `rsm.config.chunk.size`.
     pub chunk_bytes: u32,
     /// `ottla.remote.storage.cache.bytes`.
@@ -44,6 +46,7 @@ impl PlannedTiering {
             metadata_partitions: *random.pick(&[1, 2]),
             skips_uploaded_records: random.chance(1, 2),
             bytes_per_second: *random.pick(&[300_000, 1 << 40, 1 << 40]),
+            backup_retention_ms: *random.pick(&[0, 0, 2_000, 6_000, 86_400_000]),
         }
     }
 
@@ -52,6 +55,7 @@ impl PlannedTiering {
         set("ottla.remote.storage.url", "s3://bucket");
         set("ottla.remote.storage.cache.bytes", &self.cache_bytes.to_string());
         set("ottla.backup.interval.ms", &self.backup_interval_ms.to_string());
+        set("ottla.backup.retention.ms", &self.backup_retention_ms.to_string());
         set("rsm.config.chunk.size", &self.chunk_bytes.to_string());
         set("rlmm.config.remote.log.metadata.topic.num.partitions", &self.metadata_partitions.to_string());
         set("rlmm.config.remote.log.metadata.topic.replication.factor", &replicas.to_string());

@@ -14,6 +14,8 @@ pub type Outcome<T> = Result<T, StorageError>;
 
 /// The number of small requests that one job has in flight.
 const CONCURRENT_REQUESTS: usize = 16;
+/// An object counts as damaged if this many downloads return the same wrong bytes.
+const DOWNLOAD_ATTEMPTS: usize = 3;
 
 /// An object store with read-after-write consistency, such as S3. Keys are separated by `/`.
 ///
@@ -25,6 +27,13 @@ pub trait Bucket: fmt::Debug + Send + Sync {
 
     /// Atomically creates an object from `content`. If that stream fails, returns its error and creates nothing.
     fn put<'a>(&'a self, key: &'a str, content: BoxStream<'a, Outcome<Bytes>>) -> BoxFuture<'a, Outcome<()>>;
+
+    /// Atomically creates an object unless it exists, and returns whether it has. May also return `false` if a retry
+    /// finds the object of its own first attempt.
+    fn create<'a>(&'a self, key: &'a str, content: Bytes) -> BoxFuture<'a, Outcome<bool>>;
+
+    /// Returns the keys below the directory `prefix` that are greater than `key`.
+    fn list_after<'a>(&'a self, prefix: &'a str, key: &'a str) -> BoxFuture<'a, Outcome<Vec<String>>>;
 
     /// Returns the keys and sizes of all objects below the directory `prefix`, which has no trailing `/`.
     fn list<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<(String, u64)>>>;
@@ -53,6 +62,25 @@ impl dyn Bucket {
             return Err(damaged(key, "it is too short"));
         }
         Ok(bytes)
+    }
+
+    /// Like [`Bucket::get`], but also returns `None` if the stored bytes are not intact. Fails if the damage differs
+    /// between downloads, because the object itself may then be intact.
+    pub(super) async fn get_intact(
+        &self,
+        key: &str,
+        range: Option<Range<u64>>,
+        is_intact: &(dyn Fn(&[u8]) -> bool + Sync),
+    ) -> Outcome<Option<Bytes>> {
+        let mut damaged = Vec::new();
+        for _ in 0..DOWNLOAD_ATTEMPTS {
+            match self.get(key, range.clone()).await? {
+                Some(bytes) if !is_intact(&bytes) => damaged.push(bytes),
+                other => return Ok(other),
+            }
+        }
+        damaged.dedup();
+        if damaged.len() == 1 { Ok(None) } else { Err(unavailable(format!("the downloads of {key} are corrupted"))) }
     }
 
     pub(super) async fn put_bytes(&self, key: &str, content: Bytes) -> Outcome<()> {

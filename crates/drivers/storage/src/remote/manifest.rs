@@ -18,6 +18,7 @@ use crate::log::ExportedIndexes;
 pub(super) const LOG: &str = "log";
 pub(super) const INDEXES: &str = "indexes";
 pub(super) const MANIFEST: &str = "rsm-manifest";
+pub(super) const SUFFIXES: [&str; 3] = [LOG, INDEXES, MANIFEST];
 
 /// Returns the directory of a partition's segments.
 pub(super) fn partition_dir(prefix: &str, topic: &str, log: LogId) -> String {
@@ -26,8 +27,18 @@ pub(super) fn partition_dir(prefix: &str, topic: &str, log: LogId) -> String {
 
 /// Returns the key of one of a segment's objects.
 pub(super) fn key(prefix: &str, segment: &RemoteSegment, suffix: &str) -> String {
-    let dir = partition_dir(prefix, &segment.topic, segment.log);
-    format!("{dir}/{:020}-{}.{suffix}", segment.offsets.start.get(), segment.id)
+    format!("{prefix}{}.{suffix}", stem(segment))
+}
+
+/// Returns what the keys of a segment's objects have between the store's prefix and their suffixes.
+pub(super) fn stem(segment: &RemoteSegment) -> String {
+    let dir = partition_dir("", &segment.topic, segment.log);
+    format!("{dir}/{:020}-{}", segment.offsets.start.get(), segment.id)
+}
+
+/// Returns the segment id in a [`stem`].
+pub(super) fn id_of_stem(stem: &str) -> Option<Uuid> {
+    Uuid::parse(stem.rsplit_once('/')?.1.split_once('-')?.1)
 }
 
 #[derive(Debug, Serialize, Deserialize)]

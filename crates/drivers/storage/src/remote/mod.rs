@@ -23,7 +23,8 @@ use ottla_protocol::log::LogId;
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome};
 use parking_lot::Mutex;
 
-pub use self::backup::{Backup, Loss, PartitionPlan, RestoredLog};
+use self::backup::Writer;
+pub use self::backup::{At, Backup, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, Verification};
 pub use self::bucket::{Bucket, Executor, Outcome, unavailable};
 use self::cache::Cache;
 use crate::LogManager;
@@ -56,6 +57,7 @@ pub struct RemoteStorage {
     logs: Arc<LogManager>,
     cache: Cache,
     readers: AtomicUsize,
+    writer: futures_util::lock::Mutex<Writer>,
 }
 
 impl RemoteStorage {
@@ -68,7 +70,15 @@ impl RemoteStorage {
         logs: Arc<LogManager>,
     ) -> Arc<Self> {
         let cache = Cache::new(config.cache_bytes, Arc::clone(&executor));
-        Arc::new(Self { config, bucket, executor, logs, cache, readers: AtomicUsize::new(0) })
+        Arc::new(Self {
+            config,
+            bucket,
+            executor,
+            logs,
+            cache,
+            readers: AtomicUsize::new(0),
+            writer: Writer::default().into(),
+        })
     }
 
     /// Returns the size of the downloads that are cached or in flight, in bytes.
@@ -84,8 +94,7 @@ impl RemoteStorage {
             match job {
                 RemoteJob::Check { is_read_only } => self.check(is_read_only).await.map(done),
                 RemoteJob::Upload(segment, earlier) => self.upload(segment, earlier).boxed().await.map(done),
-                RemoteJob::Delete(segments) => self.delete(&segments).await.map(done),
-                RemoteJob::DeletePartition(log, topic) => self.delete_partition(log, &topic).await.map(done),
+                RemoteJob::Delete(job) => self.delete(&job).boxed().await.map(done),
                 RemoteJob::Read(read, lineage) => {
                     self.as_reader(self.read(read, &lineage).boxed()).await.map(RemoteOutcome::Read)
                 }
@@ -94,9 +103,11 @@ impl RemoteStorage {
                     Ok(RemoteOutcome::Offset(found.filter(|found| found.offset < upper)))
                 }
                 RemoteJob::LoadPrefix(segment) => self.load_prefix(&segment).await.map(RemoteOutcome::Prefix),
-                RemoteJob::BackUpLog(job) => self.back_up_log(&job).boxed().await.map(RemoteOutcome::BackedUp),
-                RemoteJob::BackUpMetadata(job) => self.backup().write_metadata(job).await.map(done),
-                RemoteJob::MarkBackedUp(mark) => self.backup().write_mark(&mark).await.map(done),
+                RemoteJob::BackUp(job) => self.back_up(&job).boxed().await.map(Box::new).map(RemoteOutcome::BackedUp),
+                RemoteJob::FindBackup(history) => self.has_backup(history).boxed().await.map(RemoteOutcome::HasBackup),
+                RemoteJob::Heartbeat { id, interval_ms } => {
+                    self.backup().write_heartbeat(id, interval_ms).await.map(done)
+                }
             }
         }
         .boxed()

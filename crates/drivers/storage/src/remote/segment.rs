@@ -11,7 +11,7 @@ use ottla_protocol::records::{BatchHeader, BatchView, Compression, HEADER_BYTES,
 use ottla_protocol::remote::RemoteSegment;
 
 use super::RemoteStorage;
-use super::bucket::{Outcome, damaged};
+use super::bucket::{Bucket, Outcome, damaged};
 use super::cache::{Download, Need, Part};
 use super::manifest::{Chunk, INDEXES, LOG, MANIFEST, Manifest, Span, key};
 use crate::files::{checkpoint, producer_snapshot};
@@ -72,6 +72,24 @@ impl RemoteStorage {
     }
 }
 
+/// Downloads a range and verifies its checksum. If `decompressed_bytes` is set, the range is compressed.
+pub(super) async fn download_range(
+    bucket: &(dyn Bucket + 'static),
+    key: &str,
+    range: Range<u64>,
+    checksum: Option<u32>,
+    decompressed_bytes: Option<u64>,
+) -> Outcome<Bytes> {
+    let bytes = bucket.require(key, Some(range.clone())).await?;
+    if checksum.is_some_and(|checksum| checksum != crc32c::crc32c(&bytes)) {
+        return Err(damaged(key, format_args!("bytes {range:?} have a wrong checksum")));
+    }
+    let Some(size_bytes) = decompressed_bytes else { return Ok(bytes) };
+    let content = decompress(Compression::Zstd, &bytes, size_bytes).ok();
+    let content = content.filter(|content| content.len() as u64 == size_bytes);
+    content.map(Bytes::from).ok_or_else(|| damaged(key, format_args!("bytes {range:?} do not decompress")))
+}
+
 impl OpenSegment<'_> {
     pub(super) fn damaged(&self, suffix: &str, reason: &str) -> StorageError {
         self.storage.on_damage(self.segment, suffix, reason)
@@ -89,7 +107,7 @@ impl OpenSegment<'_> {
         self.download(Part::Chunk(at), LOG, (stored.clone(), *checksum), decompressed_bytes, need)
     }
 
-    /// Downloads a range and verifies its checksum. If `decompressed_bytes` is set, the range is compressed.
+    /// Calls [`download_range`] through the cache.
     fn download(
         &self,
         part: Part,
@@ -101,16 +119,7 @@ impl OpenSegment<'_> {
         let RemoteStorage { config, bucket, cache, .. } = self.storage;
         let size_bytes = decompressed_bytes.unwrap_or(range.end - range.start);
         let (bucket, key) = (Arc::clone(bucket), key(&config.key_prefix, self.segment, suffix));
-        let download = async move {
-            let bytes = bucket.require(&key, Some(range.clone())).await?;
-            if checksum.is_some_and(|checksum| checksum != crc32c::crc32c(&bytes)) {
-                return Err(damaged(&key, format_args!("bytes {range:?} have a wrong checksum")));
-            }
-            let Some(size_bytes) = decompressed_bytes else { return Ok(bytes) };
-            let content = decompress(Compression::Zstd, &bytes, size_bytes).ok();
-            let content = content.filter(|content| content.len() as u64 == size_bytes);
-            content.map(Bytes::from).ok_or_else(|| damaged(&key, format_args!("bytes {range:?} do not decompress")))
-        };
+        let download = async move { download_range(&*bucket, &key, range, checksum, decompressed_bytes).await };
         cache.get((self.segment.id, part), size_bytes, need, download.boxed())
     }
 

@@ -1,10 +1,8 @@
-//! Uploads and deletes segments. The manifest is written last and deleted first, so it shows that a segment is
-//! complete.
+//! Uploads segments. The manifest is written last, so it shows that a segment is complete.
 
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
-use ottla_protocol::log::LogId;
 use ottla_protocol::remote::RemoteSegment;
 use parking_lot::Mutex;
 
@@ -78,18 +76,5 @@ impl RemoteStorage {
             segment.offsets.end
         );
         Err(damaged(&manifest, reason))
-    }
-
-    pub(super) async fn delete(&self, segments: &[Arc<RemoteSegment>]) -> Outcome<()> {
-        let keys = |suffix| segments.iter().map(move |segment| key(&self.config.key_prefix, segment, suffix));
-        self.bucket.delete_all(keys(MANIFEST).collect()).await?;
-        self.bucket.delete_all(keys(INDEXES).chain(keys(LOG)).collect()).await?;
-        segments.iter().for_each(|segment| self.cache.evict(segment.id));
-        Ok(())
-    }
-
-    pub(super) async fn delete_partition(&self, log: LogId, topic: &str) -> Outcome<()> {
-        let keys = self.bucket.list_keys(&partition_dir(&self.config.key_prefix, topic, log)).await?;
-        self.bucket.delete_all(keys).await
     }
 }

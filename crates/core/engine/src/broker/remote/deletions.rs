@@ -8,14 +8,13 @@
 //! - The segments of a deleted topic.
 //!
 //! DELETE_SEGMENT_STARTED is read back before any object is deleted. That record also makes the next leader finish the
-//! deletion, and raise its log start offset.
+//! deletion, and raise its log start offset. The objects stay in the store for as long as a backup holds them.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, StorageError, Ticket};
-use ottla_protocol::remote::{Link, RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
+use ottla_protocol::remote::{Link, RemoteOutcome, RemoteSegment, SegmentState};
 
 use super::status::has_store_failed;
 use super::{Remote, start};
@@ -30,7 +29,7 @@ const MAX_SEGMENTS: usize = 100;
 pub(super) struct Deletion {
     segments: Vec<Arc<RemoteSegment>>,
     stage: Stage,
-    /// Whether the job deletes all objects of the partition, including those that no record lists.
+    /// Whether the job also deletes the cluster's segments of the partition that no record lists.
     is_sweep: bool,
 }
 
@@ -102,13 +101,11 @@ impl Remote {
         if is_deleted && task.deletion.is_none() && segments.iter().next().is_none() {
             return self.topic.segments.remove(log);
         }
-        // A restore must not expect records that have been deleted.
-        let needed_from = self.backups.log_start(log, cx);
         let is_due = |(segment, state): &&(Arc<RemoteSegment>, SegmentState)| {
             let is_own = task.upload.as_ref().is_some_and(|upload| upload.segment.id == segment.id);
             is_sweep
                 || leader.is_some_and(|it| {
-                    *state == SegmentState::DeleteStarted || (!is_own && is_obsolete(segment, *state, it, needed_from))
+                    *state == SegmentState::DeleteStarted || (!is_own && is_obsolete(segment, *state, it))
                 })
         };
         let due: Vec<_> = segments.iter().filter(is_due).collect();
@@ -137,11 +134,7 @@ impl Remote {
             let Some(deletion) = deletion.filter(|it| it.stage == Stage::Queued && !self.is_read_only) else {
                 continue;
             };
-            let job = if deletion.is_sweep {
-                RemoteJob::DeletePartition(log, deletion.segments[0].topic.clone())
-            } else {
-                RemoteJob::Delete(deletion.segments.clone())
-            };
+            let job = self.ids.deletion(deletion.segments.clone(), deletion.is_sweep, cx);
             deletion.stage = Stage::Running(start(job, cx));
             self.deletions.on_started();
         }
@@ -167,14 +160,14 @@ impl Remote {
     }
 }
 
-/// Returns whether a leader may delete a segment. `needed_from` is the first offset that the backup refers to.
-fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica, needed_from: Offset) -> bool {
+/// Returns whether a leader may delete a segment.
+fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica) -> bool {
     let offsets = segment.offsets.start.max(leader.log_start_offset())..segment.offsets.end;
     let is_replaced = || {
         leader.lineage().is_some_and(|lineage| lineage.uploaded_end(offsets.start) >= offsets.end)
             && leader.derived().with_epochs(|epochs| epochs.first_difference(&segment.epochs, &offsets)) == offsets.end
     };
     segment.epochs.latest() <= Some(leader.leader_epoch())
-        && (offsets.end <= leader.log_start_offset().min(needed_from)
+        && (offsets.end <= leader.log_start_offset()
             || (state == SegmentState::CopyStarted && !offsets.is_empty() && is_replaced()))
 }

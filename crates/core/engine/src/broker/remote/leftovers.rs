@@ -9,6 +9,7 @@ use alloc::sync::Arc;
 use ottla_protocol::log::Ticket;
 use ottla_protocol::remote::{RemoteJob, RemoteReport, RemoteSegment};
 
+use super::ids::Ids;
 use super::start;
 use crate::context::{Context, RemoteTimer, Timer};
 use crate::time::Mono;
@@ -33,21 +34,22 @@ impl Leftovers {
         cx.timers.set(due_at, Timer::Remote(RemoteTimer::Jobs));
     }
 
-    pub(super) fn flush(&mut self, cx: &mut Context<'_>) {
+    pub(super) fn flush(&mut self, ids: &Ids, cx: &mut Context<'_>) {
         if self.running.is_some() || cx.config.remote_storage.is_read_only {
             return;
         }
         let due = self.waiting.iter().take(MAX_SEGMENTS).take_while(|(at, _)| *at <= cx.now.mono).count();
         if due > 0 {
-            self.running = Some(start(RemoteJob::Delete(self.waiting.drain(..due).map(|(_, it)| it).collect()), cx));
+            let segments = self.waiting.drain(..due).map(|(_, segment)| segment).collect();
+            self.running = Some(start(ids.deletion(segments, false, cx), cx));
         }
     }
 
     /// Returns `false` for the report of another job.
     pub(super) fn on_report(&mut self, report: &RemoteReport, cx: &mut Context<'_>) -> bool {
         let is_own = self.running.take_if(|ticket| *ticket == report.ticket).is_some();
-        if is_own && let (RemoteJob::Delete(segments), Err(_)) = (&report.job, &report.result) {
-            segments.iter().for_each(|segment| self.push(Arc::clone(segment), cx));
+        if is_own && let (RemoteJob::Delete(job), Err(_)) = (&report.job, &report.result) {
+            job.segments.iter().for_each(|segment| self.push(Arc::clone(segment), cx));
         }
         is_own
     }

@@ -9,6 +9,7 @@
 
 mod backups;
 mod deletions;
+mod ids;
 mod leftovers;
 mod queue;
 mod restarts;
@@ -19,15 +20,19 @@ mod uploads;
 
 use alloc::boxed::Box;
 use alloc::format;
+use alloc::sync::Arc;
 
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{LeaderEpoch, Offset, TopicId};
 use ottla_protocol::log::{LogId, Ticket, UploadBacklog};
 use ottla_protocol::messages::ResponseBody;
-use ottla_protocol::remote::{Lineage, RemoteJob, RemoteReport, SegmentState};
+use ottla_protocol::remote::{Lineage, MetadataBackup, RemoteJob, RemoteReport, SegmentState};
+use ottla_protocol::wire::EncodeError;
 
+pub use self::backups::BackupStatus;
 use self::backups::Backups;
 use self::deletions::Deletion;
+use self::ids::Ids;
 use self::leftovers::Leftovers;
 use self::queue::{Backoff, JobQueue};
 use self::status::{Health, Operation};
@@ -35,10 +40,11 @@ pub use self::status::{RemoteCounters, RemoteStatus, TieredPartition};
 use self::topic::MetadataTopic;
 use self::uploads::Upload;
 use super::retention;
+use crate::config::RemoteStorageConfig;
 use crate::context::{Context, RemoteTimer, Timer};
 use crate::effect::Effect;
+use crate::event::{Cause, EventKind, PartitionName, RemoteChange};
 use crate::peer::CallId;
-use crate::random::Random;
 use crate::replica::{Replica, Replicas, Throttle};
 use crate::time::Mono;
 
@@ -49,8 +55,12 @@ const PARTITIONS_PER_STEP: usize = 200;
 #[derive(Debug)]
 pub(super) struct Remote {
     has_store: bool,
+    /// Whether backups are turned on although there is no store.
+    lacks_store: bool,
     topic: MetadataTopic,
     needs_topic: bool,
+    /// Spaces the attempts to create the topic for the backup, whose history id it provides.
+    topic_backoff: Backoff,
     touched: OrdSet<LogId>,
     /// The partitions that this broker leads or has work for.
     tasks: OrdMap<LogId, Task>,
@@ -68,7 +78,7 @@ pub(super) struct Remote {
     restarts: OrdMap<Ticket, LeaderEpoch>,
     backups: Backups,
     health: Health,
-    ids: Random,
+    ids: Ids,
     /// `ottla.remote.storage.read.only`, as of the last step.
     is_read_only: bool,
 }
@@ -96,8 +106,10 @@ impl Remote {
     pub(super) fn new(has_store: bool, seed: u128) -> Self {
         Self {
             has_store,
+            lacks_store: false,
             topic: MetadataTopic::default(),
             needs_topic: false,
+            topic_backoff: Backoff::default(),
             touched: OrdSet::new(),
             tasks: OrdMap::new(),
             lookups: JobQueue::default(),
@@ -110,7 +122,7 @@ impl Remote {
             restarts: OrdMap::new(),
             backups: Backups::default(),
             health: Health::default(),
-            ids: Random::stream(seed, "remote segments"),
+            ids: Ids::new(seed),
             is_read_only: false,
         }
     }
@@ -118,6 +130,35 @@ impl Remote {
     /// See [`RemoteStorageConfig::is_enabled`](crate::config::RemoteStorageConfig::is_enabled).
     pub(super) const fn is_enabled(&self) -> bool {
         !cfg!(target_family = "wasm") && self.has_store
+    }
+
+    /// Applies the settings that can change at runtime.
+    pub(super) fn configure(&mut self, config: &RemoteStorageConfig) {
+        self.lacks_store = !self.has_store && config.backup_interval_ms.is_some();
+        self.throttle.set_rate(config.copy_rate as f64);
+    }
+
+    /// Starts the backup that precedes a shutdown, if there are backups.
+    pub(super) fn begin_last_backup(&mut self, cx: &mut Context<'_>) {
+        if self.is_enabled() {
+            self.backups.begin_last_rounds(cx);
+        }
+    }
+
+    /// Returns whether that backup is in progress. It ends within a deadline.
+    pub(super) const fn awaits_last_backup(&self) -> bool {
+        self.is_enabled() && self.backups.has_last_rounds()
+    }
+
+    /// Like [`Self::flush`], but only for the backup.
+    pub(super) fn flush_backup(&mut self, replicas: &Replicas, cx: &mut Context<'_>) {
+        self.backups.flush(&mut self.ids, &self.throttle, replicas, cx);
+    }
+
+    pub(super) fn on_backup_encoded(&mut self, backup: Result<Box<MetadataBackup>, EncodeError>, cx: &mut Context<'_>) {
+        if self.is_enabled() {
+            self.backups.on_encoded(backup, cx);
+        }
     }
 
     /// Makes the next [`Self::flush`] look at a partition.
@@ -160,7 +201,7 @@ impl Remote {
                 |log: &LogId| self.topic.partition_of(*log).is_some_and(|it| changes.loaded.contains(&it.partition));
             self.touched.extend(self.tasks.keys().copied().chain(self.topic.segments.logs()).filter(is_loaded));
         }
-        changes.malformed.into_iter().for_each(|reason| status::warn(None, reason.into(), cx));
+        changes.malformed.into_iter().for_each(|reason| warn(None, reason.into(), cx));
     }
 
     pub(super) fn on_report(&mut self, report: &RemoteReport, replicas: &mut Replicas, cx: &mut Context<'_>) {
@@ -171,11 +212,10 @@ impl Remote {
         let RemoteReport { ticket, job, result } = report;
         match job {
             RemoteJob::Upload(segment, _) => self.on_uploaded(segment, result, cx),
-            RemoteJob::Delete(segments) => self.on_deleted(segments[0].log, *ticket, result, cx),
-            RemoteJob::DeletePartition(log, _) => self.on_deleted(*log, *ticket, result, cx),
+            RemoteJob::Delete(job) => self.on_deleted(job.segments[0].log, *ticket, result, cx),
             RemoteJob::LoadPrefix(segment) => self.on_prefix_loaded(segment.log, *ticket, result, replicas, cx),
-            RemoteJob::BackUpLog(_) | RemoteJob::BackUpMetadata(_) | RemoteJob::MarkBackedUp(..) => {
-                self.touched.extend(self.backups.on_report(job, result, cx));
+            RemoteJob::BackUp(_) | RemoteJob::FindBackup(_) | RemoteJob::Heartbeat { .. } => {
+                self.backups.on_report(job, result, &mut self.throttle, cx);
             }
             RemoteJob::Check { .. } | RemoteJob::Read(..) | RemoteJob::FindOffset { .. } => {}
         }
@@ -185,6 +225,7 @@ impl Remote {
     pub(super) fn flush(&mut self, replicas: &mut Replicas, cx: &mut Context<'_>) {
         let was_read_only = core::mem::replace(&mut self.is_read_only, cx.config.remote_storage.is_read_only);
         if self.topic.follow(cx.image) {
+            self.ids.follow(cx.image);
             // The records of the work in progress will never be read back.
             for task in self.tasks.values_mut() {
                 task.upload.take_if(|upload| !upload.is_copying());
@@ -204,10 +245,18 @@ impl Remote {
         }
         self.health.check_store(cx);
         self.start_lookups(replicas, cx);
+        // The backup comes first, because an upload uses the quota up as soon as it starts.
+        self.flush_backup(replicas, cx);
         self.start_uploads(cx);
         self.start_deletions(cx);
-        self.leftovers.flush(cx);
-        self.backups.flush(replicas, cx);
+        self.leftovers.flush(&self.ids, cx);
+        if self.ids.history().is_none()
+            && backups::interval_ms(cx).is_some()
+            && !self.topic_backoff.is_running(cx.now.mono)
+        {
+            self.needs_topic = true;
+            self.topic_backoff.start(RemoteTimer::Jobs, cx);
+        }
         self.topic.send(cx);
     }
 
@@ -310,4 +359,10 @@ fn start(job: RemoteJob, cx: &mut Context<'_>) -> Ticket {
     let ticket = cx.tickets.next();
     cx.effects.push(Effect::Remote(ticket, Box::new(job)));
     ticket
+}
+
+/// Logs a failure.
+fn warn(part: Option<PartitionName>, reason: Arc<str>, cx: &mut Context<'_>) {
+    let node = cx.config.node_id;
+    cx.events.report(Cause::Storage, || EventKind::Remote { part, node, change: RemoteChange::Failed { reason } });
 }

@@ -5,12 +5,13 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_collections::OrdMap;
-use ottla_protocol::ids::Timestamp;
 use ottla_protocol::log::{LogId, LogRead, StorageError, StorageErrorKind};
-use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteReport};
+use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteReport, SegmentDeletion};
 
+use super::backups::BackupStatus;
 use super::queue::Backoff;
-use super::{Remote, start};
+use super::{Remote, start, warn};
+use crate::config::REMOTE_STORAGE_URL;
 use crate::context::{Context, RemoteTimer};
 use crate::event::{Cause, EventKind, PartitionName, RemoteChange};
 use crate::problem::Problem;
@@ -31,8 +32,8 @@ pub struct RemoteStatus {
     pub restarts: RemoteCounters,
     /// Jobs that have updated the backup.
     pub backups: RemoteCounters,
-    /// The time of the oldest write to this broker that a restore may lose, or `None` if there are no backups.
-    pub backup_complete_at: Option<Timestamp>,
+    /// The backup of the whole cluster, or `None` if this broker backs up nothing.
+    pub backup: Option<BackupStatus>,
 }
 
 /// The jobs of one kind since the broker has started.
@@ -42,7 +43,7 @@ pub struct RemoteCounters {
     pub jobs: u64,
     /// Those that have failed.
     pub errors: u64,
-    /// The size of the batches that uploads or reads have transferred.
+    /// The size of the batches that uploads or reads, and of the objects that backups, have transferred.
     pub bytes: u64,
 }
 
@@ -100,11 +101,6 @@ pub(super) fn has_store_failed(result: &Result<RemoteOutcome, StorageError>) -> 
 
 pub(super) fn report(log: LogId, change: RemoteChange, replicas: &Replicas, cx: &mut Context<'_>) {
     let (part, node) = (replicas.get(log).map(|replica| replica.name.clone()), cx.config.node_id);
-    cx.events.report(Cause::Storage, || EventKind::Remote { part, node, change });
-}
-
-pub(super) fn warn(part: Option<PartitionName>, reason: Arc<str>, cx: &mut Context<'_>) {
-    let (node, change) = (cx.config.node_id, RemoteChange::Failed { reason });
     cx.events.report(Cause::Storage, || EventKind::Remote { part, node, change });
 }
 
@@ -181,11 +177,10 @@ impl Health {
         let (counters, subject) = match job {
             RemoteJob::Check { .. } => return self.on_checked(result, cx),
             RemoteJob::Upload(segment, _) => (uploads, Some((segment.log, Operation::Upload))),
-            RemoteJob::Delete(segments) => (deletions, Some((segments[0].log, Operation::Delete))),
-            RemoteJob::DeletePartition(..) => (deletions, None),
+            RemoteJob::Delete(job) => (deletions, Some((job.segments[0].log, Operation::Delete))),
             RemoteJob::LoadPrefix(segment) => (restarts, Some((segment.log, Operation::Restart))),
             RemoteJob::Read(..) | RemoteJob::FindOffset { .. } => (reads, None),
-            RemoteJob::BackUpLog(_) | RemoteJob::BackUpMetadata(_) | RemoteJob::MarkBackedUp(..) => (backups, None),
+            RemoteJob::BackUp(_) | RemoteJob::FindBackup(_) | RemoteJob::Heartbeat { .. } => (backups, None),
         };
         counters.jobs += 1;
         counters.errors += u64::from(result.is_err());
@@ -199,7 +194,8 @@ impl Health {
                     cx,
                 );
             }
-            (RemoteJob::Delete(segments), Ok(_)) => {
+            (_, Ok(RemoteOutcome::BackedUp(progress))) => counters.bytes += progress.uploaded_bytes,
+            (RemoteJob::Delete(SegmentDeletion { segments, is_topic_deleted: false, .. }), Ok(_)) => {
                 report(
                     segments[0].log,
                     RemoteChange::Deleted { segments: u32::try_from(segments.len()).unwrap_or(u32::MAX) },
@@ -267,7 +263,9 @@ impl Remote {
     /// Lists the problems that concern no single partition.
     pub(in crate::broker) fn problems(&self) -> impl Iterator<Item = Problem> {
         let failing = self.health.store_error.clone().map(Problem::RemoteStorageFailing);
-        let overdue = self.backups.overdue.clone().map(Problem::BackupOverdue);
+        let no_store = || format!("backups are on, but this broker has no store; set {REMOTE_STORAGE_URL}").into();
+        let overdue =
+            self.lacks_store.then(no_store).or_else(|| self.backups.health.problem()).map(Problem::BackupOverdue);
         [failing, overdue, self.is_read_only.then_some(Problem::RemoteStorageReadOnly)].into_iter().flatten()
     }
 
@@ -290,7 +288,7 @@ impl Remote {
         });
         RemoteStatus {
             partitions: partitions.collect(),
-            backup_complete_at: self.backups.complete_at(),
+            backup: self.backups.health.status(),
             ..self.health.status.clone()
         }
     }

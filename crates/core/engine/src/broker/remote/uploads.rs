@@ -12,7 +12,6 @@
 
 use alloc::sync::Arc;
 
-use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, UploadBacklog, UploadQuery};
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome, RemoteSegment, SegmentState};
 
@@ -121,7 +120,7 @@ impl Remote {
                 let segment = RemoteSegment {
                     log,
                     topic: replica.name.topic.clone(),
-                    id: Uuid::random(|| u128::from(self.ids.next_u64()) << 64 | u128::from(self.ids.next_u64())),
+                    id: self.ids.next(),
                     size_bytes: next.size_bytes,
                     max_timestamp: next.max_timestamp,
                     epochs: replica.derived().epochs().slice(&next.offsets),
@@ -152,7 +151,6 @@ impl Remote {
 
     pub(super) fn start_uploads(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.mono;
-        self.throttle.set_rate(cx.config.remote_storage.copy_rate as f64);
         while !self.uploads.is_empty()
             && !self.throttle.is_exceeded(now)
             && let Some(log) = self.uploads.pop(MAX_UPLOADS, now)

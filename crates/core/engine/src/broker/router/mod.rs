@@ -85,6 +85,8 @@ pub(crate) struct Broker {
     repairs: Repairs,
     moves: Moves,
     remote: Remote,
+    /// Whether a controlled shutdown waits for the last backup.
+    is_stop_deferred: bool,
 }
 
 impl Broker {
@@ -117,6 +119,7 @@ impl Broker {
             repairs: Repairs::default(),
             moves: Moves::default(),
             remote: Remote::new(static_config.remote_storage.is_enabled(), seed),
+            is_stop_deferred: false,
         };
         broker.configure_rates(&static_config);
         broker
@@ -126,6 +129,7 @@ impl Broker {
     pub(crate) fn configure_rates(&mut self, config: &NodeConfig) {
         self.fetches.throttle.set_rate(config.replication.leader_throttled_rate as f64);
         self.fetches.remote.throttle.set_rate(config.remote_storage.fetch_rate as f64);
+        self.remote.configure(&config.remote_storage);
         self.fetchers.configure(&config.replication);
     }
 
@@ -200,6 +204,7 @@ impl Broker {
                 Timer::ShareLag => self.coordinators.groups.on_lag_timer(cx),
                 Timer::Register => self.lifecycle.register(&self.log_dirs, &mut self.shared),
                 Timer::Heartbeat => self.maybe_send_heartbeat(cx),
+                Timer::ControlledShutdown if self.is_stop_deferred => self.resume_stop(cx),
                 Timer::ControlledShutdown => self.check_controlled_shutdown_timeout(cx),
                 Timer::IsrCheck => self.maybe_shrink_isr(cx),
                 Timer::Withdrawals => self.withdrawals().check(cx),

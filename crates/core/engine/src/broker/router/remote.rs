@@ -10,7 +10,7 @@ use ottla_protocol::wire::EncodeError;
 
 use super::Broker;
 use crate::broker::shared::BrokerState;
-use crate::context::Context;
+use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::metadata::CoordinatorTopic;
 use crate::peer::CallId;
@@ -53,10 +53,13 @@ impl Broker {
             | RemoteJob::Check { .. }
             | RemoteJob::Upload(..)
             | RemoteJob::Delete(_)
-            | RemoteJob::DeletePartition(..)
-            | RemoteJob::BackUpLog(_)
-            | RemoteJob::BackUpMetadata(_)
-            | RemoteJob::MarkBackedUp(..) => {}
+            | RemoteJob::FindBackup(_)
+            | RemoteJob::Heartbeat { .. } => {}
+            RemoteJob::BackUp(_) => {
+                if let Ok(RemoteOutcome::BackedUp(progress)) = &result {
+                    progress.errors.iter().for_each(|error| self.on_storage_error(error, cx));
+                }
+            }
         }
         error.iter().for_each(|error| self.on_storage_error(error, cx));
     }
@@ -73,6 +76,9 @@ impl Broker {
     }
 
     pub(super) fn flush_remote(&mut self, cx: &mut Context<'_>) {
+        if self.is_stopping() && self.remote.awaits_last_backup() && self.produces.is_idle() {
+            return self.remote.flush_backup(&self.shared.replicas, cx);
+        }
         let is_running = matches!(self.shared.state, BrokerState::Serving | BrokerState::ControlledShutdown);
         if !self.remote.is_enabled() || !is_running {
             return;
@@ -83,6 +89,9 @@ impl Broker {
             }
         }
         self.remote.flush(&mut self.shared.replicas, cx);
+        if self.is_stop_deferred && !self.remote.awaits_last_backup() {
+            cx.timers.set(cx.now.mono, Timer::ControlledShutdown);
+        }
         if self.remote.take_need_for_topic() {
             self.auto_create.create_internal(CoordinatorTopic::RemoteLog, &self.static_config, &mut self.shared, cx);
         }

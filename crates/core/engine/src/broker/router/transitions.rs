@@ -47,8 +47,25 @@ impl Broker {
 
     /// Begins a graceful shutdown.
     pub(crate) fn stop(&mut self, cx: &mut Context<'_>) {
-        if !matches!(self.shared.state, BrokerState::ControlledShutdown | BrokerState::Stopping) {
-            cx.events.report(Cause::Node, || EventKind::BrokerStopping { node: cx.config.node_id });
+        if self.is_stop_deferred || matches!(self.shared.state, BrokerState::ControlledShutdown | BrokerState::Stopping)
+        {
+            return;
+        }
+        cx.events.report(Cause::Node, || EventKind::BrokerStopping { node: cx.config.node_id });
+        let state = self.lifecycle.stop(self.shared.state, &self.heartbeats, cx);
+        // Only a leader backs a partition up, and some partitions may get no other one.
+        if state == BrokerState::ControlledShutdown {
+            self.remote.begin_last_backup(cx);
+            self.is_stop_deferred = self.remote.awaits_last_backup();
+        }
+        if !self.is_stop_deferred {
+            self.enter(state, cx);
+        }
+    }
+
+    pub(super) fn resume_stop(&mut self, cx: &mut Context<'_>) {
+        self.is_stop_deferred = false;
+        if !self.is_stopping() {
             let state = self.lifecycle.stop(self.shared.state, &self.heartbeats, cx);
             self.enter(state, cx);
         }
@@ -72,9 +89,10 @@ impl Broker {
         self.shared.is_stopping()
     }
 
-    /// Returns whether no log is being opened, and no produce request or replica disk job is in flight.
+    /// Returns whether no log is being opened, and no produce request, replica disk job or last backup is in flight.
     pub(crate) fn is_idle(&self) -> bool {
         !self.logs.is_opening_any()
+            && !self.remote.awaits_last_backup()
             && self.moves.is_idle()
             && self.produces.is_idle()
             && self.shared.replicas.iter().all(Replica::is_idle)
@@ -111,6 +129,7 @@ impl Broker {
             }
             // Complete the parked requests. Produce requests that are in flight continue.
             BrokerState::Stopping => {
+                self.remote.begin_last_backup(cx);
                 self.fetchers.stop();
                 self.queries.stop(cx);
                 // Requests that have arrived in the same step as the shutdown would otherwise fail.

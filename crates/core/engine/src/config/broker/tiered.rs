@@ -159,6 +159,33 @@ pub(super) const KEYS: &[Row] = &[
          restore loses at most this many ms of writes.",
     ),
     key(
+        "ottla.backup.purge.request",
+        Long,
+        Some("0"),
+        AtLeast(0),
+        ClusterWide,
+        Supported,
+        "A counter that ottla backup purge raises. The backup then drops all earlier restore points.",
+    ),
+    key(
+        "ottla.backup.request",
+        Long,
+        Some("0"),
+        AtLeast(0),
+        ClusterWide,
+        Supported,
+        "A counter that ottla backup now raises. The brokers then check the backup, and bring it up to date.",
+    ),
+    key(
+        "ottla.backup.retention.ms",
+        Long,
+        Some("86400000"),
+        AtLeast(0),
+        ClusterWide,
+        Supported,
+        "For how many ms earlier states of the cluster, including deleted records and topics, can be restored.",
+    ),
+    key(
         "ottla.remote.log.metadata.topic.auto.replication.enable",
         Boolean,
         Some("true"),
@@ -194,8 +221,7 @@ pub(super) const KEYS: &[Row] = &[
         Any,
         ClusterWide,
         Supported,
-        "Whether brokers neither write to remote storage nor delete from it. ottla restore sets this, because the \
-         source cluster may still be running.",
+        "Whether brokers neither write to remote storage nor delete from it. ottla restore sets this for a drill.",
     ),
     key(
         "ottla.remote.storage.url",

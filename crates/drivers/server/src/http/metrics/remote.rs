@@ -66,16 +66,18 @@ pub(super) const METRICS: &[Metric] = &[
     .jmx("kafka.server:type=BrokerTopicMetrics,name=RemoteDeleteLagSegments"),
     gauge(
         "ottla_backup_lag_seconds",
-        "How many seconds of this broker's writes a restore may lose; absent if there are no backups",
+        "How many seconds of the cluster's writes a restore may lose; absent if there are no backups",
         |s, out| {
-            if let Some(at) = s.remote.backup_complete_at {
-                out.value(Duration::from_millis((s.node.driver.now().wall.get() - at.get()).try_into().unwrap_or(0)));
+            if let Some(backup) = &s.remote.backup {
+                out.value(Duration::from_millis(backup.lag_ms.try_into().unwrap_or(0)));
             }
         },
     ),
-    gauge("ottla_backup_overdue", "1 if that exceeds ottla.backup.interval.ms, otherwise 0", |s, out| {
-        out.value(s.count(|it| matches!(it, Problem::BackupOverdue(_))))
-    }),
+    gauge(
+        "ottla_backup_overdue",
+        "1 if that exceeds ottla.backup.interval.ms or the backup fails, otherwise 0",
+        |s, out| out.value(s.count(|it| matches!(it, Problem::BackupOverdue(_)))),
+    ),
 ];
 
 fn each_operation(scrape: &Scrape, out: &mut Page, value: fn(RemoteCounters) -> u64) {

@@ -24,6 +24,7 @@ pub(super) fn plan(machines: usize, configs: &[(&'static str, &str)]) -> Plan {
     plan.topics[0].replication_factor = machines.try_into().unwrap();
     let tiering = Some(PlannedTiering {
         backup_interval_ms: 0,
+        backup_retention_ms: 0,
         chunk_bytes: 4_000,
         cache_bytes: 10_000_000,
         metadata_partitions: 1,
@@ -274,7 +275,7 @@ fn a_leader_that_has_missed_a_deletion_does_not_add_those_records_to_the_backup(
     sim.delete_records(start);
     sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != leader));
     sim.run_for(4 * SECOND_US);
-    assert_eq!(sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap().1.offsets.start, start);
+    assert_eq!(sim.plan_restore(sim.log()).unwrap().offsets.start, start);
 }
 
 #[test]
@@ -438,40 +439,28 @@ fn a_restore_shows_no_time_after_records_that_a_former_leader_has_not_copied() {
 }
 
 #[test]
-fn the_mark_of_a_deposed_leader_does_not_confirm_the_records_of_its_successor() {
+fn a_deposed_leader_does_not_confirm_the_records_of_its_successor() {
     let mut sim = Simulation::tiered(with_backups(plan(MACHINES, &[])));
     sim.stop_clients();
     sim.assert_caught_up();
-    sim.crash_for(sim.leader().unwrap(), FOREVER_US);
+    let deposed = sim.leader().unwrap();
+    sim.isolate(deposed, FOREVER_US);
+    sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != deposed));
+    sim.break_store(StoreFault::Outage, sim.leader(), FOREVER_US);
+    sim.run_for(SECOND_US);
+    sim.produce(Timestamp::new(sim.wall()));
+    let committed_at = sim.wall();
     sim.run_for(5 * SECOND_US);
-    assert_eq!(sim.coverage().unwrap().unconfirmed, []);
-    // This is the successor's mark after it has restarted without a copy of the partition.
-    let key = format!("/brokers/{}", sim.machines[sim.leader().unwrap()].node_id());
-    for (_, mark) in sim.tiering.bucket.store().objects.iter_mut().filter(|(it, _)| it.ends_with(&key)) {
-        mark.truncate(mark.iter().position(|byte| *byte == b'\n').unwrap());
-    }
-    assert!(sim.coverage().unwrap().unconfirmed.contains(&sim.log()));
+    let summary = sim.latest_point().unwrap().summary();
+    assert!(summary.complete.unwrap().wall.get() < committed_at && committed_at < summary.latest.wall.get());
 }
 
 #[test]
-fn batches_without_a_manifest_are_a_loss_even_if_no_mark_lists_their_partition() {
-    let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
-    sim.stop_clients();
-    sim.assert_caught_up();
-    let dir = format!("/logs/{}/0/", sim.log().topic_id);
-    let mut store = sim.tiering.bucket.store();
-    let manifest = store.objects.keys().find(|key| key.contains(&dir) && key.ends_with(".json")).unwrap().clone();
-    store.objects.retain(|key, _| !key.contains(&dir));
-    store.objects.insert(manifest.replace(".json", ".log"), Bytes::from_static(b"batches"));
-    drop(store);
-    assert_eq!(sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap().1.losses.len(), 1);
-}
-
-/// KIP-950.
-#[test]
-fn outdated_objects_do_not_pass_for_the_backup_that_the_marks_confirm() {
+fn outdated_objects_do_not_pass_for_those_that_the_catalog_lists() {
     for dir in ["/logs/", "/metadata/"] {
-        let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
+        let mut plan = with_backups(plan(1, &[]));
+        plan.topics[0].configs.clear();
+        let mut sim = Simulation::under_plan(0, plan);
         sim.stop_clients();
         sim.assert_caught_up();
         let old = sim.tiering.bucket.store().objects.clone();
@@ -480,15 +469,30 @@ fn outdated_objects_do_not_pass_for_the_backup_that_the_marks_confirm() {
         sim.run_for(2 * SECOND_US);
         sim.tiering.bucket.store().objects.retain(|key, _| !key.contains(dir));
         sim.tiering.bucket.store().objects.extend(old.into_iter().filter(|(key, _)| key.contains(dir)));
-        let (coverage, (backup, mut plan)) =
-            (sim.coverage().unwrap(), sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap());
-        plan.expect_backup(&backup, coverage.expected[&sim.log()]);
-        let lost = Vec::from_iter(plan.losses.iter().map(|loss| loss.offsets.clone().unwrap().start));
-        assert_eq!(
-            (lost, coverage.complete_at.is_some()),
-            if dir == "/logs/" { (vec![first], true) } else { (vec![], false) }
-        );
+        let lost = Vec::from_iter(sim.plan_restore(sim.log()).unwrap().losses.iter().map(|loss| loss.offsets.start));
+        assert_eq!(lost, if dir == "/logs/" { vec![first] } else { vec![] });
+        assert!(sim.check_restores().unwrap().detail.contains(dir));
     }
+}
+
+#[test]
+fn a_deleted_topic_stays_restorable_until_it_is_purged() {
+    let mut plan = with_backups(plan(1, &[]));
+    plan.tiering.as_mut().unwrap().backup_retention_ms = 86_400_000;
+    let mut sim = Simulation::tiered(plan);
+    sim.stop_clients();
+    sim.await_absence(Simulation::find_remote_work);
+    assert_eq!(sim.check_coverage(), None);
+    sim.delete_topic();
+    sim.run_for(3 * SECOND_US);
+    assert_eq!(sim.check_restores(), None);
+    assert!(sim.count_objects("topic-0") > 0 && sim.find_deleted_batch().is_some());
+
+    sim.tiering.requests.request_purge();
+    sim.await_absence(Simulation::find_remote_work);
+    assert_eq!((sim.count_objects("topic-0"), sim.find_deleted_batch()), (0, None));
+    sim.tiering.requests.configs.clear();
+    assert_eq!(sim.check_restores().unwrap().code, "A52", "only the request excuses the loss");
 }
 
 #[test]
@@ -502,10 +506,11 @@ fn damaged_indexes_of_the_last_segment_are_a_loss_instead_of_a_failure() {
     for (_, indexes) in sim.tiering.bucket.store().objects.iter_mut().filter(|(key, _)| is_last(key)) {
         *indexes = indexes.iter().map(|byte| !byte).collect();
     }
-    let (_, plan) = sim.plan_restore(sim.log(), &sim.plan.topics[0]).unwrap();
-    assert_eq!((plan.offsets.end, plan.losses[0].offsets.as_ref().map(|it| it.start)), (last, Some(last)));
+    let plan = sim.plan_restore(sim.log()).unwrap();
+    assert_eq!((plan.offsets.end, plan.losses[0].offsets.start), (last, last));
 }
 
+/// KIP-950.
 #[test]
 fn turning_tiering_off_deletes_the_remote_records() {
     let mut sim = Simulation::tiered(plan(1, &[]));

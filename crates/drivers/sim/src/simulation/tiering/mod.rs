@@ -6,6 +6,7 @@
 //! | A48 | a segment equals the committed log, and ends below the last stable offset | [`segments`] |
 //! | A49 | no object changes, and none is deleted while it is needed | [`segments`] |
 //! | A50 | a restore gives the committed log up to the time that it shows, without open transactions | [`restore`] |
+//! | A52 | a restore point remains for the retention period, unless it is purged | [`restore`] |
 //! | I7 | a log that starts after remote records has the state of a full replay | [`segments`] |
 //! | I39 | the downloads of a node fit in its cache | this |
 //! | L8 | after the faults, uploads, deletions and backups catch up | [`progress`] |
@@ -26,6 +27,7 @@ use ottla_protocol::remote::{
     REMOTE_LOG_METADATA_TOPIC, RemoteJob, RemoteRecord, RemoteReport, RemoteSegment, SegmentState,
 };
 
+use super::backup_requests::{BackupRequests, SeenPoint};
 use super::bucket::{SimBucket, StoreFault};
 use super::{Anomaly, ScheduledEvent, Simulation};
 use crate::history::{FaultWindow, MachineFault};
@@ -50,6 +52,9 @@ pub(super) struct Tiering {
     segments: OrdMap<String, ListedSegment>,
     /// The objects that were written after the deletion of their segment or topic had started.
     pub(super) late_objects: OrdSet<String>,
+    pub(super) requests: BackupRequests,
+    /// Some of the complete restore points, oldest first.
+    pub(super) seen_points: Vec<SeenPoint>,
 }
 
 #[derive(Debug)]
@@ -68,6 +73,8 @@ impl Tiering {
             commit_times: OrdMap::new(),
             segments: OrdMap::new(),
             late_objects: OrdSet::new(),
+            requests: BackupRequests::default(),
+            seen_points: Vec::new(),
         }
     }
 
@@ -173,6 +180,9 @@ impl Simulation {
         let restores = has_backups && !self.is_draining && self.tiering.random.chance(1, 16);
         let wrong_restore = restores.then(|| self.check_restores()).flatten();
         let wrong_time = (has_backups && self.tiering.random.chance(1, 3)).then(|| self.check_coverage()).flatten();
+        if has_backups {
+            self.operate_backups();
+        }
         for anomaly in [self.check_caches(planned.cache_bytes), self.find_remote_gap(), wrong_restore, wrong_time]
             .into_iter()
             .flatten()
@@ -190,6 +200,17 @@ impl Simulation {
             let us = random.below(FAULT_MAX_US);
             self.break_store(fault, only.filter(|at| *at < self.machines.len()), us);
         }
+    }
+
+    /// Sometimes requests a backup or a purge.
+    fn operate_backups(&mut self) {
+        match self.tiering.random.below(64) {
+            _ if self.is_draining => {}
+            0 => self.tiering.requests.request_purge(),
+            1..4 => self.tiering.requests.request_backup(self.now),
+            _ => {}
+        }
+        self.send_backup_requests();
     }
 
     pub(super) fn check_caches(&self, max_bytes: u64) -> Option<Anomaly> {

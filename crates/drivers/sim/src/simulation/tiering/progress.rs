@@ -1,22 +1,61 @@
 //! Checks that remote storage catches up once the faults have ended (L8).
 
+use ottla_collections::OrdSet;
 use ottla_engine::problem::Problem;
 use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
+use ottla_protocol::records::batches;
 use ottla_protocol::remote::{RemoteSegment, SegmentState};
 
+use super::super::backup_requests::RETENTION_MS;
 use super::super::{Anomaly, PlannedTopic, Simulation};
 use crate::history::MachineFault;
 
 /// How long a segment may outlive `retention.ms`, in ms.
 const EXPIRED_WITHIN_MS: i64 = 2_000;
+/// The longest retention of the backup whose end a simulation waits for, in ms. It shortens a longer one.
+const AWAITED_RETENTION_MS: u64 = 2_000;
 
 impl Simulation {
     /// Runs until remote storage has nothing left to do, and then checks its final content.
     pub(in crate::simulation) fn await_remote_storage(&mut self) {
         self.await_absence(Self::find_remote_work);
-        let wrong_restore = self.has_backups().then(|| self.check_restores()).flatten();
-        self.anomalies.extend(wrong_restore);
+        if !self.has_backups() {
+            return;
+        }
+        self.anomalies.extend(self.check_restores());
+        if self.find_deleted_batch().is_some() {
+            self.tiering.requests.request_purge();
+            self.await_absence(Self::find_remote_work);
+            self.anomalies.extend(self.find_deleted_batch().map(behind));
+        }
+        if self.retains_garbage() {
+            self.plan.tiering.iter_mut().for_each(|planned| planned.backup_retention_ms = 0);
+            self.tiering.requests.configs.insert(RETENTION_MS, 0);
+            self.await_absence(Self::find_remote_work);
+        }
+        let wrong_time = self.check_coverage();
+        self.anomalies.extend(wrong_time);
+    }
+
+    fn retains_garbage(&self) -> bool {
+        self.has_backups() && self.plan.tiering.is_some_and(|it| it.backup_retention_ms > AWAITED_RETENTION_MS)
+    }
+
+    /// Describes a pack with a batch of a deleted topic. Topics share packs, so only a purge is sure to remove it.
+    pub(in crate::simulation) fn find_deleted_batch(&self) -> Option<String> {
+        let deleted = self.tiering.committed.iter().filter(|((log, _), _)| !self.metadata.has_topic(log.topic_id));
+        let mut deleted: OrdSet<&[u8]> = deleted.map(|(_, batch)| &batch[..]).collect();
+        // A producer's retry can add the same batch to a re-created topic.
+        for ((log, _), batch) in &self.tiering.committed {
+            if self.metadata.has_topic(log.topic_id) {
+                deleted.remove(&batch[..]);
+            }
+        }
+        let store = self.tiering.bucket.store();
+        let mut packs = store.below("ottla").filter(|(key, _)| key.contains("/logs/"));
+        let (key, _) = packs.find(|(_, pack)| batches(pack).flatten().any(|batch| deleted.contains(batch.bytes())))?;
+        Some(format!("{key} has records of a deleted topic"))
     }
 
     fn has_backups(&self) -> bool {
@@ -25,15 +64,13 @@ impl Simulation {
 
     pub(in crate::simulation) fn find_remote_work(&self) -> Option<Anomaly> {
         let mut logs = self.metadata.partitions().filter_map(|(log, topic, _)| Some((log, self.plan.topic(topic)?)));
-        let behind = |detail| Anomaly { code: "L8", name: "tiering-behind", detail };
         let work =
             self.find_reported_work().or_else(|| self.find_garbage()).or_else(|| self.find_unconfirmed()).map(behind);
         work.or_else(|| {
             logs.find_map(|(log, topic)| {
                 let leader = &self.machines[self.leader_of(log.topic_id, log.partition.get())?];
                 let (start, end) = (leader.start_of(log)?, leader.end_of(log)?);
-                let work =
-                    self.find_retention_work(log, topic, start).or_else(|| self.find_backup_work(log, topic, end));
+                let work = self.find_retention_work(log, topic, start).or_else(|| self.find_backup_work(log, end));
                 work.map(|work| behind(format!("{log}: {work}")))
                     .or_else(|| self.find_gap(log, start, leader.local_start_of(log)?))
             })
@@ -54,8 +91,10 @@ impl Simulation {
 
     /// Returns an object that should have been deleted.
     fn find_garbage(&self) -> Option<String> {
-        // Only its writer knows of a segment that has overtaken its deletion. Such an object of the backup waits for
-        // the next copy of the metadata.
+        if self.retains_garbage() {
+            return None;
+        }
+        // Only its writer knows of a segment that has overtaken its deletion.
         let is_forgotten = |key: &String| {
             let listed = key.rsplit_once('.').and_then(|(stem, _)| self.tiering.segments.get(stem));
             self.tiering.late_objects.contains(key) && listed.is_none_or(|it| self.has_restarted_since(&it.segment))
@@ -75,9 +114,20 @@ impl Simulation {
     }
 
     fn find_unconfirmed(&self) -> Option<String> {
-        let coverage = self.has_backups().then(|| self.coverage())?;
-        let is_confirmed = coverage.as_ref().is_some_and(|it| it.complete_at.is_some() && it.unconfirmed.is_empty());
-        (!is_confirmed).then(|| format!("the backup is not confirmed: {coverage:?}"))
+        if !self.has_backups() {
+            return None;
+        }
+        let summary = self.latest_point().map(|point| point.summary()).unwrap_or_default();
+        let interval_ms = self.plan.tiering?.backup_interval_ms.cast_signed();
+        let is_current = summary.complete.is_some_and(|it| it.wall.get() >= self.wall() - 2 * interval_ms);
+        if !is_current || !self.tiering.requests.are_fulfilled(&summary) {
+            return Some(format!("the backup is not confirmed: {summary:?} for {:?}", self.tiering.requests));
+        }
+        let store = self.tiering.bucket.store();
+        let objects = store.below("ottla").filter(|(key, _)| key.contains("/logs/") || key.contains("/metadata/"));
+        let stored_bytes: u64 = objects.map(|(_, content)| content.len() as u64).sum();
+        (stored_bytes > summary.size_bytes && !self.retains_garbage())
+            .then(|| format!("the backup has {stored_bytes} bytes, but its catalog lists {}", summary.size_bytes))
     }
 
     fn find_retention_work(&self, log: LogId, topic: &PlannedTopic, start: Offset) -> Option<String> {
@@ -100,8 +150,12 @@ impl Simulation {
         })
     }
 
-    fn find_backup_work(&self, log: LogId, topic: &PlannedTopic, end: Offset) -> Option<String> {
-        let offsets = self.plan_restore(log, topic).filter(|_| self.has_backups())?.1.offsets;
+    fn find_backup_work(&self, log: LogId, end: Offset) -> Option<String> {
+        let offsets = self.plan_restore(log)?.offsets;
         (offsets.end != end).then(|| format!("the log ends at {end}, but its backup has only {offsets:?}"))
     }
+}
+
+const fn behind(detail: String) -> Anomaly {
+    Anomaly { code: "L8", name: "tiering-behind", detail }
 }

@@ -1,11 +1,9 @@
 //! Restores the workload's partitions from the bucket onto an empty disk, and compares them with the committed logs
-//! (A50).
+//! (A50 and A52).
 
 use std::sync::Arc;
 
-use futures_util::FutureExt as _;
 use ottla_collections::OrdMap;
-use ottla_engine::restore::{Coverage, Source};
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{
     CleanupPolicy, DiskJob, DiskReport, LogConfig, LogId, LogOpen, LogRead, ReadSlice, Ticket, Tiering,
@@ -13,75 +11,99 @@ use ottla_protocol::log::{
 use ottla_protocol::messages::fetch_response::AbortedTransaction;
 use ottla_protocol::records::batches;
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome};
-use ottla_storage::remote::{Backup, PartitionPlan, RemoteConfig, RemoteStorage};
+use ottla_storage::remote::{At, Backup, PartitionPlan, RemoteConfig, RemoteStorage, RestorePoint, SelectError};
 use ottla_storage::{LogManager, MemDisk};
 
-use super::super::executor::Inline;
+use super::super::backup_requests::SeenPoint;
+use super::super::executor::{Inline, at_once};
 use super::super::{Anomaly, Machine, PlannedTopic, Simulation};
 use crate::client::value;
 use crate::history::ReadRecord;
 
-const NO_LATENCY: &str = "a restore has no latency";
-
 impl Simulation {
+    /// Restores the latest restore point, and the oldest one that must remain.
     pub(in crate::simulation) fn check_restores(&self) -> Option<Anomaly> {
-        self.metadata.partitions().find_map(|(log, topic, _)| {
-            let topic = self.plan.topic(topic)?;
-            let (backup, plan) = self.plan_restore(log, topic)?;
-            let why = self.restore(&backup, &plan, topic).err()?;
-            let detail = format!("{log}: a restore of {:?} at {} us {why}", plan.offsets, self.now);
-            Some(Anomaly { code: "A50", name: "wrong-restore", detail })
-        })
-    }
-
-    /// Checks that the backup has every batch that was committed before the time that a restore would show.
-    pub(in crate::simulation) fn check_coverage(&self) -> Option<Anomaly> {
-        let Coverage { complete_at, unconfirmed, expected } = self.coverage()?;
-        let complete_at = complete_at?.get();
-        self.metadata.partitions().find_map(|(log, topic, _)| {
-            let (backup, mut plan) = self.plan_restore(log, self.plan.topic(topic)?)?;
-            if let Some(confirmed) = expected.get(&log) {
-                plan.expect_backup(&backup, *confirmed);
-            }
-            let missing = self.tiering.commit_times.range((log, plan.offsets.end)..).next();
-            let why = match missing.filter(|((other, _), at)| *other == log && **at < complete_at) {
-                _ if expected.contains_key(&log) && !plan.losses.is_empty() => format!("loses {:?}", plan.losses),
-                Some(((_, offset), at)) if !unconfirmed.contains(&log) => format!("lacks offset {offset} from {at}"),
-                _ => return None,
-            };
-            let detail = format!("{log}: at {} us, the backup is complete up to {complete_at}, but {why}", self.now);
-            Some(Anomaly { code: "A50", name: "wrong-restore", detail })
-        })
-    }
-
-    /// Returns `None` until the metadata has a backup.
-    pub(in crate::simulation) fn coverage(&self) -> Option<Coverage> {
         let backup = self.backup()?;
-        let (snapshot, end) = backup.read_metadata().now_or_never().expect(NO_LATENCY).expect("no request fails")?;
-        let marks = backup.marks().now_or_never().expect(NO_LATENCY).expect("no request fails");
-        Some(Source::read(&snapshot).expect("no stored object is damaged").coverage(&marks, end))
+        let retention_ms = self.plan.tiering?.backup_retention_ms;
+        let mut points = Vec::from_iter(self.latest_point());
+        let is_retained = |seen: &&SeenPoint| self.tiering.requests.retains(**seen, retention_ms, self.now);
+        if let Some(seen) = self.tiering.seen_points.iter().find(is_retained) {
+            match at_once(backup.load(At::Point(seen.number))) {
+                Ok(point) => points.push(point),
+                Err(error) => {
+                    let detail = format!("{seen:?} cannot be restored at {} us: {error}", self.now);
+                    return Some(Anomaly { code: "A52", name: "lost-restore-point", detail });
+                }
+            }
+        }
+        points.iter().find_map(|point| self.restore_point(&backup, point).err().map(|why| self.wrong(point, &why)))
+    }
+
+    /// Checks that the backup has every batch that was committed before the time that a restore would show, or before
+    /// a request that counts as fulfilled.
+    pub(in crate::simulation) fn check_coverage(&mut self) -> Option<Anomaly> {
+        let backup = self.backup()?;
+        let point = self.latest_point()?;
+        let summary = point.summary();
+        let requested_at = self.epoch_ms + (self.tiering.requests.fulfilled_until(&summary) / 1000).cast_signed();
+        let complete_at = summary.complete?.wall.get().max(requested_at);
+        self.tiering.seen_points.push(SeenPoint::new(&summary, self.now));
+        for (log, ..) in self.metadata.partitions().filter(|(_, topic, _)| self.plan.topic(topic).is_some()) {
+            let plan = at_once(backup.plan(&point, log)).expect("no request fails");
+            if !plan.losses.is_empty() {
+                return Some(self.wrong(&point, &format!("{log} loses {:?}", plan.losses)));
+            }
+            if let Some(((other, offset), at)) = self.tiering.commit_times.range((log, plan.offsets.end)..).next()
+                && *other == log
+                && *at < complete_at
+            {
+                let why = format!("it is complete up to {complete_at}, but {log} lacks offset {offset} from {at}");
+                return Some(self.wrong(&point, &why));
+            }
+        }
+        None
+    }
+
+    fn wrong(&self, point: &RestorePoint, why: &str) -> Anomaly {
+        let detail = format!("restore point {} at {} us: {why}", point.summary().entry, self.now);
+        Anomaly { code: "A50", name: "wrong-restore", detail }
     }
 
     /// Returns `None` if no node is running, so that the cluster id is unknown.
-    fn backup(&self) -> Option<Backup> {
+    pub(in crate::simulation) fn backup(&self) -> Option<Backup> {
         let cluster_id = self.machines.iter().find_map(Machine::cluster_id)?;
         Some(Backup::new(Arc::new(self.tiering.bucket.clone()), "", cluster_id))
     }
 
-    pub(in crate::simulation) fn plan_restore(
-        &self,
-        log: LogId,
-        topic: &PlannedTopic,
-    ) -> Option<(Backup, PartitionPlan)> {
-        let backup = self.backup()?;
-        let plan = backup.plan(&topic.name, log).now_or_never().expect(NO_LATENCY).expect("no request fails");
-        Some((backup, plan))
+    /// Returns `None` if no node is running, or if the backup has no catalog yet.
+    pub(in crate::simulation) fn latest_point(&self) -> Option<RestorePoint> {
+        match at_once(self.backup()?.load(At::Latest)) {
+            Err(SelectError::NotFound(_)) => None,
+            loaded => Some(loaded.expect("a catalog always has an intact checkpoint")),
+        }
+    }
+
+    pub(in crate::simulation) fn plan_restore(&self, log: LogId) -> Option<PartitionPlan> {
+        Some(at_once(self.backup()?.plan(&self.latest_point()?, log)).expect("no request fails"))
+    }
+
+    fn restore_point(&self, backup: &Backup, point: &RestorePoint) -> Result<(), String> {
+        let commit_point = at_once(backup.load_commit_point(point)).map_err(|error| error.to_string())?;
+        if let Some(damage) = point.damage.clone().or(commit_point.damage) {
+            return Err(damage);
+        }
+        at_once(backup.read_metadata(point)).map_err(|error| error.to_string())?;
+        for (log, _) in point.leader_epochs() {
+            let Some(topic) = point.topic_of(log).and_then(|name| self.plan.topic(name)) else { continue };
+            let plan = at_once(backup.plan(point, log)).expect("no request fails");
+            self.restore(backup, &plan, topic).map_err(|why| format!("{:?} of {log} {why}", plan.offsets))?;
+        }
+        Ok(())
     }
 
     fn restore(&self, backup: &Backup, plan: &PartitionPlan, topic: &PlannedTopic) -> Result<(), String> {
         let log = plan.log;
-        // A first backup writes its batches before it has a manifest. `check_coverage` detects a lost manifest.
-        if let Some(loss) = plan.losses.iter().find(|it| it.offsets.is_some()) {
+        if let Some(loss) = plan.losses.first() {
             return Err(format!("loses records: {loss:?}"));
         }
         if plan.offsets.start > self.highest_start(log) {
@@ -103,8 +125,8 @@ impl Simulation {
         });
         let open = LogOpen { log, topic: Arc::clone(&topic.name), config, log_dir: None, has_remote_leader: false };
         let leader = (LeaderEpoch::new(i32::MAX), Timestamp::new(self.wall()));
-        let restored = storage.restore(backup, plan, open.clone(), leader, &|batch| batch).now_or_never();
-        let restored = restored.expect(NO_LATENCY).map_err(|error| format!("fails: {error}"))?;
+        let restored = storage.restore(backup, plan, open.clone(), leader, &|batch| batch);
+        let restored = at_once(restored).map_err(|error| format!("fails: {error}"))?;
         let state = logs.open(&open).map_err(|error| format!("cannot be opened: {error}"))?;
         let data_end = Offset::new(state.log_end_offset.get() - restored.aborted_transactions.cast_signed() as i64);
         if (state.log_start_offset..data_end) != plan.offsets || restored.loss.is_some() {
@@ -120,7 +142,7 @@ impl Simulation {
                 LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: true, is_recent: false };
             let slice = if from < state.local_log_start_offset {
                 let job = Arc::clone(&storage).execute(RemoteJob::Read(read, plan.lineage.clone()));
-                let found = job.now_or_never().expect(NO_LATENCY);
+                let found = at_once(job);
                 found.map(|it| if let RemoteOutcome::Read(slice) = it { slice } else { unreachable!("a read") })
             } else {
                 let report = logs.execute(DiskJob::Load(Ticket(0), vec![read], max_bytes.into()));

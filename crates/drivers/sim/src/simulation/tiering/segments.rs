@@ -1,7 +1,7 @@
 //! Compares the remote segments with the committed logs (A47, A48, A49 and I7).
 
 use bytes::Bytes;
-use ottla_protocol::ids::{Offset, Uuid};
+use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{LogId, LogState};
 use ottla_protocol::records::batches;
 use ottla_protocol::remote::SegmentState;
@@ -13,15 +13,12 @@ impl Simulation {
     pub(in crate::simulation) fn apply_bucket_writes(&mut self) {
         let bucket = self.tiering.bucket.clone();
         let mut store = bucket.store();
-        while let Some((key, content)) = store.pop_due(self.now) {
-            self.anomalies.extend(self.check_write(&key, store.objects.get(&key), content.as_ref()));
-            if content.is_some() && self.is_being_deleted(&key) {
-                self.tiering.late_objects.insert(key.clone());
+        while let Some(write) = store.pop_due(self.now) {
+            self.anomalies.extend(self.check_write(&write.key, store.objects.get(&write.key), write.content.as_ref()));
+            if write.content.is_some() && self.is_being_deleted(&write.key) {
+                self.tiering.late_objects.insert(write.key.clone());
             }
-            match content {
-                Some(content) => store.objects.insert(key, content),
-                None => store.objects.remove(&key),
-            };
+            store.apply(write);
         }
     }
 
@@ -33,9 +30,7 @@ impl Simulation {
         new: Option<&Bytes>,
     ) -> Option<Anomaly> {
         let anomaly = |code, name, why: &str| Some(Anomaly { code, name, detail: format!("{key} {why}") });
-        // A broker's mark advances, and the snapshots of one offset differ in the time at which they were taken.
-        let is_mutable = key.contains("/brokers/") || key.ends_with(".checkpoint");
-        if old.zip(new).is_some_and(|(old, new)| old != new) && !is_mutable {
+        if old.zip(new).is_some_and(|(old, new)| old != new) && !key.ends_with("/heartbeat") {
             return anomaly("A49", "unsafe-write", "was overwritten with other bytes");
         }
         // A50 checks the objects of the backup.
@@ -66,15 +61,12 @@ impl Simulation {
         }
     }
 
-    /// Returns whether an object belongs to a deleted topic, or to a segment whose deletion has started.
+    /// Returns whether an object belongs to a segment of a deleted topic, or to one whose deletion has started.
     pub(super) fn is_being_deleted(&self, key: &str) -> bool {
         let listed = key.rsplit_once('.').and_then(|(stem, _)| self.tiering.segments.get(stem));
-        let backed_up = || Uuid::parse(key.split_once("/logs/")?.1.split_once('/')?.0);
-        listed.is_some_and(|it| it.state >= SegmentState::DeleteStarted)
-            || listed
-                .map(|it| it.segment.log.topic_id)
-                .or_else(backed_up)
-                .is_some_and(|it| !self.metadata.has_topic(it))
+        listed.is_some_and(|it| {
+            it.state >= SegmentState::DeleteStarted || !self.metadata.has_topic(it.segment.log.topic_id)
+        })
     }
 
     /// A47. A replica may not know yet that another one has deleted records, so those are not required.

@@ -1,157 +1,141 @@
-//! The objects in the backup of one partition. None of them is ever overwritten.
-//!
-//! | name | content |
-//! |---|---|
-//! | `<leader epoch>-<metadata offset>-0.claim` | nothing; tells earlier leaders to delete no further object |
-//! | `<leader epoch>-<sequence>-<number>.log` | batches |
-//! | `<leader epoch>-<sequence>-0.json` | a [`LogManifest`]; the one with the highest name counts |
+//! The list of the objects that hold one partition's records.
 
-use std::fmt;
 use std::ops::Range;
+use std::sync::Arc;
 
-use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset};
-use ottla_protocol::log::{EpochCache, LogId};
+use ottla_protocol::log::EpochCache;
+use ottla_protocol::remote::RemoteSegment;
 use serde::{Deserialize, Serialize};
 
-use super::Backup;
-use crate::remote::bucket::{Outcome, damaged};
+use crate::remote::manifest::stem;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
-    Claim,
-    Batches,
-    Manifest,
+/// What a leader has copied of a partition.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(super) struct LogCopy {
+    /// The id and the epoch of that leader.
+    pub(super) leader: Option<(i32, i32)>,
+    /// What a restore uses.
+    pub(super) current: LogManifest,
+    /// A fresh copy, which replaces `current` once it has caught up.
+    pub(super) rewrite: Option<LogManifest>,
 }
 
-/// The name of an object. Later objects have higher names.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Name {
-    pub(super) leader_epoch: i32,
-    pub(super) sequence: u64,
-    pub(super) kind: Kind,
-    pub(super) number: u32,
-}
-
-impl Kind {
-    const fn suffix(self) -> &'static str {
-        match self {
-            Self::Claim => "claim",
-            Self::Batches => "log",
-            Self::Manifest => "json",
-        }
-    }
-}
-
-impl Name {
-    /// Parses the last component of a key.
-    pub(super) fn parse(key: &str) -> Option<Self> {
-        let (stem, suffix) = key.rsplit('/').next()?.split_once('.')?;
-        let kind = [Kind::Claim, Kind::Batches, Kind::Manifest].into_iter().find(|kind| kind.suffix() == suffix)?;
-        let (leader_epoch, rest) = stem.split_once('-')?;
-        let (sequence, number) = rest.split_once('-')?;
-        Some(Self {
-            leader_epoch: leader_epoch.parse().ok()?,
-            sequence: sequence.parse().ok()?,
-            kind,
-            number: number.parse().ok()?,
-        })
-    }
-
-    /// For a claim, returns an end offset of the metadata log at which the topic existed.
-    pub(super) fn claimed_at(self) -> Option<Offset> {
-        (self.kind == Kind::Claim).then(|| Offset::new(self.sequence.cast_signed()))
-    }
-}
-
-impl fmt::Display for Name {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}-{}-{}.{}", self.leader_epoch, self.sequence, self.number, self.kind.suffix())
-    }
-}
-
-/// The state of a partition at one time. Stored as a line of JSON, followed by a line with its CRC-32C.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+/// One copy of a partition.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) struct LogManifest {
-    pub(super) timestamp_ms: i64,
-    pub(super) log_start_offset: i64,
-    /// The records from the log start offset up to this one are in remote segments.
+    pub(super) header: Header,
+    /// The records from `start` to `uploaded_end`.
+    pub(super) segments: Vec<Segment>,
+    /// The later records, without gaps. The first part may start earlier.
+    pub(super) parts: Vec<Part>,
+}
+
+/// The fields of a manifest that do not grow with the partition. All ends are exclusive offsets.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(super) struct Header {
+    pub(super) start: i64,
     pub(super) uploaded_end: i64,
-    pub(super) log_end_offset: i64,
+    /// Where a restore ends. Later parts lack records that compaction has removed in favour of even later ones.
+    pub(super) end: i64,
     /// Each leader epoch with its first offset.
     pub(super) leader_epochs: Vec<(i32, i64)>,
-    /// The other records, without gaps. The first part may start earlier.
-    pub(super) parts: Vec<Part>,
-    /// Committed records that the partition has lost since they were backed up. They are kept for the operator.
-    pub(super) abandoned: Vec<Part>,
+    /// The latest purge request that the copy has followed.
+    pub(super) purge: i64,
+    /// Whether the copy cannot be continued, and waits for its rewrite.
+    pub(super) is_stale: bool,
+    /// For a compacted log, when the copy last had all tombstones of its records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) baseline: Option<Baseline>,
 }
 
-/// An object with batches.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct Part {
-    pub(super) name: String,
-    pub(super) start: i64,
+/// A time at which the copy of a compacted log was empty, or had caught up.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Baseline {
+    pub(super) clock_ms: i64,
+    pub(super) wall_ms: i64,
+    /// The leader's count of replaced segments.
+    pub(super) removals: u64,
+}
+
+/// A remote segment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Segment {
+    /// The key of its objects, without the store's prefix and their suffixes.
+    pub(super) stem: Arc<str>,
     pub(super) end: i64,
     pub(super) size_bytes: u64,
+}
+
+/// Consecutive batches in a pack.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Part {
+    pub(super) pack: Arc<str>,
+    pub(super) position: u64,
+    pub(super) size_bytes: u64,
     pub(super) crc32c: u32,
+    pub(super) start: i64,
+    pub(super) end: i64,
+    /// How often its batches have been merged.
+    pub(super) level: u8,
+}
+
+impl LogCopy {
+    pub(super) fn manifests(&self) -> impl Iterator<Item = &LogManifest> {
+        [&self.current].into_iter().chain(&self.rewrite)
+    }
+
+    pub(super) fn parts(&self) -> impl Iterator<Item = &Part> {
+        self.manifests().flat_map(|manifest| &manifest.parts)
+    }
+
+    pub(super) fn leader_epoch(&self) -> Option<LeaderEpoch> {
+        self.leader.map(|(_, epoch)| LeaderEpoch::new(epoch))
+    }
+
+    pub(super) fn is_led_by(&self, broker: i32) -> bool {
+        self.leader.is_some_and(|(id, _)| id == broker)
+    }
+}
+
+impl LogManifest {
+    /// Returns the offsets that can be restored.
+    pub(super) const fn offsets(&self) -> Range<Offset> {
+        Offset::new(self.header.start)..Offset::new(self.header.end)
+    }
+
+    /// Returns the offset after the last record that has been copied.
+    pub(super) fn copied_end(&self) -> Offset {
+        Offset::new(self.parts.last().map_or(self.header.uploaded_end, |last| last.end))
+    }
+
+    pub(super) fn epochs(&self) -> EpochCache {
+        let entries = self.header.leader_epochs.iter();
+        EpochCache::from_entries(entries.map(|(epoch, at)| (LeaderEpoch::new(*epoch), Offset::new(*at))))
+    }
+
+    pub(super) fn size_bytes(&self) -> u64 {
+        self.parts.iter().map(|part| part.size_bytes).sum()
+    }
+}
+
+impl Segment {
+    pub(super) fn of(segment: &RemoteSegment) -> Self {
+        Self { stem: stem(segment).into(), end: segment.offsets.end.get(), size_bytes: segment.size_bytes.into() }
+    }
 }
 
 impl Part {
     pub(super) const fn offsets(&self) -> Range<Offset> {
         Offset::new(self.start)..Offset::new(self.end)
     }
-}
 
-impl LogManifest {
-    pub(super) const fn offsets(&self) -> Range<Offset> {
-        Offset::new(self.log_start_offset)..Offset::new(self.log_end_offset)
+    pub(super) fn matches(&self, bytes: &[u8]) -> bool {
+        bytes.len() as u64 == self.size_bytes && crc32c::crc32c(bytes) == self.crc32c
     }
 
-    pub(super) fn epochs(&self) -> EpochCache {
-        EpochCache::from_entries(
-            self.leader_epochs.iter().map(|(epoch, at)| (LeaderEpoch::new(*epoch), Offset::new(*at))),
-        )
+    /// Returns its bytes within the pack.
+    pub(super) const fn range(&self) -> Range<u64> {
+        self.position..self.position.saturating_add(self.size_bytes)
     }
-
-    pub(super) fn encode(&self) -> Bytes {
-        let json = serde_json::to_string(self).expect("a manifest has no maps");
-        format!("{json}\n{}\n", crc32c::crc32c(json.as_bytes())).into()
-    }
-
-    fn decode(bytes: &[u8]) -> Option<Self> {
-        let (json, checksum) = str::from_utf8(bytes).ok()?.trim_end().split_once('\n')?;
-        serde_json::from_str(json).ok().filter(|_| checksum.parse() == Ok(crc32c::crc32c(json.as_bytes())))
-    }
-}
-
-impl Backup {
-    /// Returns the names and sizes of a partition's objects, sorted. Ignores unknown objects.
-    pub(super) async fn list_log(&self, log: LogId) -> Outcome<Vec<(Name, u64)>> {
-        let objects = self.bucket.list(&self.log_dir(log)).await?;
-        let mut objects: Vec<_> = objects.iter().filter_map(|(key, size)| Some((Name::parse(key)?, *size))).collect();
-        objects.sort_unstable();
-        Ok(objects)
-    }
-
-    pub(super) fn key(&self, log: LogId, name: impl fmt::Display) -> String {
-        format!("{}/{name}", self.log_dir(log))
-    }
-
-    /// Downloads the latest manifest among `objects`, if there is one.
-    pub(super) async fn read_manifest(&self, log: LogId, objects: &[(Name, u64)]) -> Outcome<Option<LogManifest>> {
-        let Some((name, _)) = objects.iter().rfind(|(name, _)| name.kind == Kind::Manifest) else { return Ok(None) };
-        let key = self.key(log, name);
-        let manifest = LogManifest::decode(&self.bucket.require(&key, None).await?);
-        manifest.map(Some).ok_or_else(|| damaged(&key, "its checksum is wrong"))
-    }
-}
-
-/// Returns the epoch of the leader that has written the latest manifest among the sorted `objects`.
-pub(super) fn writer_of(objects: &[(Name, u64)]) -> Option<LeaderEpoch> {
-    objects.iter().rfind(|(name, _)| name.kind == Kind::Manifest).map(|(name, _)| LeaderEpoch::new(name.leader_epoch))
-}
-
-/// Returns whether a part is among the sorted `objects`, with the right size.
-pub(super) fn exists(part: &Part, objects: &[(Name, u64)]) -> bool {
-    Name::parse(&part.name).is_some_and(|name| objects.binary_search(&(name, part.size_bytes)).is_ok())
 }

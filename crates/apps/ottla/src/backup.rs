@@ -1,0 +1,97 @@
+//! The subcommands of `ottla backup` that need only the store.
+
+use std::io::{Write as _, stderr, stdout};
+use std::process::ExitCode;
+
+use anyhow::bail;
+use clap::{Args, Subcommand};
+use ottla_cli::Progress;
+use ottla_operations::text::plural;
+use ottla_operations::units::format_bytes;
+use ottla_restore::{At, Restore, RestoreError};
+use ottla_server::restore::list_backups;
+
+use crate::store::{self, StoreArgs, print_backups, sleep_ms};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum StoreCommand {
+    /// List the backups in a store, with the times that each can restore.
+    List(StoreArgs),
+    /// Download every object of a backup, including its tiered segments, and verify its checksums.
+    ///
+    /// Exit codes: 0 intact; 1 failure, or the backup is incomplete or damaged; 2 invalid usage.
+    Verify(StoreArgs),
+    /// Delete the backup of a cluster that is gone, and the tiered segments that no other backup holds.
+    Delete(DeleteArgs),
+}
+
+#[derive(Debug, Args)]
+#[command(mut_arg("cluster_id", |arg| arg.required(true).help("The id of the cluster that has written the backup")))]
+pub(crate) struct DeleteArgs {
+    #[command(flatten)]
+    store: StoreArgs,
+    /// Confirm the deletion, which cannot be undone.
+    #[arg(long, short)]
+    yes: bool,
+    /// Delete it even if no cluster that was restored from it has a complete backup.
+    #[arg(long)]
+    force: bool,
+}
+
+/// Runs the command.
+pub(crate) fn run(command: &StoreCommand) -> ExitCode {
+    match command {
+        StoreCommand::List(args) => store::run("backup list", list(args)),
+        StoreCommand::Verify(args) => store::run("backup verify", verify(args)),
+        StoreCommand::Delete(args) => store::run("backup delete", delete(args)),
+    }
+}
+
+async fn list(args: &StoreArgs) -> anyhow::Result<()> {
+    let config = args.node_config(None)?;
+    let mut backups = list_backups(&config).await?;
+    if args.cluster_id.is_some() || backups.is_empty() {
+        backups = vec![args.backup(&config).await?];
+    }
+    Ok(print_backups(&ottla_restore::list(backups).await?)?)
+}
+
+async fn verify(args: &StoreArgs) -> anyhow::Result<()> {
+    let config = args.node_config(None)?;
+    let backup = args.backup(&config).await?;
+    let progress = Progress::on_stderr("Verifying");
+    let result = backup.verify(|so_far| progress.set_bytes(so_far.checked_bytes, so_far.total_bytes)).await;
+    drop(progress);
+    let result = result.map_err(RestoreError::from)?;
+    for error in &result.errors {
+        writeln!(stdout(), "Damaged: {error}")?;
+    }
+    if !result.errors.is_empty() {
+        bail!(
+            "found {}. Put them back. For those below ottla/, you can instead delete them and run ottla backup now, \
+             which gives intact restore points from then on",
+            plural(result.errors.len(), "missing or damaged object")
+        );
+    }
+    let id = backup.cluster_id().to_owned();
+    if Restore::plan(backup, config, At::Latest).await?.check_complete().is_err() {
+        bail!("all objects are intact, but the backup is incomplete; ottla restore --dry-run has the details");
+    }
+    let objects = plural(result.objects, "object");
+    Ok(writeln!(
+        stdout(),
+        "The backup of the cluster {id} is intact: {objects}, {}.",
+        format_bytes(result.total_bytes)
+    )?)
+}
+
+async fn delete(args: &DeleteArgs) -> anyhow::Result<()> {
+    let backup = args.store.backup(&args.store.node_config(None)?).await?;
+    print_backups(&ottla_restore::list(vec![backup.clone()]).await?)?;
+    if !args.yes {
+        bail!("this deletes the backup and the cluster's tiered records for good; pass --yes to confirm");
+    }
+    writeln!(stderr(), "Checking that the cluster is gone, which takes up to 25 s.")?;
+    ottla_restore::delete(&backup, args.force, sleep_ms).await?;
+    Ok(writeln!(stdout(), "Deleted the backup of the cluster {}.", backup.cluster_id())?)
+}

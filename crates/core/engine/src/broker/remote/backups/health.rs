@@ -1,0 +1,215 @@
+//! Judges the backup of the whole cluster, from the catalog as this broker has last read it.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::sync::Arc;
+
+use ottla_protocol::ids::Timestamp;
+use ottla_protocol::log::StorageErrorKind;
+use ottla_protocol::remote::{
+    BackupProgress, BackupRequests, BackupStep, BackupSummary, BackupTime, Laggard, REMOTE_LOG_METADATA_TOPIC,
+};
+
+use super::super::warn;
+use super::{interval_ms, is_first_broker};
+use crate::config::REMOTE_STORAGE_URL;
+use crate::context::Context;
+use crate::time::Mono;
+
+/// A broker that has never read the catalog reports that after this many failures, without waiting for the interval.
+const MAX_FIRST_FAILURES: u32 = 3;
+/// How often the descriptions are renewed while no job ends.
+const REFRESH_INTERVAL_MS: i64 = 100;
+
+/// The backup of the whole cluster, as one broker has last seen it.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct BackupStatus {
+    /// `ottla.backup.interval.ms`.
+    pub interval_ms: i64,
+    /// `ottla.backup.retention.ms`.
+    pub retention_ms: i64,
+    /// The age of the oldest write that a restore may lose. Until the backup is complete, the time since it started.
+    pub lag_ms: i64,
+    /// The earliest time that can be restored.
+    pub oldest_at: Option<Timestamp>,
+    /// The time of the latest restore point.
+    pub latest_at: Option<Timestamp>,
+    /// A restore of that point returns all records, offsets and metadata from before this time.
+    pub complete_at: Option<Timestamp>,
+    /// The size of the backup, without remote segments.
+    pub size_bytes: u64,
+    /// The latest `ottla.backup.request` that has been fulfilled.
+    pub completed_request: i64,
+    /// The latest `ottla.backup.purge.request` that has been fulfilled.
+    pub completed_purge: i64,
+    /// What fails, or what a late backup or an open request waits for.
+    pub obstacle: Option<Arc<str>>,
+}
+
+#[derive(Debug, Default)]
+pub(in crate::broker::remote) struct BackupHealth {
+    /// When backups were turned on, if they are.
+    enabled_at: Option<Mono>,
+    /// The catalog clock minus the monotonic clock, in ms. `None` until the catalog has been read.
+    clock_offset_ms: Option<i64>,
+    summary: BackupSummary,
+    /// Why the last round has failed or has left out a log, and the number of failures in a row.
+    error: Option<String>,
+    failures: u32,
+    /// Since when deletions have failed, and why.
+    sweep_error: Option<(Mono, String)>,
+    missing: Option<String>,
+    refresh_at: Mono,
+    status: BackupStatus,
+    problem: Option<Arc<str>>,
+}
+
+const fn to_ms(time: Mono) -> i64 {
+    (time.as_micros() / 1000).cast_signed()
+}
+
+impl BackupHealth {
+    pub(super) const fn is_enabled(&self) -> bool {
+        self.enabled_at.is_some()
+    }
+
+    pub(super) const fn summary(&self) -> &BackupSummary {
+        &self.summary
+    }
+
+    pub(in crate::broker::remote) fn status(&self) -> Option<BackupStatus> {
+        self.is_enabled().then(|| self.status.clone())
+    }
+
+    pub(in crate::broker::remote) fn problem(&self) -> Option<Arc<str>> {
+        self.problem.clone()
+    }
+
+    pub(super) fn time(&self, cx: &Context<'_>) -> BackupTime {
+        BackupTime { clock_ms: self.clock_ms(cx.now.mono), wall: cx.now.wall }
+    }
+
+    /// Returns whether the backup is complete, and has fulfilled the requests.
+    pub(super) fn has_fulfilled(&self, requests: BackupRequests) -> bool {
+        let BackupSummary { complete, completed, .. } = self.summary;
+        complete.is_some() && completed.backup >= requests.backup && completed.purge >= requests.purge
+    }
+
+    /// The catalog clock never runs faster than real time, and stands still while no broker runs.
+    fn clock_ms(&self, at: Mono) -> i64 {
+        self.clock_offset_ms.map_or(0, |offset_ms| offset_ms.saturating_add(to_ms(at)))
+    }
+
+    pub(super) fn on_progress(&mut self, step: &BackupStep, progress: &BackupProgress, cx: &Context<'_>) {
+        let offset_ms = progress.summary.latest.clock_ms.saturating_sub(to_ms(cx.now.mono));
+        self.clock_offset_ms = self.clock_offset_ms.max(Some(offset_ms));
+        self.summary = progress.summary.clone();
+        self.missing.clone_from(&progress.missing);
+        self.refresh_at = cx.now.mono;
+        match step {
+            BackupStep::Read { .. } => {}
+            BackupStep::Copy { .. } => {
+                // The next round takes into account that a log has changed.
+                let error = progress.errors.iter().find(|error| error.kind != StorageErrorKind::Missing);
+                self.error = error.map(|error| error.detail.clone());
+                self.failures = 0;
+            }
+            BackupStep::Sweep => self.sweep_error = None,
+        }
+    }
+
+    pub(super) fn on_failed(&mut self, reason: &str) {
+        self.error = Some(reason.into());
+        self.failures = self.failures.saturating_add(1);
+        self.refresh_at = Mono::default();
+    }
+
+    pub(super) fn on_sweep_failed(&mut self, reason: &str, cx: &Context<'_>) {
+        let since = self.sweep_error.take().map_or(cx.now.mono, |(since, _)| since);
+        self.sweep_error = Some((since, format!("cannot delete expired objects: {reason}")));
+    }
+
+    pub(super) fn update(&mut self, cx: &mut Context<'_>) {
+        let now = cx.now.mono;
+        let Some(interval_ms) = interval_ms(cx) else {
+            self.enabled_at = None;
+            self.problem = None;
+            return;
+        };
+        let enabled_ms = to_ms(now) - to_ms(*self.enabled_at.get_or_insert(now));
+        let complete = self.summary.complete;
+        let lag_ms = complete.map_or(enabled_ms, |complete| self.clock_ms(now).saturating_sub(complete.clock_ms));
+        self.status.lag_ms = lag_ms;
+        if now < self.refresh_at {
+            return;
+        }
+        self.refresh_at = now.plus_ms(REFRESH_INTERVAL_MS);
+        if !is_first_broker(cx) {
+            self.sweep_error = None;
+        }
+        let is_late = lag_ms.min(enabled_ms) > interval_ms.saturating_add(interval_ms / 10);
+        let problem = self.find_problem(is_late, interval_ms, cx).map(Arc::from);
+        if let (None, Some(reason)) = (&self.problem, &problem) {
+            warn(None, format!("the backup fails: {reason}").into(), cx);
+        }
+        self.problem = problem;
+        let is_waiting = !self.has_fulfilled(cx.config.remote_storage.backup_requests);
+        self.status = BackupStatus {
+            interval_ms,
+            retention_ms: cx.config.remote_storage.backup_retention_ms,
+            lag_ms,
+            oldest_at: self.summary.oldest_at,
+            latest_at: complete.and(Some(self.summary.latest.wall)),
+            complete_at: complete.map(|complete| complete.wall),
+            size_bytes: self.summary.size_bytes,
+            completed_request: self.summary.completed.backup,
+            completed_purge: self.summary.completed.purge,
+            obstacle: self.problem().or_else(|| is_waiting.then(|| self.cause(is_late, cx).into())),
+        };
+    }
+
+    fn find_problem(&self, is_late: bool, interval_ms: i64, cx: &Context<'_>) -> Option<String> {
+        let cannot_start = self.clock_offset_ms.is_none() && self.failures >= MAX_FIRST_FAILURES;
+        if cannot_start {
+            return self.error.clone();
+        }
+        if is_late {
+            let cause = self.cause(is_late, cx);
+            return Some(match self.summary.complete {
+                Some(_) => format!("a restore would lose the last {} s of writes: {cause}", self.status.lag_ms / 1000),
+                None => format!("there is no complete backup yet: {cause}"),
+            });
+        }
+        let sweep_error = self.sweep_error.as_ref().filter(|(since, _)| since.plus_ms(interval_ms) < cx.now.mono);
+        self.missing.as_ref().or(sweep_error.map(|(_, reason)| reason)).cloned()
+    }
+
+    fn cause(&self, is_late: bool, cx: &Context<'_>) -> String {
+        if let Some(error) = &self.error {
+            return error.clone();
+        }
+        if cx.image.topics.by_name(REMOTE_LOG_METADATA_TOPIC).is_none() {
+            return format!("{REMOTE_LOG_METADATA_TOPIC} has not been created");
+        }
+        // A broker that does not get to read the catalog knows nothing about the others.
+        let age_ms = self.clock_ms(cx.now.mono).saturating_sub(self.summary.latest.clock_ms);
+        let own = cx.config.node_id;
+        match self.summary.laggard {
+            Some(Laggard::Broker(id)) if !is_late => format!("broker {id} has not finished its uploads"),
+            Some(Laggard::Broker(id)) if id != own && age_ms <= self.status.interval_ms / 2 => format!(
+                "broker {id} does not write to the store of broker {own}. Check that it runs Ottla, with the same \
+                 {REMOTE_STORAGE_URL} and ottla.backup.interval.ms"
+            ),
+            Some(Laggard::Partition(log)) => {
+                let topic = cx.image.topics.by_id(log.topic_id).map_or("a deleted topic", |topic| &topic.name);
+                match cx.image.partition(log).and_then(|partition| partition.leader) {
+                    Some(id) => format!("broker {id} has not finished copying {topic}-{}", log.partition),
+                    None => format!("{topic}-{} has no leader", log.partition),
+                }
+            }
+            Some(Laggard::Broker(_)) | None => {
+                format!("broker {own} waits for the store, or for remote.log.manager.copy.max.bytes.per.second")
+            }
+        }
+    }
+}

@@ -1,0 +1,77 @@
+//! Notes what a round has to back up.
+
+use alloc::boxed::Box;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::log::LogId;
+use ottla_protocol::remote::{BackupRequests, BackupRound, BackupTime, LogBackup, MetadataBackup};
+use ottla_protocol::wire::EncodeError;
+
+use crate::config::{Properties, cluster_defaults};
+use crate::context::Context;
+use crate::effect::{Deferred, Effect};
+use crate::input::Input;
+use crate::metadata::{Image, has_backup, layers};
+use crate::raft::batches::VersionedRecord;
+use crate::raft::snapshot_file;
+use crate::replica::{Replica, Replicas};
+use crate::snapshot_id::SnapshotId;
+
+/// The number of replicas that one step scans.
+const REPLICAS_PER_STEP: usize = 500;
+
+pub(super) fn new_round(entry: u64, started: BackupTime, requests: BackupRequests, cx: &Context<'_>) -> BackupRound {
+    let retention_ms = cx.config.remote_storage.backup_retention_ms;
+    let metadata_end = cx.image.end_offset;
+    BackupRound { entry, started, requests, logs: Vec::new(), retention_ms, metadata_end, metadata: None }
+}
+
+/// Adds some of the replicas that follow `after`. Returns the last of them, unless no more remain.
+pub(super) fn add_logs(round: &mut BackupRound, after: Option<LogId>, replicas: &Replicas) -> Option<LogId> {
+    let slice: Vec<&Replica> = replicas.iter_after(after).take(REPLICAS_PER_STEP).collect();
+    round.logs.extend(slice.iter().copied().filter_map(state_of));
+    slice.get(REPLICAS_PER_STEP - 1).map(|last| last.log)
+}
+
+fn state_of(replica: &Replica) -> Option<LogBackup> {
+    if replica.check_leader(None).is_err() || !has_backup(&replica.name.topic) {
+        return None;
+    }
+    // Until the lineage is loaded, it is unknown which records need no copy.
+    let lineage = if replica.is_tiered() { Some(replica.lineage()?.clone()) } else { None };
+    Some(LogBackup {
+        log: replica.log,
+        leader_epoch: replica.leader_epoch(),
+        offsets: replica.log_start_offset()..replica.high_watermark(),
+        is_high_watermark_current: replica.is_high_watermark_current(),
+        lineage,
+        uploaded_end: replica.uploaded_end(),
+    })
+}
+
+/// Has the driver encode the current metadata, and return it as [`Input::BackupEncoded`].
+pub(super) fn encode_metadata(cx: &mut Context<'_>) {
+    let image = Arc::clone(cx.image);
+    let defaults = cluster_defaults::for_backup(layers(cx.image, cx.config));
+    cx.effects.push(Effect::EncodeSnapshot(Deferred::new(move || Input::BackupEncoded(encode(image, defaults)))));
+}
+
+fn encode(image: Arc<Image>, defaults: Properties) -> Result<Box<MetadataBackup>, EncodeError> {
+    let mut partitions = Vec::new();
+    for topic in image.topics.iter().filter(|topic| has_backup(&topic.name)) {
+        for (partition, state) in topic.iter() {
+            partitions.push((LogId { topic_id: topic.id, partition }, Arc::clone(&topic.name), state.leader_epoch));
+        }
+    }
+    let brokers = image.brokers.iter().filter(|(_, broker)| !broker.is_fenced).map(|(id, _)| *id).collect();
+    let end_offset = image.end_offset;
+    let next_producer_id = image.producer_ids.next_producer_id;
+    let records: Vec<_> = image.to_records().into_iter().map(VersionedRecord::of).collect();
+    // While the image is shared, the node has to copy it in order to apply a record.
+    drop(image);
+    let id = SnapshotId { end_offset: Offset::ZERO, epoch: 0 };
+    let snapshot = snapshot_file::write(id, Vec::new(), &records, Timestamp::new(0), Timestamp::new(0))?;
+    Ok(Box::new(MetadataBackup { end_offset, snapshot, partitions, brokers, next_producer_id, defaults }))
+}

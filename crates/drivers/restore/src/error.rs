@@ -1,0 +1,36 @@
+//! The errors of a restore.
+
+use ottla_protocol::log::StorageError;
+use ottla_storage::StartError;
+use ottla_storage::remote::SelectError;
+
+/// An error that ends a restore. A later attempt continues with what is already downloaded.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum RestoreError {
+    /// The settings, the log directories or the backup do not allow the operation.
+    #[error("{0}")]
+    Refused(String),
+    /// The store has several backups, and none was chosen.
+    #[error("the store has the backups of several clusters")]
+    Ambiguous,
+    /// Records are lost, and that was not accepted.
+    #[error("the backup has missing or damaged objects")]
+    Loss,
+    /// The restore point cannot be found.
+    #[error(transparent)]
+    Select(#[from] SelectError),
+    /// A request to the store or a write to a log has failed.
+    #[error(transparent)]
+    Storage(#[from] StorageError),
+    /// The log directories cannot be opened.
+    #[error(transparent)]
+    LogDirs(#[from] StartError),
+    /// A file cannot be written.
+    #[error("cannot write to the metadata log directory: {0}")]
+    Io(#[from] std::io::Error),
+}
+
+pub(crate) fn refuse<T>(reason: impl Into<String>) -> Result<T, RestoreError> {
+    Err(RestoreError::Refused(reason.into()))
+}

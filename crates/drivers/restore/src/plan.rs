@@ -1,0 +1,97 @@
+//! Reads what a restore point has, and what it has lost.
+
+use std::sync::Arc;
+
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use ottla_engine::config::NodeConfig;
+use ottla_engine::metadata::Topic;
+use ottla_engine::restore::Source;
+use ottla_protocol::ids::Timestamp;
+use ottla_protocol::log::LogId;
+use ottla_protocol::remote::Laggard;
+use ottla_storage::remote::{At, Backup, PartitionPlan, RestorePoint};
+
+use crate::CONCURRENT_PARTITIONS;
+use crate::error::{RestoreError, refuse};
+
+/// A restore point that has been read, and can be restored.
+#[derive(Debug)]
+pub struct Restore {
+    /// The backup.
+    pub backup: Backup,
+    /// The restore point.
+    pub point: RestorePoint,
+    /// Its metadata.
+    pub source: Source,
+    /// The restore returns all records, offsets and metadata from before this time. `None` if some broker or partition
+    /// had not finished its first backup.
+    pub complete_at: Option<Timestamp>,
+    /// A lost entry of the catalog, because of which the restore is older than was requested.
+    pub damage: Option<String>,
+    /// All partitions that have a backup, by topic. Those with the groups' offsets come last, as of the commit point.
+    pub partitions: Vec<(Arc<Topic>, PartitionPlan)>,
+    pub(crate) config: NodeConfig,
+}
+
+impl Restore {
+    /// Plans the restore onto a node with this `config`. Writes nothing.
+    ///
+    /// # Errors
+    /// There is no such restore point, its metadata is lost, or a request has failed.
+    pub async fn plan(backup: Backup, config: NodeConfig, at: At) -> Result<Self, RestoreError> {
+        let point = backup.load(at).await?;
+        let Some(snapshot) = backup.read_metadata(&point).await? else {
+            let empty = format!("the cluster {} has not backed up anything", backup.cluster_id());
+            return refuse(point.damage.unwrap_or(empty));
+        };
+        let mut source = Source::read(&snapshot).or_else(|reason| refuse(format!("invalid metadata: {reason}")))?;
+        source.adopt_defaults(&point.defaults());
+        let commit_point = backup.load_commit_point(&point).await?;
+
+        let mut logs = Vec::new();
+        for topic in source.topics() {
+            logs.extend(
+                topic.iter().map(|(partition, _)| (Arc::clone(&topic), LogId { topic_id: topic.id, partition })),
+            );
+        }
+        let plans = stream::iter(logs).map(async |(topic, log)| {
+            let from = if Source::refers_to_offsets(&topic) { &commit_point } else { &point };
+            backup.plan(from, log).await.map(|plan| (topic, plan))
+        });
+        let partitions: Vec<_> = plans.buffered(CONCURRENT_PARTITIONS).try_collect().await?;
+        for (topic, _) in partitions.iter().filter(|(_, plan)| plan.segments().next().is_some()) {
+            source.enable_tiering(topic, &config);
+        }
+        let oldest = if commit_point.damage.is_some() { &commit_point } else { &point };
+        let complete_at = oldest.summary().complete.map(|time| time.wall);
+        let damage = point.damage.clone().or(commit_point.damage);
+        Ok(Self { backup, point, source, complete_at, damage, partitions, config })
+    }
+
+    /// Checks that the restore point is complete, and that none of its objects is known to be lost.
+    ///
+    /// # Errors
+    /// It needs [`accepts_loss`](crate::RestoreOptions::accepts_loss).
+    pub fn check_complete(&self) -> Result<(), RestoreError> {
+        if self.damage.is_some() || self.partitions.iter().any(|(_, plan)| !plan.losses.is_empty()) {
+            return Err(RestoreError::Loss);
+        }
+        if self.complete_at.is_none() {
+            let laggard = self.laggard();
+            return refuse(format!(
+                "{laggard} has not finished its first backup. Pass --accept-loss to restore what there is"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Names the broker or the partition whose backup is the oldest.
+    #[must_use]
+    pub fn laggard(&self) -> String {
+        match self.point.summary().laggard {
+            Some(Laggard::Broker(id)) => format!("broker {id}"),
+            Some(Laggard::Partition(log)) => format!("{}-{}", self.point.topic_of(log).unwrap_or("?"), log.partition),
+            None => "the cluster".to_owned(),
+        }
+    }
+}

@@ -1,0 +1,215 @@
+//! The state of a backup after one entry of its catalog. The maps are `BTreeMap`s because they are serialized.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use ottla_protocol::ids::{NodeId, Offset, PartitionId, Timestamp, Uuid};
+use ottla_protocol::log::LogId;
+use ottla_protocol::remote::{BackupRequests, BackupSummary, BackupTime, HistoryId, Laggard};
+use serde::{Deserialize, Serialize};
+
+use super::manifest::LogCopy;
+
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(super) struct Catalog {
+    /// The [`HistoryId`] of the only cluster that may append entries.
+    pub(super) history: String,
+    /// The id of the cluster from which that one was restored.
+    pub(super) source: Option<String>,
+    /// The last entry.
+    pub(super) point: Point,
+    pub(super) metadata: Option<Metadata>,
+    /// The unfenced brokers. `metadata` has all that each one knew at its stamp.
+    pub(super) brokers: BTreeMap<i32, Option<Stamp>>,
+    /// The partitions in `metadata`.
+    pub(super) logs: BTreeMap<LogKey, CatalogLog>,
+    /// The packs and metadata snapshots that have not been deleted, by name.
+    pub(super) objects: BTreeMap<Arc<str>, Object>,
+    /// The remote segments that the cluster or a restore point may need, by stem.
+    pub(super) segments: BTreeMap<Arc<str>, HeldSegment>,
+    /// The oldest stamp of all brokers and logs, from each entry on that has changed it. Starts at the commit point.
+    pub(super) confirmed: Vec<(u64, Stamp)>,
+    /// The checkpoints that are still needed, oldest first.
+    pub(super) checkpoints: Vec<Checkpoint>,
+    /// The entries below this number have expired.
+    pub(super) floor: u64,
+    /// The latest floor below which all objects have been deleted.
+    pub(super) swept_floor: u64,
+    /// The latest purge request whose objects have been deleted.
+    pub(super) purged: i64,
+}
+
+/// The number and the time of an entry.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(super) struct Point {
+    pub(super) number: u64,
+    pub(super) clock_ms: i64,
+    pub(super) wall_ms: i64,
+}
+
+/// The start of a round, by which the entry had been written, the times had passed, and the requests had been made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Stamp {
+    pub(super) entry: u64,
+    pub(super) clock_ms: i64,
+    pub(super) wall_ms: i64,
+    pub(super) request: i64,
+    pub(super) purge: i64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Metadata {
+    pub(super) snapshot: Arc<str>,
+    pub(super) end_offset: i64,
+    pub(super) next_producer_id: i64,
+    pub(super) defaults: BTreeMap<String, String>,
+}
+
+/// A partition, which is serialized as `<topic id>/<partition>`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub(super) struct LogKey(pub(super) LogId);
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct CatalogLog {
+    pub(super) topic: Arc<str>,
+    /// The leader epoch in the metadata. An earlier leader can confirm nothing.
+    pub(super) leader_epoch: i32,
+    /// The copy has all records that were committed before this.
+    pub(super) stamp: Option<Stamp>,
+    pub(super) copy: Arc<LogCopy>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Object {
+    pub(super) size_bytes: u64,
+    pub(super) crc32c: u32,
+    /// An entry from which on no restore point uses it.
+    pub(super) unused_since: Option<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(super) struct HeldSegment {
+    /// `None` if no restore point has ever used it, so that it may be incomplete.
+    pub(super) size_bytes: Option<u64>,
+    /// An entry from which on no restore point uses it.
+    pub(super) unused_since: Option<u64>,
+    /// Whether the cluster itself no longer needs it.
+    pub(super) is_released: bool,
+}
+
+/// An entry that has the whole catalog.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Checkpoint {
+    pub(super) point: Point,
+    /// Its commit point, if the backup was complete.
+    pub(super) commit_point: Option<u64>,
+    /// The latest purge request that all logs had followed.
+    pub(super) purge: i64,
+}
+
+impl From<LogKey> for String {
+    fn from(LogKey(log): LogKey) -> Self {
+        format!("{}/{}", log.topic_id, log.partition)
+    }
+}
+
+impl TryFrom<String> for LogKey {
+    type Error = &'static str;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        let (id, partition) = text.split_once('/').ok_or("a partition lacks its number")?;
+        let topic_id = Uuid::parse(id).ok_or("a topic id is invalid")?;
+        let partition = partition.parse().map_err(|_| "a partition's number is invalid")?;
+        Ok(Self(LogId { topic_id, partition: PartitionId::new(partition) }))
+    }
+}
+
+impl Object {
+    pub(super) fn of(content: &[u8]) -> Self {
+        Self { size_bytes: content.len() as u64, crc32c: crc32c::crc32c(content), unused_since: None }
+    }
+
+    pub(super) fn matches(&self, content: &[u8]) -> bool {
+        content.len() as u64 == self.size_bytes && crc32c::crc32c(content) == self.crc32c
+    }
+}
+
+impl Point {
+    pub(super) const fn time(self) -> BackupTime {
+        BackupTime { clock_ms: self.clock_ms, wall: Timestamp::new(self.wall_ms) }
+    }
+}
+
+/// Returns what all `stamps` confirm. That is nothing if there are none, or if one is missing.
+pub(super) fn oldest(stamps: impl IntoIterator<Item = Option<Stamp>>) -> Option<Stamp> {
+    let mut stamps = stamps.into_iter();
+    let mut oldest = stamps.next()??;
+    for stamp in stamps {
+        let stamp = stamp?;
+        oldest.entry = oldest.entry.min(stamp.entry);
+        oldest.clock_ms = oldest.clock_ms.min(stamp.clock_ms);
+        oldest.wall_ms = oldest.wall_ms.min(stamp.wall_ms);
+        oldest.request = oldest.request.min(stamp.request);
+        oldest.purge = oldest.purge.min(stamp.purge);
+    }
+    Some(oldest)
+}
+
+impl Catalog {
+    pub(super) fn new(history: HistoryId) -> Self {
+        Self { history: history.0.to_string(), ..Self::default() }
+    }
+
+    pub(super) fn history(&self) -> Option<HistoryId> {
+        Uuid::parse(&self.history).map(HistoryId)
+    }
+
+    pub(super) fn log(&self, log: LogId) -> Option<&CatalogLog> {
+        self.logs.get(&LogKey(log))
+    }
+
+    /// Returns what all brokers and logs have confirmed. Its `entry` is the commit point.
+    pub(super) fn latest_confirmed(&self) -> Option<Stamp> {
+        self.confirmed.last().map(|(_, stamp)| *stamp)
+    }
+
+    /// Returns the entry from which a restore takes the groups' offsets, or `None` if the backup is incomplete.
+    pub(super) fn commit_point(&self) -> Option<u64> {
+        self.complete().and(self.latest_confirmed()).map(|stamp| stamp.entry)
+    }
+
+    /// Returns up to when a restore has everything. The offsets are its oldest part.
+    pub(super) fn complete(&self) -> Option<Stamp> {
+        let latest = self.latest_confirmed()?;
+        let (_, at_commit_point) = self.confirmed.iter().rfind(|(number, _)| *number <= latest.entry)?;
+        oldest([Some(latest), Some(*at_commit_point)])
+    }
+
+    /// Returns the oldest checkpoint that can be restored.
+    pub(super) fn oldest_restorable(&self) -> Option<Point> {
+        self.checkpoints.iter().find(|it| it.commit_point >= Some(self.floor)).map(|it| it.point)
+    }
+
+    pub(super) fn summary(&self) -> BackupSummary {
+        let complete = self.complete();
+        let oldest = self.oldest_restorable().or(complete.and(Some(self.point)));
+        BackupSummary {
+            entry: self.point.number,
+            latest: self.point.time(),
+            oldest_at: oldest.map(|point| Timestamp::new(point.wall_ms.saturating_add(999) / 1000 * 1000)),
+            complete: complete.map(|it| BackupTime { clock_ms: it.clock_ms, wall: Timestamp::new(it.wall_ms) }),
+            completed: BackupRequests { backup: complete.map_or(0, |it| it.request), purge: self.purged },
+            metadata_end: self.metadata.as_ref().map(|metadata| Offset::new(metadata.end_offset)),
+            size_bytes: self.objects.values().map(|object| object.size_bytes).sum(),
+            laggard: self.laggard(),
+        }
+    }
+
+    /// Of equally old stamps, a broker's comes first, because it explains those of its partitions.
+    fn laggard(&self) -> Option<Laggard> {
+        let brokers = self.brokers.iter().map(|(id, stamp)| (Laggard::Broker(NodeId::new(*id)), *stamp));
+        let logs = self.logs.iter().map(|(key, log)| (Laggard::Partition(key.0), log.stamp));
+        brokers.chain(logs).min_by_key(|(_, stamp)| stamp.map(|it| it.entry)).map(|(laggard, _)| laggard)
+    }
+}

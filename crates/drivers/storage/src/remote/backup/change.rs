@@ -1,0 +1,230 @@
+//! The changes that an entry makes to a catalog. Their size follows what has changed, not the size of the backup.
+
+use std::sync::Arc;
+
+use ottla_collections::OrdSet;
+use ottla_protocol::ids::LeaderEpoch;
+use serde::{Deserialize, Serialize};
+
+use super::catalog::{Catalog, CatalogLog, HeldSegment, LogKey, Metadata, Object, Point, Stamp, oldest};
+use super::manifest::{Header, LogCopy, LogManifest, Part, Segment};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Change {
+    /// A pack or a snapshot has been uploaded.
+    Object(Arc<str>, Object),
+    Metadata(MetadataChange),
+    Log(Box<LogChange>),
+    /// A broker has copied all logs whose leader it is in the catalog, with some exceptions.
+    Confirm {
+        broker: i32,
+        stamp: Stamp,
+        except: Vec<LogKey>,
+    },
+    /// The cluster has inherited these segments.
+    Hold(Vec<Segment>),
+    /// The cluster no longer needs these segments.
+    Release(Vec<Arc<str>>),
+    /// These objects have been deleted, and these segments have been deleted or left to other backups.
+    Forget(Vec<Arc<str>>),
+    /// Nothing is left to delete below `floor`, which fulfils a purge request.
+    Swept {
+        floor: u64,
+        purge: i64,
+    },
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct MetadataChange {
+    pub(super) metadata: Metadata,
+    pub(super) brokers: Vec<i32>,
+    /// The partitions that are new or have a new leader epoch, with their topic names.
+    pub(super) changed: Vec<(LogKey, Arc<str>, i32)>,
+    pub(super) removed: Vec<LogKey>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LogChange {
+    log: LogKey,
+    leader: Option<(i32, i32)>,
+    current: ManifestChange,
+    rewrite: Option<ManifestChange>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct ManifestChange {
+    header: Header,
+    segments: Splice<Segment>,
+    parts: Splice<Part>,
+}
+
+/// Turns one list into another: skips some items, keeps some, and replaces the rest.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Splice<T>(usize, usize, Vec<T>);
+
+impl<T: Clone + PartialEq> Splice<T> {
+    fn between(old: &[T], new: &[T]) -> Self {
+        let skipped = old.iter().position(|item| Some(item) == new.first()).unwrap_or(0);
+        let kept = old.iter().skip(skipped).zip(new).take_while(|(old, new)| old == new).count();
+        Self(skipped, kept, new.iter().skip(kept).cloned().collect())
+    }
+
+    fn apply(self, list: &mut Vec<T>) {
+        let Self(skipped, kept, added) = self;
+        list.drain(..skipped.min(list.len()));
+        list.truncate(kept);
+        list.extend(added);
+    }
+}
+
+impl ManifestChange {
+    fn between(old: &LogManifest, new: &LogManifest) -> Self {
+        Self {
+            header: new.header.clone(),
+            segments: Splice::between(&old.segments, &new.segments),
+            parts: Splice::between(&old.parts, &new.parts),
+        }
+    }
+
+    fn apply(self, manifest: &mut LogManifest) {
+        manifest.header = self.header;
+        self.segments.apply(&mut manifest.segments);
+        self.parts.apply(&mut manifest.parts);
+    }
+}
+
+impl Change {
+    pub(super) fn of_log(log: LogKey, old: &LogCopy, new: &LogCopy) -> Self {
+        let empty = LogManifest::default();
+        let current = ManifestChange::between(&old.current, &new.current);
+        let old_rewrite = old.rewrite.as_ref().unwrap_or(&empty);
+        let rewrite = new.rewrite.as_ref().map(|new| ManifestChange::between(old_rewrite, new));
+        Self::Log(Box::new(LogChange { log, leader: new.leader, current, rewrite }))
+    }
+}
+
+impl Catalog {
+    /// Applies the next entry.
+    pub(super) fn apply(&mut self, point: Point, changes: Vec<Change>) {
+        self.point = point;
+        for change in changes {
+            match change {
+                Change::Object(name, object) => _ = self.objects.insert(name, object),
+                Change::Metadata(change) => self.apply_metadata(change),
+                Change::Log(change) => self.apply_log(*change),
+                Change::Confirm { broker, stamp, except } => self.confirm(broker, stamp, except),
+                Change::Hold(segments) => self.hold(&segments),
+                Change::Release(stems) => {
+                    let unused = HeldSegment { unused_since: Some(point.number), ..HeldSegment::default() };
+                    for stem in stems {
+                        self.segments.entry(stem).or_insert(unused).is_released = true;
+                    }
+                }
+                Change::Forget(names) => {
+                    for name in names {
+                        self.objects.remove(&name);
+                        self.segments.remove(&name);
+                    }
+                }
+                Change::Swept { floor, purge } => {
+                    self.swept_floor = self.swept_floor.max(floor);
+                    self.purged = self.purged.max(purge);
+                }
+            }
+        }
+        self.update_confirmed();
+    }
+
+    /// A broker learns of its leadership before it accepts a record. So up to the oldest stamp of all brokers, no
+    /// record was written under the new metadata. What a deposed leader has confirmed since then does not count.
+    fn apply_metadata(&mut self, change: MetadataChange) {
+        let unknown_until = oldest(self.brokers.values().copied()).or(self.latest_confirmed());
+        self.metadata = Some(change.metadata);
+        self.brokers.retain(|id, _| change.brokers.contains(id));
+        for id in change.brokers {
+            self.brokers.entry(id).or_insert(unknown_until);
+        }
+        for key in change.removed {
+            self.logs.remove(&key);
+        }
+        for (key, topic, leader_epoch) in change.changed {
+            let new = CatalogLog { topic, leader_epoch, stamp: unknown_until, copy: Arc::default() };
+            let log = self.logs.entry(key).or_insert(new);
+            log.leader_epoch = leader_epoch;
+            log.stamp = oldest([log.stamp, unknown_until]);
+        }
+    }
+
+    fn apply_log(&mut self, change: LogChange) {
+        for manifest in [&change.current].into_iter().chain(&change.rewrite) {
+            self.hold(&manifest.segments.2);
+        }
+        let Some(log) = self.logs.get_mut(&change.log) else { return };
+        let copy = Arc::make_mut(&mut log.copy);
+        copy.leader = change.leader;
+        change.current.apply(&mut copy.current);
+        match change.rewrite {
+            Some(rewrite) => rewrite.apply(copy.rewrite.get_or_insert_default()),
+            None => copy.rewrite = None,
+        }
+    }
+
+    fn hold(&mut self, segments: &[Segment]) {
+        for segment in segments {
+            let held = self.segments.entry(Arc::clone(&segment.stem)).or_default();
+            held.size_bytes = Some(segment.size_bytes);
+            held.unused_since = None;
+        }
+    }
+
+    fn confirm(&mut self, broker: i32, stamp: Stamp, except: Vec<LogKey>) {
+        let advance = |own: &mut Option<Stamp>| {
+            if own.is_none_or(|own| own.entry <= stamp.entry) {
+                let purge = own.map_or(stamp.purge, |own| own.purge.max(stamp.purge));
+                *own = Some(Stamp { purge, ..stamp });
+            }
+        };
+        if let Some(own) = self.brokers.get_mut(&broker) {
+            advance(own);
+        }
+        let except: OrdSet<LogKey> = except.into_iter().collect();
+        for (key, log) in &mut self.logs {
+            let is_deposed = log.copy.leader_epoch() < Some(LeaderEpoch::new(log.leader_epoch));
+            if log.copy.is_led_by(broker) && !is_deposed && !except.contains(key) {
+                advance(&mut log.stamp);
+            }
+        }
+    }
+
+    fn update_confirmed(&mut self) {
+        let stamps = self.brokers.values().copied().chain(self.logs.values().map(|log| log.stamp));
+        let Some(stamp) = oldest(stamps) else { return };
+        if self.latest_confirmed() != Some(stamp) {
+            self.confirmed.push((self.point.number, stamp));
+        }
+        let reached = self.confirmed.partition_point(|(number, _)| *number <= stamp.entry);
+        self.confirmed.drain(..reached.saturating_sub(1));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    use super::Splice;
+
+    proptest! {
+        #[test]
+        fn a_splice_turns_any_list_into_any_other(mut old in vec(0..4_u8, 0..8), new in vec(0..4_u8, 0..8)) {
+            Splice::between(&old, &new).apply(&mut old);
+            prop_assert_eq!(old, new);
+        }
+    }
+
+    #[test]
+    fn a_splice_after_retention_and_an_append_holds_only_the_new_items() {
+        assert_eq!(Splice::between(&[1, 2, 3, 4], &[3, 4, 5]), Splice(2, 2, vec![5]));
+    }
+}

@@ -1,0 +1,144 @@
+//! Turns the uploads of a job into an entry. Other brokers may have appended entries since the job has read its logs.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use futures_util::future::join_all;
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::log::{LogId, StorageError};
+use ottla_protocol::remote::{BackupRound, MetadataBackup};
+
+use super::Backup;
+use super::catalog::{Catalog, LogKey, Metadata, Object, Stamp};
+use super::change::{Change, MetadataChange};
+use super::manifest::LogCopy;
+use crate::remote::bucket::Outcome;
+
+/// What a job has read. It outlives a failed job, so that the next one sends only what is missing.
+#[derive(Debug)]
+pub(super) struct Commit {
+    pub(super) broker: i32,
+    pub(super) round: Arc<BackupRound>,
+    /// The last entry that the job had read.
+    pub(super) entry: u64,
+    /// All new objects, and those that have not been uploaded yet.
+    pub(super) objects: Vec<(Arc<str>, Object)>,
+    pub(super) unsent: Vec<(Arc<str>, Bytes)>,
+    /// The object with the round's metadata, if the catalog needs it. It may be the catalog's current one.
+    pub(super) snapshot: Option<Arc<str>>,
+    /// The old and the new copy of each changed log.
+    pub(super) copies: OrdMap<LogId, (Arc<LogCopy>, LogCopy)>,
+    /// The lost packs, whose logs are not complete.
+    pub(super) lost: OrdSet<Arc<str>>,
+    /// The latest purge request that all logs of the round have followed.
+    pub(super) purge: i64,
+    pub(super) has_more: bool,
+    pub(super) errors: Vec<StorageError>,
+}
+
+impl Commit {
+    /// Uploads the remaining objects, and adds the size of those that have arrived to `sent_bytes`.
+    pub(super) async fn upload(&mut self, backup: &Backup, sent_bytes: &mut u64) -> Outcome<()> {
+        let mut uploads = Vec::new();
+        for (name, content) in self.unsent.clone() {
+            uploads.push(async move { backup.bucket.put_bytes(&backup.key(&name), content).await });
+        }
+        let results = join_all(uploads).await;
+        let mut outcome = Ok(());
+        for ((name, content), result) in std::mem::take(&mut self.unsent).into_iter().zip(results) {
+            if result.is_ok() {
+                *sent_bytes += content.len() as u64;
+            } else {
+                self.unsent.push((name, content));
+                outcome = result;
+            }
+        }
+        outcome
+    }
+
+    /// Returns the changes that are still valid, or `None` if the objects may have been deleted as abandoned, or if the
+    /// catalog has lost what the round relies on.
+    pub(super) fn changes(&self, catalog: &Catalog) -> Option<Vec<Change>> {
+        if self.entry < catalog.floor || self.entry.max(self.round.entry) > catalog.point.number {
+            return None;
+        }
+        let new = self.objects.iter().filter(|(name, _)| !catalog.objects.contains_key(name));
+        let mut changes: Vec<_> = new.map(|(name, object)| Change::Object(Arc::clone(name), *object)).collect();
+        let stored_end = catalog.metadata.as_ref().map(|metadata| metadata.end_offset);
+        let own_end = Some(self.round.metadata_end.get());
+        let metadata = self.round.metadata.as_ref().zip(self.snapshot.as_ref());
+        match metadata {
+            Some((metadata, snapshot)) if own_end >= stored_end && is_usable(snapshot, catalog, &self.objects) => {
+                changes.push(Change::Metadata(metadata_change(catalog, metadata, snapshot)));
+            }
+            _ if own_end > stored_end => return None,
+            _ => {}
+        }
+
+        let empty = LogCopy::default();
+        let led = catalog.logs.iter().filter(|(_, log)| log.copy.is_led_by(self.broker));
+        let mut except: OrdSet<LogKey> = led.map(|(key, _)| *key).collect();
+        for leader in &self.round.logs {
+            let key = LogKey(leader.log);
+            let mut copy = match catalog.logs.get(&key) {
+                Some(log) => &*log.copy,
+                None if own_end > stored_end => &empty,
+                None => continue,
+            };
+            if let Some((old, new)) = self.copies.get(&leader.log)
+                && **old == *copy
+            {
+                changes.push(Change::of_log(key, old, new));
+                copy = new;
+            }
+            let is_complete = leader.is_high_watermark_current
+                && copy.leader_epoch() == Some(leader.leader_epoch)
+                && copy.current.offsets().end >= leader.offsets.end
+                && (self.lost.is_empty() || copy.current.parts.iter().all(|part| !self.lost.contains(&part.pack)));
+            if is_complete {
+                except.remove(&key);
+            } else {
+                except.insert(key);
+            }
+        }
+        changes.push(Change::Confirm {
+            broker: self.broker,
+            stamp: self.stamp(),
+            except: except.into_iter().collect(),
+        });
+        Some(changes)
+    }
+
+    fn stamp(&self) -> Stamp {
+        let BackupRound { entry, started, requests, .. } = *self.round;
+        let wall_ms = started.wall.get();
+        Stamp { entry, clock_ms: started.clock_ms, wall_ms, request: requests.backup, purge: self.purge }
+    }
+}
+
+/// An object that a checkpoint has marked as unused must stay unused.
+fn is_usable(name: &Arc<str>, catalog: &Catalog, uploaded: &[(Arc<str>, Object)]) -> bool {
+    match catalog.objects.get(name) {
+        Some(object) => object.unused_since.is_none(),
+        None => uploaded.iter().any(|(other, _)| other == name),
+    }
+}
+
+fn metadata_change(catalog: &Catalog, new: &MetadataBackup, snapshot: &Arc<str>) -> MetadataChange {
+    let mut removed: OrdSet<LogKey> = catalog.logs.keys().copied().collect();
+    let mut changed = Vec::new();
+    for (log, topic, epoch) in &new.partitions {
+        removed.remove(&LogKey(*log));
+        if catalog.log(*log).is_none_or(|known| known.leader_epoch != epoch.get()) {
+            changed.push((LogKey(*log), Arc::clone(topic), epoch.get()));
+        }
+    }
+    let metadata = Metadata {
+        snapshot: Arc::clone(snapshot),
+        end_offset: new.end_offset.get(),
+        next_producer_id: new.next_producer_id,
+        defaults: new.defaults.clone(),
+    };
+    let brokers = new.brokers.iter().map(|id| id.get()).collect();
+    MetadataChange { metadata, brokers, changed, removed: removed.into_iter().collect() }
+}

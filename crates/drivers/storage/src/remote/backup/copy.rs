@@ -1,0 +1,234 @@
+//! Brings the copy of one partition up to date, as far as a job's packs have space.
+
+use std::sync::Arc;
+
+use bytes::{Bytes, BytesMut};
+use ottla_collections::OrdSet;
+use ottla_protocol::log::LogId;
+use ottla_protocol::remote::{BackupTime, LogBackup};
+
+use super::catalog::Stamp;
+use super::download::within;
+use super::local::{Slice, View, read_batches, set_epochs};
+use super::manifest::{Baseline, LogCopy, LogManifest, Part};
+use super::packer::Packer;
+use crate::remote::RemoteStorage;
+use crate::remote::bucket::Outcome;
+
+/// The number of small parts that are merged into one. A larger number uploads each record less often, and makes
+/// checkpoints larger.
+const MERGED_PARTS: usize = 32;
+
+/// The work of one job on its partitions.
+pub(super) struct Copier<'a> {
+    pub(super) storage: &'a RemoteStorage,
+    pub(super) packer: Packer,
+    pub(super) now: BackupTime,
+    /// The packs whose parts have to move, because they are lost, mostly unused, or purged.
+    pub(super) retired: OrdSet<Arc<str>>,
+    /// The latest purge request, and whether this broker has yet to confirm it.
+    pub(super) purge: i64,
+    pub(super) is_purging: bool,
+}
+
+impl Copier<'_> {
+    pub(super) fn has_work(&self, leader: &LogBackup, copy: &LogCopy) -> bool {
+        let current = &copy.current;
+        copy.leader != Some(self.leader_of(leader))
+            || current.offsets().end < leader.offsets.end
+            || current.offsets().end < current.copied_end()
+            || (leader.lineage.is_some() && current.header.uploaded_end < leader.uploaded_end.get())
+            || (leader.lineage.is_none() && !current.segments.is_empty())
+            || copy.rewrite.is_some()
+            || self.has_garbage(leader, copy)
+    }
+
+    /// Returns whether a copy keeps records in the store that it should not.
+    pub(super) fn has_garbage(&self, leader: &LogBackup, copy: &LogCopy) -> bool {
+        let must_move = |it: &LogManifest| it.parts.iter().any(|part| self.must_move(part, it.header.start));
+        copy.current.offsets().start < leader.offsets.start
+            || copy.current.header.purge < self.purge
+            || ((self.is_purging || !self.retired.is_empty()) && copy.manifests().any(must_move))
+    }
+
+    /// Returns the new copy. `stamp` is what has been confirmed about the old one.
+    pub(super) async fn update(&mut self, leader: &LogBackup, old: &LogCopy, stamp: Option<Stamp>) -> Outcome<LogCopy> {
+        let epoch = leader.leader_epoch;
+        let end = leader.offsets.end;
+        let view = self.storage.with_log(leader.log, move |log| View::of(log, epoch, end)).await?;
+        let mut copy = LogCopy { leader: Some(self.leader_of(leader)), ..old.clone() };
+        for manifest in [&mut copy.current].into_iter().chain(&mut copy.rewrite) {
+            view.reconcile(manifest, old.leader_epoch(), leader);
+            // Each replica compacts at its own times.
+            if copy.leader != old.leader {
+                manifest.header.baseline = None;
+            }
+        }
+        self.advance(&mut copy.current, leader, &view, stamp).await?;
+
+        copy.rewrite.take_if(|it| it.header.is_stale || it.header.purge < self.purge);
+        if copy.rewrite.is_none() && self.needs_rewrite(&copy.current, leader, &view) {
+            let mut fresh = LogManifest::default();
+            fresh.header.start = copy.current.header.start;
+            view.reconcile(&mut fresh, Some(epoch), leader);
+            copy.rewrite = Some(fresh);
+        }
+        if let Some(mut rewrite) = copy.rewrite.take() {
+            self.advance(&mut rewrite, leader, &view, None).await?;
+            // A new leader's high watermark may still be below the end of the backup.
+            if !rewrite.header.is_stale && rewrite.header.end >= copy.current.header.end {
+                copy.current = rewrite;
+            } else {
+                copy.rewrite = Some(rewrite);
+            }
+        }
+        Ok(copy)
+    }
+
+    const fn leader_of(&self, leader: &LogBackup) -> (i32, i32) {
+        (self.storage.config.node_id.get(), leader.leader_epoch.get())
+    }
+
+    fn needs_rewrite(&self, current: &LogManifest, leader: &LogBackup, view: &View) -> bool {
+        let is_mostly_garbage = view.delete_retention_ms.is_some() && current.size_bytes() > 2 * view.size_bytes;
+        let is_no_longer_tiered = leader.lineage.is_none() && !current.segments.is_empty();
+        current.header.is_stale || current.header.purge < self.purge || is_mostly_garbage || is_no_longer_tiered
+    }
+
+    async fn advance(
+        &mut self,
+        manifest: &mut LogManifest,
+        leader: &LogBackup,
+        view: &View,
+        stamp: Option<Stamp>,
+    ) -> Outcome<()> {
+        // Only a rewrite removes the records that compaction has deleted.
+        if manifest.parts.is_empty() || view.delete_retention_ms.is_none() {
+            manifest.header.purge = self.purge;
+        }
+        if !manifest.header.is_stale {
+            self.move_parts(manifest, leader.log).await?;
+        }
+        // A merge leaves unused bytes in packs, which a purge would have to remove in turn.
+        if !manifest.header.is_stale && !self.is_purging {
+            self.merge_parts(manifest, leader.log).await?;
+        }
+        if !manifest.header.is_stale {
+            self.extend(manifest, leader, view, stamp).await?;
+        }
+        Ok(())
+    }
+
+    /// Adds the committed batches that a manifest lacks.
+    async fn extend(
+        &mut self,
+        manifest: &mut LogManifest,
+        leader: &LogBackup,
+        view: &View,
+        stamp: Option<Stamp>,
+    ) -> Outcome<()> {
+        while !self.packer.is_full() && manifest.offsets().end < leader.offsets.end.max(manifest.copied_end()) {
+            let from = manifest.copied_end();
+            let target = leader.offsets.end;
+            let max_bytes = self.packer.next_part_bytes();
+            let truncations = view.truncations;
+            let read =
+                self.storage.with_log(leader.log, move |it| Slice::read(it, from..target, max_bytes, truncations));
+            let slice = read.await?;
+            let is_first = manifest.parts.is_empty();
+            if !is_first && slice.has_gaps && self.may_miss_tombstone(manifest, &slice, view, stamp) {
+                manifest.header.is_stale = true;
+                break;
+            }
+            if view.delete_retention_ms.is_some() && (is_first || slice.is_last) {
+                let BackupTime { clock_ms, wall } = self.now;
+                manifest.header.baseline =
+                    Some(Baseline { clock_ms, wall_ms: wall.get(), removals: slice.removals.start });
+            }
+            // Until its high watermark is current, a new leader does not see all that has replaced removed records.
+            let has_caught_up = slice.is_last && leader.is_high_watermark_current;
+            if has_caught_up || (!slice.has_gaps && manifest.offsets().end == from) {
+                manifest.header.end = slice.end.get();
+            }
+            if slice.end > from {
+                manifest.parts.push(self.packer.add_part(slice.batches, from..slice.end, 0));
+                set_epochs(manifest, &slice.epochs);
+            }
+            if slice.is_last {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns whether a gap may have held a tombstone or a transaction marker for a record in the manifest. The
+    /// cleaner keeps those for `delete.retention.ms` by the wall clock, so either clock can end that period.
+    fn may_miss_tombstone(&self, manifest: &LogManifest, slice: &Slice, view: &View, stamp: Option<Stamp>) -> bool {
+        let is_recent = |clock_ms: i64, wall_ms: i64| {
+            let age_ms = self.now.clock_ms.saturating_sub(clock_ms).max(self.now.wall.get().saturating_sub(wall_ms));
+            Some(age_ms) < view.delete_retention_ms
+        };
+        let is_safe = |it: Baseline| it.removals == slice.removals.end || is_recent(it.clock_ms, it.wall_ms);
+        !manifest.header.baseline.is_some_and(is_safe) && !stamp.is_some_and(|it| is_recent(it.clock_ms, it.wall_ms))
+    }
+
+    fn must_move(&self, part: &Part, log_start: i64) -> bool {
+        self.retired.contains(&part.pack) || (self.is_purging && part.start < log_start)
+    }
+
+    /// Moves parts out of retired packs, without their batches below the log start offset.
+    async fn move_parts(&mut self, manifest: &mut LogManifest, log: LogId) -> Outcome<()> {
+        let start = manifest.offsets().start;
+        for part in &mut manifest.parts {
+            if self.packer.is_full() || !self.must_move(part, start.get()) {
+                continue;
+            }
+            let Some(bytes) = self.load(part, log).await? else {
+                manifest.header.is_stale = true;
+                break;
+            };
+            let offsets = part.offsets().start.max(start)..part.offsets().end;
+            *part = self.packer.add_part(within(&bytes, &offsets), offsets, part.level);
+        }
+        Ok(())
+    }
+
+    /// Merges the last small parts like the digits of a counter, which keeps their number logarithmic.
+    async fn merge_parts(&mut self, manifest: &mut LogManifest, log: LogId) -> Outcome<()> {
+        while !self.packer.is_full() && manifest.offsets().end == manifest.copied_end() {
+            let Some(run) = manifest.parts.last_chunk::<MERGED_PARTS>() else { break };
+            let [first, .., last] = run;
+            let size_bytes: u64 = run.iter().map(|part| part.size_bytes).sum();
+            if size_bytes > self.packer.pack_bytes || run.iter().any(|part| part.level > last.level) {
+                break;
+            }
+            let mut merged = BytesMut::new();
+            for part in run {
+                let Some(bytes) = self.load(part, log).await? else {
+                    manifest.header.is_stale = true;
+                    return Ok(());
+                };
+                merged.extend_from_slice(&bytes);
+            }
+            let offsets = first.offsets().start..last.offsets().end;
+            let part = self.packer.add_part(merged.freeze(), offsets, last.level.saturating_add(1));
+            manifest.parts.truncate(manifest.parts.len() - MERGED_PARTS);
+            manifest.parts.push(part);
+        }
+        Ok(())
+    }
+
+    /// Returns the bytes of a part, or `None` if they are lost. The log saves a download, unless it has changed: after
+    /// compaction, it may lack the tombstones for earlier parts.
+    async fn load(&self, part: &Part, log: LogId) -> Outcome<Option<Bytes>> {
+        if let Some(bytes) = self.packer.find(part) {
+            return Ok(Some(bytes));
+        }
+        let offsets = part.offsets();
+        let size_bytes = part.size_bytes;
+        match self.storage.with_log(log, move |log| read_batches(log, offsets.clone(), size_bytes)).await {
+            Ok((bytes, _)) if part.matches(&bytes) => Ok(Some(bytes)),
+            Ok(_) | Err(_) => self.storage.backup().download_part(part).await,
+        }
+    }
+}

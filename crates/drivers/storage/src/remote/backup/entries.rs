@@ -1,0 +1,285 @@
+//! Reads and appends the entries of a catalog.
+//!
+//! An entry takes effect only when it is read back. A successful write is no proof, because its number may be free
+//! again after an expiry. Each entry therefore has the checksum of its predecessor.
+
+use bytes::Bytes;
+use futures_util::FutureExt as _;
+use ottla_protocol::log::StorageError;
+use ottla_protocol::remote::{BackupTime, HistoryId};
+use serde::{Deserialize, Serialize};
+
+use super::Backup;
+use super::catalog::{Catalog, Point};
+use super::change::Change;
+use super::expiry::CHECKPOINT_ENTRIES;
+use crate::remote::bucket::{Outcome, concurrently, damaged, unavailable};
+
+/// The version of the backup's format.
+const VERSION: u32 = 1;
+/// The length of an entry's first line, which is the CRC-32C of the rest.
+const CHECKSUM_BYTES: usize = 9;
+/// How often one call tries again because another broker has taken the next number.
+const MAX_CONFLICTS: usize = 32;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Entry {
+    version: u32,
+    pub(super) point: Point,
+    /// The number of the latest checkpoint, which may be this entry.
+    checkpoint: u64,
+    /// The checksum of the previous entry; `None` if there is none, or if it is lost.
+    parent: Option<u32>,
+    body: Body,
+    #[serde(skip)]
+    checksum: u32,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Body {
+    Checkpoint(Box<Catalog>),
+    Changes(Vec<Change>),
+}
+
+/// A catalog that has been read up to some entry.
+#[derive(Debug, Clone)]
+pub(super) struct Head {
+    pub(super) catalog: Catalog,
+    checksum: u32,
+}
+
+/// Follows the catalog of one history, and appends to it.
+#[derive(Debug, Default)]
+pub(super) struct Appender {
+    head: Option<Head>,
+    /// Whether the catalog has been read from scratch since the caller has reset this. Objects may then be missing.
+    pub(super) has_reloaded: bool,
+    /// The size of the entries that have been sent since the caller has reset this.
+    pub(super) sent_bytes: u64,
+}
+
+/// Whose catalog is in a cluster's directory.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Owner {
+    None,
+    Own,
+    Other,
+}
+
+fn checksum_line(checksum: u32) -> String {
+    format!("{checksum:08x}\n")
+}
+
+fn is_intact(bytes: &[u8]) -> bool {
+    let Some((line, json)) = bytes.split_at_checked(CHECKSUM_BYTES) else { return false };
+    line == checksum_line(crc32c::crc32c(json)).as_bytes()
+}
+
+fn encode(point: Point, checkpoint: u64, parent: Option<u32>, body: Body) -> Bytes {
+    let mut entry = Entry { version: VERSION, point, checkpoint, parent, body, checksum: 0 };
+    if let Body::Checkpoint(catalog) = &mut entry.body {
+        catalog.mark_checkpoint(point);
+        entry.checkpoint = point.number;
+    }
+    let json = serde_json::to_string(&entry).expect("all keys of a catalog are strings or numbers");
+    (checksum_line(crc32c::crc32c(json.as_bytes())) + &json).into()
+}
+
+impl Head {
+    /// Applies an entry. Returns `false` if it is lost, or is not the next one.
+    pub(super) fn advance(&mut self, entry: Option<Entry>) -> bool {
+        let Some(entry) = entry.filter(|entry| entry.parent == Some(self.checksum)) else { return false };
+        self.checksum = entry.checksum;
+        match entry.body {
+            Body::Checkpoint(catalog) => self.catalog = *catalog,
+            Body::Changes(changes) => self.catalog.apply(entry.point, changes),
+        }
+        true
+    }
+
+    pub(super) const fn number(&self) -> u64 {
+        self.catalog.point.number
+    }
+}
+
+impl Backup {
+    pub(super) fn entry_key(&self, number: u64) -> String {
+        self.key(&format!("catalog/{number:020}"))
+    }
+
+    /// Returns the numbers of the entries from `first` on, sorted.
+    pub(super) async fn list_entries(&self, first: u64) -> Outcome<Vec<u64>> {
+        let keys = self.bucket.list_after(&self.key("catalog"), &self.entry_key(first.saturating_sub(1))).await?;
+        let mut numbers: Vec<u64> = keys.iter().filter_map(|key| key.rsplit('/').next()?.parse().ok()).collect();
+        numbers.sort_unstable();
+        Ok(numbers)
+    }
+
+    /// Returns `None` if the entry is missing or damaged.
+    pub(super) async fn read_entry(&self, number: u64) -> Outcome<Option<Entry>> {
+        let key = self.entry_key(number);
+        let Some(bytes) = self.bucket.get_intact(&key, None, &is_intact).await? else { return Ok(None) };
+        let json = bytes.slice(CHECKSUM_BYTES..);
+        match serde_json::from_slice::<Entry>(&json) {
+            Ok(entry) if entry.version == VERSION => {
+                Ok((entry.point.number == number).then(|| Entry { checksum: crc32c::crc32c(&json), ..entry }))
+            }
+            // It must not count as damaged, or it would be replaced.
+            Ok(_) | Err(_) => Err(unavailable(format!(
+                "{key} does not have version {VERSION} of the backup's format; use the release that has written it"
+            ))),
+        }
+    }
+
+    pub(super) async fn read_entries(&self, numbers: Vec<u64>) -> Outcome<Vec<Option<Entry>>> {
+        concurrently(numbers.into_iter().map(|number| self.read_entry(number).boxed()).collect()).await
+    }
+
+    /// Returns the catalog at the entry `last`, or else at the latest earlier one that can be read. `listed` are the
+    /// numbers of all entries.
+    pub(super) async fn read_catalog(&self, listed: &[u64], mut last: u64) -> Outcome<Option<Head>> {
+        for &number in listed.iter().rev() {
+            if number > last {
+                continue;
+            }
+            let Some(entry) = self.read_entry(number).await? else { continue };
+            last = entry.checkpoint.saturating_sub(1);
+            let earlier = listed.iter().copied().filter(|it| (entry.checkpoint..number).contains(it)).collect();
+            let mut entries = self.read_entries(earlier).await?.into_iter().chain([Some(entry)]);
+            if let Some(Some(Entry { body: Body::Checkpoint(catalog), checksum, .. })) = entries.next() {
+                let mut head = Head { catalog: *catalog, checksum };
+                entries.all(|entry| head.advance(entry));
+                return Ok(Some(head));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the error for a catalog that can be read only up to `head`.
+    pub(super) fn catalog_damage(&self, head: Option<&Head>) -> StorageError {
+        match head {
+            Some(head) => damaged(&self.entry_key(head.number() + 1), "it is missing or has a wrong checksum"),
+            None => damaged(&self.key("catalog"), "it has no intact checkpoint"),
+        }
+    }
+
+    /// Returns the error for a directory with the backup of another history.
+    pub(super) fn foreign_error(&self) -> StorageError {
+        unavailable(format!(
+            "{} has the backup of another cluster with the same id, so this cluster backs up nothing. If that cluster \
+             has lost its disks, stop this one and run ottla restore. Otherwise use another prefix or cluster id, or \
+             remove that backup with ottla backup delete",
+            self.key("")
+        ))
+    }
+}
+
+impl Appender {
+    /// Returns the catalog as of the last [`Self::sync`].
+    pub(super) fn catalog(&self) -> Outcome<&Catalog> {
+        let catalog = self.head.as_ref().map(|head| &head.catalog);
+        catalog.ok_or_else(|| unavailable("the backup has disappeared from the store, and starts over".to_owned()))
+    }
+
+    /// Reads the new entries. If some are lost, continues the catalog with a checkpoint of what is known.
+    pub(super) async fn sync(&mut self, backup: &Backup, history: HistoryId) -> Outcome<Owner> {
+        if self.read_new(backup, history).await? { Ok(Owner::Own) } else { self.reload(backup, history).await }
+    }
+
+    /// Returns `false` unless the store continues the known entries.
+    async fn read_new(&mut self, backup: &Backup, history: HistoryId) -> Outcome<bool> {
+        let Some(head) = self.head.as_mut().filter(|it| it.catalog.history() == Some(history)) else {
+            return Ok(false);
+        };
+        let listed = backup.list_entries(head.number()).await?;
+        let Some((&first, new)) = listed.split_first() else { return Ok(false) };
+        if first != head.number() || new.len() as u64 > 4 * CHECKPOINT_ENTRIES {
+            return Ok(false);
+        }
+        if new.is_empty() {
+            let line = backup.bucket.get(&backup.entry_key(first), Some(0..CHECKSUM_BYTES as u64)).await?;
+            return Ok(line.is_some_and(|line| line == checksum_line(head.checksum)));
+        }
+        Ok(backup.read_entries(new.to_vec()).await?.into_iter().all(|entry| head.advance(entry)))
+    }
+
+    /// Like [`Self::sync`], but reads all entries since the latest checkpoint.
+    pub(super) async fn reload(&mut self, backup: &Backup, history: HistoryId) -> Outcome<Owner> {
+        self.has_reloaded = true;
+        self.head.take_if(|head| head.catalog.history() != Some(history));
+        for _ in 0..MAX_CONFLICTS {
+            let listed = backup.list_entries(0).await?;
+            let Some(&last) = listed.last() else {
+                self.head = None;
+                return Ok(Owner::None);
+            };
+            let stored = backup.read_catalog(&listed, last).await?;
+            if stored.as_ref().is_some_and(|head| head.catalog.history() != Some(history)) {
+                self.head = None;
+                return Ok(Owner::Other);
+            }
+            if stored.as_ref().is_some_and(|head| head.number() == last) {
+                self.head = stored;
+                return Ok(Owner::Own);
+            }
+            // An entry that has expired since the listing is not lost.
+            if backup.list_entries(0).await? != listed {
+                continue;
+            }
+            let known = self.head.iter().chain(&stored).filter(|it| it.number() <= last).max_by_key(|it| it.number());
+            let catalog = known.ok_or_else(|| backup.catalog_damage(None))?.catalog.clone();
+            let point = Point { number: last.saturating_add(1), ..catalog.point };
+            self.write(backup, point.number, encode(point, 0, None, Body::Checkpoint(Box::new(catalog)))).await?;
+        }
+        Err(contention(backup))
+    }
+
+    /// Reads the catalog, or creates it as `new` if there is none. Fails if it belongs to another history.
+    pub(super) async fn open(&mut self, backup: &Backup, new: Catalog, now: BackupTime) -> Outcome<()> {
+        let history = new.history().expect("a new catalog has a valid history id");
+        let mut owner = self.sync(backup, history).await?;
+        if owner == Owner::None {
+            let point = Point { number: 1, clock_ms: now.clock_ms, wall_ms: now.wall.get() };
+            self.write(backup, point.number, encode(point, 0, None, Body::Checkpoint(Box::new(new)))).await?;
+            owner = self.sync(backup, history).await?;
+        }
+        if owner == Owner::Other { Err(backup.foreign_error()) } else { self.catalog().map(drop) }
+    }
+
+    /// Appends the entry that `build` derives from the latest catalog, if it returns one. It must tolerate a catalog
+    /// that already has that entry. Without `now`, the entry has the time of its predecessor.
+    pub(super) async fn append(
+        &mut self,
+        backup: &Backup,
+        now: Option<BackupTime>,
+        build: &(dyn Fn(&Catalog) -> Option<Body> + Sync),
+    ) -> Outcome<()> {
+        for _ in 0..MAX_CONFLICTS {
+            let catalog = self.catalog()?;
+            let history = catalog.history().expect("only a catalog of the own history is kept");
+            let Some(body) = build(catalog) else { return Ok(()) };
+            let now = now.unwrap_or(catalog.point.time());
+            let number = catalog.point.number.saturating_add(1);
+            let point = Point { number, clock_ms: now.clock_ms.max(catalog.point.clock_ms), wall_ms: now.wall.get() };
+            let checkpoint = catalog.checkpoints.last().map_or(0, |last| last.point.number);
+            let parent = self.head.as_ref().map(|head| head.checksum);
+            let is_written = self.write(backup, number, encode(point, checkpoint, parent, body)).await?;
+            if !self.read_new(backup, history).await? {
+                self.reload(backup, history).await?;
+            } else if is_written {
+                return Ok(());
+            }
+        }
+        Err(contention(backup))
+    }
+
+    async fn write(&mut self, backup: &Backup, number: u64, entry: Bytes) -> Outcome<bool> {
+        self.sent_bytes += entry.len() as u64;
+        backup.bucket.create(&backup.entry_key(number), entry).await
+    }
+}
+
+fn contention(backup: &Backup) -> StorageError {
+    unavailable(format!("{} changes faster than this node can read it", backup.key("catalog")))
+}

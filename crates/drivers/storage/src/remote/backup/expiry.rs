@@ -1,0 +1,85 @@
+//! Decides when a checkpoint is written, and which restore points and objects expire with it.
+//!
+//! The floor never passes the commit point. So no round of an unfenced broker has started below it.
+
+use ottla_collections::OrdSet;
+
+use super::catalog::{Catalog, Checkpoint, HeldSegment, Point};
+
+/// The number of entries after which a checkpoint is due. It bounds the reads for one restore point.
+pub(super) const CHECKPOINT_ENTRIES: u64 = 64;
+/// Objects expire only at checkpoints, so there are at least this many per retention period.
+const CHECKPOINTS_PER_RETENTION: i64 = 16;
+
+impl Catalog {
+    pub(super) fn is_checkpoint_due(&self, retention_ms: i64) -> bool {
+        let Some(last) = self.checkpoints.last() else { return true };
+        let entries = self.point.number.saturating_sub(last.point.number);
+        let age_ms = self.point.clock_ms.saturating_sub(last.point.clock_ms);
+        let has_advanced = self.commit_point() > last.commit_point;
+        entries >= CHECKPOINT_ENTRIES
+            || (has_advanced && age_ms >= retention_ms / CHECKPOINTS_PER_RETENTION)
+            || (has_advanced && self.oldest_restorable().is_none())
+            || self.followed_purge() > last.purge
+            || self.purge_floor() > Some(self.floor)
+    }
+
+    /// Expires the restore points that are purged, or are not needed for any time in the last `retention_ms`.
+    pub(super) fn raise_floor(&mut self, retention_ms: i64) {
+        let horizon_ms = self.point.clock_ms.saturating_sub(retention_ms);
+        let by_age = self.checkpoints.iter().rfind(|it| it.point.clock_ms <= horizon_ms).and_then(|it| it.commit_point);
+        let floor = by_age.max(self.purge_floor()).min(self.commit_point());
+        self.floor = self.floor.max(floor.unwrap_or(0));
+        let below = self.checkpoints.partition_point(|it| it.point.number <= self.floor);
+        self.checkpoints.drain(..below.saturating_sub(1));
+    }
+
+    /// Makes this the content of a checkpoint at `point`, and notes which objects it no longer uses.
+    pub(super) fn mark_checkpoint(&mut self, point: Point) {
+        self.point = point;
+        self.checkpoints.push(Checkpoint { point, commit_point: self.commit_point(), purge: self.followed_purge() });
+        let mut used: OrdSet<&str> = self.metadata.iter().map(|metadata| &*metadata.snapshot).collect();
+        for manifest in self.logs.values().flat_map(|log| log.copy.manifests()) {
+            used.extend(manifest.parts.iter().map(|part| &*part.pack));
+            used.extend(manifest.segments.iter().map(|segment| &*segment.stem));
+        }
+        let objects = self.objects.iter_mut().map(|(name, it)| (name, &mut it.unused_since));
+        let segments = self.segments.iter_mut().map(|(stem, it)| (stem, &mut it.unused_since));
+        for (name, unused_since) in objects.chain(segments) {
+            if !used.contains(&**name) {
+                unused_since.get_or_insert(point.number);
+            }
+        }
+    }
+
+    /// Returns whether a restore point that has not expired may use an object.
+    pub(super) fn is_retained(&self, unused_since: Option<u64>) -> bool {
+        unused_since.is_none_or(|number| number > self.floor)
+    }
+
+    /// Returns whether the cluster or one of its restore points may need a segment.
+    pub(super) fn holds(&self, segment: &HeldSegment) -> bool {
+        !segment.is_released || self.is_retained(segment.unused_since)
+    }
+
+    /// Returns the first entry that is needed to read those from the floor on.
+    pub(super) fn first_entry(&self) -> u64 {
+        self.checkpoints.first().map_or(0, |first| first.point.number)
+    }
+
+    /// Returns the latest purge request that no remaining restore point precedes.
+    pub(super) fn purge_at_floor(&self) -> i64 {
+        self.checkpoints.iter().rfind(|it| it.point.number <= self.floor).map_or(0, |it| it.purge)
+    }
+
+    fn followed_purge(&self) -> i64 {
+        self.latest_confirmed().map_or(0, |stamp| stamp.purge)
+    }
+
+    /// Returns the first checkpoint after an unfulfilled purge request, once the commit point has reached it.
+    fn purge_floor(&self) -> Option<u64> {
+        let fulfilled = self.purge_at_floor();
+        let number = self.checkpoints.iter().find(|it| it.purge > fulfilled)?.point.number;
+        (number <= self.commit_point()?).then_some(number)
+    }
+}
