@@ -2,6 +2,7 @@
 
 pub(crate) mod defaults;
 pub(crate) mod hint;
+pub(crate) mod marker;
 pub(crate) mod saved_controllers;
 
 use std::os::unix::process::CommandExt as _;
@@ -11,7 +12,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use anyhow::{anyhow, bail, ensure};
-use ottla_server::config::{Listener, NodeConfig, Origin, Sources, resolve, with_saved_overrides};
+use ottla_server::config::{Listener, NodeConfig, Origin, SoleVoter, Sources, resolve, with_saved_overrides};
 use ottla_server::join::{Cluster, LogDirOwner, find_cluster, log_dir_owner, try_find_cluster};
 use ottla_server::peers::Connectors;
 
@@ -38,6 +39,9 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     // A node without a metadata log has never been part of a cluster, even if an earlier run picked an id.
     let owner = log_dir_owner(node)?;
     let has_joined_before = owner.is_some() && has_metadata(node);
+    // A node that has joined is the only voter once all others have been removed, and must still be able to restart.
+    let is_marked = marker::is_set(node)?;
+    let sole_voter = if is_marked { SoleVoter::IfRecorded } else { SoleVoter::Forbidden };
     let is_id_configured = has_configured_id(&sources);
     let nodes = &node.quorum.bootstrap;
     let saved = saved_controllers::read(node);
@@ -56,7 +60,10 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
                 if !is_id_configured {
                     sources.put("node.id", owner.node_id.to_string(), FLAG);
                 }
-                return Ok(NodeConfig { has_unchecked_defaults: true, ..defaults::apply(sources, node)? });
+                let mut node = defaults::apply(sources, node)?;
+                node.has_unchecked_defaults = true;
+                node.quorum.sole_voter = sole_voter;
+                return Ok(node);
             }
         },
     };
@@ -68,6 +75,12 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     let mut node = defaults::apply(sources, &node)?;
     node.has_unchecked_defaults = !is_compared;
     node.is_id_provisional = !has_joined_before && !is_id_configured;
+    // Only a broker lists brokers, and it describes the cluster only while the quorum has a leader.
+    let has_other_leader = !cluster.brokers.is_empty();
+    node.quorum.sole_voter = if has_other_leader { SoleVoter::Forbidden } else { sole_voter };
+    if !has_joined_before && !is_marked {
+        marker::set(&node)?;
+    }
     tracing::info!(cluster_id = cluster.id, node_id = node.node_id.get(), "Joining cluster");
     Ok(node)
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use ottla_cli::Contents;
 use ottla_console::Console;
-use ottla_server::config::{NodeConfig, Settings, Sources, resolve};
+use ottla_server::config::{NodeConfig, Settings, SoleVoter, Sources, resolve};
 use ottla_server::{ListenError, NodeError, RunningNode, TempDir, cluster_configs};
 use rustix::process::getppid;
 use tokio::runtime::{Builder, Runtime};
@@ -258,7 +258,11 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
 async fn start_node(args: &StartArgs, plan: &Plan, console: &Console) -> anyhow::Result<RunningNode> {
     let config = &plan.settings.node;
     if args.join.is_empty() {
-        return Ok(RunningNode::start(join::defaults::apply(plan.sources.clone(), config)?, console.routes()).await?);
+        let mut config = join::defaults::apply(plan.sources.clone(), config)?;
+        if join::marker::is_set(&config)? {
+            config.quorum.sole_voter = SoleVoter::IfRecorded;
+        }
+        return Ok(RunningNode::start(config, console.routes()).await?);
     }
     let completed = join::complete_config(plan.sources.clone(), config).await?;
     let config = NodeConfig { requires_cluster_listeners: true, ..completed };

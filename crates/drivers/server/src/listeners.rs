@@ -1,6 +1,6 @@
 //! Binds a node's listeners, which is the first step of startup.
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use ottla_engine::api::ListenerType;
@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 use crate::bind;
 use crate::bind::ListenError;
 use crate::join::log_dir_owner;
-use crate::own_address::{canonical_host_name, is_this_machine, own_address};
+use crate::own_address::{canonical_host_name, own_address, reaches_any};
 use crate::ready::BoundListener;
 use crate::retry::Retry;
 
@@ -66,7 +66,7 @@ pub(crate) async fn bind(config: &mut NodeConfig) -> Result<Bound, ListenError> 
         advertise(config).await;
     }
     if config.is_controller {
-        remove_self_from_bootstrap(config).await;
+        remove_self_from_bootstrap(config, &bound.addresses).await;
     }
     for (listener, address) in config.listeners.iter().zip(&mut bound.addresses) {
         address.advertised.clone_from(&listener.advertised);
@@ -113,9 +113,11 @@ async fn wait_for_own_address(config: &NodeConfig) -> Option<IpAddr> {
     }
 }
 
-/// Removes this controller from its own bootstrap servers. If no servers remain, this node is the first controller of
-/// its cluster.
-async fn remove_self_from_bootstrap(config: &mut NodeConfig) {
+/// Removes this controller from its own bootstrap servers. If no servers remain, the node creates a cluster, unless
+/// [`SoleVoter`](ottla_engine::config::SoleVoter) prevents that.
+async fn remove_self_from_bootstrap(config: &mut NodeConfig, listeners: &[BoundListener]) {
+    let controllers = listeners.iter().filter(|it| it.listener_type == ListenerType::Controller);
+    let bound: Vec<IpAddr> = controllers.flat_map(|it| &it.addresses).map(SocketAddr::ip).collect();
     let own: Vec<_> = config.listeners.iter().filter(|it| it.is_controller).map(|it| it.endpoint()).collect();
     let mut retry = Retry::default();
     loop {
@@ -124,7 +126,7 @@ async fn remove_self_from_bootstrap(config: &mut NodeConfig) {
             let is_own = if own.iter().any(|(host, port)| (host, *port) == (&endpoint.host, endpoint.port)) {
                 Ok(true)
             } else if own.iter().any(|(_, port)| *port == endpoint.port) {
-                is_this_machine(&endpoint.host).await
+                reaches_any(&endpoint.host, &bound).await
             } else {
                 Ok(false)
             };

@@ -82,14 +82,25 @@ pub(crate) async fn canonical_host_name() -> io::Result<String> {
     tokio::task::spawn_blocking(lookup).await?
 }
 
-/// Whether a host name or address refers to this machine.
+/// Returns whether a connection to `host` would reach a socket of this machine that is bound to one of `bound`.
 ///
 /// # Errors
 /// The name does not resolve.
-pub(crate) async fn is_this_machine(host: &str) -> io::Result<bool> {
-    let mut addresses = tokio::net::lookup_host((host, 0)).await?;
-    // Binding succeeds only for local addresses.
-    Ok(addresses.any(|address| UdpSocket::bind(address).is_ok()))
+pub(crate) async fn reaches_any(host: &str, bound: &[IpAddr]) -> io::Result<bool> {
+    let has_wildcard = bound.iter().any(IpAddr::is_unspecified);
+    let mut addresses = tokio::net::lookup_host((host, 0)).await?.map(|address| address.ip());
+    Ok(addresses.any(|ip| (has_wildcard || bound.contains(&ip)) && is_local(ip)))
+}
+
+/// Returns whether this machine has the address. Binding it is no proof, because with `ip_nonlocal_bind`, Linux binds
+/// any address. No packets are sent.
+fn is_local(ip: IpAddr) -> bool {
+    let target = SocketAddr::new(ip, DEFAULT_ROUTE_PROBE.port());
+    if ip.is_ipv6() {
+        return ip.is_loopback() || ip.is_unspecified() || route_to(target) == Some(ip);
+    }
+    // The route to a secondary IPv4 address has the primary one as its source. But only a local source has any route.
+    UdpSocket::bind((ip, 0)).is_ok_and(|socket| socket.connect(target).is_ok())
 }
 
 /// Returns the source address that the OS would use to reach `other`, or `None` if there is no route or that address is

@@ -15,6 +15,7 @@ mod health;
 mod hostile;
 mod http;
 mod join_defaults;
+mod join_identity;
 mod lag;
 mod lifecycle;
 mod listeners;

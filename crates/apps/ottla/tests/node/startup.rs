@@ -33,6 +33,7 @@ fn a_broker_of_a_static_quorum_restarts_without_its_join_node() {
     let cluster = Cluster::launch(3, &["--data", &dir.join("cluster")]);
     let address = cluster.bootstrap().split(',').next().unwrap();
     assert_eq!(Node::start_on(&dir.join("4"), &["--join", address]).stop().code(), Some(0));
+    Process::start(&["--data", &dir.join("4"), "--set=node.id=4"]).assert_fails(1, "knows none of its controllers");
 
     let unresponsive = TcpListener::bind("127.0.0.1:0").unwrap();
     let broker = Node::start_on(&dir.join("4"), &["--join", &unresponsive.local_addr().unwrap().to_string()]);

@@ -13,6 +13,19 @@ use super::reader::Reader;
 use super::value::RACK_AWARE;
 use crate::peer::Endpoint;
 
+/// Whether a controller may start as the only voter of its quorum. Such a controller elects itself, so if its cluster
+/// runs elsewhere, there would be two clusters with one id.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum SoleVoter {
+    /// It may, and it creates a quorum if it knows no other controller.
+    #[default]
+    Allowed,
+    /// Only if the voter set in its metadata log says so, because the node has joined an existing cluster.
+    IfRecorded,
+    /// It may not, because it has to join a cluster that other controllers run.
+    Forbidden,
+}
+
 /// Settings of the KRaft quorum.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct QuorumConfig {
@@ -22,6 +35,8 @@ pub struct QuorumConfig {
     pub bootstrap: Vec<Endpoint>,
     /// `controller.quorum.auto.join.enable`: whether a non-voting controller adds itself as a voter (KIP-1186).
     pub auto_join: bool,
+    /// Whether this node may start as the only voter. Set by the driver.
+    pub sole_voter: SoleVoter,
     /// `controller.quorum.election.timeout.ms`.
     pub election_timeout_ms: i64,
     /// `controller.quorum.fetch.timeout.ms`.
@@ -148,6 +163,7 @@ impl Reader<'_> {
             voters,
             bootstrap,
             auto_join: self.boolean("controller.quorum.auto.join.enable"),
+            sole_voter: SoleVoter::Allowed,
             election_timeout_ms: self.integer("controller.quorum.election.timeout.ms"),
             fetch_timeout_ms: self.integer("controller.quorum.fetch.timeout.ms"),
             election_backoff_max_ms: self.integer("controller.quorum.election.backoff.max.ms"),

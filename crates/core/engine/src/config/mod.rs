@@ -38,7 +38,7 @@ mod transactions;
 mod value;
 
 pub use client_metrics::CLIENT_METRICS;
-pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig};
+pub use cluster::{LifecycleConfig, QuorumConfig, RebalanceConfig, ReplicationConfig, SoleVoter};
 pub use connections::{Capacity, ConnectionLimits, is_connection_property};
 pub use dynamic::DYNAMIC_SECURITY;
 pub(crate) use dynamic::{

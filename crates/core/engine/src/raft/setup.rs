@@ -8,7 +8,7 @@ use ottla_protocol::messages::voters_record;
 
 use super::peers::ReplicaKey;
 use super::voters::Voter;
-use crate::config::{Listener, MetadataLogConfig, NodeConfig};
+use crate::config::{Listener, MetadataLogConfig, NodeConfig, SoleVoter};
 use crate::peer::Endpoint;
 
 /// The configuration of a quorum member.
@@ -27,6 +27,8 @@ pub struct RaftSetup {
     /// Whether this controller adds itself to the voter set (KIP-1186). Set by `controller.quorum.auto.join.enable`.
     /// Also set if `controller.quorum.voters` lists this controller and at least one other voter.
     pub auto_join: bool,
+    /// Whether this node may start as the only voter.
+    pub sole_voter: SoleVoter,
     /// The first of `controller.listener.names`, through which this node connects to the voters.
     pub listener: String,
     /// This node's controller endpoints. The endpoint for `listener` comes first.
@@ -100,6 +102,7 @@ impl RaftSetup {
             endpoints,
             is_controller: config.is_controller,
             auto_join: config.is_controller && (quorum.auto_join || is_listed),
+            sole_voter: quorum.sole_voter,
             voters: voters.iter().map(voter).collect(),
             bootstrap: if config.is_controller {
                 quorum.bootstrap.clone()

@@ -13,6 +13,7 @@ use super::peers::ReplicaKey;
 use super::snapshot_file;
 use super::voters::{self, Voters};
 use super::{Fatal, Raft, RaftEvent, Role, batches, storage_error};
+use crate::config::SoleVoter;
 use crate::effect::{Effect, Effects};
 use crate::metadata::METADATA_TOPIC;
 use crate::snapshot_id::SnapshotId;
@@ -141,6 +142,14 @@ impl Raft {
     fn restore_role(&mut self, now: Now, effects: &mut Effects) -> Result<(), Fatal> {
         let me = self.me();
         if self.voters.current().is_empty() && self.setup.bootstrap.is_empty() {
+            if self.setup.sole_voter != SoleVoter::Allowed {
+                return Err(Fatal(format!(
+                    "this node belongs to the existing cluster {}, but knows none of its controllers. Start it with \
+                     --join, and with a controller address that no other node advertises. To create a new cluster \
+                     instead, use an empty data directory",
+                    self.setup.cluster_id
+                )));
+            }
             if self.log.is_new() {
                 self.voters.bootstrap(Voters::standalone(me, self.setup.endpoints.clone()));
             } else {
@@ -161,6 +170,13 @@ impl Raft {
             )));
         }
         if self.is_only_voter() {
+            if self.setup.sole_voter == SoleVoter::Forbidden {
+                return Err(Fatal(format!(
+                    "this node ({me}) is the only voter in its metadata log, so it would run a cluster of its own \
+                     instead of joining one. To join, use an empty data directory. If this is the cluster's only \
+                     controller, start it without --join"
+                )));
+            }
             return self.elect_self(now, effects);
         }
         match self.leader_and_epoch.leader {

@@ -13,8 +13,8 @@ pub use environment::EnvironmentReport;
 pub use listeners::{advertised, controller_listener};
 pub use ottla_engine::check_metadata_version;
 pub use ottla_engine::config::{
-    Listener, NodeConfig, Properties, REMOTE_STORAGE_URL, STANDARD_AUTHORIZER, Status, broker, check_properties,
-    cluster_defaults, host_with_port, topic, unprefixed,
+    Listener, NodeConfig, Properties, REMOTE_STORAGE_URL, STANDARD_AUTHORIZER, SoleVoter, Status, broker,
+    check_properties, cluster_defaults, host_with_port, topic, unprefixed,
 };
 pub use overrides::with_saved_overrides;
 pub use settings::{Settings, resolve};

@@ -161,6 +161,7 @@ impl Cluster {
             log: self.log,
             log_dir: None,
             is_controller: !member.is_observer || self.voters == 0,
+            sole_voter: crate::config::SoleVoter::Allowed,
             auto_join: self.voters == 0,
             listener: "CONTROLLER".into(),
             endpoints: Vec::from([ottla_protocol::messages::voters_record::Endpoint {

@@ -51,6 +51,7 @@ impl Member {
             log: NodeConfig::default().metadata_log,
             log_dir: None,
             is_controller: false,
+            sole_voter: crate::config::SoleVoter::Allowed,
             auto_join: false,
             listener: "QUORUM".into(),
             endpoints: Vec::from([voters_record::Endpoint { name, host, port, ..Default::default() }]),
