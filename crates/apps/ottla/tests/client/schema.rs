@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use crate::harness::Outcome;
-use crate::testkit::{Cluster, TempDir, eventually, wait_until};
+use crate::testkit::{Cluster, TempDir, wait_until};
 
 const AVRO: &str = r#"{"type":"record","name":"Order","fields":[{"name":"total","type":"int"}]}"#;
 const PROTOBUF: &str = "syntax = \"proto3\"; message Other { string a = 1; } message Order { int32 total = 1; }";
@@ -197,22 +197,6 @@ fn formats_and_filters_agree_with_what_is_printed() {
     assert_eq!(it.run("consume bare -e -g g --value-format schema:order").success(), format!("{ORDER}\n"));
     let commits = it.run("consume __consumer_offsets -e --filter value.offset=1 --limit 1 --key-sep =").success();
     assert!(commits.starts_with(r#"{"type":"OffsetCommit","group":"g","topic":"bare","#), "{commits}");
-}
-
-#[test]
-fn registry_loads_a_topic_that_does_not_start_at_offset_0() {
-    let it = Fixture::new();
-    it.run("topic create _schemas -p 1 -c cleanup.policy=compact,delete").success();
-    let record = |subject: &str, id: i32| {
-        let key = format!(r#"{{"keytype":"SCHEMA","subject":"{subject}","version":1,"magic":1}}"#);
-        format!(r#"{key}|{{"subject":"{subject}","version":1,"id":{id},"schema":"\"int\""}}"#) + "\n"
-    };
-    it.pipe("produce _schemas --key-sep | -X linger.ms=10000", record("trimmed", 1) + &record("kept", 2)).success();
-    it.run("topic trim _schemas --before 1 --yes").success();
-    it.run("config set --topic _schemas cleanup.policy=compact --yes").success();
-    // The registry is read-only (exit code 8) until the broker has applied the new policy.
-    eventually(|| Some(it.run("schema register ./order.avsc -s new")).filter(|outcome| outcome.code != 8)).success();
-    assert_eq!(it.run("schema list -o name").success(), "kept\nnew\n");
 }
 
 #[test]

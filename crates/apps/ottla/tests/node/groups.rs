@@ -49,7 +49,7 @@ fn group_id_is_escaped_in_metrics() {
 fn groups_are_reset_when_the_offsets_topic_is_deleted() {
     let dir = TempDir::new("recreated");
     let data = dir.join("data");
-    let node = Node::start_on(&data, &SETTINGS);
+    let node = Node::start_on(&data, &[&SETTINGS[..], &["--set=ottla.delete.internal.topic.enable=true"]].concat());
     let mut client = Client::connect(node.kafka);
     client.create_topic("target", &[]);
     let mut member = SoleMember::join(node.kafka, "group");

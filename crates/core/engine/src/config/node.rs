@@ -154,6 +154,8 @@ pub struct NodeConfig {
     pub auto_create_topics_enable: bool,
     /// `delete.topic.enable`.
     pub delete_topic_enable: bool,
+    /// `ottla.delete.internal.topic.enable`.
+    pub delete_internal_topic_enable: bool,
     /// `socket.request.max.bytes`.
     pub socket_request_max_bytes: u32,
     /// `socket.send.buffer.bytes`. `None` uses the OS default.
@@ -296,6 +298,7 @@ impl NodeConfig {
             default_replication_factor: i16::try_from(reader.integer("default.replication.factor")).unwrap_or(i16::MAX),
             auto_create_topics_enable: reader.boolean("auto.create.topics.enable"),
             delete_topic_enable: reader.boolean("delete.topic.enable"),
+            delete_internal_topic_enable: reader.boolean("ottla.delete.internal.topic.enable"),
             socket_request_max_bytes: reader.unsigned("socket.request.max.bytes"),
             socket_send_buffer_bytes: u32::try_from(reader.integer("socket.send.buffer.bytes")).ok(),
             socket_receive_buffer_bytes: u32::try_from(reader.integer("socket.receive.buffer.bytes")).ok(),

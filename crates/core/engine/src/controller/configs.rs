@@ -21,7 +21,7 @@ use crate::config::{
     CLIENT_METRICS, ConfigKey, ConfigMap, ConfigType, ConfigValue, ElectionConfig, GROUP, Layers, NodeConfig,
     REMOTE_STORAGE_URL, Source, Status, UpdateMode, broker, is_reconfigurable, is_security_property, topic, unprefixed,
 };
-use crate::metadata::{self, ConfigResource, Image, ResourceType, names};
+use crate::metadata::{self, ConfigResource, Image, InternalTopic, ResourceType, names};
 
 /// An operation on one config key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -176,8 +176,10 @@ impl Controller {
         let current = self.image.configs.get(&resource);
         let result = Editor { image: &self.image, config: &self.config }.apply(&resource, update)?;
         self.check_combination(&resource, &result)?;
-        if resource.kind == ResourceType::Topic {
-            self.protect_registry_records(&resource.name, &result)?;
+        if resource.kind == ResourceType::Topic
+            && let Some(internal) = InternalTopic::by_name(&resource.name, &self.config)
+        {
+            internal.check_configs(current, &result, &self.layers())?;
         }
         let removed = current.keys().filter(|name| !result.contains_key(*name)).map(|name| (name.clone(), None));
         let set = result.iter().filter(|(name, value)| current.get(*name) != Some(*value));

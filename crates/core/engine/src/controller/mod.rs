@@ -28,7 +28,6 @@ mod racks;
 mod reassignments;
 mod recovery;
 mod registration;
-mod registry_topic;
 mod requests;
 mod sessions;
 #[cfg(test)]

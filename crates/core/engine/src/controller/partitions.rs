@@ -14,7 +14,7 @@ use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
 use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
-use crate::metadata::{CoordinatorTopic, names};
+use crate::metadata::{InternalTopic, names};
 
 impl Controller {
     /// Handles CreatePartitions. Topics succeed or fail independently, and existing partitions do not change.
@@ -61,21 +61,15 @@ impl Controller {
         if count == current {
             return reject(format!("Topic already has {current} partition(s)."));
         }
-        if let Some(topic) = CoordinatorTopic::by_name(&requested.name).filter(|_| count > current) {
-            return reject(format!(
-                "The partition count of {} cannot be changed, because it determines which partition stores each \
-                 entry. Set {} before the topic is first used.",
-                topic.name(),
-                topic.partitions_property()
-            ));
-        }
         if count < current {
             return reject(format!(
                 "The topic {} currently has {current} partition(s); {} would not be an increase.",
                 requested.name, requested.count
             ));
         }
-        self.protect_registry_topic(&requested.name, "add partitions", ErrorCode::InvalidPartitions)?;
+        if let Some(internal) = InternalTopic::by_name(&requested.name, &self.config) {
+            return Err(internal.partition_count_error());
+        }
         let added = count - current;
         let remaining = budget.checked_sub(added).ok_or_else(too_many_partitions)?;
         let assignment = match &requested.assignments {

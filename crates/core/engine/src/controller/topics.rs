@@ -16,7 +16,6 @@ use ottla_protocol::messages::create_topics_response::{
 use ottla_protocol::messages::delete_topics_request::{DeleteTopicState, DeleteTopicsRequest};
 use ottla_protocol::messages::delete_topics_response::{DeletableTopicResult, DeleteTopicsResponse};
 use ottla_protocol::messages::{ConfigRecord, RemoveTopicRecord, TopicRecord};
-use ottla_protocol::remote::REMOTE_LOG_METADATA_TOPIC;
 
 use super::Controller;
 use super::mutation_quota::{MutationQuota, throttle_time_ms};
@@ -24,7 +23,7 @@ use super::placement::LogDirLoad;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION, too_many_partitions};
 use crate::config::{ConfigMap, topic as topic_keys};
 use crate::describe::topic_entries;
-use crate::metadata::{ResourceType, names};
+use crate::metadata::{InternalTopic, ResourceType, names};
 
 /// A topic that has passed validation.
 struct NewTopic {
@@ -86,8 +85,11 @@ impl Controller {
     ) -> Result<NewTopic, ApiError> {
         names::check_new(&topic.name)?;
         self.check_name_available(&topic.name)?;
-        let overrides = self.check_overrides(topic, checked)?;
+        let mut overrides = self.check_overrides(topic, checked)?;
         let assignment = if topic.assignments.is_empty() { self.assign(topic)? } else { self.check_assignment(topic)? };
+        if let Some(internal) = InternalTopic::by_name(&topic.name, &self.config) {
+            internal.prepare_creation(assignment.len(), &mut overrides, &self.layers())?;
+        }
         let needed = 1 + assignment.len() + overrides.len();
         let remaining = budget.checked_sub(needed).ok_or_else(too_many_partitions)?;
         self.charge(quota, &topic.name, assignment.len())?;
@@ -351,13 +353,10 @@ impl Controller {
             return Err(ApiError::new(disabled, "Topic deletion is disabled (delete.topic.enable=false)."));
         }
         let id = self.resolve(state);
-        if let Some(topic) = id.and_then(|id| self.image.topics.by_id(id)) {
-            self.protect_registry_topic(&topic.name, "delete it", disabled)?;
-            if &*topic.name == REMOTE_LOG_METADATA_TOPIC && self.config.remote_storage.is_enabled() {
-                let message = "This topic lists the records in tiered storage, so it cannot be deleted while the \
-                    cluster has a store.";
-                return Err(ApiError::new(disabled, message));
-            }
+        if let Some(topic) = id.and_then(|id| self.image.topics.by_id(id))
+            && let Some(internal) = InternalTopic::by_name(&topic.name, &self.config)
+        {
+            internal.check_deletion(disabled, &self.config)?;
         }
         match (&state.name, state.topic_id.is_zero()) {
             (Some(_), false) => {

@@ -12,7 +12,7 @@ use crate::config::{
 };
 
 /// The internal topic of a coordinator. It is created when a client first looks for that kind of coordinator.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum CoordinatorTopic {
     Offsets,
     Transactions,

@@ -7,8 +7,8 @@ use ottla_protocol::ids::TopicId;
 
 use crate::config::{ConfigMap, Layers, NodeConfig, TopicConfig};
 
-use super::coordinator_topics::CoordinatorTopic;
 use super::image::{ConfigResource, Image, Topic};
+use super::internal_topic::InternalTopic;
 
 /// Returns this node's broker-level config layers.
 pub(crate) fn layers<'a>(image: &'a Image, config: &'a NodeConfig) -> Layers<'a> {
@@ -22,16 +22,11 @@ pub(crate) fn layers<'a>(image: &'a Image, config: &'a NodeConfig) -> Layers<'a>
 /// Returns a topic's effective configuration.
 #[must_use]
 pub fn topic_config(image: &Image, config: &NodeConfig, topic: &Topic) -> TopicConfig {
-    let mut config = layers(image, config).topic_config(image.configs.get(&ConfigResource::topic(&topic.name)));
-    if config.log.tiering.is_some() && is_never_tiered(topic) {
-        Arc::make_mut(&mut config.log).tiering = None;
+    let mut effective = layers(image, config).topic_config(image.configs.get(&ConfigResource::topic(&topic.name)));
+    if let Some(internal) = InternalTopic::by_name(&topic.name, config) {
+        internal.restrict(Arc::make_mut(&mut effective.log));
     }
-    config
-}
-
-/// Brokers load these topics from their local logs, so `remote.storage.enable` has no effect on them.
-fn is_never_tiered(topic: &Topic) -> bool {
-    CoordinatorTopic::by_name(&topic.name).is_some()
+    effective
 }
 
 /// Computes the configurations of many topics from one image. Topics with equal overrides share one computation and its
@@ -39,7 +34,7 @@ fn is_never_tiered(topic: &Topic) -> bool {
 #[derive(Debug)]
 pub(crate) struct TopicConfigs<'a> {
     image: &'a Image,
-    by_overrides: OrdMap<(&'a ConfigMap, bool), TopicConfig>,
+    by_overrides: OrdMap<(&'a ConfigMap, Option<InternalTopic>), TopicConfig>,
 }
 
 impl<'a> TopicConfigs<'a> {
@@ -55,7 +50,7 @@ impl<'a> TopicConfigs<'a> {
         let overrides = image.configs.get(&ConfigResource::topic(&topic.name));
         Some(
             self.by_overrides
-                .entry((overrides, is_never_tiered(topic)))
+                .entry((overrides, InternalTopic::by_name(&topic.name, config)))
                 .or_insert_with(|| topic_config(image, config, topic)),
         )
     }

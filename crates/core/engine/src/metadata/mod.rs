@@ -5,6 +5,7 @@ mod coordinator_topics;
 mod effective;
 mod features;
 pub mod image;
+mod internal_topic;
 mod leader_hint;
 mod locate;
 pub(crate) mod names;
@@ -23,6 +24,7 @@ pub(crate) use features::{
 };
 pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, ReplayError, ResourceType, Topic};
 pub(crate) use image::{NO_LEADER, PartitionEntry, node_ids_to_wire};
+pub(crate) use internal_topic::InternalTopic;
 pub(crate) use leader_hint::LeaderHint;
 pub(crate) use locate::{TopicIds, TopicRef, coordinator_log, locate};
 pub(crate) use names::is_internal;

@@ -21,7 +21,7 @@ use super::{Queries, ResponseIndex};
 use crate::context::Context;
 use crate::effect::Effect;
 use crate::input::RequestId;
-use crate::metadata::{TopicRef, is_internal, locate};
+use crate::metadata::{InternalTopic, TopicRef, locate};
 use crate::replica::Replicas;
 use crate::time::Mono;
 
@@ -129,8 +129,8 @@ fn plan_deletion(
     cx: &Context<'_>,
 ) -> Result<Action, ErrorCode> {
     let log = locate(cx.image, TopicRef::Name(topic), partition.partition_index)?;
-    if is_internal(topic) {
-        return Err(ErrorCode::InvalidTopicException);
+    if let Some(internal) = InternalTopic::by_name(topic, cx.config) {
+        return Err(internal.delete_records_error());
     }
     let replica = replicas.get_leader(log, None)?;
     if !replica.config.log.cleanup_policy.delete {

@@ -17,8 +17,8 @@ use serde_json::json;
 use super::harness::{TOPIC, record, record_text, start, start_process};
 use crate::members::{JOIN_VERSION, SYNC_VERSION, expect_join_response, find_coordinator, join, sync};
 use crate::testkit::{
-    Client, FETCH_VERSION, PRODUCE_VERSION, TempDir, call, error_codes, eventually, fetch_request, produce_request,
-    wait_until,
+    Client, FETCH_VERSION, Node, PRODUCE_VERSION, TempDir, call, command, error_codes, eventually, fetch_request,
+    produce_request, wait_until,
 };
 
 const REGISTER: &str = "POST /subjects/new/versions";
@@ -66,12 +66,34 @@ fn writes_are_rejected_while_another_registry_uses_the_topic() {
 }
 
 #[test]
-fn writes_are_rejected_if_the_topic_would_expire_schemas() {
-    let (_cluster, mut client, registry) = start();
-    client.create_topic(TOPIC, &[("cleanup.policy", "compact,delete")]);
+fn a_trimmed_topic_with_retention_is_loaded_but_not_written_until_it_is_fixed() {
+    let run = |node: &Node, line: &str| {
+        let output = command(&[]).args(line.split(' ')).args(["-b", &node.kafka.to_string()]).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    };
+    let dir = TempDir::new("foreign-topic");
+    let (node, _) = start_process(&dir, &["--no-registry"]);
+    let mut client = Client::connect(node.kafka);
+    client.create_topic(TOPIC, &[("cleanup.policy", "compact,delete"), ("retention.ms", "-1")]);
+    // With one batch, the log starts in the middle of it.
+    let mut batch = BatchBuilder::new();
+    for (id, subject) in [(1, "trimmed"), (2, "kept")] {
+        let key = json!({"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1}).to_string();
+        let value = json!({"subject": subject, "version": 1, "id": id, "schema": record_text("Old")}).to_string();
+        let timestamp = Timestamp::new(1_700_000_000_000);
+        batch.push(&NewRecord { timestamp, key: Some(key.as_bytes()), value: Some(value.as_bytes()), headers: &[] });
+    }
+    client.produce(TOPIC, batch.build()).unwrap().unwrap();
+    run(&node, "topic trim _schemas --before 1 --yes");
+    assert_eq!(node.stop().code(), Some(0));
+
+    let (node, Some(registry)) = start_process(&dir, &[]) else { panic!("no registry") };
     let (status, error) = registry.send(REGISTER, &record("New"));
     assert_eq!((status, error["error_code"].as_i64()), (422, Some(42205)), "{error}");
     assert!(error["message"].as_str().unwrap().contains("compact"), "{error}");
+    run(&node, "config set --topic _schemas cleanup.policy=compact --yes");
+    wait_until(|| registry.send(REGISTER, &record("New")).0 == 200);
+    assert_eq!(registry.get("/subjects"), json!(["kept", "new"]));
 }
 
 #[test]

@@ -41,6 +41,16 @@ pub(super) const KEYS: &[Row] = &[
          may contain a user name and a password.",
     ),
     key(
+        "ottla.delete.internal.topic.enable",
+        Boolean,
+        Some("false"),
+        Any,
+        ReadOnly,
+        Supported,
+        "Whether a controller lets clients delete internal topics, such as __consumer_offsets. The state in a deleted \
+         topic is lost.",
+    ),
+    key(
         "ottla.group.lag.interval.ms",
         Long,
         Some("10000"),

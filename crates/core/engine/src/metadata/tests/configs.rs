@@ -346,7 +346,7 @@ fn dynamic_broker_config_sets_topic_default() {
 }
 
 #[test]
-fn registry_topic_can_lose_its_delete_policy_but_not_regain_it() {
+fn registry_topic_is_protected_only_while_the_registry_is_enabled() {
     let invalid_config = ottla_protocol::ErrorCode::InvalidConfig.code();
     for (is_enabled, expected) in [("true", invalid_config), ("false", 0)] {
         let mut node = Node::with(&[("ottla.registry.enable", is_enabled)]);

@@ -7,6 +7,7 @@
 
 mod configs;
 pub(crate) mod driver;
+mod internal_topics;
 mod kafka_log_dir;
 mod lifecycle;
 mod lookups;

@@ -111,7 +111,7 @@ fn commit_with_an_oversized_record_is_rejected() {
 
 #[test]
 fn deleting_offsets_topic_fails_pending_requests_and_resets_groups() {
-    let mut m = test_node(&[]);
+    let mut m = test_node(&[("ottla.delete.internal.topic.enable", "true")]);
     let (member_id, _) = stable_single_member(&mut m);
     assert_eq!(code_of(&m.request(8, commit_of("others", 5))), ErrorCode::None);
     let newcomer = joined(m.request(6, join_of(""))).member_id;
