@@ -20,6 +20,8 @@ use crate::time::Mono;
 
 /// The number of reads that are in flight or hold a result.
 const MAX_READS: usize = 64;
+/// The limit for a request that has no read yet. Otherwise one consumer of many partitions could starve all others.
+const MAX_FIRST_READS: usize = 3 * MAX_READS;
 /// How long records wait for a request.
 const RESULT_RETENTION_MS: i64 = 5000;
 /// How long an error is returned before the read is tried again.
@@ -58,9 +60,13 @@ impl RemoteReads {
         cx: &mut Context<'_>,
     ) -> bool {
         let (now, mut has_records, mut is_waiting) = (cx.now.mono, false, false);
+        let mut wanted = fetch.slots.iter().filter_map(|slot| slot.remote_read.as_deref());
+        let has_read = wanted.any(|read| self.reads.contains_key(&key_of(read)));
+        let mut max_reads = if has_read { MAX_READS } else { MAX_FIRST_READS };
         for slot in &mut fetch.slots {
             let Some(read) = slot.remote_read.take() else { continue };
-            let (key, has_room) = (key_of(&read), self.reads.len() < MAX_READS && !self.throttle.is_exceeded(now));
+            let key = key_of(&read);
+            let has_room = self.reads.len() < max_reads && !self.throttle.is_exceeded(now);
             match self.reads.get_mut(&key) {
                 Some(State::Done(records @ Some(_), _)) => {
                     (slot.read, has_records) = (records.take(), true);
@@ -73,6 +79,7 @@ impl RemoteReads {
                     if let Some(replica) = replicas.get(read.log).filter(|_| has_room) {
                         let ticket = cx.tickets.next();
                         self.reads.insert(key, State::InFlight(ticket));
+                        max_reads = MAX_READS;
                         cx.effects.push(Effect::Remote(ticket, Box::new(replica.remote_read(*read))));
                     }
                 }

@@ -2,6 +2,7 @@
 
 mod lost_data;
 mod remote_reads;
+mod remote_replay;
 mod scenarios;
 mod tiering;
 mod transactions;

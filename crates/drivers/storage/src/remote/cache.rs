@@ -23,6 +23,14 @@ pub(super) enum Part {
     Manifest,
     Indexes,
     Chunk(usize),
+    /// The batches between two positions.
+    Range(u64, u64),
+}
+
+impl Part {
+    const fn is_range(self) -> bool {
+        matches!(self, Self::Range(..))
+    }
 }
 
 /// Why a download is requested.
@@ -52,6 +60,8 @@ struct State {
     size_bytes: u64,
     /// The size of the entries that read-ahead has requested, and no read has used.
     unread_bytes: u64,
+    /// The size of the entries for a [`Part::Range`].
+    range_bytes: u64,
 }
 
 struct Entry {
@@ -119,6 +129,7 @@ impl Cache {
         let download = request.inspect(on_done).boxed().shared();
         let is_unread = need == Need::Soon;
         state.size_bytes += size_bytes;
+        state.range_bytes += if key.1.is_range() { size_bytes } else { 0 };
         state.unread_bytes += if is_unread { size_bytes } else { 0 };
         state.entries.insert(key, Entry { download: download.clone(), size_bytes, used_at: None, is_unread });
         drop(state);
@@ -162,16 +173,27 @@ impl State {
     /// Evicts complete entries until `size_bytes` fit. An empty cache has room for anything.
     fn make_room(&mut self, size_bytes: u64, max_bytes: u64) -> bool {
         while self.size_bytes > 0 && self.size_bytes + size_bytes > max_bytes {
-            let Some((_, key)) = self.by_use.pop_first() else { return false };
+            let Some(key) = self.next_to_evict(max_bytes) else { return false };
             self.remove(key);
         }
         true
+    }
+
+    fn next_to_evict(&self, max_bytes: u64) -> Option<Key> {
+        // Few ranges are read twice, so they must not displace the indexes that each of their readers needs again.
+        if self.range_bytes > max_bytes / 2
+            && let Some(range) = self.by_use.values().find(|(_, part)| part.is_range())
+        {
+            return Some(*range);
+        }
+        self.by_use.values().next().copied()
     }
 
     fn remove(&mut self, key: Key) {
         let entry = self.entries.remove(&key).expect("only existing entries are removed");
         entry.used_at.inspect(|at| _ = self.by_use.remove(at));
         self.size_bytes -= entry.size_bytes;
+        self.range_bytes -= if key.1.is_range() { entry.size_bytes } else { 0 };
         self.unread_bytes -= if entry.is_unread { entry.size_bytes } else { 0 };
     }
 }

@@ -6,8 +6,10 @@
 mod backup;
 mod bucket;
 mod cache;
+mod exact;
 mod manifest;
 mod read;
+mod readers;
 mod search;
 mod segment;
 mod upload;
@@ -27,6 +29,7 @@ use self::backup::Writer;
 pub use self::backup::{At, Backup, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, Verification};
 pub use self::bucket::{Bucket, Executor, Outcome, unavailable};
 use self::cache::Cache;
+use self::readers::Readers;
 use crate::LogManager;
 use crate::log::Log;
 
@@ -56,6 +59,7 @@ pub struct RemoteStorage {
     executor: Arc<dyn Executor>,
     logs: Arc<LogManager>,
     cache: Cache,
+    recent_readers: Mutex<Readers>,
     readers: AtomicUsize,
     writer: futures_util::lock::Mutex<Writer>,
 }
@@ -70,12 +74,14 @@ impl RemoteStorage {
         logs: Arc<LogManager>,
     ) -> Arc<Self> {
         let cache = Cache::new(config.cache_bytes, Arc::clone(&executor));
+        let recent_readers = Mutex::new(Readers::new(config.cache_bytes / u64::from(config.chunk_bytes)));
         Arc::new(Self {
             config,
             bucket,
             executor,
             logs,
             cache,
+            recent_readers,
             readers: AtomicUsize::new(0),
             writer: Writer::default().into(),
         })

@@ -9,9 +9,9 @@ use ottla_protocol::log::{LogId, LogRead, ReadSlice, StorageError};
 use ottla_protocol::records::Records;
 use ottla_protocol::remote::{Lineage, Link};
 
-use super::RemoteStorage;
 use super::bucket::{Outcome, unavailable};
 use super::cache::{Need, Part};
+use super::{RemoteStorage, exact};
 use crate::damage::gap_batch;
 use crate::index::AbortedEntry;
 
@@ -21,9 +21,23 @@ const READ_AHEAD_CHUNKS: [usize; 2] = [16, 1];
 impl RemoteStorage {
     /// Returns at least one batch, from one segment.
     pub(super) async fn read(self: &Arc<Self>, read: LogRead, lineage: &Lineage) -> Outcome<ReadSlice> {
+        let mut slice = self.read_batches(read, lineage).await?;
+        if read.with_aborted {
+            let aborted = self.aborted(read.log, read.from..slice.next_offset, lineage).await?;
+            slice.aborted = aborted.into_iter().map(AbortedEntry::to_transaction).collect();
+        }
+        Ok(slice)
+    }
+
+    async fn read_batches(self: &Arc<Self>, read: LogRead, lineage: &Lineage) -> Outcome<ReadSlice> {
         let link = lineage.contiguous_from(read.from).next().ok_or_else(|| not_listed(read.from))?;
         let upper = read.upper.min(link.offsets.end);
+        self.recent_readers.lock().record(&link.segment, read.from);
         let mut segment = self.open(&link.segment, Need::Now).await?;
+        let is_cache_short = self.recent_readers.lock().exceed_cache();
+        if is_cache_short && let Some(slice) = exact::read(&segment, &LogRead { upper, ..read }).await? {
+            return Ok(slice);
+        }
         let start = segment.seek(read.from).await?;
         self.start_read_ahead(lineage, read.from, segment.chunk_at(start.bytes), read.upper);
         let (mut end, mut first_timestamp) = (start, None);
@@ -47,15 +61,8 @@ impl RemoteStorage {
             let records = Records::Memory(gap_batch(&gap, None));
             return Ok(ReadSlice { records, next_offset: gap.end, first_timestamp, aborted: Vec::new() });
         }
-        let (records, next_offset) = (Records::Memory(segment.bytes(start.bytes..end.bytes).await?), end.next_offset);
-        let aborted =
-            if read.with_aborted { self.aborted(read.log, read.from..next_offset, lineage).await? } else { Vec::new() };
-        Ok(ReadSlice {
-            records,
-            next_offset,
-            first_timestamp,
-            aborted: aborted.into_iter().map(AbortedEntry::to_transaction).collect(),
-        })
+        let records = Records::Memory(segment.bytes(start.bytes..end.bytes).await?);
+        Ok(ReadSlice { records, next_offset: end.next_offset, first_timestamp, aborted: Vec::new() })
     }
 
     /// Returns the aborted transactions that overlap `offsets`. Their markers may be in later segments of either tier.
@@ -103,7 +110,9 @@ impl RemoteStorage {
             };
             let is_sequential = previous.is_some_and(|previous| storage.cache.contains(previous));
             let [long, short] = READ_AHEAD_CHUNKS;
-            storage.read_ahead(&links, at + 1, if is_sequential { long } else { short }).await
+            let wanted = if is_sequential { long } else { short };
+            let count = wanted.min(storage.recent_readers.lock().read_ahead_chunks());
+            storage.read_ahead(&links, at + 1, count).await
         };
         self.executor.spawn(task.map(drop).boxed());
     }

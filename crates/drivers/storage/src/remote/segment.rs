@@ -37,6 +37,13 @@ pub(super) struct Position {
     pub(super) next_offset: Offset,
 }
 
+/// The position of a batch in bytes, and its last offset.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct IndexEntry {
+    pub(super) offset: Offset,
+    pub(super) position: u64,
+}
+
 impl RemoteStorage {
     pub(super) fn download_manifest(&self, segment: &RemoteSegment, need: Need) -> Outcome<Download> {
         let (bucket, key) = (Arc::clone(&self.bucket), key(&self.config.key_prefix, segment, MANIFEST));
@@ -107,6 +114,21 @@ impl OpenSegment<'_> {
         self.download(Part::Chunk(at), LOG, (stored.clone(), *checksum), decompressed_bytes, need)
     }
 
+    /// Downloads part of a segment that is not compressed. The caller has to verify it.
+    pub(super) fn download_range(&self, range: Range<u64>) -> Outcome<Download> {
+        self.download(Part::Range(range.start, range.end), LOG, (range, None), None, Need::Now)
+    }
+
+    pub(super) const fn is_compressed(&self) -> bool {
+        self.manifest.compression
+    }
+
+    /// Returns whether the chunks with both ends of a range are cached or being downloaded.
+    pub(super) fn is_cached(&self, range: &Range<u64>) -> bool {
+        let has = |position| self.storage.cache.contains((self.segment.id, Part::Chunk(self.chunk_at(position))));
+        has(range.start) && has(range.end.saturating_sub(1))
+    }
+
     /// Calls [`download_range`] through the cache.
     fn download(
         &self,
@@ -151,6 +173,19 @@ impl OpenSegment<'_> {
             .partition_point(|entry| entry.first_chunk().is_some_and(|it| i64::from_be_bytes(*it) < timestamp.get()));
         let last = older.checked_sub(1).and_then(|at| entries.get(at)?.last_chunk());
         Ok(Offset::new(self.segment.offsets.start.get() + last.map_or(0, |it| u32::from_be_bytes(*it).into())))
+    }
+
+    /// Returns the entries of the offset index, between one for the segment's start and one for its end.
+    pub(super) async fn offset_index(&self) -> Outcome<Vec<IndexEntry>> {
+        let index = self.index(self.manifest.segment_indexes.offset).await?;
+        let offsets = &self.segment.offsets;
+        let mut entries = vec![IndexEntry { offset: offsets.start, position: 0 }];
+        entries.extend(index.as_chunks::<8>().0.iter().map(|&[a, b, c, d, position @ ..]| IndexEntry {
+            offset: offsets.start.checked_add(u32::from_be_bytes([a, b, c, d])).unwrap_or(offsets.end),
+            position: u32::from_be_bytes(position).into(),
+        }));
+        entries.push(IndexEntry { offset: offsets.end, position: self.segment.size_bytes.into() });
+        Ok(entries)
     }
 
     /// Returns the position of the first batch that ends above `offset`, or the end of the segment.

@@ -39,7 +39,7 @@ impl Simulation {
         self.run_until("the node is back", Self::is_healthy);
     }
 
-    fn await_response(&mut self) -> ResponseBody {
+    pub(super) fn await_response(&mut self) -> ResponseBody {
         self.run_until("the node responds", |sim| sim.probes.response.is_some());
         self.probes.response.take().unwrap()
     }

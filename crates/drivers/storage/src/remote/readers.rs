@@ -1,0 +1,62 @@
+//! Estimates how many readers share the cache.
+//!
+//! A consumer reads its partitions in turn. If the cache cannot keep a chunk for each of them, every chunk is evicted
+//! before its next read. The number of other segments that are read between two reads of one segment shows that, and
+//! needs no clock.
+
+use std::collections::VecDeque;
+use std::ops::RangeInclusive;
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::LogId;
+use ottla_protocol::remote::RemoteSegment;
+
+/// A reader needs its current chunk and the next, and the cache also holds indexes and finished chunks.
+const CHUNKS_PER_READER: usize = 4;
+/// Bounds the work for one read. A larger cache is treated as one of this size.
+const MAX_CHUNKS: usize = 4096;
+
+#[derive(Debug)]
+pub(super) struct Readers {
+    cache_chunks: usize,
+    /// The offsets at which each reader may continue, most recent reader first.
+    recent: VecDeque<(LogId, RangeInclusive<Offset>)>,
+    count: usize,
+}
+
+impl Readers {
+    /// Creates the estimate for a cache that has room for `cache_chunks` chunks.
+    pub(super) fn new(cache_chunks: u64) -> Self {
+        let cache_chunks = usize::try_from(cache_chunks).unwrap_or(MAX_CHUNKS).clamp(CHUNKS_PER_READER, MAX_CHUNKS);
+        Self { cache_chunks, recent: VecDeque::new(), count: 0 }
+    }
+
+    /// Records a read of `segment` that starts at `from`.
+    pub(super) fn record(&mut self, segment: &RemoteSegment, from: Offset) {
+        let max_count = 2 * self.capacity();
+        let distance = self.recent.iter().position(|(log, offsets)| *log == segment.log && offsets.contains(&from));
+        if let Some(distance) = distance {
+            self.recent.remove(distance);
+            // The estimate falls slowly, because readers do not take their turns in a strict order.
+            self.count = self.count.saturating_sub(1).max(distance + 1);
+        } else {
+            self.count = max_count.min(self.count + 1);
+        }
+        self.recent.push_front((segment.log, segment.offsets.start..=segment.offsets.end));
+        self.recent.truncate(max_count);
+    }
+
+    /// Returns whether there are too many readers to cache whole chunks for each.
+    pub(super) const fn exceed_cache(&self) -> bool {
+        self.count > self.capacity()
+    }
+
+    /// Returns how many chunks may be downloaded ahead of each reader.
+    pub(super) fn read_ahead_chunks(&self) -> usize {
+        if self.exceed_cache() { 0 } else { self.cache_chunks / 2 / self.count.max(1) }
+    }
+
+    const fn capacity(&self) -> usize {
+        self.cache_chunks / CHUNKS_PER_READER
+    }
+}
