@@ -14,6 +14,8 @@ pub struct PlannedTiering {
     pub chunk_bytes: u32,
     /// `ottla.remote.storage.cache.bytes`.
     pub cache_bytes: u64,
+    /// `remote.log.manager.task.interval.ms`.
+    pub max_backoff_ms: u64,
     /// The partition count of `__remote_log_metadata`.
     pub metadata_partitions: u32,
     /// `follower.fetch.last.tiered.offset.enable`.
@@ -43,6 +45,7 @@ impl PlannedTiering {
             backup_interval_ms: if has_backups { random.between(500, 3_000) } else { 0 },
             chunk_bytes: *random.pick(&[500, 4_000, 50_000]),
             cache_bytes: *random.pick(&[200_000, 10_000_000]),
+            max_backoff_ms: 1_000,
             metadata_partitions: *random.pick(&[1, 2]),
             skips_uploaded_records: random.chance(1, 2),
             bytes_per_second: *random.pick(&[300_000, 1 << 40, 1 << 40]),
@@ -63,7 +66,7 @@ impl PlannedTiering {
         set("follower.fetch.last.tiered.offset.enable", &self.skips_uploaded_records.to_string());
         set("remote.log.manager.copy.max.bytes.per.second", &self.bytes_per_second.to_string());
         set("remote.log.manager.fetch.max.bytes.per.second", &self.bytes_per_second.to_string());
-        set("remote.log.manager.task.interval.ms", "1000");
+        set("remote.log.manager.task.interval.ms", &self.max_backoff_ms.to_string());
         set("log.roll.ms", &roll_ms.to_string());
     }
 }

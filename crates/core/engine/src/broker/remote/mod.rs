@@ -100,6 +100,8 @@ struct Task {
     backoff: Backoff,
     /// No upload starts before this time.
     retry_at: Mono,
+    /// Delays the next download of the state at the end of the remote records, after one has failed.
+    restart_backoff: Backoff,
 }
 
 impl Remote {

@@ -12,9 +12,10 @@ use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{LogId, StorageError, Ticket};
 use ottla_protocol::remote::{RemoteJob, RemoteOutcome, SegmentState};
 
+use super::queue::Backoff;
 use super::status::report;
 use super::{Remote, start};
-use crate::context::Context;
+use crate::context::{Context, RemoteTimer};
 use crate::event::RemoteChange;
 use crate::replica::{Replica, Replicas};
 
@@ -23,7 +24,7 @@ const MAX_RESTARTS: usize = 64;
 
 impl Remote {
     /// Starts the download for a follower that waits for it. Returns `false` if the follower has to ask again later,
-    /// because this broker has not read the segment's records yet.
+    /// because this broker has not read the segment's records yet, or may not start a download now.
     pub(in crate::broker) fn restart_after(
         &mut self,
         log: LogId,
@@ -35,11 +36,19 @@ impl Remote {
         let mut finished =
             self.topic.segments.get(log).into_iter().flat_map(|it| it.in_state(SegmentState::CopyFinished));
         let segment = finished.find(|it| it.offsets.end == last.next() && it.epochs.latest() == Some(epoch));
-        let Some(segment) = segment.filter(|_| self.restarts.len() < MAX_RESTARTS) else {
-            return replica.end_restart(replica.leader_epoch(), None, cx.effects);
-        };
-        self.restarts.insert(start(RemoteJob::LoadPrefix(Arc::clone(segment)), cx), replica.leader_epoch());
-        true
+        if let Some(segment) = segment
+            && self.may_download(log, cx)
+        {
+            self.restarts.insert(start(RemoteJob::LoadPrefix(Arc::clone(segment)), cx), replica.leader_epoch());
+            return true;
+        }
+        replica.end_restart(replica.leader_epoch(), None, cx.effects)
+    }
+
+    /// Each partition has its own backoff, so that one unreadable object keeps no other replica out of the ISR.
+    fn may_download(&self, log: LogId, cx: &Context<'_>) -> bool {
+        let is_backing_off = self.tasks.get(&log).is_some_and(|task| task.restart_backoff.is_running(cx.now.mono));
+        self.restarts.len() < MAX_RESTARTS && !is_backing_off
     }
 
     /// Lets a new leader serve requests, or else starts the download of the latest remote records' state.
@@ -60,7 +69,7 @@ impl Remote {
         });
         match later.max_by_key(|it| (it.epochs.latest(), it.offsets.end)) {
             None => replica.on_tier_checked(),
-            Some(_) if self.restarts.len() >= MAX_RESTARTS => {}
+            Some(_) if !self.may_download(log, cx) => {}
             Some(last) => {
                 replica.begin_restart();
                 self.restarts.insert(start(RemoteJob::LoadPrefix(Arc::clone(last)), cx), replica.leader_epoch());
@@ -79,6 +88,11 @@ impl Remote {
         let leader_epoch = self.restarts.remove(&ticket).expect("only `restart_after` starts this job");
         let prefix = if let Ok(RemoteOutcome::Prefix(prefix)) = result { Some(prefix) } else { None };
         let Some(replica) = replicas.get_mut(log) else { return };
+        let backoff = &mut self.tasks.entry(log).or_default().restart_backoff;
+        match prefix {
+            Some(_) => *backoff = Backoff::default(),
+            None => backoff.start(RemoteTimer::Partition(log), cx),
+        }
         // A follower has learned the log start offset from its leader.
         let segments = self.topic.segments.get(log).filter(|_| replica.is_leader());
         let first = segments

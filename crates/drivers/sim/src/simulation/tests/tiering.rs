@@ -27,6 +27,7 @@ pub(super) fn plan(machines: usize, configs: &[(&'static str, &str)]) -> Plan {
         backup_retention_ms: 0,
         chunk_bytes: 4_000,
         cache_bytes: 10_000_000,
+        max_backoff_ms: 1_000,
         metadata_partitions: 1,
         skips_uploaded_records: false,
         bytes_per_second: 1 << 40,
@@ -162,6 +163,27 @@ fn a_replica_with_an_empty_disk_skips_the_remote_records_and_can_lead() {
     sim.reassign(log, &[machine.node_id()]);
     sim.run_until("it leads", |sim| sim.leader() == Some(emptied));
     sim.drain_and_verify();
+}
+
+#[test]
+fn a_replica_with_an_empty_disk_backs_off_while_the_store_fails() {
+    let mut plan = plan(MACHINES, &[]);
+    plan.tiering.as_mut().unwrap().max_backoff_ms = 6_000;
+    let mut sim = Simulation::tiered(plan);
+    sim.stop_clients();
+    sim.assert_caught_up();
+    let emptied = (sim.leader().unwrap() + 1) % MACHINES;
+    sim.break_store(StoreFault::Outage, Some(emptied), FOREVER_US);
+    sim.crash_for(emptied, 10_000);
+    sim.empty_disk(emptied);
+    sim.run_for(20 * SECOND_US);
+    let before = sim.tiering.bucket.store().requests;
+    sim.run_for(12 * SECOND_US);
+    // Two partitions and the check of the store each wait for the longest backoff.
+    let requests = sim.tiering.bucket.store().requests - before;
+    assert!((3..=6).contains(&requests), "{requests} requests");
+    sim.heal_store();
+    sim.run_until("the replica has a log", |sim| sim.machines[emptied].end_of(sim.log()) > Some(Offset::ZERO));
 }
 
 #[test]
