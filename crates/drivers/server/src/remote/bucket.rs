@@ -47,12 +47,12 @@ fn inode_of(dir: &str) -> Option<u64> {
 fn build(store: &Store) -> object_store::Result<Box<dyn ObjectStore>> {
     // The builders have the same methods, but no common trait.
     macro_rules! cloud {
-        ($builder:ty) => {{
+        ($builder:expr) => {{
             // The HTTP client knows only the process's default provider. An embedding program may have set its own.
             #[allow(deprecated, reason = "deprecated only because `ring` has no post-quantum key exchange")]
             let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
             let retry = RetryConfig { max_retries: MAX_RETRIES, retry_timeout: RETRY_TIMEOUT, ..Default::default() };
-            let mut builder = <$builder>::from_env().with_url(&store.root).with_retry(retry);
+            let mut builder = $builder.with_url(&store.root).with_retry(retry);
             for (name, value) in &store.options {
                 builder = builder.with_config(name.parse()?, value);
             }
@@ -73,9 +73,10 @@ fn build(store: &Store) -> object_store::Result<Box<dyn ObjectStore>> {
         }};
     }
     Ok(match store.root.split_once("://") {
-        Some(("s3", _)) => cloud!(AmazonS3Builder),
-        Some(("gs", _)) => cloud!(GoogleCloudStorageBuilder),
-        Some(("az", _)) => cloud!(MicrosoftAzureBuilder),
+        // Objects are deleted one at a time, and not every compatible store has DeleteObjects.
+        Some(("s3", _)) => cloud!(AmazonS3Builder::from_env().with_disable_bulk_delete(true)),
+        Some(("gs", _)) => cloud!(GoogleCloudStorageBuilder::from_env()),
+        Some(("az", _)) => cloud!(MicrosoftAzureBuilder::from_env()),
         // A missing directory is not created, because its volume may just not be mounted.
         _ => Box::new(LocalFileSystem::new_with_prefix(&store.root)?.with_fsync(true).with_automatic_cleanup(true)),
     })
@@ -258,6 +259,8 @@ impl Bucket for ObjectBucket {
 
 #[cfg(test)]
 mod tests {
+    use std::io::{BufRead as _, Write as _};
+
     use futures_util::{StreamExt as _, stream};
 
     use super::*;
@@ -293,6 +296,23 @@ mod tests {
             bucket.delete("a/b").await.unwrap();
         }
         bucket.delete("a/b").await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_deletion_does_not_need_the_bulk_api() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let endpoint = format!("http://{}", listener.local_addr().unwrap());
+        let server = std::thread::spawn(move || {
+            let (mut stream, _) = listener.accept().unwrap();
+            let lines = io::BufReader::new(&stream).lines().map(Result::unwrap);
+            let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+            stream.write_all(b"HTTP/1.1 204 No Content\r\n\r\n").unwrap();
+            head
+        });
+        let options = vec![("endpoint".into(), endpoint), ("skip_signature".into(), "true".into())];
+        let bucket = open(&Store { root: "s3://b".into(), key_prefix: String::new(), options }).unwrap();
+        bucket.delete("key").await.unwrap();
+        assert_eq!(server.join().unwrap()[0], "DELETE /b/key HTTP/1.1");
     }
 
     #[tokio::test]
