@@ -20,6 +20,8 @@ use object_store::{GetOptions, ObjectMeta, ObjectStore, ObjectStoreExt as _, Put
 use ottla_engine::config::Store;
 use ottla_storage::remote::{Bucket, Outcome, unavailable};
 
+use super::long_names;
+
 /// Bounds a request with its retries. The HTTP client gives up earlier, but a hung network file system would not.
 const DEADLINE: Duration = Duration::from_secs(120);
 /// The engine retries failed jobs itself, and reports them meanwhile.
@@ -122,6 +124,7 @@ impl Operation<'_> {
             if self.request(found.map(|found| Ok(found.ok().flatten()))).await? != self.0.inode {
                 return self.fail(&io::Error::other("the directory has disappeared or been replaced; mount it again"));
             }
+            return Path::parse(long_names::to_path(self.2)).or_else(|error| self.fail(&error));
         }
         Path::parse(self.2).or_else(|error| self.fail(&error))
     }
@@ -139,7 +142,7 @@ impl Operation<'_> {
     ) -> Outcome<Vec<(String, u64)>> {
         let mut objects = Vec::new();
         while let Some(object) = self.request(listing.try_next()).await? {
-            objects.push((object.location.into(), object.size));
+            objects.push((long_names::to_key(object.location.as_ref()), object.size));
         }
         Ok(objects)
     }
@@ -245,8 +248,18 @@ impl Bucket for ObjectBucket {
     fn list_dirs<'a>(&'a self, prefix: &'a str) -> BoxFuture<'a, Outcome<Vec<String>>> {
         let list = Operation(self, "list", prefix);
         async move {
-            let dirs = list.request(self.objects.list_with_delimiter(Some(&list.path().await?))).await?.common_prefixes;
-            Ok(dirs.iter().filter_map(Path::filename).map(str::to_owned).collect())
+            let mut parents = vec![list.path().await?];
+            let mut names = Vec::new();
+            while let Some(parent) = parents.pop() {
+                for dir in list.request(self.objects.list_with_delimiter(Some(&parent))).await?.common_prefixes {
+                    if dir.filename().is_some_and(long_names::is_continued) {
+                        parents.push(dir);
+                    } else {
+                        names.extend(long_names::to_key(dir.as_ref()).rsplit('/').next().map(str::to_owned));
+                    }
+                }
+            }
+            Ok(names)
         }
         .boxed()
     }
@@ -313,6 +326,24 @@ mod tests {
         let bucket = open(&Store { root: "s3://b".into(), key_prefix: String::new(), options }).unwrap();
         bucket.delete("key").await.unwrap();
         assert_eq!(server.join().unwrap()[0], "DELETE /b/key HTTP/1.1");
+    }
+
+    #[tokio::test]
+    async fn a_directory_takes_names_of_any_length_and_changes_only_those_that_are_too_long() {
+        let dir = TempDir::create().unwrap();
+        let store = Store { root: dir.path.display().to_string(), key_prefix: String::new(), options: Vec::new() };
+        let bucket = open(&store).unwrap();
+        for length in [254, 255, 256, 272, 510] {
+            let name = "t".repeat(length);
+            let key = format!("a/{name}/b");
+            bucket.put(&key, stream::empty().boxed()).await.unwrap();
+            assert_eq!(dir.path.join(&key).exists(), length <= 255);
+            assert_eq!(bucket.get(&key, None).await.unwrap(), Some(Bytes::new()));
+            assert_eq!(bucket.list(&format!("a/{name}")).await.unwrap(), [(key.clone(), 0)]);
+            assert_eq!(bucket.list_dirs("a").await.unwrap(), [name]);
+            bucket.delete(&key).await.unwrap();
+            assert_eq!(bucket.list("a").await.unwrap(), []);
+        }
     }
 
     #[tokio::test]

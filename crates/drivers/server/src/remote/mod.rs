@@ -1,6 +1,7 @@
 //! Connects the storage's remote jobs to a real object store and to threads.
 
 mod bucket;
+mod long_names;
 
 use std::io;
 use std::sync::Arc;
