@@ -36,6 +36,13 @@ pub enum ShareChange {
         /// The latest error.
         code: ErrorCode,
     },
+    /// Records were too large to copy into their dead letters (`share.dead_letters.too_large`).
+    CopiesOmitted {
+        /// The first of them.
+        first_offset: Offset,
+        /// Their number.
+        records: u64,
+    },
     /// Dead letters cannot be written (`share.dead_letters.failed`).
     DeadLettersFailed {
         /// The cause, and what to do about it.
@@ -50,6 +57,7 @@ impl ShareChange {
             Self::Deleted { .. } => "share.deleted",
             Self::Ahead { .. } => "share.ahead",
             Self::StateFailed { .. } => "share.state.failed",
+            Self::CopiesOmitted { .. } => "share.dead_letters.too_large",
             Self::DeadLettersFailed { .. } => "share.dead_letters.failed",
         }
     }
@@ -80,6 +88,12 @@ impl ShareChange {
                     "no records are delivered until the share coordinator responds; check the partitions of \
                      __share_group_state"
                 }
+            }
+            Self::CopiesOmitted { first_offset, records } => {
+                visit("offset", FieldValue::Integer(first_offset.get()));
+                visit("records", count(records));
+                "the dead letters of these records have no copy; redrive them before their source is deleted, and \
+                 raise max.message.bytes of the dead-letter topic"
             }
             Self::DeadLettersFailed { reason } => reason,
         };

@@ -28,7 +28,7 @@ use crate::persister::SharePartitionKey;
 use crate::problem::ShareProblem;
 use crate::replica::Replicas;
 
-use record::{Builder, Letter};
+use record::{Builder, Built, Letter};
 use write::{Target, Write};
 
 const MAX_LETTERS_PER_BATCH: usize = 500;
@@ -155,12 +155,12 @@ impl Shares {
         let (source_topic_id, max_bytes) = (key.log.topic_id, target.max_bytes as usize);
         let builder =
             Builder { source: &partition.name, source_topic_id, group: &key.group, now: cx.now.wall, max_bytes };
-        let (batch, count) = match builder.build(&letters, originals) {
+        let Built { batch, count, omitted } = match builder.build(&letters, originals) {
             Ok(built) => built,
             Err(reason) => return self.retry_dead_letters(&key, load, reason, cx),
         };
         let offsets = letters[..count].iter().map(|letter| letter.offset).collect();
-        self.dead_letters.calls.push(Write { key, load, target, offsets, copies_from, batch });
+        self.dead_letters.calls.push(Write { key, load, target, offsets, copies_from, omitted, batch });
     }
 
     /// Sends the queued batches. Returns whether that has changed a share-partition.
@@ -199,6 +199,9 @@ impl Shares {
         if let Some(log_start_offset) = write.copies_from {
             let records = write.offsets.partition_point(|offset| *offset < log_start_offset) as u64;
             partition.changes.extend((records > 0).then_some(ShareChange::Deleted { log_start_offset, records }));
+        }
+        if let Some(&first_offset) = write.omitted.first() {
+            partition.changes.push(ShareChange::CopiesOmitted { first_offset, records: write.omitted.len() as u64 });
         }
         self.dead_letters.problems.remove(&write.key);
         self.touch(write.key.clone());

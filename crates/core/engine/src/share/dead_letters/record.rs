@@ -13,6 +13,8 @@ use crate::share::window::ArchiveCause;
 
 /// Kafka's headers name the source topic only by name, which does not tell it from a re-created topic.
 const TOPIC_ID_HEADER: &str = "ottla.source.topic.id";
+/// Marks a dead letter that lacks the copy which its group has asked for.
+const OMITTED_HEADER: (&str, &str) = ("ottla.copy.omitted", "too large");
 /// An upper bound for the bytes that the lengths, deltas and attributes of a dead letter take.
 const RECORD_OVERHEAD_BYTES: usize = 64;
 /// The size to which a source batch may decompress, unless the dead-letter topic accepts larger batches.
@@ -32,49 +34,94 @@ pub(super) struct Builder<'a> {
     pub(super) source_topic_id: TopicId,
     pub(super) group: &'a str,
     pub(super) now: Timestamp,
-    /// The `max.message.bytes` of the dead-letter topic.
+    /// The size up to which the dead-letter topic accepts a batch.
     pub(super) max_bytes: usize,
 }
 
+/// A batch with the first of the letters.
+pub(super) struct Built {
+    pub(super) batch: Bytes,
+    /// The number of letters, at least 1.
+    pub(super) count: usize,
+    /// The offsets of the records that were too large to copy.
+    pub(super) omitted: Vec<Offset>,
+}
+
+/// What a letter has of its record.
+#[derive(Clone, Copy)]
+enum Content<'a> {
+    /// The key and the value.
+    Copy([Option<&'a [u8]>; 2]),
+    Absent,
+    TooLarge,
+}
+
 impl Builder<'_> {
-    /// Returns a batch with the first letters, and their number, which is at least 1.
+    /// Builds a batch. A letter gets the key and value of its record if `originals` has that record, and if they fit.
+    /// Waiting for a higher limit instead would let any producer stop the share-partition.
     ///
-    /// A letter gets the key and value of its record if `originals` has that record. Fails if the first letter is too
-    /// large. Apache Kafka leaves out the key and value instead, which loses them once the source is deleted.
-    pub(super) fn build(&self, letters: &[Letter], originals: &[u8]) -> Result<(Bytes, usize), String> {
+    /// Fails if not even the headers of a letter fit.
+    pub(super) fn build(&self, letters: &[Letter], originals: &[u8]) -> Result<Built, String> {
         let mut builder = BatchBuilder::new();
-        match (self.fill(&mut builder, letters, originals), builder.record_count()) {
-            (Err(reason), 0) => Err(reason),
-            (_, count) => Ok((builder.build(), count as usize)),
+        let mut omitted = Vec::new();
+        self.fill(&mut builder, &mut omitted, letters, originals);
+        match builder.record_count() as usize {
+            0 => {
+                Err("the headers of a dead letter do not fit; raise max.message.bytes of the dead-letter topic".into())
+            }
+            count => Ok(Built { batch: builder.build(), count, omitted }),
         }
     }
 
-    /// Adds letters up to the first that does not fit. The error explains why it does not fit into an empty batch.
-    fn fill(&self, builder: &mut BatchBuilder, mut letters: &[Letter], originals: &[u8]) -> Result<(), String> {
+    /// Adds letters up to the first that has to wait for the next batch.
+    fn fill(&self, builder: &mut BatchBuilder, omitted: &mut Vec<Offset>, mut letters: &[Letter], originals: &[u8]) {
+        let max_decompressed_bytes = self.max_bytes.max(MAX_DECOMPRESSED_BYTES);
         let mut decompressed_bytes = 0;
         for batch in batches(originals).flatten() {
             let header = batch.header();
             let (own, later) = letters.split_at(letters.partition_point(|it| it.offset < header.next_offset()));
-            let Some(first) = own.first() else { continue };
+            if own.is_empty() {
+                continue;
+            }
             // Decompression blocks the node, so the work for one batch of letters is bounded too (KAFKA-20723).
             if decompressed_bytes >= self.max_bytes && builder.record_count() > 0 {
-                return Ok(());
+                return;
             }
-            let body = batch.decompressed(self.max_bytes.max(MAX_DECOMPRESSED_BYTES) as u64);
-            let body = body.map_err(|error| too_large(first, &format!("cannot be copied ({error})")))?;
-            decompressed_bytes += body.len();
-            let mut records = RecordIter::new(header, &body).flatten().peekable();
+            let body = batch.decompressed(max_decompressed_bytes as u64).ok();
+            decompressed_bytes += body.as_ref().map_or(max_decompressed_bytes, |body| body.len());
+            let mut records = body.iter().flat_map(|body| RecordIter::new(header, body)).flatten().peekable();
             for letter in own {
                 while records.next_if(|record| record.offset < letter.offset).is_some() {}
                 let record = records.next_if(|record| record.offset == letter.offset);
-                self.push(builder, letter, record.map_or([None; 2], |it| [it.key, it.value]))?;
+                if body.is_some() {
+                    if self.push(
+                        builder,
+                        letter,
+                        record.map_or(Content::Absent, |it| Content::Copy([it.key, it.value])),
+                    ) {
+                        continue;
+                    }
+                    // The copy may fit into an empty batch.
+                    if builder.record_count() > 0 {
+                        return;
+                    }
+                }
+                if !self.push(builder, letter, Content::TooLarge) {
+                    return;
+                }
+                omitted.push(letter.offset);
             }
             letters = later;
         }
-        letters.iter().try_for_each(|letter| self.push(builder, letter, [None; 2]))
+        for letter in letters {
+            if !self.push(builder, letter, Content::Absent) {
+                return;
+            }
+        }
     }
 
-    fn push(&self, builder: &mut BatchBuilder, letter: &Letter, content: [Option<&[u8]>; 2]) -> Result<(), String> {
+    /// Adds a letter if it fits, and returns whether it does.
+    fn push(&self, builder: &mut BatchBuilder, letter: &Letter, content: Content<'_>) -> bool {
         let message = match letter.cause {
             ArchiveCause::Rejected => "Offset rejected by client.",
             ArchiveCause::DeliveryLimit => "Offset delivery count exceeded the threshold.",
@@ -90,24 +137,25 @@ impl Builder<'_> {
         .map(|(name, value)| (format!("__dlq.errors.{name}"), value))
         .into();
         headers.push((TOPIC_ID_HEADER.into(), self.source_topic_id.to_string()));
+        let content = match content {
+            Content::Copy(content) => content,
+            Content::Absent => [None; 2],
+            Content::TooLarge => {
+                headers.push((OMITTED_HEADER.0.into(), OMITTED_HEADER.1.into()));
+                [None; 2]
+            }
+        };
         let header_bytes: usize = headers.iter().map(|it| it.0.len() + it.1.len()).sum();
         let content_bytes: usize = content.iter().flatten().map(|bytes| bytes.len()).sum();
         let size_bytes = builder.size_bytes().max(HEADER_BYTES) + RECORD_OVERHEAD_BYTES + header_bytes + content_bytes;
         if size_bytes > self.max_bytes {
-            return Err(too_large(letter, &format!("needs a dead letter of {size_bytes} bytes")));
+            return false;
         }
         let headers: Vec<_> = headers
             .iter()
             .map(|(key, value)| RecordHeader { key: key.as_bytes(), value: Some(value.as_bytes()) })
             .collect();
         builder.push(&NewRecord { timestamp: self.now, key: content[0], value: content[1], headers: &headers });
-        Ok(())
+        true
     }
-}
-
-fn too_large(Letter { offset, .. }: &Letter, problem: &str) -> String {
-    format!(
-        "the record at offset {offset} {problem}; raise max.message.bytes of the dead-letter topic, or turn off the \
-         group's errors.deadletterqueue.copy.record.enable"
-    )
 }

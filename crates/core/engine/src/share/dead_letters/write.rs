@@ -13,9 +13,10 @@ use ottla_protocol::ids::{Offset, PartitionId};
 use ottla_protocol::log::{LogId, Ticket};
 use ottla_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use ottla_protocol::messages::{ProduceRequest, RequestBody, ResponseBody};
+use ottla_protocol::records::TargetCompression;
 
-use crate::config::NodeConfig;
 use crate::config::share_partition::{DEAD_LETTER_AUTO_CREATE, DEAD_LETTER_PREFIX, DEAD_LETTERS_ALLOWED};
+use crate::config::{NodeConfig, TopicConfig};
 use crate::context::{Context, Timer};
 use crate::leader_calls::CallItem;
 use crate::metadata::{ConfigResource, Image, topic_config};
@@ -31,7 +32,7 @@ const PRODUCE_TIMEOUT_MS: i32 = 10_000;
 pub(super) struct Target {
     pub(super) topic: Arc<str>,
     pub(super) log: LogId,
-    /// The topic's `max.message.bytes`.
+    /// The size up to which the topic accepts any uncompressed batch.
     pub(super) max_bytes: u32,
 }
 
@@ -44,6 +45,8 @@ pub(super) struct Write {
     pub(super) offsets: Vec<Offset>,
     /// The records below this offset were deleted before they could be copied. `None` if the group wants no copies.
     pub(super) copies_from: Option<Offset>,
+    /// The records that were too large to copy.
+    pub(super) omitted: Vec<Offset>,
     pub(super) batch: Bytes,
 }
 
@@ -76,9 +79,16 @@ impl Target {
         Ok(Some(Self {
             topic: topic.name.clone(),
             log: LogId { topic_id: topic.id, partition: PartitionId::new(source.get() % partitions) },
-            max_bytes: topic_config(cx.image, cx.config, topic).log.max_message_bytes,
+            max_bytes: max_batch_bytes(&topic_config(cx.image, cx.config, topic)),
         }))
     }
+}
+
+fn max_batch_bytes(config: &TopicConfig) -> u32 {
+    let limit = config.log.max_message_bytes;
+    // The limit also applies after the leader has compressed the batch, which makes random bytes slightly larger.
+    let margin = if config.log.compression == TargetCompression::Producer { 0 } else { limit / 100 + 64 };
+    limit.saturating_sub(margin).min(config.max_decompressed_message_bytes)
 }
 
 impl Write {

@@ -22,7 +22,7 @@ fn letters(m: &TestNode) -> Vec<(Option<String>, Vec<String>)> {
         assert!(record.timestamp >= Timestamp::new(1_700_000_000_000), "apache/kafka#22849");
         let headers = record.headers().map(|it| format!("{}={}", text(it.key), text(it.value.unwrap())));
         let mut headers = Vec::from_iter(headers);
-        assert_eq!(headers.pop(), Some(format!("ottla.source.topic.id={}", m.log_id("jobs", 0).topic_id)));
+        assert_eq!(headers.remove(6), format!("ottla.source.topic.id={}", m.log_id("jobs", 0).topic_id));
         (record.value.map(text), headers)
     });
     letters.collect()
@@ -144,29 +144,34 @@ fn removing_the_topic_name_ends_a_stall() {
 
 /// KAFKA-20723, KAFKA-20771.
 #[test]
-fn batches_stay_within_the_size_limit_of_the_topic_and_no_copy_is_left_out() {
+fn batches_stay_within_the_size_limit_of_the_topic_and_only_oversized_copies_are_left_out() {
     let (mut m, log) = start(&[], &[TOPIC, COPY]);
     m.create_topic("dlq.jobs", 1, &[ALLOWED, ("max.message.bytes", "1000")]);
     append(&mut m, 0, 20);
     append(&mut m, 1, 20);
-    for codec in [Compression::None, Compression::Gzip] {
+    for (codec, size_bytes) in [(Compression::None, 5000), (Compression::Gzip, 5000), (Compression::Lz4, 9 << 20)] {
         let mut large = BatchBuilder::new().compression(codec, None);
-        large.push(&NewRecord { timestamp: m.now().wall, key: None, value: Some(&[b'x'; 5000]), headers: &[] });
+        large.push(&NewRecord {
+            timestamp: m.now().wall,
+            key: None,
+            value: Some(&vec![b'x'; size_bytes]),
+            headers: &[],
+        });
         m.request(9, produce(1, "jobs", vec![(0, large.build())]));
     }
+    append(&mut m, 0, 1);
     let mut members = [Member::new(1, log), Member::new(2, m.log_id("jobs", 1))];
     members.iter_mut().for_each(|member| _ = member.wait(&mut m, &[]));
     m.hold(is_append);
-    members[0].begin_ack(&mut m, &[(0, 21, REJECT)]);
+    members[0].begin_ack(&mut m, &[(0, 23, REJECT)]);
     members[1].begin_ack(&mut m, &[(0, 19, REJECT)]);
     m.release();
     m.advance(10_000);
-    assert!(problem(&m).unwrap().starts_with("the record at offset 20 needs a dead letter of"));
-    assert_eq!((letters(&m).len(), stored(&mut m, log).0), (40, 20));
-    m.configure_topic("dlq.jobs", "max.message.bytes", "6000");
-    m.advance(10_000);
-    assert_eq!(letters(&m).iter().filter(|(value, _)| value.is_some()).count(), 42);
-    assert_eq!((stored(&mut m, log), problem(&m)), ((22, 0), None));
+    let (copied, omitted): (Vec<_>, Vec<_>) = letters(&m).into_iter().partition(|(value, _)| value.is_some());
+    assert_eq!((copied.len(), omitted.len()), (41, 3));
+    assert!(omitted.iter().all(|(_, headers)| headers[6] == "ottla.copy.omitted=too large"));
+    assert!(m.take_events().contains(&"share.dead_letters.too_large"));
+    assert_eq!((stored(&mut m, log), problem(&m)), ((24, 0), None));
 }
 
 #[test]
