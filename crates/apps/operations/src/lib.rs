@@ -29,6 +29,7 @@ pub mod records;
 pub mod registry;
 pub mod responsive;
 pub mod rest;
+pub mod restores;
 pub mod seek;
 pub mod shell;
 pub mod text;

@@ -83,6 +83,12 @@ pub(crate) const KINDS: &[Kind] = &[
                     another replica with `ottla partition move`.",
     },
     Kind {
+        name: "restore_unfinished",
+        check: "topic_restores",
+        problem: "hidden from clients until the restore of its topic is complete",
+        next_step: "If `ottla restore --topic` was interrupted, run it again, or give up with `ottla topic delete`.",
+    },
+    Kind {
         name: "dead_letters_failing",
         check: "dead_letters",
         problem: "cannot write the dead letters of a share group, so the group will stall",

@@ -26,6 +26,8 @@ pub enum Problem {
     ReplicaWithdrawn(ReplicaProblem),
     /// The replica cannot serve these records (ADR 0019).
     Damage(DamageProblem),
+    /// The node leads this first partition of a topic that is hidden until its restore is complete (ADR 0028).
+    RestoreUnfinished(PartitionName),
     /// A share group's dead letters cannot be written, so its window in this partition cannot advance.
     DeadLettersFailing(ShareProblem),
     /// Members of a share group fetch from a partition for which the share coordinator has no state.
@@ -94,6 +96,7 @@ impl Problem {
         match self {
             Self::NoController | Self::LogDirFull(_) | Self::CoordinatorFailed(_) => true,
             Self::VoterRecovering | Self::MetadataDamaged | Self::ReplicaWithdrawn(_) => false,
+            Self::RestoreUnfinished(_) => false,
             // These concern one group. Taking the node out of service would only affect the others too.
             Self::DeadLettersFailing(_) | Self::ShareStateMissing(_) => false,
             // The store is the same for all nodes, so the others would not do better.

@@ -3,14 +3,16 @@
 use std::collections::BTreeSet;
 
 use clap::{ArgGroup, Args, value_parser};
-use ottla_client::ErrorCode;
 use ottla_client::admin::NewTopic;
+use ottla_client::{Admin, ErrorCode};
 use ottla_operations::impact::Impact;
-use ottla_operations::topics;
+use ottla_operations::restores::restore_id;
+use ottla_operations::topics::{self, TopicDetails};
 use serde_json::json;
 
 use crate::config::parse_setting;
 use crate::confirm::{Confirm, DryRun};
+use crate::connection::ClientKind;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;
@@ -119,7 +121,11 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     for name in BTreeSet::from_iter(&args.topics) {
         match super::find_external(cx, name).await {
             Ok(topic) => found.push(topics::describe(&responsive, Some(&forwarder), topic).await),
-            Err(error) if error.exit() == Exit::NotFound && args.if_exists => {}
+            Err(error) if error.exit() == Exit::NotFound => match describe_unfinished(cx, name).await? {
+                Some(details) => found.push(details),
+                None if args.if_exists => {}
+                None => return Err(error),
+            },
             Err(error) => return Err(error),
         }
     }
@@ -142,6 +148,15 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
         results.push((name, admin.delete_topic(name).await.inspect(|()| cx.note(format!("Deleted topic {name}.")))));
     }
     all_succeeded("delete", "topic", results)
+}
+
+/// Describes a topic that is hidden because its restore is unfinished.
+async fn describe_unfinished(cx: &Context, name: &str) -> Result<Option<TopicDetails>> {
+    // For a user who may not read its configs, the topic stays hidden.
+    let Ok(Some(id)) = restore_id(&cx.admin().await?, name).await else { return Ok(None) };
+    cx.note(format!("The restore of topic {name} is unfinished."));
+    let admin = Admin::builder("").set_all(cx.properties(ClientKind::Admin)?).client_id(id).build()?;
+    Ok(Some(topics::describe(&admin, None, admin.describe_topic(name).await?).await))
 }
 
 pub(super) async fn add_partitions(args: AddPartitionsArgs, cx: &Context) -> Result<()> {

@@ -69,7 +69,7 @@ impl TopicReader<'_> {
         // The active segment is never compacted, so in a compacted topic it must roll within `max.compaction.lag.ms`
         // (KIP-354).
         let segment_ms_max = max_compaction_lag_ms.filter(|_| policy.compact).unwrap_or(i64::MAX);
-        let log = LogConfig {
+        let mut log = LogConfig {
             cleanup_policy: policy,
             compression: self.compression(),
             delete_retention_ms: self.integer("delete.retention.ms"),
@@ -96,6 +96,13 @@ impl TopicReader<'_> {
             segment_ms: self.integer("segment.ms").min(segment_ms_max),
             tiering: is_tiered.then(|| self.tiering()),
         };
+        if self.overrides.contains_key(topic::restore::RESTORE_ID) {
+            // Only the restore deletes records, to set the log start offset. Tiering continues, because the topic may
+            // be larger than the disks.
+            log.cleanup_policy = CleanupPolicy { delete: true, compact: false };
+            log.retention_bytes = None;
+            log.retention_ms = None;
+        }
         TopicConfig {
             log: Arc::new(log),
             min_insync_replicas: self.unsigned("min.insync.replicas"),

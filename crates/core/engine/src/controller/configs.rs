@@ -174,12 +174,13 @@ impl Controller {
     fn alter(&mut self, update: ResourceUpdate<'_>, validate_only: bool, budget: &mut usize) -> Outcome {
         let resource = self.check_resource(update.resource_type, update.resource_name)?;
         let current = self.image.configs.get(&resource);
-        let result = Editor { image: &self.image, config: &self.config }.apply(&resource, update)?;
+        let mut result = Editor { image: &self.image, config: &self.config }.apply(&resource, update)?;
         self.check_combination(&resource, &result)?;
-        if resource.kind == ResourceType::Topic
-            && let Some(internal) = InternalTopic::by_name(&resource.name, &self.config)
-        {
-            internal.check_configs(current, &result, &self.layers())?;
+        if resource.kind == ResourceType::Topic {
+            if let Some(internal) = InternalTopic::by_name(&resource.name, &self.config) {
+                internal.check_configs(current, &result, &self.layers())?;
+            }
+            self.apply_restore_change(&resource.name, &mut result)?;
         }
         let removed = current.keys().filter(|name| !result.contains_key(*name)).map(|name| (name.clone(), None));
         let set = result.iter().filter(|(name, value)| current.get(*name) != Some(*value));

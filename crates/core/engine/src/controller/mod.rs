@@ -29,6 +29,7 @@ mod reassignments;
 mod recovery;
 mod registration;
 mod requests;
+mod restored_topics;
 mod sessions;
 #[cfg(test)]
 pub(crate) mod tests;

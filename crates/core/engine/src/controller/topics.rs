@@ -86,6 +86,7 @@ impl Controller {
         names::check_new(&topic.name)?;
         self.check_name_available(&topic.name)?;
         let mut overrides = self.check_overrides(topic, checked)?;
+        self.check_new_restore(&topic.name, &overrides)?;
         let assignment = if topic.assignments.is_empty() { self.assign(topic)? } else { self.check_assignment(topic)? };
         if let Some(internal) = InternalTopic::by_name(&topic.name, &self.config) {
             internal.prepare_creation(assignment.len(), &mut overrides, &self.layers())?;

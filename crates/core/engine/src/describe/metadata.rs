@@ -13,7 +13,7 @@ use ottla_protocol::messages::metadata_response::{
 use super::{ALL_CLUSTER_OPERATIONS, ALL_TOPIC_OPERATIONS, AUTHORIZED_OPERATIONS_OMITTED, View};
 use crate::api::ENTRIES_PER_STEP;
 use crate::metadata::image::{Image, Partition, Topic, node_ids_to_wire};
-use crate::metadata::names;
+use crate::metadata::{TopicRef, Viewer, names};
 
 /// The topics that a Metadata request selects.
 enum RequestedTopics<'a> {
@@ -67,7 +67,11 @@ pub(crate) fn handle(view: View<'_>, request: &MetadataRequest) -> MetadataRespo
     let operations =
         if request.include_topic_authorized_operations { ALL_TOPIC_OPERATIONS } else { AUTHORIZED_OPERATIONS_OMITTED };
     let topics = match RequestedTopics::of(request, version) {
-        RequestedTopics::All => view.image.topics.iter().map(|topic| describe_topic(view, topic, operations)).collect(),
+        RequestedTopics::All => {
+            let viewer = Viewer::of(view.request);
+            let visible = view.image.topics.iter().filter(|topic| viewer.sees(view.image, &topic.name));
+            visible.map(|topic| describe_topic(view, topic, operations)).collect()
+        }
         RequestedTopics::Topics(topics) => describe_requested_topics(view, topics, version, operations),
     };
     MetadataResponse {
@@ -108,7 +112,7 @@ fn describe_requested_topics(
         ids.dedup();
         return ids
             .into_iter()
-            .map(|id| match view.image.topics.by_id(id) {
+            .map(|id| match Viewer::of(view.request).find(view.image, TopicRef::Id(id)).ok() {
                 Some(topic) => describe_topic(view, topic, operations),
                 None => MetadataResponseTopic {
                     error_code: ErrorCode::UnknownTopicId as i16,
@@ -127,7 +131,7 @@ fn describe_requested_topics(
 }
 
 fn by_name(view: View<'_>, name: &str, operations: i32) -> MetadataResponseTopic {
-    if let Some(topic) = view.image.topics.by_name(name) {
+    if let Ok(topic) = Viewer::of(view.request).find(view.image, TopicRef::Name(name)) {
         return describe_topic(view, topic, operations);
     }
     let code =

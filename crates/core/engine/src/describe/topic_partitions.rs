@@ -16,7 +16,7 @@ use super::{ALL_TOPIC_OPERATIONS, View};
 use crate::api::{Api as _, has_invalid_cursor};
 use crate::authorization::Access;
 use crate::metadata::image::{Partition, Topic, node_ids_to_wire};
-use crate::metadata::names;
+use crate::metadata::{TopicRef, Viewer, names};
 
 /// Handles DescribeTopicPartitions: returns one page, starting at the cursor.
 pub(crate) fn handle(view: View<'_>, request: &DescribeTopicPartitionsRequest) -> DescribeTopicPartitionsResponse {
@@ -36,6 +36,7 @@ pub(crate) fn handle(view: View<'_>, request: &DescribeTopicPartitionsRequest) -
     let mut denied = Vec::new();
     if is_all {
         names = view.image.topics.iter_from(from_topic).map(|topic| &*topic.name).filter(may_describe).collect();
+        names.retain(|name| Viewer::Client.sees(view.image, name));
     } else {
         names = names.split_off(from_topic);
         denied.extend(names.iter().filter(|name| !may_describe(name)).map(|name| denied_topic(name)));
@@ -68,7 +69,7 @@ impl Page<'_> {
             self.next_cursor = cursor(first);
             return false;
         }
-        let Some(topic) = self.view.image.topics.by_name(name) else {
+        let Ok(topic) = Viewer::Client.find(self.view.image, TopicRef::Name(name)) else {
             self.topics.push(unknown_topic(name));
             return true;
         };

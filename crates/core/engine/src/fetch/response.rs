@@ -21,7 +21,7 @@ use crate::api::push_unique;
 use crate::context::Context;
 use crate::event::{Cause, EventKind, Isolation, PartitionName};
 use crate::input::RequestId;
-use crate::metadata::{Image, LeaderHint, locate};
+use crate::metadata::{Image, LeaderHint, Viewer, locate_for};
 use crate::time::Mono;
 
 /// The first version that returns the current leader's endpoint (KIP-951).
@@ -149,7 +149,7 @@ fn with_leader(
     }
     // Followers get endpoints from the metadata, not from the response.
     let listener = if requester.follower.is_none() { &*requester.origin.listener } else { "" };
-    let hint = locate(image, request.topic.to_ref(), request.partition)
+    let hint = locate_for(Viewer::Broker, image, request.topic.to_ref(), request.partition)
         .ok()
         .and_then(|log| LeaderHint::of(image, log, listener));
     if let Some(hint) = hint {

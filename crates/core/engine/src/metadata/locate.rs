@@ -1,11 +1,13 @@
 //! Resolves the partitions and coordinator keys in requests to log ids.
 
+use alloc::sync::Arc;
+
 use ottla_protocol::ErrorCode;
 use ottla_protocol::group::coordinator_partition;
 use ottla_protocol::ids::{PartitionId, TopicId};
 use ottla_protocol::log::LogId;
 
-use super::Image;
+use super::{Image, Topic, Viewer};
 
 /// A topic reference in a request, by name or by id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,12 +40,30 @@ impl TopicIds {
     }
 }
 
-/// Returns the log id of an existing partition, whether or not this node hosts it.
+impl Viewer<'_> {
+    /// Returns a topic that this viewer sees, or the error for an unknown name or id.
+    pub(crate) fn find<'a>(self, image: &'a Image, topic: TopicRef<'_>) -> Result<&'a Topic, ErrorCode> {
+        let visible = |found: Option<&'a Arc<Topic>>| found.map(Arc::as_ref).filter(|it| self.sees(image, &it.name));
+        match topic {
+            TopicRef::Name(name) => visible(image.topics.by_name(name)).ok_or(ErrorCode::UnknownTopicOrPartition),
+            TopicRef::Id(id) => visible(image.topics.by_id(id)).ok_or(ErrorCode::UnknownTopicId),
+        }
+    }
+}
+
+/// Returns the log id of a partition that exists for clients, whether or not this node hosts it.
 pub(crate) fn locate(image: &Image, topic: TopicRef<'_>, partition: i32) -> Result<LogId, ErrorCode> {
-    let found = match topic {
-        TopicRef::Name(name) => image.topics.by_name(name).ok_or(ErrorCode::UnknownTopicOrPartition)?,
-        TopicRef::Id(id) => image.topics.by_id(id).ok_or(ErrorCode::UnknownTopicId)?,
-    };
+    locate_for(Viewer::Client, image, topic, partition)
+}
+
+/// Like [`locate`], among the topics that `viewer` sees.
+pub(crate) fn locate_for(
+    viewer: Viewer<'_>,
+    image: &Image,
+    topic: TopicRef<'_>,
+    partition: i32,
+) -> Result<LogId, ErrorCode> {
+    let found = viewer.find(image, topic)?;
     let partition = PartitionId::new(partition);
     found.partition(partition).ok_or(ErrorCode::UnknownTopicOrPartition)?;
     Ok(LogId { topic_id: found.id, partition })

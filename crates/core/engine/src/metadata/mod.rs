@@ -13,6 +13,7 @@ mod partition_changes;
 mod share_partition_key;
 #[cfg(test)]
 pub(crate) mod tests;
+mod viewer;
 
 pub use change::{Change, HostedPartition};
 pub(crate) use coordinator_topics::{CoordinatorTopic, has_backup};
@@ -26,11 +27,12 @@ pub use image::{Broker, ConfigResource, Image, Partition, PartitionCounts, Repla
 pub(crate) use image::{NO_LEADER, PartitionEntry, node_ids_to_wire};
 pub(crate) use internal_topic::InternalTopic;
 pub(crate) use leader_hint::LeaderHint;
-pub(crate) use locate::{TopicIds, TopicRef, coordinator_log, locate};
+pub(crate) use locate::{TopicIds, TopicRef, coordinator_log, locate, locate_for};
 pub(crate) use names::is_internal;
 pub use names::{METADATA_TOPIC, OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTION_TOPIC};
 pub(crate) use ottla_protocol::log::LOST_DIRECTORY;
 pub use partition_changes::PartitionChanges;
 pub(crate) use share_partition_key::SharePartitionKey;
+pub use viewer::Viewer;
 
 pub use crate::event::metadata::{MetadataCause, MetadataEvent, MetadataEventKind};

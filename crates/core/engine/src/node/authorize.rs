@@ -10,6 +10,7 @@ use crate::api::{self, Check, ListenerType};
 use crate::authorization::{Access, Guard};
 use crate::effect::Response;
 use crate::input::Request;
+use crate::metadata::Viewer;
 
 impl Node {
     /// Removes the denied parts of a request, and arranges for its response to be amended. `listener` is the type of
@@ -38,7 +39,8 @@ impl Node {
         }
         let guard = Guard::new(access, &mut self.grants, api);
         let auto_creates_topics = self.config.auto_create_topics_enable;
-        let mut check = Check { guard, version: request.version, listener, auto_creates_topics };
+        let is_restore = Viewer::of(request).is_restore();
+        let mut check = Check { guard, version: request.version, listener, auto_creates_topics, is_restore };
         let verdict = api::authorize(&mut request.body, &mut check);
         check.guard.finish(io.effects);
         match verdict {

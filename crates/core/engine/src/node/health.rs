@@ -3,6 +3,7 @@
 use ottla_protocol::ids::Offset;
 
 use super::Node;
+use crate::event::PartitionName;
 use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
 use crate::problem::Problem;
 use crate::raft::QuorumStatus;
@@ -49,7 +50,16 @@ impl Node {
         let no_controller = self.leaderless.is_overdue().then_some(Problem::NoController);
         let recovering = self.raft.is_recovering().then_some(Problem::VoterRecovering);
         let damaged = self.metadata_status().quorum.is_damaged.then_some(Problem::MetadataDamaged);
-        no_controller.into_iter().chain(recovering).chain(damaged).chain(self.broker.problems())
+        let restores = self.image().configs.restoring_topics().filter_map(|name| self.unfinished_restore(name));
+        no_controller.into_iter().chain(recovering).chain(damaged).chain(self.broker.problems()).chain(restores)
+    }
+
+    /// Only the leader of the first partition reports a restore, so that a health check lists the topic once.
+    fn unfinished_restore(&self, name: &str) -> Option<Problem> {
+        let topic = self.image().topics.by_name(name)?;
+        let (partition, state) = topic.iter().next()?;
+        let is_leader = state.leader == Some(self.config.node_id);
+        is_leader.then(|| Problem::RestoreUnfinished(PartitionName { topic: topic.name.clone(), partition }))
     }
 
     /// Returns the cluster's health, or `None` if this node is not the active controller. Only one node reports these

@@ -15,6 +15,7 @@
 //! Partitions succeed or fail independently.
 
 mod response;
+mod restore;
 mod transactions;
 mod validate;
 
@@ -34,6 +35,7 @@ use crate::context::{Context, Timer};
 use crate::effect::Effect;
 use crate::id_map::IdMap;
 use crate::input::{ConnectionId, Request, RequestId};
+use crate::metadata::Viewer;
 use crate::replica::{Acks, Append, Completion, ProduceSlot, Replicas, TransactionCheck, Waiter};
 use crate::time::Mono;
 use crate::verifier::{Verdicts, Verifier};
@@ -61,7 +63,8 @@ struct Slot {
     /// Whether the partition is still waiting for its result.
     is_open: bool,
     check: TransactionCheck,
-    /// For a conditional append, the offset at which the batch must be appended.
+    /// For a conditional append, the offset at which the batch must be appended. For a restore, the offset that the
+    /// log must have reached.
     expected_offset: Option<Offset>,
 }
 
@@ -100,11 +103,20 @@ pub(crate) struct Produces {
 
 impl Produces {
     /// Starts a request by submitting its batches for validation.
-    pub(crate) fn begin(&mut self, request: &Request, body: ProduceRequest, replicas: &Replicas, cx: &mut Context<'_>) {
+    pub(crate) fn begin(
+        &mut self,
+        request: &Request,
+        body: ProduceRequest,
+        replicas: &mut Replicas,
+        cx: &mut Context<'_>,
+    ) {
         let Admission { mut pending, jobs } = validate::admit(request, body, replicas, cx);
         if jobs.is_empty() {
             pending.finish(request.id, cx);
             return;
+        }
+        if Viewer::of(request).is_restore() {
+            return self.append_restored(Admission { pending, jobs }, replicas, cx);
         }
         let ticket = cx.tickets.next();
         cx.effects.push(Effect::CheckRecords(ticket, jobs));

@@ -17,10 +17,11 @@ use ottla_protocol::records::{
 
 use super::{PendingProduce, Slot, Stage};
 use crate::config::TopicConfig;
+use crate::config::topic::restore::PREVIOUS_END_TAG;
 use crate::context::Context;
 use crate::effect::CheckJob;
 use crate::input::Request;
-use crate::metadata::{TopicIds, TopicRef, is_internal, locate};
+use crate::metadata::{TopicIds, TopicRef, Viewer, is_internal, locate_for};
 use crate::replica::{Acks, Replicas, TransactionCheck};
 
 /// Kafka lets clients with this id write to internal topics.
@@ -56,7 +57,8 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
     let admin = request.client_id.as_deref() == Some(ADMIN_CLIENT_ID);
     let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
     let (jobs, logs) = (Vec::with_capacity(partition_count), (partition_count > 1).then(OrdSet::new));
-    let mut admitter = Admitter { pending: &mut pending, jobs, logs, replicas, is_registry };
+    let mut admitter =
+        Admitter { pending: &mut pending, jobs, logs, replicas, is_registry, viewer: Viewer::of(request) };
     for topic in body.topic_data {
         admitter.topic(topic, acks.is_some(), admin, cx);
     }
@@ -72,6 +74,7 @@ struct Admitter<'a> {
     replicas: &'a Replicas,
     /// Whether the request is from a schema registry, whose appends are conditional.
     is_registry: bool,
+    viewer: Viewer<'a>,
 }
 
 /// A partition that has passed the checks.
@@ -94,7 +97,7 @@ impl Admitter<'_> {
             .responses
             .push(TopicProduceResponse { partition_responses: Vec::with_capacity(count), ..Default::default() });
         for partition in topic.partition_data {
-            let located = locate(cx.image, named, partition.index);
+            let located = locate_for(self.viewer, cx.image, named, partition.index);
             let result = if !acks_are_valid {
                 located.and(Err(ErrorCode::InvalidRequiredAcks))
             } else if is_internal && !admin {
@@ -119,6 +122,7 @@ impl Admitter<'_> {
         let rules = rules(&replica.config, self.pending.version, cx.now.wall);
         let (expected_offset, records) = match self.is_registry.then(|| split_condition(records)).flatten() {
             Some((expected, records)) => (Some(expected), records),
+            None if self.viewer.is_restore() => (Some(previous_end(data)?), records.clone()),
             None => (None, records.clone()),
         };
         let schema_rules = schema_rules(&replica.config, &replica.name.topic);
@@ -148,6 +152,13 @@ impl Admitter<'_> {
             Err(code) => self.pending.reject(slot, code, cx),
         }
     }
+}
+
+/// Reads the offset that the batches of a restore follow.
+fn previous_end(data: &PartitionProduceData) -> Result<Offset, ErrorCode> {
+    let field = data.unknown_tagged_fields.iter().find(|(tag, _)| *tag == PREVIOUS_END_TAG);
+    let bytes = field.and_then(|(_, bytes)| bytes.first_chunk()).ok_or(ErrorCode::InvalidRequest)?;
+    Offset::from_wire(i64::from_be_bytes(*bytes)).ok_or(ErrorCode::InvalidRequest)
 }
 
 fn rules(config: &TopicConfig, produce_version: i16, now: Timestamp) -> ValidationRules {

@@ -20,8 +20,8 @@ use ottla_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse, Resp
 use super::{Queries, ResponseIndex};
 use crate::context::Context;
 use crate::effect::Effect;
-use crate::input::RequestId;
-use crate::metadata::{InternalTopic, TopicRef, locate};
+use crate::input::{Request, RequestId};
+use crate::metadata::{InternalTopic, TopicRef, Viewer, locate_for};
 use crate::replica::Replicas;
 use crate::time::Mono;
 
@@ -53,11 +53,12 @@ impl Queries {
     /// Starts a DeleteRecords request.
     pub(crate) fn delete_records(
         &mut self,
-        id: RequestId,
+        request: &Request,
         body: DeleteRecordsRequest,
         replicas: &Replicas,
         cx: &mut Context<'_>,
     ) {
+        let id = request.id;
         let mut response = DeleteRecordsResponse::default();
         let deadline = cx.now.mono.plus_ms(body.timeout_ms.max(0).into());
         let mut remaining = 0;
@@ -70,7 +71,7 @@ impl Queries {
                     ..Default::default()
                 };
                 let deletion = |to| Deletion { to, request: id, position: (topic_index, index), deadline };
-                match plan_deletion(&result.name, &partition, replicas, cx) {
+                match plan_deletion(Viewer::of(request), &result.name, &partition, replicas, cx) {
                     Err(code) => entry.error_code = code.code(),
                     Ok(Action::Done(start)) => entry.low_watermark = start.get(),
                     Ok(Action::AwaitFollowers(log, to)) => {
@@ -123,12 +124,13 @@ impl Queries {
 }
 
 fn plan_deletion(
+    viewer: Viewer<'_>,
     topic: &str,
     partition: &DeleteRecordsPartition,
     replicas: &Replicas,
     cx: &Context<'_>,
 ) -> Result<Action, ErrorCode> {
-    let log = locate(cx.image, TopicRef::Name(topic), partition.partition_index)?;
+    let log = locate_for(viewer, cx.image, TopicRef::Name(topic), partition.partition_index)?;
     if let Some(internal) = InternalTopic::by_name(topic, cx.config) {
         return Err(internal.delete_records_error());
     }

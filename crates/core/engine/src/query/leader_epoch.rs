@@ -9,7 +9,7 @@ use ottla_protocol::messages::offset_for_leader_epoch_request::OffsetForLeaderPa
 use ottla_protocol::messages::offset_for_leader_epoch_response::{EpochEndOffset, OffsetForLeaderTopicResult};
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
-use crate::metadata::{Image, TopicRef, locate};
+use crate::metadata::{Image, TopicRef, Viewer, locate_for};
 use crate::peer::COMMITTED_END_TAG;
 use crate::replica::Replicas;
 
@@ -29,9 +29,10 @@ pub(crate) fn offset_for_leader_epoch(
     image: &Image,
 ) -> OffsetForLeaderEpochResponse {
     let is_inspection = body.replica_id == DEBUGGING_REPLICA_ID;
+    let viewer = if is_inspection { Viewer::Broker } else { Viewer::Client };
     let topics = body.topics.into_iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|requested| {
-            let log = locate(image, TopicRef::Name(&topic.topic), requested.partition);
+            let log = locate_for(viewer, image, TopicRef::Name(&topic.topic), requested.partition);
             let found = log.and_then(|log| {
                 if is_inspection {
                     inspect(log, requested, replicas, is_lost(log))

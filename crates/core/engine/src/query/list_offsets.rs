@@ -28,8 +28,8 @@ use super::{Queries, ResponseIndex};
 use crate::context::Context;
 use crate::effect::Effect;
 use crate::event::Isolation;
-use crate::input::RequestId;
-use crate::metadata::{TopicRef, locate};
+use crate::input::Request;
+use crate::metadata::{TopicRef, Viewer, locate_for};
 use crate::replica::{FetchIsolation, Replica, Replicas};
 
 // The other special timestamps in the table above.
@@ -62,15 +62,16 @@ impl Queries {
     /// Starts a ListOffsets request.
     pub(crate) fn list_offsets(
         &mut self,
-        id: RequestId,
-        version: i16,
+        request: &Request,
         body: ListOffsetsRequest,
         replicas: &Replicas,
         cx: &mut Context<'_>,
     ) {
+        let id = request.id;
         let isolation = if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted };
         let options = LookupOptions {
-            version,
+            version: request.version,
+            viewer: if body.replica_id == CONSUMER_REPLICA_ID { Viewer::of(request) } else { Viewer::Broker },
             isolation,
             reads_uncommitted: body.replica_id != CONSUMER_REPLICA_ID,
             is_debugging: body.replica_id == DEBUGGING_REPLICA_ID,
@@ -129,7 +130,8 @@ impl Queries {
     }
 }
 
-struct LookupOptions {
+struct LookupOptions<'a> {
+    viewer: Viewer<'a>,
     version: i16,
     isolation: Isolation,
     /// Whether the client may see offsets above the high watermark. True for followers and debugging tools.
@@ -137,7 +139,7 @@ struct LookupOptions {
     is_debugging: bool,
 }
 
-impl LookupOptions {
+impl LookupOptions<'_> {
     /// Responses include the leader epoch in version 4 and later.
     const fn supports_leader_epoch(&self) -> bool {
         self.version >= 4
@@ -150,7 +152,7 @@ impl LookupOptions {
         replicas: &'a Replicas,
         cx: &Context<'_>,
     ) -> Result<Lookup<'a>, ErrorCode> {
-        let log = locate(cx.image, TopicRef::Name(topic), partition.partition_index)?;
+        let log = locate_for(self.viewer, cx.image, TopicRef::Name(topic), partition.partition_index)?;
         let epoch = LeaderEpoch::from_wire(partition.current_leader_epoch);
         let replica =
             if self.is_debugging { replicas.get_readable(log, epoch) } else { replicas.get_leader(log, epoch) }?;

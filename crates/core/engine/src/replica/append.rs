@@ -71,18 +71,7 @@ impl Replica {
         done: &mut impl Extend<Completion>,
         effects: &mut Effects,
     ) -> Result<(), AppendError> {
-        self.check_leader(None)?;
-        if self.is_reopening() {
-            return Err(ErrorCode::KafkaStorageError.into());
-        }
-        // Reject the batch while this new leader is still writing batches that it fetched as a follower. This batch may
-        // duplicate one of them, which cannot be detected until they are written.
-        if self.in_flight.front().is_some_and(|oldest| oldest.is_fetched) {
-            return Err(ErrorCode::NotLeaderOrFollower.into());
-        }
-        if acks == Acks::All && !self.has_min_isr() {
-            return Err(ErrorCode::NotEnoughReplicas.into());
-        }
+        self.check_appendable(acks)?;
         let summary = batch.summary;
         let base_offset = self.next_offset;
         if expected_offset.is_some_and(|expected| expected != base_offset) {
@@ -135,6 +124,22 @@ impl Replica {
                 let batches = vec![PendingBatch { bytes: batch.bytes, summary, base_offset, leader_epoch }];
                 effects.push(Effect::Disk(DiskJob::Append(LogWrite { log: self.log, batches, now: now.wall })));
             }
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_appendable(&self, acks: Acks) -> Result<(), ErrorCode> {
+        self.check_leader(None)?;
+        if self.is_reopening() {
+            return Err(ErrorCode::KafkaStorageError);
+        }
+        // Reject the batch while this new leader is still writing batches that it fetched as a follower. This batch may
+        // duplicate one of them, which cannot be detected until they are written.
+        if self.in_flight.front().is_some_and(|oldest| oldest.is_fetched) {
+            return Err(ErrorCode::NotLeaderOrFollower);
+        }
+        if acks == Acks::All && !self.has_min_isr() {
+            return Err(ErrorCode::NotEnoughReplicas);
         }
         Ok(())
     }

@@ -46,6 +46,7 @@ mod remote;
 mod reopen;
 mod replicas;
 mod report;
+mod restore;
 #[cfg(test)]
 mod tests;
 mod throttle;

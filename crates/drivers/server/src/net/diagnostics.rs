@@ -137,6 +137,7 @@ fn problem_to_json(problem: &Problem, net: &Net) -> Value {
         Problem::CoordinatorFailed(it) => of_replica("coordinator_failed", it),
         Problem::ReplicaOffline(it) => of_replica("offline_replica", it),
         Problem::ReplicaWithdrawn(it) => of_replica("withdrawn_replica", it),
+        Problem::RestoreUnfinished(name) => ("restore_unfinished", Some(name.clone()), None),
         Problem::DeadLettersFailing(it) => of_share_partition("dead_letters_failing", it),
         Problem::ShareStateMissing(it) => of_share_partition("share_state_missing", it),
         Problem::RemoteStorageFailing(reason) => ("remote_storage_failing", None, Some(reason.to_string())),

@@ -57,6 +57,8 @@ pub(crate) struct Check<'a> {
     pub(crate) listener: ListenerType,
     /// `auto.create.topics.enable`.
     pub(crate) auto_creates_topics: bool,
+    /// Whether the client id is that of a topic restore.
+    pub(crate) is_restore: bool,
 }
 
 /// `Ok` if the rest of the request may be served. The optional function amends the response.

@@ -19,6 +19,10 @@ use crate::metadata::{TopicRef, names};
 
 impl Authorize for CreateTopicsRequest {
     fn authorize(&mut self, check: &mut Check<'_>) -> Verdict<Self> {
+        if check.is_restore {
+            // Fail before there is a topic that the restore may not fill.
+            check.guard.on_cluster(Alter)?;
+        }
         let access = check.guard.access;
         // A broker auto-creates topics under its own principal, so accept CLUSTER_ACTION in place of CREATE. This
         // grants nothing new, because CLUSTER_ACTION already allows sending an Envelope with any principal.

@@ -12,7 +12,7 @@ use crate::api::map_replica_moves;
 use crate::broker::shared::{BrokerState, Shared};
 use crate::context::Context;
 use crate::event::PartitionName;
-use crate::metadata::{TopicRef, locate};
+use crate::metadata::{TopicRef, Viewer, locate_for};
 
 /// The longest `<topic>-<partition>` that leaves room for `.<32 hex digits>-future` in a file name.
 const MAX_NAME_BYTES: usize = 255 - 40;
@@ -40,7 +40,7 @@ impl Moves {
             if !target.is_online {
                 return Err(ErrorCode::KafkaStorageError);
             }
-            let log = locate(cx.image, TopicRef::Name(topic), partition);
+            let log = locate_for(Viewer::Broker, cx.image, TopicRef::Name(topic), partition);
             let replica = log.ok().and_then(|log| shared.replicas.get(log));
             // A replica may stay in a cordoned directory, which is also how a move out of it is cancelled.
             if cordoned.contains(&target.id) && replica.is_none_or(|it| it.log_dir() != Some(target.id)) {

@@ -80,16 +80,14 @@ impl Broker {
     fn serve_from_replicas(&mut self, request: &Request, body: ReplicaBody, cx: &mut Context<'_>) {
         let id = request.id;
         match body {
-            ReplicaBody::Produce(body) => self.produces.begin(request, body, &self.shared.replicas, cx),
+            ReplicaBody::Produce(body) => self.produces.begin(request, body, &mut self.shared.replicas, cx),
             ReplicaBody::Fetch(body) => self.fetch(request, body, cx),
             ReplicaBody::ShareFetch(body) => self.shares.share_fetch(request, &body, &self.shared.replicas, cx),
             ReplicaBody::ShareAcknowledge(body) => {
                 self.shares.share_acknowledge(request, &body, &self.shared.replicas, cx)
             }
-            ReplicaBody::ListOffsets(body) => {
-                self.queries.list_offsets(id, request.version, body, &self.shared.replicas, cx)
-            }
-            ReplicaBody::DeleteRecords(body) => self.queries.delete_records(id, body, &self.shared.replicas, cx),
+            ReplicaBody::ListOffsets(body) => self.queries.list_offsets(request, body, &self.shared.replicas, cx),
+            ReplicaBody::DeleteRecords(body) => self.queries.delete_records(request, body, &self.shared.replicas, cx),
             ReplicaBody::DescribeLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Describe(body), cx),
             ReplicaBody::AlterReplicaLogDirs(body) => self.queries.log_dirs(id, LogDirsRequest::Alter(body), cx),
             ReplicaBody::OffsetForLeaderEpoch(body) => {

@@ -2,6 +2,7 @@
 //!
 //! Source: "Topic Configs" in the Kafka 4.4 documentation.
 
+pub mod restore;
 pub(super) mod schema_validation;
 
 use alloc::format;
@@ -16,7 +17,11 @@ pub(super) const COMPRESSION_TYPES: &[&str] = &["uncompressed", "zstd", "lz4", "
 
 /// The topic configs that Apache Kafka does not have. DescribeConfigs lists them only if they are set or requested by
 /// name, so that tools which copy all of a topic's configs to Apache Kafka keep working.
-pub const EXTENSIONS: &[ConfigKey] = schema_validation::KEYS;
+pub const EXTENSIONS: &[ConfigKey] = &{
+    let mut keys = [restore::KEY; schema_validation::KEYS.len() + 1];
+    keys.split_at_mut(schema_validation::KEYS.len()).0.copy_from_slice(schema_validation::KEYS);
+    keys
+};
 
 /// The only topic config that Apache Kafka does not document. It is listed only if it is set.
 pub(super) const INTERNAL_SEGMENT_BYTES: &str = "internal.segment.bytes";

@@ -20,7 +20,7 @@ use crate::event::Cause;
 use crate::group::offsets::{self, Admission, Offsets};
 use crate::group::share::Share;
 use crate::input::Request;
-use crate::metadata::{Image, TopicRef, locate};
+use crate::metadata::{Image, TopicRef, Viewer, locate};
 
 /// The first OffsetCommit version that supports member epochs (KIP-848).
 const FIRST_VERSION_WITH_EPOCHS: i16 = 9;
@@ -64,10 +64,14 @@ impl Groups<'_> {
         body: &OffsetCommitRequest,
         cx: &mut Context<'_>,
     ) -> Result<(), ErrorCode> {
-        self.check_commit(request.version, body, cx)?;
+        let viewer = Viewer::of(request);
+        // A restore does not compete with the group's members, because they cannot see its topic yet.
+        if !viewer.is_restore() || self.share_group_mut(&body.group_id).is_some() {
+            self.check_commit(request.version, body, cx)?;
+        }
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
         let Admission { response, records } =
-            offsets::admit(body, request.version, cx.image, max_metadata, cx.now.wall);
+            offsets::admit(body, request.version, viewer, cx.image, max_metadata, cx.now.wall);
         if records.is_empty() {
             cx.respond(request.id, response.into());
         } else {

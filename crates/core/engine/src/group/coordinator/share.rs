@@ -33,7 +33,7 @@ use crate::group::modern::{AnyGroup as _, Environment, Header, Outcome};
 use crate::group::share::{Share, ShareGroup};
 use crate::group::{GroupType, text_bytes};
 use crate::input::{Request, RequestId};
-use crate::metadata::{TopicRef, locate};
+use crate::metadata::{TopicRef, Viewer, locate_for};
 
 /// Responds with an error, and returns `false`, if the feature level turns share groups off.
 pub(super) fn check_enabled(request: &Request, body: &impl Api, cx: &mut Context<'_>) -> bool {
@@ -118,7 +118,7 @@ pub(super) fn alter_offsets(
     let mut start_offsets = OrdMap::new();
     let topics = body.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|it| {
-            let log = locate(cx.image, TopicRef::Name(&topic.topic_name), it.partition_index);
+            let log = locate_for(Viewer::of(request), cx.image, TopicRef::Name(&topic.topic_name), it.partition_index);
             start_offsets.extend(log.map(|log| (log, Offset::from_wire(it.start_offset))));
             let (partition_index, error_code) = (it.partition_index, log.err().map_or(0, ErrorCode::code));
             AlterShareGroupOffsetsResponsePartition { partition_index, error_code, ..Default::default() }

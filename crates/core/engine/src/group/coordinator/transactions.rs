@@ -22,7 +22,7 @@ use crate::coordinator::{Write, WriteKind};
 use crate::event::Cause;
 use crate::group::offsets::{self, Admission};
 use crate::input::{Request, RequestId};
-use crate::metadata::{Image, TopicIds, locate};
+use crate::metadata::{Image, TopicIds, Viewer, locate};
 use crate::replica::{Guard, Marker, MarkerSlot, Replicas, TransactionCheck};
 use crate::verifier::{ClientProtocol, Verdicts, Verification, VerificationError, Verifier, WriteRequest};
 
@@ -145,7 +145,7 @@ impl Groups<'_> {
         self.check_transactional_commit(&commit, commit_version, cx)?;
         let max_metadata = cx.config.groups.offset_metadata_max_bytes;
         let Admission { response, records } =
-            offsets::admit(&commit, commit_version, cx.image, max_metadata, cx.now.wall);
+            offsets::admit(&commit, commit_version, Viewer::Client, cx.image, max_metadata, cx.now.wall);
         if records.is_empty() {
             cx.respond(request.id, to_response(response, request.version).into());
             return Ok(());

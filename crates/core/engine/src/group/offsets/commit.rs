@@ -13,7 +13,7 @@ use ottla_protocol::messages::offset_commit_request::{OffsetCommitRequestPartiti
 use ottla_protocol::messages::offset_commit_response::{OffsetCommitResponsePartition, OffsetCommitResponseTopic};
 use ottla_protocol::messages::{OffsetCommitKey, OffsetCommitRequest, OffsetCommitResponse, OffsetCommitValue};
 
-use crate::metadata::{Image, TopicIds, locate};
+use crate::metadata::{Image, TopicIds, Viewer, locate_for};
 
 /// The result of validating a request.
 #[derive(Debug, Clone, PartialEq)]
@@ -30,6 +30,7 @@ pub struct Admission {
 pub fn admit(
     request: &OffsetCommitRequest,
     version: i16,
+    viewer: Viewer<'_>,
     image: &Image,
     max_metadata: u32,
     now: Timestamp,
@@ -40,7 +41,7 @@ pub fn admit(
     for topic in &request.topics {
         let named = TopicIds::OFFSET_COMMIT.topic(version, &topic.name, topic.topic_id);
         let partition = |partition: &OffsetCommitRequestPartition| {
-            let located = locate(image, named, partition.partition_index)?;
+            let located = locate_for(viewer, image, named, partition.partition_index)?;
             let metadata = partition.committed_metadata.clone().unwrap_or_default();
             if metadata.encode_utf16().count() > max_metadata as usize {
                 return Err(ErrorCode::OffsetMetadataTooLarge);

@@ -24,7 +24,7 @@ use ottla_protocol::messages::{OffsetFetchRequest, OffsetFetchResponse};
 
 use super::{Committed, Offsets};
 use crate::api::{MAX_OFFSET_FETCH_BYTES, offset_entry_bytes, single_group_offsets, to_batched_group};
-use crate::metadata::{Image, TopicIds};
+use crate::metadata::{Image, TopicIds, Viewer};
 
 const FIRST_VERSION_WITH_GROUPS: i16 = 8;
 
@@ -163,7 +163,7 @@ fn all_topic_offsets(name: &str, version: i16, image: &Image, offsets: &Offsets)
     let partitions: Vec<_> = partitions
         .filter_map(|partition| Some(partition_result(partition.get(), Some(offsets.get(name, id, *partition)?), 0)))
         .collect();
-    if partitions.is_empty() || (is_by_id && id.is_none()) {
+    if partitions.is_empty() || !Viewer::Client.sees(image, name) || (is_by_id && id.is_none()) {
         return None;
     }
     Some(OffsetFetchResponseTopics {

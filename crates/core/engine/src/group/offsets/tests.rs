@@ -16,6 +16,7 @@ use ottla_protocol::messages::{
 use super::{Admission, Offsets, Retention, admit, fetch_response};
 use crate::api::Api as _;
 use crate::metadata::Image;
+use crate::metadata::Viewer;
 
 const ORDERS: Uuid = Uuid::from_u128(1 << 100);
 const RETURNS: Uuid = Uuid::from_u128(2 << 100);
@@ -85,7 +86,7 @@ fn replayed(offsets: &mut Offsets, records: Vec<GroupRecord>) {
 fn committed(image: &Image, requests: Vec<OffsetCommitRequest>) -> Offsets {
     let mut offsets = Offsets::default();
     for request in requests {
-        replayed(&mut offsets, admit(&request, 9, image, 4096, NOW).records);
+        replayed(&mut offsets, admit(&request, 9, Viewer::Client, image, 4096, NOW).records);
     }
     offsets
 }
@@ -140,7 +141,7 @@ fn commit_validates_each_partition_independently() {
     ]);
     let rejected = request.error_response(9, &ErrorCode::IllegalGeneration.into());
     assert!(rejected.topics.iter().flat_map(|topic| &topic.partitions).all(|partition| partition.error_code == 22));
-    let admission = admit(&request, 9, &both(), 4, NOW);
+    let admission = admit(&request, 9, Viewer::Client, &both(), 4, NOW);
     assert_eq!(codes(&admission), [vec![0, 3, 12], vec![3], vec![0]]);
     let mut offsets = Offsets::default();
     replayed(&mut offsets, admission.records);
@@ -154,7 +155,7 @@ fn commit_validates_each_partition_independently() {
 fn version_10_identifies_topics_by_id() {
     let unknown = Uuid::from_u128(9 << 100);
     let request = commit(&[("", ORDERS, &[(0, 17, ""), (7, 1, "")]), ("", unknown, &[(0, 1, "")])]);
-    let admission = admit(&request, 10, &both(), 4096, NOW);
+    let admission = admit(&request, 10, Viewer::Client, &both(), 4096, NOW);
     assert_eq!(codes(&admission), [vec![0, 3], vec![100]]);
     assert_eq!(admission.response.topics[0].topic_id, ORDERS);
     let mut offsets = Offsets::default();
@@ -207,7 +208,7 @@ fn offsets_do_not_apply_to_a_recreated_topic() {
 fn cleanup_of_a_deleted_topic_keeps_the_pending_offsets_of_its_successor() {
     let mut offsets = committed(&both(), vec![commit(&[("orders", Uuid::ZERO, &[(0, 17, ""), (1, 18, "")])])]);
     let pending = commit(&[("orders", Uuid::ZERO, &[(0, 3, "")])]);
-    for record in admit(&pending, 9, &image(&[("orders", RETURNS)]), 4096, NOW).records {
+    for record in admit(&pending, 9, Viewer::Client, &image(&[("orders", RETURNS)]), 4096, NOW).records {
         let GroupRecord::OffsetCommit(key, Some(value)) = record else { panic!("unexpected record") };
         offsets.replay_pending(ProducerId::new(1), &key, value, Offset::new(1));
     }

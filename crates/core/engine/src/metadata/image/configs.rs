@@ -6,6 +6,7 @@ use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 
 use crate::config::ConfigMap;
+use crate::config::topic::restore::RESTORE_ID;
 
 /// The resource types that can have dynamic configs, with Kafka's codes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -89,6 +90,8 @@ impl ConfigResource {
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Configs {
     resources: OrdMap<ConfigResource, ConfigMap>,
+    /// `ottla.restore.id` by topic name. Every read and write consults this index, which is usually empty.
+    restore_ids: OrdMap<String, String>,
 }
 
 impl Configs {
@@ -104,7 +107,24 @@ impl Configs {
         self.resources.iter()
     }
 
+    /// Returns a topic's `ottla.restore.id`, which it has only while it is being restored.
+    #[must_use]
+    pub fn restore_id(&self, topic: &str) -> Option<&str> {
+        self.restore_ids.get(topic).map(String::as_str)
+    }
+
+    /// Iterates over the names of the topics that are being restored.
+    pub(crate) fn restoring_topics(&self) -> impl Iterator<Item = &str> {
+        self.restore_ids.keys().map(String::as_str)
+    }
+
     pub(super) fn set(&mut self, resource: ConfigResource, key: String, value: Option<String>) {
+        if resource.kind == ResourceType::Topic && key == RESTORE_ID {
+            match &value {
+                Some(id) => self.restore_ids.insert(resource.name.clone(), id.clone()),
+                None => self.restore_ids.remove(&resource.name),
+            };
+        }
         match value {
             Some(value) => {
                 self.resources.entry(resource).or_default().insert(key, value);
@@ -120,6 +140,9 @@ impl Configs {
     }
 
     pub(super) fn remove(&mut self, resource: &ConfigResource) {
+        if resource.kind == ResourceType::Topic {
+            self.restore_ids.remove(&resource.name);
+        }
         self.resources.remove(resource);
     }
 }

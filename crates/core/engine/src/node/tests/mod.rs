@@ -23,6 +23,7 @@ mod share_state;
 mod splitting;
 mod streams_groups;
 mod takeover;
+mod topic_restore;
 mod transactions;
 
 use alloc::vec;

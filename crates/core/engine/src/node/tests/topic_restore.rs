@@ -1,0 +1,236 @@
+//! Tests of a topic that is being restored into a running cluster.
+
+use alloc::string::ToString as _;
+use alloc::vec;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_access::acl::{CLUSTER_NAME, Operation, ResourceType};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::log::DiskJob;
+use ottla_protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use ottla_protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
+use ottla_protocol::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
+use ottla_protocol::messages::{
+    CreateTopicsRequest, DeleteRecordsRequest, DescribeTopicPartitionsRequest, FindCoordinatorRequest,
+    ListOffsetsRequest, MetadataRequest, ProduceRequest, WriteTxnMarkersRequest,
+};
+use ottla_protocol::records::patch;
+
+use super::authorization::allow;
+use super::driver::{TestNode, batch, values};
+use super::groups::{code, code_of, commit_of, committed, stable_single_member};
+use super::{bytes, fetch, partitions, produce, produced};
+use crate::config::STANDARD_AUTHORIZER;
+use crate::config::topic::restore::{PREVIOUS_END_TAG, RESTORE_ID};
+use crate::effect::Effect;
+use crate::metadata::tests::driver::{alter_config_request, config};
+use crate::metadata::topic_config;
+use crate::problem::Problem;
+
+const RESTORE: &str = "ottla-restore:1";
+const UNKNOWN: ErrorCode = ErrorCode::UnknownTopicOrPartition;
+
+/// Returns a node whose client is restoring the topic `orders`.
+fn node() -> TestNode {
+    let mut m = TestNode::with(&[
+        ("offsets.topic.num.partitions", "1"),
+        ("group.initial.rebalance.delay.ms", "0"),
+        ("authorizer.class.name", STANDARD_AUTHORIZER),
+        ("super.users", "User:ANONYMOUS"),
+    ]);
+    m.call(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
+    m.client_id = RESTORE;
+    m.create_topic("orders", 1, &[(RESTORE_ID, RESTORE)]);
+    m
+}
+
+/// Builds a batch of two records at each offset, in a leader epoch that the node has not reached.
+fn batches_at(base_offsets: &[i64]) -> Vec<u8> {
+    let mut all = Vec::new();
+    for offset in base_offsets {
+        let mut bytes = batch(&["a", "b"], None).to_vec();
+        patch(&mut bytes, Offset::new(*offset), LeaderEpoch::new(77)).unwrap();
+        all.extend(bytes);
+    }
+    all
+}
+
+fn append_request(previous_end: i64, batches: Vec<u8>) -> ProduceRequest {
+    let mut request = produce(-1, "orders", vec![(0, batches.into())]);
+    let tags = &mut request.topic_data[0].partition_data[0].unknown_tagged_fields;
+    tags.push(PREVIOUS_END_TAG, Bytes::copy_from_slice(&previous_end.to_be_bytes()));
+    request
+}
+
+fn append(m: &mut TestNode, previous_end: i64, batches: Vec<u8>) -> ErrorCode {
+    code(produced(m.request(12, append_request(previous_end, batches)))[0].error_code)
+}
+
+fn set_restore_id(m: &mut TestNode, value: Option<&str>) -> ErrorCode {
+    code(m.call(1, alter_config_request(2, "orders", RESTORE_ID, value)).responses[0].error_code)
+}
+
+fn publish(m: &mut TestNode) {
+    let id = m.log_id("orders", 0).topic_id.to_string();
+    assert_eq!(set_restore_id(m, Some(&id)), ErrorCode::None);
+}
+
+/// Returns the results of the requests that both a restore and an ordinary client send.
+fn shared_requests(m: &mut TestNode) -> [ErrorCode; 5] {
+    let topics = Some(vec![MetadataRequestTopic { name: Some("orders".into()), ..Default::default() }]);
+    let metadata = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() };
+    let partitions = vec![ListOffsetsPartition { timestamp: -1, current_leader_epoch: -1, ..Default::default() }];
+    let topics = vec![ListOffsetsTopic { name: "orders".into(), partitions, ..Default::default() }];
+    let list = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+    let partitions = vec![DeleteRecordsPartition::default()];
+    let topics = vec![DeleteRecordsTopic { name: "orders".into(), partitions, ..Default::default() }];
+    let trim = DeleteRecordsRequest { topics, ..Default::default() };
+    [
+        code(m.call(12, metadata).topics[0].error_code),
+        code(m.call(7, list).topics[0].partitions[0].error_code),
+        code(m.call(2, trim).topics[0].partitions[0].error_code),
+        code_of(&m.request(8, commit_of("readers", 1))),
+        append(m, 0, batches_at(&[0])),
+    ]
+}
+
+fn assert_client_sees(m: &mut TestNode, is_visible: bool) {
+    m.client_id = "test";
+    let expected = if is_visible { ErrorCode::None } else { UNKNOWN };
+    assert_eq!(shared_requests(m), [expected; 5]);
+    assert_eq!(code(partitions(&m.call(12, fetch(0, 0, "orders", &[(0, 0)])))[0].error_code), expected);
+    let topic = WritableTxnMarkerTopic { name: "orders".into(), partition_indexes: vec![0], ..Default::default() };
+    let markers = vec![WritableTxnMarker { topics: vec![topic], ..Default::default() }];
+    let written = m.call(1, WriteTxnMarkersRequest { markers, ..Default::default() });
+    assert_eq!(code(written.markers[0].topics[0].partitions[0].error_code), expected);
+    let listed = m.call(12, MetadataRequest { topics: None, ..Default::default() }).topics;
+    assert_eq!(listed.iter().any(|it| it.name.as_deref() == Some("orders")), is_visible);
+    let listed = m.call(0, DescribeTopicPartitionsRequest::default()).topics;
+    assert_eq!(listed.iter().any(|it| it.name.as_deref() == Some("orders")), is_visible);
+    assert_eq!(m.node.problems().any(|it| matches!(it, Problem::RestoreUnfinished(_))), !is_visible);
+}
+
+#[test]
+fn a_topic_exists_either_for_its_restore_or_for_clients() {
+    let mut m = node();
+    assert_eq!(shared_requests(&mut m), [ErrorCode::None; 5]);
+    m.client_id = "ottla-restore:2";
+    assert_eq!(shared_requests(&mut m), [UNKNOWN; 5]);
+    assert_client_sees(&mut m, false);
+    m.restart();
+    assert_client_sees(&mut m, false);
+    publish(&mut m);
+    assert_client_sees(&mut m, true);
+    m.client_id = RESTORE;
+    assert_eq!(shared_requests(&mut m), [UNKNOWN; 5]);
+}
+
+#[test]
+fn deleting_an_unfinished_topic_frees_its_name() {
+    let mut m = node();
+    m.client_id = "test";
+    m.delete_topic("orders");
+    m.create_topic("orders", 1, &[]);
+    assert_client_sees(&mut m, true);
+}
+
+#[test]
+fn batches_keep_their_offsets_and_are_appended_once() {
+    let mut m = node();
+    assert_eq!(append(&mut m, 0, batches_at(&[10, 20])), ErrorCode::None);
+    assert_eq!(append(&mut m, 0, batches_at(&[10])), ErrorCode::None);
+    assert_eq!(append(&mut m, 12, batches_at(&[20, 22])), ErrorCode::None);
+    assert_eq!(append(&mut m, 25, batches_at(&[30])), ErrorCode::OffsetOutOfRange);
+    assert_eq!(append(&mut m, -1, batches_at(&[30])), ErrorCode::InvalidRequest);
+    let mut damaged = batches_at(&[30, 40]);
+    *damaged.last_mut().unwrap() ^= 1;
+    let truncated = damaged[..damaged.len() - 1].to_vec();
+    let misplaced = [&[23][..], &[30, 31], &[40, 30], &[-5], &[i64::MAX]].map(batches_at);
+    for invalid in misplaced.into_iter().chain([damaged, truncated]) {
+        assert_eq!(append(&mut m, 0, invalid), ErrorCode::InvalidRecord);
+    }
+    publish(&mut m);
+    let response = m.call(12, fetch(0, 0, "orders", &[(0, 0)]));
+    let offsets: Vec<_> = values(bytes(partitions(&response)[0])).into_iter().map(|(offset, _)| offset).collect();
+    assert_eq!(offsets, [10, 11, 20, 21, 22, 23]);
+    assert_eq!(m.log("orders", 0).derived.epochs().latest(), Some(m.leader_epoch("orders", 0)));
+}
+
+#[test]
+fn a_repeated_batch_waits_for_the_original() {
+    let mut m = node();
+    m.hold(|job| matches!(job, Effect::Disk(DiskJob::Append(_))));
+    m.send(12, append_request(0, batches_at(&[5])));
+    let repeated = m.send(12, append_request(0, batches_at(&[5])));
+    assert!(m.take_response(repeated).is_none());
+    m.release();
+    assert_eq!(produced(m.response(repeated))[0].error_code, 0);
+}
+
+#[test]
+fn only_the_topic_id_removes_the_restore_id_and_nothing_adds_it() {
+    let mut m = node();
+    let abandoned = m.log_id("orders", 0).topic_id.to_string();
+    m.delete_topic("orders");
+    m.create_topic("orders", 1, &[(RESTORE_ID, RESTORE)]);
+    for value in [None, Some(""), Some("ottla-restore:2"), Some(&*abandoned)] {
+        assert_eq!(set_restore_id(&mut m, value), ErrorCode::InvalidConfig);
+    }
+    publish(&mut m);
+    publish(&mut m);
+    assert_eq!(set_restore_id(&mut m, Some(RESTORE)), ErrorCode::InvalidConfig);
+}
+
+#[test]
+fn retention_and_compaction_start_with_the_publication() {
+    let mut m = node();
+    m.configure_topic("orders", "cleanup.policy", "compact,delete");
+    m.configure_topic("orders", "retention.bytes", "1");
+    let removals = |m: &TestNode| {
+        let image = m.node.image();
+        let log = topic_config(image, &config(&[]), image.topics.by_name("orders").unwrap()).log;
+        [log.cleanup_policy.compact, log.retention_bytes.is_some(), log.retention_ms.is_some()]
+    };
+    assert_eq!(removals(&m), [false; 3]);
+    publish(&mut m);
+    assert_eq!(removals(&m), [true; 3]);
+}
+
+#[test]
+fn a_restore_commits_for_a_group_with_members_until_the_publication() {
+    let mut m = node();
+    stable_single_member(&mut m);
+    assert_eq!(code_of(&m.request(8, commit_of("readers", 7))), ErrorCode::None);
+    publish(&mut m);
+    assert_eq!(code_of(&m.request(8, commit_of("readers", 3))), UNKNOWN);
+    assert_eq!(committed(&mut m, "readers"), Ok(7));
+}
+
+#[test]
+fn a_restore_needs_alter_on_the_cluster_and_an_ordinary_topic() {
+    let create = |m: &mut TestNode, name: &str| {
+        let config =
+            CreatableTopicConfig { name: RESTORE_ID.into(), value: Some(RESTORE.into()), ..Default::default() };
+        let topic = CreatableTopic {
+            name: name.into(),
+            num_partitions: 1,
+            replication_factor: 1,
+            configs: vec![config],
+            ..Default::default()
+        };
+        let request = CreateTopicsRequest { topics: vec![topic], timeout_ms: 1000, ..Default::default() };
+        code(m.call(7, request).topics[0].error_code)
+    };
+    let mut m = node();
+    allow(&mut m, Operation::All, ResourceType::Topic, "*");
+    assert_eq!(append(&mut m, 0, batches_at(&[0])), ErrorCode::ClusterAuthorizationFailed);
+    assert_eq!(create(&mut m, "other"), ErrorCode::ClusterAuthorizationFailed);
+    allow(&mut m, Operation::Alter, ResourceType::Cluster, CLUSTER_NAME);
+    assert_eq!(append(&mut m, 0, batches_at(&[0])), ErrorCode::None);
+    assert_eq!(create(&mut m, "other"), ErrorCode::None);
+    assert_eq!(create(&mut m, "__transaction_state"), ErrorCode::InvalidTopicException);
+}

@@ -1,0 +1,35 @@
+//! The Produce requests of a topic restore (ADR 0028).
+//!
+//! Their batches were validated when they were first produced, and need not meet the topic's current rules. They carry
+//! their offsets, so they need not wait for the connection's earlier requests either.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::validate::Admission;
+use super::{Produces, Slot, Stage};
+use crate::context::{Context, Timer};
+use crate::replica::{Completion, ProduceSlot, Replicas, Waiter};
+
+impl Produces {
+    /// Appends the admitted partitions of a request, of which there must be at least one.
+    pub(super) fn append_restored(&mut self, admission: Admission, replicas: &mut Replicas, cx: &mut Context<'_>) {
+        let Admission { mut pending, jobs } = admission;
+        let mut done = Vec::new();
+        for (slot, job) in core::mem::take(&mut pending.jobs).into_iter().zip(jobs) {
+            let Slot { log, expected_offset, .. } = pending.slots[slot];
+            let replica = log.and_then(|log| replicas.get_mut(log)).expect("admission has found the replica");
+            let previous_end = expected_offset.expect("admission requires the offset from a restore");
+            let waiter = Waiter::Produce(ProduceSlot { request: pending.id, slot });
+            let result = replica.append_restored(&job.records, previous_end, waiter, cx.now, &mut done, cx.effects);
+            if let Err(error) = result {
+                done.push(Completion { waiter, outcome: Err(error) });
+            }
+        }
+        let deadline = cx.now.mono.plus_ms(i64::from(pending.timeout_ms));
+        pending.stage = Stage::Appending { deadline: Some(deadline) };
+        cx.timers.set(deadline, Timer::Produce(pending.id));
+        self.pending.insert(pending.id, Box::new(pending));
+        self.complete(done, replicas, cx);
+    }
+}
