@@ -62,7 +62,7 @@ pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>
     // A log that has never had a record has neither segments to delete nor producers to expire.
     if replica.next_offset() > Offset::ZERO {
         let (now, producer_id_expiration_ms) = (cx.now.wall, cx.config.producer_id_expiration_ms);
-        let uploaded_end = if replica.is_tiered() { replica.uploaded_end() } else { Offset::ZERO };
+        let uploaded_end = if replica.is_tiered() { replica.stored_end() } else { Offset::ZERO };
         cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, uploaded_end }));
     }
     // Check before calling `get_mut`, which marks the replica as changed and makes the fetch sessions revisit it.

@@ -137,6 +137,8 @@ pub(crate) struct Replica {
     local_start: Offset,
     /// The log's remote segments; `None` until the broker has loaded their metadata.
     lineage: Option<Lineage>,
+    /// See [`Self::stored_end`].
+    found_end: Offset,
     /// The leader epoch in which this follower waits for the state at the end of the remote records.
     restart_epoch: Option<LeaderEpoch>,
     /// The latest leader epoch in which this replica has led and was not [behind remote storage](Self::awaits_tier).
@@ -216,6 +218,7 @@ impl Replica {
             log_start_offset: Offset::ZERO,
             local_start: Offset::ZERO,
             lineage: None,
+            found_end: Offset::ZERO,
             restart_epoch: None,
             tier_checked_epoch: LeaderEpoch::new(0),
             log_start_target: LogStartTarget::default(),

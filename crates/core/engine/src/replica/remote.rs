@@ -4,11 +4,12 @@
 //! covers them too, which is how a replica recognizes the segments of its own history.
 
 use alloc::boxed::Box;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::{DiskJob, LogPrefix, LogRead, LogRestart, OffsetQuery, Ticket};
-use ottla_protocol::remote::{Lineage, RemoteJob};
+use ottla_protocol::remote::{Lineage, RemoteJob, RemoteSegment};
 
 use super::Replica;
 use crate::effect::{Effect, Effects};
@@ -39,6 +40,18 @@ impl Replica {
 
     pub(crate) fn set_lineage(&mut self, lineage: Option<Lineage>) {
         self.lineage = lineage;
+        self.found_end = self.stored_end();
+    }
+
+    /// Returns the first local offset whose segment this broker has not found in its own store.
+    pub(crate) fn stored_end(&self) -> Offset {
+        self.found_end.max(self.local_log_start_offset()).min(self.uploaded_end())
+    }
+
+    pub(crate) fn on_segments_found(&mut self, segments: &[Arc<RemoteSegment>]) {
+        let links = self.lineage.iter().flat_map(|lineage| lineage.contiguous_from(self.stored_end()));
+        let found = links.take_while(|link| segments.iter().any(|segment| segment.id == link.segment.id));
+        self.found_end = found.filter(|link| link.is_whole()).last().map_or(self.found_end, |link| link.offsets.end);
     }
 
     /// Returns the first local offset that is not known to be in remote storage.

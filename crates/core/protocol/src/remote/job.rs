@@ -17,6 +17,8 @@ pub enum RemoteJob {
     /// Verify these records in the local log, and upload them. The second field is an earlier segment, if the log has
     /// one. The job then fails if the store has no segment of the partition, because it is probably the wrong store.
     Upload(Arc<RemoteSegment>, Option<Arc<RemoteSegment>>),
+    /// Check that the store has these segments of one partition, of which there is at least one.
+    Probe(Vec<Arc<RemoteSegment>>),
     /// Delete segments, or leave that to the backups that hold them.
     Delete(SegmentDeletion),
     /// Read batches into memory. The outcome is [`RemoteOutcome::Read`].

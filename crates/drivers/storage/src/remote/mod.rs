@@ -100,6 +100,7 @@ impl RemoteStorage {
             match job {
                 RemoteJob::Check { is_read_only } => self.check(is_read_only).await.map(done),
                 RemoteJob::Upload(segment, earlier) => self.upload(segment, earlier).boxed().await.map(done),
+                RemoteJob::Probe(segments) => self.probe(&segments).await.map(done),
                 RemoteJob::Delete(job) => self.delete(&job).boxed().await.map(done),
                 RemoteJob::Read(read, lineage) => {
                     self.as_reader(self.read(read, &lineage).boxed()).await.map(RemoteOutcome::Read)

@@ -60,6 +60,23 @@ impl RemoteStorage {
         self.bucket.put_bytes(&key(MANIFEST), manifest.encode().into()).await
     }
 
+    /// Fails if the store lacks one of the segments.
+    pub(super) async fn probe(&self, segments: &[Arc<RemoteSegment>]) -> Outcome<()> {
+        for segment in segments {
+            let manifest = key(&self.config.key_prefix, segment, MANIFEST);
+            if self.bucket.get(&manifest, Some(0..1)).await?.is_none() {
+                let reason = format!(
+                    "broker {} has uploaded it, but the store of broker {} does not have it. Check that \
+                     ottla.remote.storage.url names the same store on both. If it is lost, delete the records before \
+                     offset {}",
+                    segment.broker, self.config.node_id, segment.offsets.end
+                );
+                return Err(damaged(&manifest, reason));
+            }
+        }
+        Ok(())
+    }
+
     /// Fails if the store has neither this segment nor any other of its partition. An upload to a wrong URL or to an
     /// empty mount point would succeed, and the local copy of its records would then be deleted.
     async fn check_history(&self, segment: &RemoteSegment) -> Outcome<()> {

@@ -11,6 +11,7 @@ mod backups;
 mod deletions;
 mod ids;
 mod leftovers;
+mod probes;
 mod queue;
 mod restarts;
 mod segments;
@@ -39,7 +40,6 @@ use self::status::{Health, Operation};
 pub use self::status::{RemoteCounters, RemoteStatus, TieredPartition};
 use self::topic::MetadataTopic;
 use self::uploads::Upload;
-use super::retention;
 use crate::config::RemoteStorageConfig;
 use crate::context::{Context, RemoteTimer, Timer};
 use crate::effect::Effect;
@@ -72,6 +72,7 @@ pub(super) struct Remote {
     throttle: Throttle,
     /// When the latest timer that waits for `throttle` fires.
     quota_timer: Mono,
+    probes: JobQueue,
     deletions: JobQueue,
     leftovers: Leftovers,
     /// The leader epoch of each follower's download.
@@ -102,6 +103,9 @@ struct Task {
     retry_at: Mono,
     /// Delays the next download of the state at the end of the remote records, after one has failed.
     restart_backoff: Backoff,
+    /// Whether a [probe](probes) is running, and the delay after one has missed a segment.
+    is_probing: bool,
+    probe_backoff: Backoff,
 }
 
 impl Remote {
@@ -119,6 +123,7 @@ impl Remote {
             uploads: JobQueue::default(),
             throttle: Throttle::default(),
             quota_timer: Mono::default(),
+            probes: JobQueue::default(),
             deletions: JobQueue::default(),
             leftovers: Leftovers::default(),
             restarts: OrdMap::new(),
@@ -214,6 +219,7 @@ impl Remote {
         let RemoteReport { ticket, job, result } = report;
         match job {
             RemoteJob::Upload(segment, _) => self.on_uploaded(segment, result, cx),
+            RemoteJob::Probe(segments) => self.on_probed(segments, result, replicas, cx),
             RemoteJob::Delete(job) => self.on_deleted(job.segments[0].log, *ticket, result, cx),
             RemoteJob::LoadPrefix(segment) => self.on_prefix_loaded(segment.log, *ticket, result, replicas, cx),
             RemoteJob::BackUp(_) | RemoteJob::FindBackup(_) | RemoteJob::Heartbeat { .. } => {
@@ -250,6 +256,7 @@ impl Remote {
         // The backup comes first, because an upload uses the quota up as soon as it starts.
         self.flush_backup(replicas, cx);
         self.start_uploads(cx);
+        self.start_probes(replicas, cx);
         self.start_deletions(cx);
         self.leftovers.flush(&self.ids, cx);
         if self.ids.history().is_none()
@@ -314,7 +321,7 @@ impl Remote {
         if replica.is_leader() {
             self.check_tier(replica, cx);
         }
-        let (segments, uploaded_end) = (self.topic.segments.get(log), replica.uploaded_end());
+        let segments = self.topic.segments.get(log);
         let remote = replica.log_start_offset()..replica.local_log_start_offset();
         let lineage = self.topic.is_loaded(log).then(|| {
             let finished = segments.iter().flat_map(|segments| segments.in_state(SegmentState::CopyFinished));
@@ -338,9 +345,7 @@ impl Remote {
         replica.follow_log_start(cx.effects);
         let is_in_sync = cx.image.partition(log).is_some_and(|partition| partition.isr.contains(&cx.config.node_id));
         self.health.on_replica_changed(replica, is_in_sync && !replica.awaits_tier(), cx);
-        if replica.uploaded_end() > uploaded_end {
-            retention::apply_to(log, replicas, cx);
-        }
+        self.advance_probe(replica);
         match gap {
             Some(gap) => {
                 let (first, last) = (gap.start, gap.end.get() - 1);

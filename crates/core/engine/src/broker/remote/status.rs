@@ -74,6 +74,7 @@ pub(super) enum Operation {
     /// Finding a segment for each remote offset.
     Lineage,
     Upload,
+    Probe,
     Delete,
     Restart,
     Read,
@@ -130,6 +131,7 @@ impl Health {
         let reason: Arc<str> = match operation {
             Operation::Metadata | Operation::Lineage | Operation::Read => reason.into(),
             Operation::Upload => format!("cannot upload a segment: {reason}").into(),
+            Operation::Probe => format!("cannot delete local segments: {reason}").into(),
             Operation::Delete => format!("cannot delete remote segments: {reason}").into(),
             Operation::Restart => format!("cannot continue after the remote records: {reason}").into(),
         };
@@ -176,6 +178,7 @@ impl Health {
         let RemoteStatus { uploads, reads, deletions, restarts, backups, .. } = &mut self.status;
         let (counters, subject) = match job {
             RemoteJob::Check { .. } => return self.on_checked(result, cx),
+            RemoteJob::Probe(_) => return,
             RemoteJob::Upload(segment, _) => (uploads, Some((segment.log, Operation::Upload))),
             RemoteJob::Delete(job) => (deletions, Some((job.segments[0].log, Operation::Delete))),
             RemoteJob::LoadPrefix(segment) => (restarts, Some((segment.log, Operation::Restart))),

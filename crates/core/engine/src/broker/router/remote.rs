@@ -52,6 +52,7 @@ impl Broker {
             RemoteJob::LoadPrefix(_)
             | RemoteJob::Check { .. }
             | RemoteJob::Upload(..)
+            | RemoteJob::Probe(_)
             | RemoteJob::Delete(_)
             | RemoteJob::FindBackup(_)
             | RemoteJob::Heartbeat { .. } => {}
