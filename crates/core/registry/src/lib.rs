@@ -17,6 +17,7 @@ mod config;
 mod content;
 mod decision;
 mod error;
+mod issued_ids;
 mod metadata;
 mod node;
 mod record;
@@ -30,6 +31,7 @@ pub mod validation;
 
 pub use access::{Access, Permission};
 pub use decision::Decision;
+pub use issued_ids::IssuedSchemaIds;
 pub use node::NodeSettings;
 pub use record::{Change, DecodeError, LogRecord};
 pub use request::{HttpRequest, MAX_BODY_BYTES, Request};

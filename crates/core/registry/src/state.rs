@@ -39,6 +39,8 @@ pub struct State {
     orphans: OrdSet<Key>,
     /// The contexts whose highest id would be lost by compaction.
     unrecorded_max_ids: OrdSet<String>,
+    /// No context issues an id up to this one. A restore writes it as the marker of the global context.
+    reserved_id: i32,
     /// The number of records applied. It orders records, but differs between nodes and must not be exposed.
     sequence: u64,
     counts: Counts,
@@ -180,6 +182,11 @@ impl State {
     /// Returns the highest id that a context has ever had, or 0.
     pub(crate) fn max_id(&self, context: &str) -> i32 {
         self.context(context).map_or(0, |context| context.max_id)
+    }
+
+    /// Returns the id of a context's next new schema, if one is left.
+    pub(crate) fn next_id(&self, context: &str) -> Option<i32> {
+        self.max_id(context).max(self.reserved_id).checked_add(1)
     }
 }
 

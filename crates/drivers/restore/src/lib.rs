@@ -5,6 +5,7 @@
 
 mod error;
 mod plan;
+mod records;
 mod run;
 mod store;
 

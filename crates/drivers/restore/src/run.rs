@@ -7,17 +7,18 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_collections::OrdMap;
 use ottla_engine::metadata::{METADATA_TOPIC, Topic, topic_config};
 use ottla_engine::restore::{BROKER_EPOCH, IssuedIds, RestoredPartition, SNAPSHOT, Source, Target};
-use ottla_protocol::ids::{Offset, Timestamp};
+use ottla_protocol::ids::{Timestamp, Uuid};
 use ottla_protocol::log::{LogId, LogOpen, LogWrite, PendingBatch, StorageError};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
-use ottla_protocol::remote::{HistoryId, RemoteSegment, SegmentState, metadata_partition};
+use ottla_protocol::remote::{HistoryId, RemoteSegment};
 use ottla_storage::LogManager;
 use ottla_storage::remote::{At, PartitionPlan, RemoteStorage, RestoredLog};
 
 use crate::CONCURRENT_PARTITIONS;
 use crate::error::{RestoreError, refuse};
 use crate::plan::Restore;
-use crate::store::list;
+use crate::records::{Record, list_segments};
+use crate::store::{Listing, list};
 
 /// The choices of the operator.
 #[derive(Debug, Clone, Copy)]
@@ -76,8 +77,14 @@ impl Restore {
         let metadata_log_dir = logs.open(&open)?.log_dir;
         // A directory id is random, and the same for all attempts in that directory.
         let history = HistoryId(metadata_log_dir);
-        let issued = self.find_issued_ids(logs.cluster_id(), history).await?;
-        let source = self.source.with_history(history).or_else(refuse)?;
+        let backups = self.list_backups().await?;
+        let issued = self.find_issued_ids(&backups, logs.cluster_id(), history)?;
+        let mut source = self.source.with_history(history).or_else(refuse)?;
+        // The source may have created the topic, and issued schema ids, after the restore point.
+        if self.config.registry.is_enabled {
+            let topic_id = Uuid::from_u128(metadata_log_dir.as_u128() ^ 1);
+            source.add_registry_topic(&self.registry_topic(), topic_id).or_else(refuse)?;
+        }
         let attempt = Attempt { restore: self, host, source, issued };
         let segments: Vec<_> = self.partitions.iter().flat_map(|(_, plan)| plan.segments()).cloned().collect();
 
@@ -95,7 +102,10 @@ impl Restore {
             return Err(RestoreError::Loss);
         }
         attempt.restore_partitions(&attempt.empty_partitions(&restored), &mut restored, &mut |_, _, _| {}).await?;
-        attempt.list_segments(&segments, history, &mut restored)?;
+        let mut records = list_segments(&segments, attempt.source.image(), self.config.node_id, host.now);
+        records.extend(self.skip_schema_ids(&backups, attempt.source.image()).await?);
+        records.extend(self.repair_share_groups(host.now).await?);
+        attempt.append(records, &mut restored)?;
         if options.is_source_gone {
             self.hold_segments(&segments, history, host).await?;
         }
@@ -115,19 +125,28 @@ impl Restore {
         Ok(logs.stop(BROKER_EPOCH)?)
     }
 
-    /// Returns the highest ids in all backups of the store. They include those that the source has issued after the
-    /// restore point, and those of its other restores. Fails if the new cluster's own id is taken.
-    async fn find_issued_ids(&self, cluster_id: &str, history: HistoryId) -> Result<IssuedIds, RestoreError> {
+    async fn list_backups(&self) -> Result<Vec<Listing>, RestoreError> {
         let mut backups = self.backup.others().await?;
         backups.push(self.backup.clone());
+        list(backups).await
+    }
+
+    /// Returns the highest ids in all backups of the store. They include those that the source has issued after the
+    /// restore point, and those of its other restores. Fails if the new cluster's own id is taken.
+    fn find_issued_ids(
+        &self,
+        backups: &[Listing],
+        cluster_id: &str,
+        history: HistoryId,
+    ) -> Result<IssuedIds, RestoreError> {
         let mut issued = IssuedIds::default();
         issued.add(self.point.leader_epochs(), self.point.next_producer_id());
-        for listing in list(backups).await? {
+        for listing in backups {
             let is_own = listing.latest.as_ref().is_some_and(|latest| latest.history() == Some(history));
             if listing.backup.cluster_id() == cluster_id && !is_own {
                 return Err(Self::taken_id_error(cluster_id));
             }
-            if let Some(latest) = listing.latest {
+            if let Some(latest) = &listing.latest {
                 issued.add(latest.leader_epochs(), latest.next_producer_id());
             }
         }
@@ -216,32 +235,22 @@ impl Attempt<'_> {
         partitions
     }
 
-    /// Writes the records of `__remote_log_metadata`.
-    fn list_segments(
-        &self,
-        segments: &[Arc<RemoteSegment>],
-        HistoryId(topic_id): HistoryId,
-        restored: &mut Restored,
-    ) -> Result<(), StorageError> {
+    /// Appends and commits records.
+    fn append(&self, records: Vec<Record>, restored: &mut Restored) -> Result<(), StorageError> {
         let Host { logs, now, .. } = self.host;
-        let count = restored.keys().filter(|log| log.topic_id == topic_id).count();
-        for segment in segments {
-            let log = LogId { topic_id, partition: metadata_partition(segment.log, count) };
-            let partition = restored.get_mut(&log).expect("the topic of the history has been restored");
+        let mut ends = OrdMap::new();
+        for Record { log, key, value } in records {
+            let partition = restored.get_mut(&log).expect("all partitions have been restored");
             let mut batch = BatchBuilder::new();
-            for state in [SegmentState::CopyStarted, SegmentState::CopyFinished] {
-                let value = segment.to_record(state, self.restore.config.node_id, *now, SNAPSHOT.end_offset);
-                batch.push(&NewRecord { timestamp: *now, key: None, value: Some(&value), headers: &[] });
-            }
+            batch.push(&NewRecord { timestamp: *now, key: key.as_deref(), value: value.as_deref(), headers: &[] });
             let batch = PendingBatch::parse(batch.build(), partition.end_offset, partition.leader_epoch);
             let batches = vec![batch.expect("the batch has just been built")];
             partition.end_offset = logs.append(&LogWrite { log, batches, now: *now })?.log_end_offset;
+            ends.insert(log, partition.end_offset);
         }
-        for (log, partition) in
-            restored.iter().filter(|(log, it)| log.topic_id == topic_id && it.end_offset > Offset::ZERO)
-        {
-            logs.flush(*log, partition.end_offset)?;
-            logs.update_high_watermark(*log, partition.end_offset);
+        for (log, end) in ends {
+            logs.flush(log, end)?;
+            logs.update_high_watermark(log, end);
         }
         Ok(())
     }

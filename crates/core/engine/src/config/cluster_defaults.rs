@@ -34,7 +34,7 @@ const CRITICAL: [&str; 15] = [
 ];
 
 /// The compared properties that are not the default of a topic config.
-const BROKER_PROPERTIES: [&str; 16] = [
+const BROKER_PROPERTIES: [&str; 17] = [
     "auto.create.topics.enable",
     "default.replication.factor",
     "delete.topic.enable",
@@ -43,6 +43,7 @@ const BROKER_PROPERTIES: [&str; 16] = [
     "offsets.retention.minutes",
     "offsets.topic.num.partitions",
     "offsets.topic.replication.factor",
+    "ottla.registry.topic",
     "producer.id.expiration.ms",
     "replica.lag.time.max.ms",
     "transaction.max.timeout.ms",

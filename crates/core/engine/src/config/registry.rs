@@ -27,6 +27,14 @@ pub struct RegistryConfig {
 impl RegistryConfig {
     /// The replication factor of the registry's topic, once there are enough brokers.
     pub const REPLICATION_FACTOR: i16 = 3;
+    /// Its configs. Losing an acknowledged record would let an id be issued twice, so every write is flushed and
+    /// replicated.
+    pub const TOPIC_CONFIGS: [(&str, &str); 4] = [
+        ("cleanup.policy", "compact"),
+        ("flush.messages", "1"),
+        ("min.insync.replicas", "2"),
+        ("unclean.leader.election.enable", "false"),
+    ];
 }
 
 impl Reader<'_> {

@@ -4,6 +4,7 @@
 
 mod issued;
 mod offsets;
+mod share_groups;
 
 use alloc::format;
 use alloc::string::{String, ToString as _};
@@ -15,13 +16,14 @@ use ottla_collections::OrdMap;
 use ottla_protocol::ids::{LeaderEpoch, NodeId, Offset, PartitionId, Timestamp, Uuid};
 use ottla_protocol::log::LogId;
 use ottla_protocol::messages::{
-    ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord,
+    ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord, RegisterBrokerRecord, TopicRecord,
 };
 use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC};
 
 pub use self::issued::IssuedIds;
+pub use self::share_groups::ShareGroups;
 use crate::config::{
-    BACKUP_REQUEST, NodeConfig, PURGE_REQUEST, Properties, REMOTE_STORAGE_READ_ONLY, cluster_defaults,
+    BACKUP_REQUEST, NodeConfig, PURGE_REQUEST, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults,
 };
 use crate::metadata::{ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, topic_config};
 use crate::raft::batches::{Content, VersionedRecord};
@@ -136,6 +138,22 @@ impl Source {
             image.replay(&record).map_err(|error| error.to_string())?;
         }
         Ok(Self { image })
+    }
+
+    /// Creates the schema registry's topic, unless it exists. The controller adds its other replicas as brokers join.
+    ///
+    /// # Errors
+    /// Returns the reason if the id is taken.
+    pub fn add_registry_topic(&mut self, name: &str, topic_id: Uuid) -> Result<(), String> {
+        if self.image.topics.by_name(name).is_some() {
+            return Ok(());
+        }
+        let records = [
+            TopicRecord { name: name.into(), topic_id, ..Default::default() }.into(),
+            PartitionRecord { partition_id: 0, topic_id, replicas: [0].into(), ..Default::default() }.into(),
+        ];
+        let configs = RegistryConfig::TOPIC_CONFIGS.map(|(key, value)| set(ConfigResource::topic(name), key, value));
+        records.iter().chain(&configs).try_for_each(|record| self.image.replay(record).map_err(|error| error.to_string()))
     }
 
     /// Returns the first leader epoch of a restored partition.

@@ -95,7 +95,7 @@ fn plan_registration(
             content.clone_from(&known.schema.content);
             known.id
         }
-        None => call.state.max_id(&call.subject.context).checked_add(1).ok_or_else(|| {
+        None => call.state.next_id(&call.subject.context).ok_or_else(|| {
             Code::NotPermitted.with(format!("Context '{}' has no ids left. Use a new context.", call.subject.context))
         })?,
     };

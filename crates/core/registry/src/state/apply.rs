@@ -12,7 +12,7 @@ use ottla_schema::wire::SchemaKey;
 use super::{Context, State, Version, Visibility};
 use crate::record::{Change, Key, Update, Value};
 use crate::stored_schema::StoredSchema;
-use crate::subject::SubjectName;
+use crate::subject::{GLOBAL_CONTEXT, SubjectName};
 
 impl State {
     /// Applies the next record of the log. Takes logarithmic time per affected version, and never parses a schema.
@@ -34,6 +34,7 @@ impl State {
             (Key::DeleteSubject(subject), Some(Value::Number(number))) => self.set_deletion(&subject, Some(number)),
             (Key::DeleteSubject(subject), _) => self.set_deletion(&subject, None),
             (Key::ClearSubject(scope), value) => self.set_clear(&scope, value.is_some().then_some(self.sequence)),
+            (Key::MaxId(context), Some(Value::Number(id))) if context == GLOBAL_CONTEXT => self.reserved_id = id,
             (Key::MaxId(context), Some(Value::Number(id))) => self.set_marker(&context, id),
             (Key::MaxId(context), _) => self.set_marker(&context, 0),
             // No flag is stored here: `is_declared` looks up the key in `spellings` and `orphans`.

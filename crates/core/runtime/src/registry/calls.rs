@@ -26,14 +26,6 @@ const BROKER_TIMEOUT_MS: i32 = 2_000;
 const FETCH_MAX_BYTES: i32 = 256 * 1024;
 const UNEXPECTED: &str = "a broker's response does not match the request";
 
-/// Losing an acknowledged record would let an id be issued twice, so every write is flushed and replicated.
-const CONFIGS: [(&str, &str); 4] = [
-    ("cleanup.policy", "compact"),
-    ("flush.messages", "1"),
-    ("min.insync.replicas", "2"),
-    ("unclean.leader.election.enable", "false"),
-];
-
 /// The part of the service that sends a request. Each needs its own connections, because requests may wait in a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Component {
@@ -142,7 +134,7 @@ pub(super) fn produced(reply: Reply) -> Result<(ErrorCode, String), String> {
 }
 
 pub(super) fn create_topic(component: Component, metadata: &Metadata, validate_only: bool) -> Call {
-    let configs = CONFIGS.map(|(name, value)| CreatableTopicConfig {
+    let configs = RegistryConfig::TOPIC_CONFIGS.map(|(name, value)| CreatableTopicConfig {
         name: name.to_owned(),
         value: Some(value.to_owned()),
         ..Default::default()

@@ -1,0 +1,40 @@
+//! Keeps a restored registry from issuing the schema ids of its source again (ADR 0026).
+//!
+//! Records elsewhere may have ids that the backup lacks. They must fail to decode, rather than get another schema.
+
+use ottla_collections::OrdMap;
+
+use crate::record::{Change, Key, LogRecord, Update, Value};
+use crate::subject::GLOBAL_CONTEXT;
+
+/// A context may have issued this many more ids than the backup shows.
+const SKIPPED_IDS: i32 = 100_000;
+
+/// The highest id of each context in the topics of one or more registries.
+#[derive(Debug, Default)]
+pub struct IssuedSchemaIds(OrdMap<String, i32>);
+
+impl IssuedSchemaIds {
+    /// Adds a record of a registry's topic. The order does not matter.
+    pub fn add(&mut self, key: &[u8], value: Option<&[u8]>) {
+        let Ok(Change(Some(Update { key, value: Some(value), .. }))) = Change::decode(key, value, 0) else { return };
+        let (context, id) = match (key, value) {
+            (Key::Schema(subject, _), Value::Schema { id, .. } | Value::Unreadable { id: Some(id), .. }) => {
+                (subject.context, id)
+            }
+            (Key::MaxId(context), Value::Number(id)) => (context, id),
+            _ => return,
+        };
+        let highest = self.0.entry(context).or_default();
+        *highest = id.max(*highest);
+    }
+
+    /// Returns the records after which a registry issues only much higher ids, also in contexts that it does not know.
+    #[must_use]
+    pub fn into_records(mut self) -> Vec<LogRecord> {
+        self.0.entry(GLOBAL_CONTEXT.to_owned()).or_default();
+        // A client can import any id, which must not leave its context without new ones.
+        let skip = |id: i32| id + SKIPPED_IDS.min((i32::MAX - id) / 2);
+        self.0.iter().map(|(context, id)| LogRecord::max_id(context, skip(*id))).collect()
+    }
+}
