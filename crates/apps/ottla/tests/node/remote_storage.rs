@@ -1,5 +1,7 @@
 //! Tiered storage, backups and `ottla restore`, with a directory as the store.
 
+mod disasters;
+
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -57,8 +59,12 @@ impl Site {
 
     /// Returns the exit code and all output of `ottla restore`.
     fn restore(&self, data: &str, args: &[&str]) -> (i32, String) {
-        let output = command(&["restore", &self.0.join("bucket"), "--data", &self.0.join(data)]).args(args).output();
-        let output = output.unwrap();
+        self.on_store(&["restore", "--data", &self.0.join(data)], args)
+    }
+
+    /// Returns the exit code and all output of a command that takes the store's URL.
+    fn on_store(&self, name: &[&str], args: &[&str]) -> (i32, String) {
+        let output = command(name).arg(self.0.join("bucket")).args(args).output().unwrap();
         (output.status.code().unwrap(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
     }
 
@@ -124,6 +130,8 @@ fn failed_checks(node: &Node) -> String {
 fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
     let site = Site::new();
     assert!(site.start_source().stop().success());
+    // The backup would hold the segments.
+    fs::remove_dir_all(site.0.join("bucket/ottla")).unwrap();
     // A tiered topic does not inherit compaction, which would end its tiering.
     let node = site.start("source", &["--set=log.cleanup.policy=compact,delete"]);
     wait_until(|| describe(&node, "tiered")["uploaded_end_offset"].as_i64() >= Some(20));
@@ -217,8 +225,9 @@ fn a_restored_cluster_has_the_same_offsets_and_modifies_the_store_only_once_the_
     assert_eq!(site.objects(), objects);
 
     assert_eq!(run(&node, &["config", "set", "--cluster", "ottla.remote.storage.read.only=false"]).0, 0);
-    wait_until(|| site.logs("/tiered-").is_empty());
     wait_until(|| site.restore("other", &["--dry-run"]).1.contains("several clusters"));
+    let later = site.objects();
+    assert!(objects.iter().all(|(path, size)| later.get(path) == Some(size)), "the source's backup holds its objects");
 }
 
 #[test]
@@ -226,24 +235,21 @@ fn a_restore_names_lost_records_and_finishes_only_if_their_loss_is_accepted() {
     let site = Site::new();
     let source = site.start_source();
     assert_eq!(run(&source, &["group", "seek", "g", "--create", "--topic", "plain", "--to", "@latest", "--yes"]).0, 0);
-    let id = run(&source, &["topic", "describe", "plain"]).1[0]["id"].as_str().unwrap().to_owned();
     assert_eq!(run(&source, &["user", "create", "alice", "--generate"]).0, 0);
     await_backup(&source);
     // A running cluster replaces a backup that has disappeared.
     source.signal(Signal::STOP);
     fs::rename(site.0.join("bucket/ottla"), site.0.join("deleted")).unwrap();
     source.signal(Signal::CONT);
-    source.lines.expect("has disappeared");
+    await_backup(&source);
     wait_until(|| site.restore("restored", &["--dry-run"]).0 == 0);
     source.kill();
 
-    let (dir, moved) = (site.logs(&id)[0].parent().unwrap().to_owned(), site.0.join("moved"));
-    fs::rename(&dir, &moved).unwrap();
-    assert!(site.restore("restored", &["--dry-run"]).1.contains("Lost: plain-0, all records"));
-    fs::rename(&moved, &dir).unwrap();
-    for part in site.logs(&id) {
-        fs::write(&part, vec![0; fs::read(&part).unwrap().len()]).unwrap();
+    // The batches of the groups are in the small packs.
+    for pack in site.logs("/logs/").iter().filter(|pack| fs::metadata(pack).unwrap().len() > 2_000_000) {
+        fs::write(pack, vec![0; fs::read(pack).unwrap().len()]).unwrap();
     }
+    assert!(site.on_store(&["backup", "verify"], &[]).1.contains("Damaged: "));
     let (code, output) = site.restore("restored", &[]);
     assert!(code == 1 && output.contains("Lost: plain-0, offsets 0 to 29"), "{output}");
     Process::start(&["--data", &site.0.join("restored")]).assert_fails(1, "unfinished restore");

@@ -153,7 +153,10 @@ impl Source {
             PartitionRecord { partition_id: 0, topic_id, replicas: [0].into(), ..Default::default() }.into(),
         ];
         let configs = RegistryConfig::TOPIC_CONFIGS.map(|(key, value)| set(ConfigResource::topic(name), key, value));
-        records.iter().chain(&configs).try_for_each(|record| self.image.replay(record).map_err(|error| error.to_string()))
+        records
+            .iter()
+            .chain(&configs)
+            .try_for_each(|record| self.image.replay(record).map_err(|error| error.to_string()))
     }
 
     /// Returns the first leader epoch of a restored partition.

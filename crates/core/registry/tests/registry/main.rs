@@ -15,6 +15,7 @@ mod log;
 mod modes;
 mod parameters;
 mod pitfalls;
+mod restore;
 mod tags;
 mod unreadable;
 mod verdicts;
