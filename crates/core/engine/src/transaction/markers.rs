@@ -21,8 +21,10 @@ use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
 use crate::event::PartitionName;
 use crate::leader_calls::CallItem;
-use crate::metadata::{Image, TopicRef, locate};
+use crate::metadata::{Image, OFFSETS_TOPIC, TopicRef, locate};
 use crate::peer::{CallId, Link};
+
+const IS_PREPARED: &str = "a transaction is prepared until its markers are written";
 
 /// The marker for one partition of a prepared transaction.
 #[derive(Debug)]
@@ -86,14 +88,25 @@ impl CallItem for PendingMarker {
 
 impl Transactions<'_> {
     /// Queues the markers of an id's prepared transaction.
+    ///
+    /// A backup restores whatever was written before an offset was committed (ADR 0026). With backups, a transaction
+    /// therefore commits its offsets after its records.
     pub(super) fn send_markers(&mut self, id: &Arc<str>, cx: &Context<'_>) {
         let entry = self.state.entries.get_mut(id).expect("the caller has looked the id up");
-        let prepared = entry.committed.as_ref().and_then(|it| Some((it, it.state.prepared_result()?)));
-        let (prepared, result) = prepared.expect("the caller has checked that the transaction is prepared");
-        entry.unwritten_markers = prepared.partitions.values().map(|ids| ids.len()).sum();
-        for (topic, partition) in
-            prepared.partitions.iter().flat_map(|(topic, ids)| ids.iter().map(move |id| (topic, id)))
-        {
+        let partitions = &entry.committed.as_ref().expect(IS_PREPARED).partitions;
+        entry.unwritten_markers = partitions.values().map(|ids| ids.len()).sum();
+        let offsets_markers = partitions.get(OFFSETS_TOPIC).map_or(0, |ids| ids.len());
+        let defers = cx.config.remote_storage.backup_interval_ms.is_some() && offsets_markers < entry.unwritten_markers;
+        entry.deferred_markers = if defers { offsets_markers } else { 0 };
+        self.queue_markers(id, &|topic| !defers || topic != OFFSETS_TOPIC);
+        self.complete_if_marked(id, cx);
+    }
+
+    fn queue_markers(&mut self, id: &Arc<str>, includes_topic: &dyn Fn(&str) -> bool) {
+        let prepared = self.state.entries.get(id).and_then(|entry| entry.committed.as_ref()).expect(IS_PREPARED);
+        let result = prepared.state.prepared_result().expect(IS_PREPARED);
+        let topics = prepared.partitions.iter().filter(|(topic, _)| includes_topic(topic));
+        for (topic, partition) in topics.flat_map(|(topic, ids)| ids.iter().map(move |id| (topic, id))) {
             self.shared.markers.push(PendingMarker {
                 shard: self.log,
                 coordinator_epoch: self.epoch,
@@ -104,21 +117,22 @@ impl Transactions<'_> {
                 partition: PartitionName { topic: topic.clone(), partition: *partition },
             });
         }
-        self.complete_if_marked(id, cx);
     }
 }
 
 impl TransactionCoordinator {
     /// Sends the queued markers.
     pub(crate) fn send_queued_markers(&mut self, cx: &mut Context<'_>) {
-        if !self.shared.markers.has_unsent() {
-            return;
-        }
-        for marker in self.shared.markers.send(cx) {
-            // The partition existed when it was added to the transaction, and this node's metadata is at least that
-            // recent. A partition that is missing from the metadata has therefore been deleted.
-            let is_deleted = marker.log(cx.image).is_none();
-            self.finish_attempt(marker, is_deleted, cx);
+        let mut has_new = self.shared.markers.has_unsent();
+        while core::mem::take(&mut has_new) {
+            for marker in self.shared.markers.send(cx) {
+                // The partition existed when it was added to the transaction, and this node's metadata is at least that
+                // recent. A partition that is missing from the metadata has therefore been deleted.
+                let is_deleted = marker.log(cx.image).is_none();
+                self.finish_attempt(marker, is_deleted, cx);
+                // That may have queued the deferred markers.
+                has_new |= is_deleted;
+            }
         }
     }
 
@@ -161,6 +175,8 @@ impl TransactionCoordinator {
             if entry.unwritten_markers == 0 {
                 shard.complete_if_marked(id, cx);
                 shard.resume(id, cx);
+            } else if entry.unwritten_markers == entry.deferred_markers {
+                shard.queue_markers(id, &|topic| topic == OFFSETS_TOPIC);
             }
         });
         result.expect("a shard drops its markers when it is unloaded");

@@ -51,6 +51,8 @@ pub(super) struct Entry {
     pub(super) is_writing: bool,
     /// How many markers of the prepared transaction are not acknowledged yet.
     pub(super) unwritten_markers: usize,
+    /// How many of those are for `__consumer_offsets`, and are sent only after the others.
+    pub(super) deferred_markers: usize,
     /// The operations that wait for a write or for markers, oldest first, each with its deadline.
     pub(super) parked: VecDeque<(Mono, Operation)>,
     /// The client that holds the current epoch, if it has contacted this coordinator.

@@ -147,7 +147,8 @@ impl TestNode {
                 Effect::Disk(job) => self.jobs.push(Effect::Disk(job.clone())),
                 Effect::CheckRecords(ticket, jobs) => self.jobs.push(Effect::CheckRecords(*ticket, jobs.clone())),
                 Effect::CheckConfigs(..) => panic!("the metadata tests cover connection configs"),
-                Effect::Remote(..) => panic!("the simulator covers remote storage"),
+                // The store never responds. The simulator covers remote storage.
+                Effect::Remote(..) => {}
                 Effect::Call(call) => self.jobs.push(Effect::Call(call.clone())),
             }
             self.seen.push(effect);

@@ -3,6 +3,7 @@
 use alloc::vec;
 
 use ottla_protocol::ErrorCode;
+use ottla_protocol::log::DiskJob;
 use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
 use ottla_protocol::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
@@ -10,7 +11,8 @@ use ottla_protocol::messages::txn_offset_commit_request::{
 use ottla_protocol::messages::{AddOffsetsToTxnRequest, OffsetFetchRequest, TxnOffsetCommitRequest};
 
 use super::super::groups::{code_of, commit_of, committed, delete, deleted, stable_single_member};
-use super::{ID, PROTOCOLS, Producer, Protocol, TestNode, code, log, test_node};
+use super::{ID, PROTOCOLS, Producer, Protocol, TestNode, code, is_marker_append, log, test_node};
+use crate::effect::Effect;
 
 const GROUP: &str = "readers";
 
@@ -143,5 +145,29 @@ fn a_producer_whose_consumer_left_the_generation_is_rejected() {
         let member_id = member_id.into();
         let request = TxnOffsetCommitRequest { member_id, generation_id_or_member_epoch, ..request(&producer, 5) };
         assert_eq!(send(&mut m, 5, request), expected);
+    }
+}
+
+#[test]
+fn with_backups_offsets_are_committed_only_after_the_records() {
+    for protocol in PROTOCOLS {
+        let mut m = test_node(&[("ottla.remote.storage.url", "/store"), ("ottla.backup.interval.ms", "1000")]);
+        let mut producer = Producer::init(&mut m, protocol);
+        producer.write(&mut m, &[0, 1]);
+        send_offset(&mut m, &producer, 5);
+        m.hold(|effect| {
+            let is_second = matches!(effect, Effect::Disk(DiskJob::Append(write)) if write.log.partition.get() == 1);
+            is_second && is_marker_append(effect)
+        });
+        producer.end(&mut m, true).unwrap();
+        assert_eq!([log(&m, "orders", 0), log(&m, "__consumer_offsets", 0)], ["dC", "d"]);
+        m.release();
+        assert_eq!(stable(&mut m), Ok(5));
+
+        producer.write(&mut m, &[0]);
+        send_offset(&mut m, &producer, 6);
+        m.delete_topic("orders");
+        producer.end(&mut m, true).unwrap();
+        assert!(log(&m, "__consumer_offsets", 0).ends_with('C'));
     }
 }
