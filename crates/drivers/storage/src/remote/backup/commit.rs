@@ -93,6 +93,7 @@ impl Commit {
             }
             let is_complete = leader.is_high_watermark_current
                 && copy.leader_epoch() == Some(leader.leader_epoch)
+                && !copy.current.header.is_stale
                 && copy.current.offsets().end >= leader.offsets.end
                 && (self.lost.is_empty() || copy.current.parts.iter().all(|part| !self.lost.contains(&part.pack)));
             if is_complete {

@@ -4,12 +4,13 @@ use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use ottla_collections::OrdSet;
+use ottla_protocol::ids::Offset;
 use ottla_protocol::log::LogId;
 use ottla_protocol::remote::{BackupTime, LogBackup};
 
 use super::catalog::Stamp;
 use super::download::within;
-use super::local::{Slice, View, read_batches, set_epochs};
+use super::local::{Slice, View, contradicts, read_batches, set_epochs};
 use super::manifest::{Baseline, LogCopy, LogManifest, Part};
 use super::packer::Packer;
 use crate::remote::RemoteStorage;
@@ -35,7 +36,7 @@ impl Copier<'_> {
     pub(super) fn has_work(&self, leader: &LogBackup, copy: &LogCopy) -> bool {
         let current = &copy.current;
         copy.leader != Some(self.leader_of(leader))
-            || current.offsets().end < leader.offsets.end
+            || current.offsets().end != leader.offsets.end
             || current.offsets().end < current.copied_end()
             || (leader.lineage.is_some() && current.header.uploaded_end < leader.uploaded_end.get())
             || (leader.lineage.is_none() && !current.segments.is_empty())
@@ -59,6 +60,11 @@ impl Copier<'_> {
         let mut copy = LogCopy { leader: Some(self.leader_of(leader)), ..old.clone() };
         for manifest in [&mut copy.current].into_iter().chain(&mut copy.rewrite) {
             view.reconcile(manifest, old.leader_epoch(), leader);
+            if let Some(&Part { end, last_batch: Some(expected), .. }) = manifest.parts.last() {
+                let check =
+                    self.storage.with_log(leader.log, move |log| Ok(contradicts(log, Offset::new(end), expected)));
+                manifest.header.is_stale |= check.await?;
+            }
             // Each replica compacts at its own times.
             if copy.leader != old.leader {
                 manifest.header.baseline = None;

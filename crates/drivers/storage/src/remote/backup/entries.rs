@@ -160,7 +160,10 @@ impl Backup {
     pub(super) fn catalog_damage(&self, head: Option<&Head>) -> StorageError {
         match head {
             Some(head) => damaged(&self.entry_key(head.number() + 1), "it is missing or has a wrong checksum"),
-            None => damaged(&self.key("catalog"), "it has no intact checkpoint"),
+            None => damaged(
+                &self.key("catalog"),
+                "it has no intact checkpoint. Put one back, or give the backup up with ottla backup delete",
+            ),
         }
     }
 

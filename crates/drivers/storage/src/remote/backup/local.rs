@@ -8,7 +8,7 @@ use ottla_protocol::log::{EpochCache, LogRead};
 use ottla_protocol::records::batches;
 use ottla_protocol::remote::LogBackup;
 
-use super::manifest::{LogManifest, Segment};
+use super::manifest::{LogManifest, Segment, fingerprint};
 use crate::log::{Destination, Log};
 use crate::remote::bucket::Outcome;
 
@@ -119,6 +119,14 @@ impl Slice {
         let is_last = end >= offsets.end && removals_before == removals_after;
         Ok(Self { batches: bytes, end, has_gaps, is_last, epochs, removals: removals_before..removals_after })
     }
+}
+
+/// Returns whether the last record below `end` is known to be in another batch than one with the `expected`
+/// fingerprint. A cluster that runs on old copies of its disks uses leader epochs twice, so those cannot show that.
+pub(super) fn contradicts(log: &Log, end: Offset, expected: u32) -> bool {
+    let Ok((bytes, _)) = read_batches(log, Offset::new(end.get() - 1)..log.offsets().end, 1) else { return false };
+    let Some(Ok(batch)) = batches(&bytes).next() else { return false };
+    batch.header().base_offset < end && fingerprint(batch.header()).is_some_and(|found| found != expected)
 }
 
 fn has_gaps(bytes: &[u8], mut next: Offset) -> bool {

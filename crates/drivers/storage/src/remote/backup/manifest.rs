@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ottla_protocol::ids::{LeaderEpoch, Offset};
 use ottla_protocol::log::EpochCache;
+use ottla_protocol::records::BatchHeader;
 use ottla_protocol::remote::RemoteSegment;
 use serde::{Deserialize, Serialize};
 
@@ -76,6 +77,8 @@ pub(super) struct Part {
     pub(super) crc32c: u32,
     pub(super) start: i64,
     pub(super) end: i64,
+    /// The [`fingerprint`] of its last batch.
+    pub(super) last_batch: Option<u32>,
     /// How often its batches have been merged.
     pub(super) level: u8,
 }
@@ -138,4 +141,10 @@ impl Part {
     pub(super) const fn range(&self) -> Range<u64> {
         self.position..self.position.saturating_add(self.size_bytes)
     }
+}
+
+/// Returns a value that is equal for the same batch on all replicas, or `None` if compaction has changed the batch.
+pub(super) fn fingerprint(header: &BatchHeader) -> Option<u32> {
+    let has_all_records = i64::from(header.record_count) == header.next_offset().get() - header.base_offset.get();
+    (has_all_records && header.delete_horizon().is_none()).then_some(header.crc)
 }

@@ -9,9 +9,10 @@ use std::sync::Arc;
 use bytes::{Bytes, BytesMut};
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::{NodeId, Offset, Uuid};
+use ottla_protocol::records;
 
 use super::Backup;
-use super::manifest::Part;
+use super::manifest::{Part, fingerprint};
 use crate::remote::bucket::Outcome;
 
 const PACKS: &str = "logs";
@@ -60,13 +61,23 @@ impl Packer {
     pub(super) fn add_part(&mut self, batches: Bytes, offsets: Range<Offset>, level: u8) -> Part {
         let size_bytes = batches.len() as u64;
         let crc32c = crc32c::crc32c(&batches);
+        let last_batch = records::batches(&batches).flatten().last().and_then(|last| fingerprint(last.header()));
         self.remaining_bytes = self.remaining_bytes.saturating_sub(size_bytes);
         let (pack, position) = if size_bytes >= self.pack_bytes / OWN_PACK_DIVISOR {
             (self.add_object(PACKS, "log", batches), 0)
         } else {
             self.add_to_shared(&batches)
         };
-        Part { pack, position, size_bytes, crc32c, start: offsets.start.get(), end: offsets.end.get(), level }
+        Part {
+            pack,
+            position,
+            size_bytes,
+            crc32c,
+            start: offsets.start.get(),
+            end: offsets.end.get(),
+            last_batch,
+            level,
+        }
     }
 
     pub(super) fn add_snapshot(&mut self, snapshot: Bytes) -> Arc<str> {

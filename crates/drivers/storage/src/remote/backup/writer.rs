@@ -117,7 +117,10 @@ impl RemoteStorage {
             let known = catalog.log(leader.log);
             let old = known.map(|log| Arc::clone(&log.copy)).unwrap_or_default();
             let is_deleted = known.is_none() && !is_metadata_newer;
-            if !is_deleted && old.leader_epoch() <= Some(leader.leader_epoch) && copier.has_work(leader, &old) {
+            // The copy's epoch is ahead of the metadata's only if the cluster runs on old copies of its disks.
+            let is_deposed = old.leader_epoch() > Some(leader.leader_epoch)
+                && known.is_some_and(|log| log.leader_epoch != leader.leader_epoch.get());
+            if !is_deleted && !is_deposed && copier.has_work(leader, &old) {
                 has_garbage |= copier.has_garbage(leader, &old);
                 work.push((leader, old, known.and_then(|log| log.stamp)));
             }

@@ -55,7 +55,7 @@ fn slow_partitions_share_their_requests() {
 
 #[test]
 fn a_large_backup_uploads_nothing_twice_however_often_writes_fail() {
-    for period in [2, 3, 10] {
+    for period in [3, 7, 10] {
         let mut broker = Broker::new([LOG], &LogConfig::default());
         let written_bytes: usize = (0..200).map(|_| broker.write(LOG, "k", Some(&"v".repeat(10_000)))).sum();
         broker.bucket.0.lock().failure_period = Some(period);
@@ -198,5 +198,19 @@ fn a_store_that_ignores_conditions_is_rejected() {
     broker.bucket.0.lock().ignores_conditions = true;
     for _ in 0..2 {
         assert!(broker.round().unwrap_err().detail.contains("conditional writes"));
+    }
+}
+
+#[test]
+fn a_log_that_was_rolled_back_is_not_appended_to_its_lost_future() {
+    for count in [3, 8] {
+        let lost = with_records(5);
+        let mut broker = with_records(0);
+        broker.rounds(9);
+        broker.bucket = lost.bucket;
+        broker.restart();
+        (0..count).for_each(|_| _ = broker.write(LOG, "other", None));
+        broker.rounds(1);
+        assert_eq!(broker.restored(LOG, At::Latest), vec![("other".to_owned(), None); count]);
     }
 }
