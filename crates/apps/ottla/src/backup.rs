@@ -74,7 +74,8 @@ async fn verify(args: &StoreArgs) -> anyhow::Result<()> {
         );
     }
     let id = backup.cluster_id().to_owned();
-    if Restore::plan(backup, config, At::Latest).await?.check_complete().is_err() {
+    let restore = Restore::plan(backup, config, At::Latest).await?;
+    if restore.check_complete().is_err() || restore.describe_lag().is_some() {
         bail!("all objects are intact, but the backup is incomplete; ottla restore --dry-run has the details");
     }
     let objects = plural(result.objects, "object");

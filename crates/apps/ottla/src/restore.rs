@@ -139,6 +139,9 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
     }
     let time = format_time(point.latest.wall.get());
     writeln!(out, "This is restore point {}, which has records up to {time}.", point.entry)?;
+    if let Some(lag) = restore.describe_lag() {
+        writeln!(out, "Warning: {lag}.")?;
+    }
     if let Some(damage) = &restore.damage {
         writeln!(out, "Lost: the later restore points: {damage}")?;
     }

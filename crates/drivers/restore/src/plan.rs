@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_engine::config::NodeConfig;
-use ottla_engine::metadata::Topic;
+use ottla_engine::metadata::{ConfigResource, Topic};
 use ottla_engine::restore::Source;
 use ottla_protocol::ids::Timestamp;
 use ottla_protocol::log::LogId;
@@ -13,6 +13,9 @@ use ottla_storage::remote::{At, Backup, PartitionPlan, RestorePoint};
 
 use crate::CONCURRENT_PARTITIONS;
 use crate::error::{RestoreError, refuse};
+
+/// An ordinary failover holds the backup back for less than this.
+const MIN_REPORTED_LAG_MS: i64 = 15_000;
 
 /// A restore point that has been read, and can be restored.
 #[derive(Debug)]
@@ -85,9 +88,20 @@ impl Restore {
         Ok(())
     }
 
-    /// Names the broker or the partition whose backup is the oldest.
+    /// Returns a warning if a part of the cluster had fallen behind by more than `ottla.backup.interval.ms`.
     #[must_use]
-    pub fn laggard(&self) -> String {
+    pub fn describe_lag(&self) -> Option<String> {
+        let summary = self.point.summary();
+        let lag_ms = summary.latest.clock_ms.saturating_sub(summary.complete?.clock_ms);
+        let configs = self.source.image().configs.get(&ConfigResource::cluster());
+        let interval_ms: i64 = configs.get("ottla.backup.interval.ms")?.trim().parse().ok()?;
+        (lag_ms > interval_ms.max(MIN_REPORTED_LAG_MS)).then(|| {
+            format!("the backup of {} is {} s behind, and so are the groups' offsets", self.laggard(), lag_ms / 1000)
+        })
+    }
+
+    /// Names the broker or the partition whose backup is the oldest.
+    fn laggard(&self) -> String {
         match self.point.summary().laggard {
             Some(Laggard::Broker(id)) => format!("broker {id}"),
             Some(Laggard::Partition(log)) => format!("{}-{}", self.point.topic_of(log).unwrap_or("?"), log.partition),

@@ -84,3 +84,45 @@ impl ShareGroups {
         created.chain(deleted).filter_map(encode).collect()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use ottla_protocol::ids::Uuid;
+    use ottla_protocol::messages::share_group_state_partition_metadata_value::TopicPartitionsInfo;
+    use ottla_protocol::messages::{
+        PartitionRecord, ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue, TopicRecord,
+    };
+
+    use super::*;
+
+    #[test]
+    fn exactly_the_initialized_partitions_have_a_state_after_the_repairs() {
+        let topic_id = Uuid::from_u128(9);
+        let mut image = Image::default();
+        for (name, topic_id) in [("jobs", topic_id), (SHARE_STATE_TOPIC, Uuid::from_u128(10))] {
+            image.replay(&TopicRecord { name: name.into(), topic_id, ..Default::default() }.into()).unwrap();
+            for partition_id in 0..3 {
+                let partition = PartitionRecord { partition_id, topic_id, replicas: vec![1], ..Default::default() };
+                image.replay(&partition.into()).unwrap();
+            }
+        }
+        let mut groups = ShareGroups::default();
+        let initialized_topics = vec![TopicPartitionsInfo { topic_id, partitions: vec![0, 1], ..Default::default() }];
+        let key = ShareGroupStatePartitionMetadataKey { group_id: "g".into(), ..Default::default() };
+        let value = ShareGroupStatePartitionMetadataValue { initialized_topics, ..Default::default() };
+        let (key, value) = GroupRecord::SharePartitions(key, Some(value)).to_key_value().unwrap();
+        groups.add(OFFSETS_TOPIC, &key, value.as_deref());
+        for partition in [1, 2] {
+            let key = ShareSnapshotKey { group_id: "g".into(), topic_id, partition, ..Default::default() };
+            let (key, value) = ShareStateRecord::Snapshot(key, Some(Default::default())).to_key_value().unwrap();
+            groups.add(SHARE_STATE_TOPIC, &key, value.as_deref());
+        }
+
+        let repairs = groups.repairs(&image, Timestamp::new(0));
+        assert_eq!(repairs.len(), 2, "the state of partition 1 stays");
+        repairs.iter().for_each(|(_, key, value)| groups.add(SHARE_STATE_TOPIC, key, value.as_deref()));
+        assert_eq!(Vec::from_iter(groups.states.iter().map(|key| key.log.partition.get())), [0, 1]);
+    }
+}

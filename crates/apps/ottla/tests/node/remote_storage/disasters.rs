@@ -3,6 +3,9 @@
 use std::fs;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
+use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch};
+
 use super::{RECORDS, Site, TIERED, await_backup, count_records, describe, failed_checks, run};
 use crate::testkit::{Client, Node, batch, wait_until};
 
@@ -80,19 +83,25 @@ fn a_running_source_is_not_replaced_but_an_earlier_time_can_be_restored() {
 }
 
 #[test]
-fn a_graceful_stop_backs_up_the_last_records_and_offsets() {
+fn a_graceful_stop_backs_up_the_last_records_and_offsets_whatever_their_producer_id() {
     let site = Site::new();
     let source = site.start("source", &["--set=ottla.backup.interval.ms=86400000"]);
     wait_until(|| site.restore("restored", &["--dry-run"]).0 == 0);
     let mut client = Client::connect(source.kafka);
     client.create_topic("plain", &[]);
-    client.produce("plain", batch(&[[0], [1], [2]])).unwrap().unwrap();
+    client.produce("plain", batch(&[[0], [1]])).unwrap().unwrap();
+    let id = ProducerId::new(i64::MAX - 1);
+    let producer = ProducerBatch { id, epoch: ProducerEpoch::new(0), base_sequence: Some(Sequence::new(0)) };
+    let mut forged = BatchBuilder::new().producer(Some(producer));
+    forged.push(&NewRecord { timestamp: Timestamp::new(1), key: None, value: None, headers: &[] });
+    client.produce("plain", forged.build()).unwrap().unwrap();
     assert_eq!(run(&source, &["group", "seek", "g", "--create", "--topic", "plain", "--to", "1", "--yes"]).0, 0);
     assert!(source.stop().success());
 
     assert_eq!(site.restore("restored", &[]).0, 0);
     let restored = site.start("restored", &[]);
     assert_eq!(run(&restored, &["group", "lag", "g"]).1[0]["lag_records"], 2);
+    assert_eq!(run(&restored, &["produce", "plain", "new", "-Xenable.idempotence=true"]).0, 0);
 }
 
 #[test]

@@ -69,7 +69,8 @@ pub(super) const METRICS: &[Metric] = &[
         "How many seconds of the cluster's writes a restore may lose; absent if there are no backups",
         |s, out| {
             if let Some(backup) = &s.remote.backup {
-                out.value(Duration::from_millis(backup.lag_ms.try_into().unwrap_or(0)));
+                let age = Duration::from_micros(s.node.driver.now().mono.since_us(backup.measured_at));
+                out.value(Duration::from_millis(backup.lag_ms.try_into().unwrap_or(0)) + age);
             }
         },
     ),

@@ -30,6 +30,8 @@ pub struct BackupStatus {
     pub retention_ms: i64,
     /// The age of the oldest write that a restore may lose. Until the backup is complete, the time since it started.
     pub lag_ms: i64,
+    /// When `lag_ms` was measured.
+    pub measured_at: Mono,
     /// The earliest time that can be restored.
     pub oldest_at: Option<Timestamp>,
     /// The time of the latest restore point.
@@ -140,6 +142,7 @@ impl BackupHealth {
         let complete = self.summary.complete;
         let lag_ms = complete.map_or(enabled_ms, |complete| self.clock_ms(now).saturating_sub(complete.clock_ms));
         self.status.lag_ms = lag_ms;
+        self.status.measured_at = now;
         if now < self.refresh_at {
             return;
         }
@@ -158,6 +161,7 @@ impl BackupHealth {
             interval_ms,
             retention_ms: cx.config.remote_storage.backup_retention_ms,
             lag_ms,
+            measured_at: now,
             oldest_at: self.summary.oldest_at,
             latest_at: complete.and(Some(self.summary.latest.wall)),
             complete_at: complete.map(|complete| complete.wall),

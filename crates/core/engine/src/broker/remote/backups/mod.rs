@@ -257,7 +257,9 @@ impl Backups {
         match step {
             // This broker may be deposed, or the whole cluster may run on outdated disks.
             BackupStep::Read { .. } if progress.summary.metadata_end > Some(cx.image.end_offset) => {
-                self.fail("the backup has newer metadata than this broker; was it started on an old disk?", cx);
+                let reason = "the backup has newer metadata than this broker. If the cluster runs on old copies of its \
+                    disks, restore the backup instead, or move it out of the store";
+                self.fail(reason, cx);
             }
             BackupStep::Read { .. } => {
                 let round = scan::new_round(progress.summary.entry, self.health.time(cx), self.requests, cx);
