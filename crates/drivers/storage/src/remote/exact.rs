@@ -17,11 +17,11 @@ struct Run {
     headers: Vec<BatchHeader>,
 }
 
-/// Returns at least one batch, without the aborted transactions.
+/// Returns at least one batch, without the aborted transactions, and the position up to which the segment has been read.
 ///
-/// Returns `None` if the read has to use chunks: its chunk is cached or compressed, the index is too sparse, or the
+/// Returns `None` if the read has to use chunks: the segment is compressed, the index is too sparse, or the
 /// batches cannot be verified, because they are damaged or compaction has left gaps between them.
-pub(super) async fn read(segment: &OpenSegment<'_>, read: &LogRead) -> Outcome<Option<ReadSlice>> {
+pub(super) async fn read(segment: &mut OpenSegment<'_>, read: &LogRead) -> Outcome<Option<(ReadSlice, u64)>> {
     if segment.is_compressed() {
         return Ok(None);
     }
@@ -34,16 +34,17 @@ pub(super) async fn read(segment: &OpenSegment<'_>, read: &LogRead) -> Outcome<O
         let end = ahead.get(fitting.saturating_sub(1).min(needed).max(1)).unwrap_or(second);
         let Some(run) = download(segment, first, end, read).await? else { return Ok(None) };
         if run.headers.first().is_some_and(|header| header.base_offset <= read.from) {
-            return Ok(run.select(read));
+            return Ok(run.select(read).map(|slice| (slice, end.position)));
         }
     }
     // Any other reader first gets the batches before that entry, and then finds the download above in the cache.
     let Some([first, end, ..]) = entries.get(next.saturating_sub(1)..) else { return Ok(None) };
-    Ok(download(segment, first, end, read).await?.and_then(|run| run.select(read)))
+    let Some(run) = download(segment, first, end, read).await? else { return Ok(None) };
+    Ok(run.select(read).map(|slice| (slice, end.position)))
 }
 
 async fn download(
-    segment: &OpenSegment<'_>,
+    segment: &mut OpenSegment<'_>,
     first: &IndexEntry,
     end: &IndexEntry,
     read: &LogRead,
@@ -51,10 +52,10 @@ async fn download(
     let range = first.position..end.position;
     let max_bytes = segment.chunks.first().map_or(0, |chunk| chunk.content.end).max(read.max_bytes.into());
     let is_valid = !range.is_empty() && range.end <= segment.segment.size_bytes.into();
-    if !is_valid || range.end - range.start > max_bytes || segment.is_cached(&range) {
+    if !is_valid || range.end - range.start > max_bytes {
         return Ok(None);
     }
-    let bytes = segment.download_range(range)?.await?;
+    let bytes = segment.exact_bytes(range).await?;
     Ok(verify(segment, first, &bytes).map(|headers| Run { bytes, headers }))
 }
 

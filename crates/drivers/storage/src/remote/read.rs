@@ -34,8 +34,9 @@ impl RemoteStorage {
         let upper = read.upper.min(link.offsets.end);
         self.recent_readers.lock().record(&link.segment, read.from);
         let mut segment = self.open(&link.segment, Need::Now).await?;
-        let is_cache_short = self.recent_readers.lock().exceed_cache();
-        if is_cache_short && let Some(slice) = exact::read(&segment, &LogRead { upper, ..read }).await? {
+        let is_exact = self.recent_readers.lock().choose_exact(link.segment.log, read.from);
+        if is_exact && let Some((slice, end)) = exact::read(&mut segment, &LogRead { upper, ..read }).await? {
+            self.start_read_ahead(lineage, read.from, segment.chunk_at(end - 1), read.upper);
             return Ok(slice);
         }
         let start = segment.seek(read.from).await?;

@@ -19,9 +19,18 @@ const MAX_CHUNKS: usize = 4096;
 #[derive(Debug)]
 pub(super) struct Readers {
     cache_chunks: usize,
-    /// The offsets at which each reader may continue, most recent reader first.
-    recent: VecDeque<(LogId, RangeInclusive<Offset>)>,
+    /// The most recent reader comes first.
+    recent: VecDeque<Reader>,
     count: usize,
+}
+
+#[derive(Debug)]
+struct Reader {
+    log: LogId,
+    /// The offsets at which it may continue: those of its segment, and the first of the next.
+    offsets: RangeInclusive<Offset>,
+    /// Whether it has read from this segment while the readers exceeded the cache.
+    is_exact: bool,
 }
 
 impl Readers {
@@ -34,26 +43,39 @@ impl Readers {
     /// Records a read of `segment` that starts at `from`.
     pub(super) fn record(&mut self, segment: &RemoteSegment, from: Offset) {
         let max_count = 2 * self.capacity();
-        let distance = self.recent.iter().position(|(log, offsets)| *log == segment.log && offsets.contains(&from));
+        let distance = self.recent.iter().position(|it| it.log == segment.log && it.offsets.contains(&from));
+        let offsets = segment.offsets.start..=segment.offsets.end;
+        let mut is_exact = false;
         if let Some(distance) = distance {
-            self.recent.remove(distance);
+            is_exact = self.recent.remove(distance).is_some_and(|it| it.is_exact && it.offsets == offsets);
             // The estimate falls slowly, because readers do not take their turns in a strict order.
             self.count = self.count.saturating_sub(1).max(distance + 1);
         } else {
             self.count = max_count.min(self.count + 1);
         }
-        self.recent.push_front((segment.log, segment.offsets.start..=segment.offsets.end));
+        self.recent.push_front(Reader { log: segment.log, offsets, is_exact });
         self.recent.truncate(max_count);
     }
 
-    /// Returns whether there are too many readers to cache whole chunks for each.
-    pub(super) const fn exceed_cache(&self) -> bool {
-        self.count > self.capacity()
+    /// Decides whether a recorded read should download [only its batches](super::exact). Its reader then continues to
+    /// do so in this segment, because its current chunk contains what it has already downloaded.
+    pub(super) fn choose_exact(&mut self, log: LogId, from: Offset) -> bool {
+        let is_cache_short = self.exceed_cache();
+        let Some(reader) = self.recent.iter_mut().find(|it| it.log == log && it.offsets.contains(&from)) else {
+            return is_cache_short;
+        };
+        reader.is_exact |= is_cache_short;
+        reader.is_exact
     }
 
     /// Returns how many chunks may be downloaded ahead of each reader.
     pub(super) fn read_ahead_chunks(&self) -> usize {
         if self.exceed_cache() { 0 } else { self.cache_chunks / 2 / self.count.max(1) }
+    }
+
+    /// Returns whether there are too many readers to cache whole chunks for each.
+    const fn exceed_cache(&self) -> bool {
+        self.count > self.capacity()
     }
 
     const fn capacity(&self) -> usize {

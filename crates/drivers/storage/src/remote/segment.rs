@@ -114,19 +114,39 @@ impl OpenSegment<'_> {
         self.download(Part::Chunk(at), LOG, (stored.clone(), *checksum), decompressed_bytes, need)
     }
 
-    /// Downloads part of a segment that is not compressed. The caller has to verify it.
-    pub(super) fn download_range(&self, range: Range<u64>) -> Outcome<Download> {
-        self.download(Part::Range(range.start, range.end), LOG, (range, None), None, Need::Now)
+    /// Like [`Self::bytes`], but downloads only the part of the range that no cached chunk at its ends contains. The
+    /// segment must not be compressed, and the caller has to verify the result.
+    pub(super) async fn exact_bytes(&mut self, range: Range<u64>) -> Outcome<Bytes> {
+        let mut missing = range.clone();
+        while let Some(chunk) = self.cached_chunk(missing.start)
+            && !missing.is_empty()
+        {
+            missing.start = chunk.end;
+        }
+        if missing.is_empty() {
+            return self.bytes(range).await;
+        }
+        if let Some(chunk) = self.cached_chunk(missing.end - 1)
+            && chunk.start > missing.start
+        {
+            missing.end = chunk.start;
+        }
+        let head = self.bytes(range.start..missing.start).await?;
+        let tail = self.bytes(missing.end..range.end).await?;
+        let part = Part::Range(missing.start, missing.end);
+        let middle = self.download(part, LOG, (missing, None), None, Need::Now)?.await?;
+        Ok(if head.is_empty() && tail.is_empty() { middle } else { [head, middle, tail].concat().into() })
     }
 
     pub(super) const fn is_compressed(&self) -> bool {
         self.manifest.compression
     }
 
-    /// Returns whether the chunks with both ends of a range are cached or being downloaded.
-    pub(super) fn is_cached(&self, range: &Range<u64>) -> bool {
-        let has = |position| self.storage.cache.contains((self.segment.id, Part::Chunk(self.chunk_at(position))));
-        has(range.start) && has(range.end.saturating_sub(1))
+    /// Returns the range of the chunk that contains `position`, if it is cached or being downloaded.
+    fn cached_chunk(&self, position: u64) -> Option<Range<u64>> {
+        let at = self.chunk_at(position);
+        let chunk = self.chunks.get(at)?;
+        self.storage.cache.contains((self.segment.id, Part::Chunk(at))).then(|| chunk.content.clone())
     }
 
     /// Calls [`download_range`] through the cache.
