@@ -139,7 +139,8 @@ impl Connection {
     /// # Errors
     /// The connection has broken.
     pub(crate) fn is_local(&self) -> io::Result<bool> {
-        Ok(self.stream.local_addr()?.ip() == self.stream.peer_addr()?.ip())
+        let peer = self.stream.peer_addr()?.ip();
+        Ok(peer.is_loopback() || peer == self.stream.local_addr()?.ip())
     }
 
     /// Waits for the peer to close an idle connection.
