@@ -8,13 +8,15 @@ use crate::metadata::node_ids_to_wire;
 const OFFSETS: &str = "__consumer_offsets";
 
 fn replicas(cluster: &Cluster, topic: &str) -> Vec<Vec<i32>> {
-    (0..3).map(|index| node_ids_to_wire(&cluster.partition(topic, index).replicas)).collect()
+    let partitions = &cluster.node.image().topics.by_name(topic).unwrap().partitions;
+    partitions.iter().map(|partition| node_ids_to_wire(&partition.replicas)).collect()
 }
 
 /// Creates a coordinator's topic as a broker does for the first group or transactional id.
 fn create_topic(cluster: &mut Cluster, topic: &str) {
     let mut request = create_topics_request(topic, &[]);
-    (request.topics[0].num_partitions, request.topics[0].replication_factor) = (3, 1);
+    request.topics[0].num_partitions = if topic == "_schemas" { 1 } else { 3 };
+    request.topics[0].replication_factor = 1;
     cluster.node.request(7, request);
 }
 
@@ -59,9 +61,10 @@ fn change_membership(cluster: &mut Cluster) {
 fn an_explicit_assignment_is_never_changed() {
     for topic in [OFFSETS, "__transaction_state", "_schemas"] {
         let mut created = Cluster::new(&[2]);
-        created.create(topic, &[&[2, 1], &[2, 1], &[1, 2]]);
+        let assignment: &[&[i32]] = if topic == "_schemas" { &[&[2, 1]] } else { &[&[2, 1], &[2, 1], &[1, 2]] };
+        created.create(topic, assignment);
         change_membership(&mut created);
-        assert_eq!(replicas(&created, topic), [[2, 1], [2, 1], [1, 2]]);
+        assert_eq!(replicas(&created, topic), assignment);
 
         // Three cases: the operator's reassignment changes nothing, reverts the automatic expansion, or cancels it.
         for (brokers, target) in [(&[][..], Some([1].to_vec())), (&[2], Some([1].to_vec())), (&[2], None)] {
