@@ -5,7 +5,7 @@ import { expect, expectLoaded, rowOf } from "../harness/console";
 import { startNode } from "../harness/node";
 import { test } from "../harness/test";
 
-test("a tiered topic shows where its records are, and a search finds a remote record", async ({ page }) => {
+test("a tiered topic shows where its records are, a search finds one, and the backup shows", async ({ page }) => {
   const store = mkdtempSync(join(tmpdir(), "ottla-store-"));
   const settings = [
     `ottla.remote.storage.url=${store}`,
@@ -28,6 +28,16 @@ test("a tiered topic shows where its records are, and a search finds a remote re
     await page.goto(`${node.url}topics/old/records?filter=second`);
     await expect(rowOf(page, "second")).toHaveCount(1);
     await expect(rowOf(page, "first")).toHaveCount(0);
+
+    await page.goto(node.url);
+    await expectLoaded(page);
+    await expect(page.getByRole("heading", { name: "Backup" })).toHaveCount(0);
+    await node.ottla("config set --cluster ottla.backup.interval.ms=1h".split(" "));
+    await node.ottla(["backup", "now"]);
+    await page.reload();
+    await expect(page.locator("dt:text('Complete up to') + dd")).toHaveText(/\d\d:\d\d/);
+    await expect(page.locator("dt:text('Status') + dd")).toHaveText("OK");
+    await expectLoaded(page);
   } finally {
     await node.stop();
     rmSync(store, { recursive: true });

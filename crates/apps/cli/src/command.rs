@@ -51,6 +51,8 @@ enum Kind {
     /// Move and balance partitions, and elect their leaders.
     #[command(alias = "partitions")]
     Partition(crate::partition::PartitionArgs),
+    /// Check, update, verify and delete backups.
+    Backup(crate::backup::BackupArgs),
     /// Check every step from the bootstrap address to each broker.
     Doctor(crate::doctor::DoctorArgs),
     /// Plan a migration from Apache Kafka.
@@ -85,6 +87,7 @@ impl Kind {
             Self::Cluster(args) => Box::pin(crate::cluster::run(args, cx)).await,
             Self::Broker(args) => Box::pin(crate::broker::run(args, cx)).await,
             Self::Partition(args) => Box::pin(crate::partition::run(args, cx)).await,
+            Self::Backup(args) => Box::pin(crate::backup::run(args, cx)).await,
             Self::Produce(args) => Box::pin(crate::produce::run(*args, cx)).await,
             Self::Doctor(_) => Box::pin(crate::doctor::run(cx)).await,
             Self::Migrate(args) => Box::pin(crate::migrate::run(args, cx, support)).await,

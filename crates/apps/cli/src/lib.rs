@@ -31,6 +31,7 @@ mod watch;
 mod watchdog;
 
 mod acl;
+mod backup;
 mod bench;
 mod broker;
 mod cluster;

@@ -206,9 +206,9 @@ impl Snapshot {
         [
             Check::new("offline_partitions", Status::Failing, "no leader", offline).advise(
                 "Start the brokers that `ottla topic describe` lists as replicas. If they are lost for good, run \
-                 `ottla partition elect --unclean TOPIC`, which loses the records that only they had, also from a \
-                 backup; run `ottla restore` first to keep them. If the controller has logged `recovery.disputed`, \
-                 force the election after you have stopped any broker whose disk was restored.",
+                 `ottla partition elect --unclean TOPIC`, which loses the records that only they had. \
+                 `ottla restore --topic` can get them from a backup. If the controller has logged \
+                 `recovery.disputed`, force the election after you have stopped any broker whose disk was restored.",
             ),
             min_isr,
             Check::new("replication", Status::Degraded, "under-replicated", under_replicated).advise(

@@ -126,8 +126,9 @@ pub(crate) const KINDS: &[Kind] = &[
     Kind {
         name: "backup_overdue",
         check: "backups",
-        problem: "has not finished a backup within ottla.backup.interval.ms",
-        next_step: "Fix the cause, or raise the interval if the store is too slow for it.",
+        problem: "reports that the cluster's backup is incomplete or out of date",
+        next_step: "Fix the cause, and confirm it with `ottla backup now`. All brokers need the same \
+                    ottla.remote.storage.url. If the cluster has lost its disks, stop it and run `ottla restore`.",
     },
     Kind {
         name: "offline_replica",

@@ -1,10 +1,11 @@
 //! The subcommands of `ottla backup` that need only the store.
 
+use std::ffi::OsString;
 use std::io::{Write as _, stderr, stdout};
 use std::process::ExitCode;
 
 use anyhow::bail;
-use clap::{Args, Subcommand};
+use clap::{ArgMatches, Args, FromArgMatches as _, Subcommand};
 use ottla_cli::Progress;
 use ottla_operations::text::plural;
 use ottla_operations::units::format_bytes;
@@ -12,6 +13,8 @@ use ottla_restore::{At, Restore, RestoreError};
 use ottla_server::restore::list_backups;
 
 use crate::store::{self, StoreArgs, print_backups, sleep_ms};
+
+const NAME: &str = "backup";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoreCommand {
@@ -36,6 +39,24 @@ pub(crate) struct DeleteArgs {
     /// Delete it even if no cluster that was restored from it has a complete backup.
     #[arg(long)]
     force: bool,
+}
+
+/// If `command` is the client command `backup`, adds the subcommands of this module to it.
+pub(crate) fn add_store_commands(command: clap::Command) -> clap::Command {
+    if command.get_name() == NAME { StoreCommand::augment_subcommands(command) } else { command }
+}
+
+/// Returns the subcommand of this module that the program's arguments name, if any.
+pub(crate) fn store_command(program: &ArgMatches) -> Option<StoreCommand> {
+    StoreCommand::from_arg_matches(program.subcommand_matches(NAME)?).ok()
+}
+
+/// Turns `ottla backup [FLAGS]` into `ottla backup status [FLAGS]`, because clap has no default subcommands.
+pub(crate) fn default_to_status(args: &mut Vec<OsString>) {
+    let is_flag = |arg: &OsString| arg.as_encoded_bytes().starts_with(b"-") && arg != "-h" && arg != "--help";
+    if args.get(1).is_some_and(|arg| arg == NAME) && args.get(2).is_none_or(is_flag) {
+        args.insert(2, "status".into());
+    }
 }
 
 /// Runs the command.

@@ -26,7 +26,7 @@ mod urls;
 
 use std::process::ExitCode;
 
-use clap::{CommandFactory as _, Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 /// mimalloc is built with its `no_thp` feature, because transparent huge pages would double the memory of an idle node.
 /// Buffers for large request frames opt in to huge pages explicitly.
@@ -47,9 +47,6 @@ enum Command {
     Start(start_args::StartArgs),
     #[command(flatten)]
     Client(ottla_cli::Command),
-    /// Inspect, verify and delete backups.
-    #[command(subcommand)]
-    Backup(backup::StoreCommand),
     /// Create the first node of a cluster from a backup in object storage.
     Restore(restore::RestoreArgs),
     /// Serve the web console for any Kafka cluster.
@@ -64,23 +61,32 @@ enum NodeCommand {
     Start(start_args::StartArgs),
 }
 
+fn program() -> clap::Command {
+    Cli::command().mut_subcommands(backup::add_store_commands)
+}
+
 fn main() -> ExitCode {
     // Help and errors come from the complete parser.
     if let Ok(NodeCommand::Start(args)) = NodeCommand::try_parse() {
         return start::run(&args);
     }
-    let cli = Cli::try_parse().unwrap_or_else(|error| {
-        ottla_cli::explain_habit(error, &Cli::command(), &Vec::from_iter(std::env::args_os().skip(1))).exit()
-    });
+    let mut args = Vec::from_iter(std::env::args_os());
+    backup::default_to_status(&mut args);
+    let matches = program()
+        .try_get_matches_from(&args)
+        .unwrap_or_else(|error| ottla_cli::explain_habit(error, &program(), args.get(1..).unwrap_or_default()).exit());
+    if let Some(command) = backup::store_command(&matches) {
+        return backup::run(&command);
+    }
+    let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     match cli.command {
         Command::Start(args) => start::run(&args),
         Command::Client(command) => {
             if command.is_verbose() {
                 logging::init_for_client();
             }
-            command.run(Cli::command, &support::OwnNode)
+            command.run(program, &support::OwnNode)
         }
-        Command::Backup(command) => backup::run(&command),
         Command::Restore(args) => restore::run(&args),
         Command::Console(args) => console::run(args),
         Command::Sim(args) => sim::run(&args),

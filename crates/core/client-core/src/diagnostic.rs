@@ -13,6 +13,7 @@ const PROBLEMS_TAG: u32 = 20_302;
 const TRAFFIC_TAG: u32 = 20_303;
 const SHARE_PARTITIONS_TAG: u32 = 20_304;
 const TIERED_SIZES_TAG: u32 = 20_305;
+const BACKUP_TAG: u32 = 20_306;
 
 /// A report that an Ottla broker keeps in memory.
 ///
@@ -34,6 +35,9 @@ pub enum Diagnostic<'a> {
     SharePartitions(Option<&'a str>),
     /// The sizes of the tiered partitions that the broker leads, of the topics that the user may describe.
     TieredSizes,
+    /// The backup of the whole cluster as the broker last saw it: one entry, or none while backups are off. Needs
+    /// DESCRIBE on the cluster.
+    Backup,
 }
 
 impl<'a> Diagnostic<'a> {
@@ -46,6 +50,7 @@ impl<'a> Diagnostic<'a> {
             PROBLEMS_TAG => Some(Self::Problems),
             TRAFFIC_TAG => Some(Self::Traffic),
             TIERED_SIZES_TAG => Some(Self::TieredSizes),
+            BACKUP_TAG => Some(Self::Backup),
             SHARE_PARTITIONS_TAG => {
                 str::from_utf8(data).ok().map(|id| Self::SharePartitions(Some(id).filter(|id| !id.is_empty())))
             }
@@ -62,6 +67,7 @@ impl<'a> Diagnostic<'a> {
             Self::Problems => PROBLEMS_TAG,
             Self::Traffic => TRAFFIC_TAG,
             Self::TieredSizes => TIERED_SIZES_TAG,
+            Self::Backup => BACKUP_TAG,
             Self::SharePartitions(_) => SHARE_PARTITIONS_TAG,
         }
     }
@@ -70,9 +76,12 @@ impl<'a> Diagnostic<'a> {
     #[must_use]
     pub fn request(self) -> DescribeClusterRequest {
         let data = match self {
-            Self::Denials | Self::Problems | Self::Traffic | Self::TieredSizes | Self::SharePartitions(None) => {
-                Bytes::new()
-            }
+            Self::Denials
+            | Self::Problems
+            | Self::Traffic
+            | Self::TieredSizes
+            | Self::Backup
+            | Self::SharePartitions(None) => Bytes::new(),
             Self::Rebalances(group) | Self::SharePartitions(Some(group)) => Bytes::copy_from_slice(group.as_bytes()),
         };
         let mut request = DescribeClusterRequest::default();

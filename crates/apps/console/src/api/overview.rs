@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use ottla_access::acl::Operation;
-use ottla_client::NodeId;
 use ottla_client::admin::{Metadata, TopicDescription};
+use ottla_client::{ErrorCode, NodeId};
 use ottla_operations::Listing;
+use ottla_operations::backup::BackupStatus;
 use ottla_operations::brokers::{self, BrokerSummary};
 use ottla_operations::health::{self, Check, Status};
 use ottla_operations::topics::PartitionState;
@@ -37,6 +38,8 @@ struct Overview {
     checks: Vec<HealthCheck>,
     /// Up to 1,000 partitions: the offline ones, and then those with the fewest in-sync replicas.
     affected: Vec<AffectedPartition>,
+    /// Absent if backups are off, and without DESCRIBE on the cluster.
+    backup: Option<BackupStatus>,
     warnings: Vec<String>,
 }
 
@@ -73,7 +76,10 @@ pub(super) fn routes(routes: &mut Routes) {
 
 async fn overview(user: User, _: NoQuery) -> Result<Overview> {
     let metadata = user.admin().metadata().await?;
-    let (brokers, health) = check(&user, metadata.clone()).await;
+    let ((brokers, mut health), backup) = tokio::join!(check(&user, metadata.clone()), backup(&user));
+    if let Err(error) = &backup {
+        health.warnings.push(format!("cannot read the status of the backup: {error}"));
+    }
     let mut affected = affected(&metadata, &health.items);
     let offline_partitions = affected.iter().filter(|it| it.leader.is_none()).count();
     let under_replicated_partitions = affected.len() - offline_partitions;
@@ -92,6 +98,7 @@ async fn overview(user: User, _: NoQuery) -> Result<Overview> {
         brokers,
         checks: health.items.into_iter().map(HealthCheck::from).collect(),
         affected,
+        backup: backup.unwrap_or_default(),
         warnings: health.warnings,
     })
 }
@@ -105,6 +112,16 @@ async fn check(user: &User, metadata: Metadata) -> (Vec<BrokerSummary>, Listing<
     }
     let brokers = brokers::list(user.admin(), &metadata).await;
     (brokers.items.clone(), health::check_with(user.admin(), user.forwarder(), metadata, brokers).await)
+}
+
+async fn backup(user: &User) -> ottla_client::Result<Option<BackupStatus>> {
+    if !user.may_on_cluster(Operation::Describe) {
+        return Ok(None);
+    }
+    match BackupStatus::read(user.admin()).await {
+        Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => Ok(None),
+        result => result,
+    }
 }
 
 fn affected(metadata: &Metadata, checks: &[Check]) -> Vec<AffectedPartition> {

@@ -11,6 +11,7 @@ use ottla_engine::problem::{DamageProblem, Outlook, Problem, ReplicaProblem, Sha
 use ottla_engine::share::SharePartitionStatus;
 use ottla_lag::{DeliveredRecord, Delivery, Holder, SharePartitionReport};
 use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Timestamp;
 use ottla_protocol::messages::{ApiKey, RequestBody, ResponseBody};
 use serde_json::{Value, json};
 
@@ -80,6 +81,10 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
             };
             Ok(visible.map(to_json).collect())
         }
+        Diagnostic::Backup => {
+            authorize(ResourceType::Cluster, CLUSTER_NAME, ErrorCode::ClusterAuthorizationFailed)?;
+            Ok(Value::from_iter(backup_to_json(net)))
+        }
         Diagnostic::Problems => {
             let sees_cluster = may_describe(ResourceType::Cluster, CLUSTER_NAME);
             let problems = net.driver.problems(usize::MAX);
@@ -94,6 +99,24 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
             Ok(visible.collect())
         }
     }
+}
+
+fn backup_to_json(net: &Net) -> Option<Value> {
+    let status = net.driver.remote_status().backup?;
+    let is_failing = net.driver.problems(usize::MAX).iter().any(|it| matches!(it, Problem::BackupOverdue(_)));
+    Some(json!({
+        "interval_ms": status.interval_ms,
+        "retention_ms": status.retention_ms,
+        "lag_ms": status.lag_ms.max(0),
+        "oldest_at_ms": status.oldest_at.map(Timestamp::get),
+        "latest_at_ms": status.latest_at.map(Timestamp::get),
+        "complete_at_ms": status.complete_at.map(Timestamp::get),
+        "size_bytes": status.size_bytes,
+        "completed_request": status.completed_request,
+        "completed_purge": status.completed_purge,
+        "is_failing": is_failing,
+        "obstacles": status.obstacle.as_deref().as_slice(),
+    }))
 }
 
 fn share_partition_report(status: SharePartitionStatus) -> SharePartitionReport {

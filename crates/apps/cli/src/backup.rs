@@ -1,0 +1,176 @@
+//! The subcommands of `ottla backup` that connect to the cluster. The binary adds those that read the store.
+
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use ottla_client::{Admin, ErrorCode};
+use ottla_operations::backup::{BackupRequest, BackupStatus};
+use tokio::time::{Instant, sleep};
+
+use crate::confirm::Confirm;
+use crate::context::Context;
+use crate::error::{Error, Exit, Result};
+use crate::help::examples;
+use crate::output::{Cell, Report};
+use crate::units::{format_duration, format_time, parse_positive_duration};
+use crate::watch::Watch;
+use crate::watchdog::SILENCE_MAX;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// The time between two notes about what a request is waiting for.
+const NOTE_INTERVAL: Duration = Duration::from_secs(30);
+
+#[derive(Debug, Args)]
+pub(crate) struct BackupArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(Debug, Subcommand)]
+enum Command {
+    /// Show the times that can be restored (the default). Exits with 10 if the backup is off or failing.
+    #[command(after_help = examples(&["ottla backup status  # exits with 10 if the backup is off or failing"]))]
+    Status(Watch),
+    /// Back up everything that has been written so far, and wait for it.
+    ///
+    /// Exits with 10 if it finds objects missing that it cannot replace.
+    #[command(after_help = examples(&["ottla backup now --max-wait 10m  # exits with 10 if backups are off"]))]
+    Now(Wait),
+    /// Delete the earlier restore points, and with them the deleted topics and records that they hold.
+    #[command(after_help = examples(&["ottla backup purge --dry-run  # exits with 10 if backups are off"]))]
+    Purge {
+        #[command(flatten)]
+        wait: Wait,
+        #[command(flatten)]
+        confirm: Confirm,
+    },
+}
+
+#[derive(Debug, Clone, Copy, Args)]
+struct Wait {
+    /// Exit with 4 if the brokers have not finished after this long. They continue anyway.
+    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = parse_positive_duration)]
+    max_wait: Duration,
+}
+
+pub(crate) async fn run(args: BackupArgs, cx: &Context) -> Result<()> {
+    match args.command {
+        Command::Status(watch) => status(watch, cx).await,
+        Command::Now(wait) => execute(BackupRequest::Update, wait, cx).await,
+        Command::Purge { wait, confirm } => purge(wait, confirm, cx).await,
+    }
+}
+
+async fn status(watch: Watch, cx: &Context) -> Result<()> {
+    let mut is_failing = false;
+    let query = async || {
+        let status = read(&cx.responsive_admin().await?).await?;
+        is_failing = status.is_failing;
+        Ok(report(&status))
+    };
+    watch.run(cx, query).await?;
+    check(is_failing)
+}
+
+fn check(is_failing: bool) -> Result<()> {
+    if is_failing {
+        return Err(Error::new(Exit::CheckFailed, "the backup is failing")
+            .hint("fix the cause, and confirm it with `ottla backup now`"));
+    }
+    Ok(())
+}
+
+async fn purge(wait: Wait, confirm: Confirm, cx: &Context) -> Result<()> {
+    let status = read(&cx.admin().await?).await?;
+    let since = status.oldest_at_ms.map(|at| format!(" since {}", format_time(at))).unwrap_or_default();
+    cx.note(format!("A purge keeps only the current state. No deletion or other change{since} can then be undone."));
+    if !confirm.ask(cx, "Delete the earlier restore points?")? {
+        return cx.print(&report(&status));
+    }
+    execute(BackupRequest::Purge, wait, cx).await
+}
+
+/// Submits a request, waits until it is done, and prints the status.
+async fn execute(request: BackupRequest, Wait { max_wait }: Wait, cx: &Context) -> Result<()> {
+    let work = match request {
+        BackupRequest::Update => "the backup",
+        BackupRequest::Purge => "the purge",
+    };
+    let admin = cx.admin().await?;
+    let submitted = request.submit(&admin, &read(&admin).await?).await;
+    let number = submitted.map_err(|error| Error::from(error).context(format!("cannot request {work}")))?;
+    let progress = cx.progress(format!("Waiting for {work}"), None);
+    let deadline = Instant::now() + max_wait;
+    let mut next_note_at = Instant::now() + SILENCE_MAX;
+    loop {
+        let obstacle = match BackupStatus::read(&admin).await {
+            Ok(Some(status)) if request.completed(&status) >= number => {
+                drop(progress);
+                cx.print(&report(&status))?;
+                return check(status.is_failing);
+            }
+            Ok(Some(status)) if status.obstacles.is_empty() => "the brokers are working on it".to_owned(),
+            Ok(Some(status)) => status.obstacles.join("; "),
+            Ok(None) => return Err(backups_are_off()),
+            // The request outlasts a restart of the brokers.
+            Err(error) if error.is_retriable() || error.code() == Some(ErrorCode::BrokerNotAvailable) => {
+                error.to_string()
+            }
+            Err(error) => return Err(error.into()),
+        };
+        if Instant::now() >= deadline {
+            return Err(Error::new(
+                Exit::TimedOut,
+                format!("{work} has not finished in {}", format_duration(max_wait)),
+            )
+            .why(obstacle)
+            .hint("the brokers keep trying; follow them with `ottla backup status --watch`"));
+        }
+        if Instant::now() >= next_note_at {
+            cx.note(format!("Waiting for {work}: {obstacle}"));
+            next_note_at = Instant::now() + NOTE_INTERVAL;
+        }
+        progress.set_message(obstacle);
+        sleep(POLL_INTERVAL).await;
+    }
+}
+
+async fn read(admin: &Admin) -> Result<BackupStatus> {
+    match BackupStatus::read(admin).await {
+        Ok(status) => status.ok_or_else(backups_are_off),
+        Err(error) if error.code() == Some(ErrorCode::UnsupportedVersion) => {
+            Err(Error::new(Exit::Unsupported, "only Ottla's brokers make backups, and this cluster has none"))
+        }
+        Err(error) => Err(Error::from(error).context("cannot read the status of the backup")),
+    }
+}
+
+fn backups_are_off() -> Error {
+    Error::new(Exit::CheckFailed, "backups are off")
+        .hint("set ottla.remote.storage.url on all nodes")
+        .hint("then run `ottla config set --cluster ottla.backup.interval.ms=5m`")
+        .hint("a cluster that was restored as a drill makes no backups")
+}
+
+fn report(status: &BackupStatus) -> Report {
+    let state = if status.is_failing {
+        Cell::from("failing").bad()
+    } else if status.complete_at_ms.is_none() {
+        Cell::from("starting").warn()
+    } else {
+        Cell::from("ok").good()
+    };
+    // Times are printed in whole seconds, and `restore --at` must accept this one.
+    let oldest_at_ms = status.oldest_at_ms.map(|at| at.saturating_add(999));
+    let fields = [
+        ("Status", state),
+        ("Restorable from", oldest_at_ms.map(format_time).into()),
+        ("Complete up to", status.complete_at_ms.map(format_time).into()),
+        ("Lag", Cell::millis(status.lag_ms)),
+        ("Interval", Cell::millis(status.interval_ms)),
+        ("Retention", Cell::millis(status.retention_ms)),
+        ("Size", Cell::bytes(status.size_bytes)),
+    ];
+    let report = Report::new("Backup", [status]).fields(fields);
+    if status.is_failing { report.with_warnings(&status.obstacles) } else { report }
+}
