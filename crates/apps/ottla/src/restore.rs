@@ -4,6 +4,7 @@ use std::io::{Write as _, stderr, stdout};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use anyhow::ensure;
 use clap::Args;
 use ottla_cli::{Progress, format_time, parse_time};
 use ottla_operations::text::plural;
@@ -11,7 +12,7 @@ use ottla_operations::units::format_bytes;
 use ottla_protocol::ids::Timestamp;
 use ottla_restore::{At, Loss, PartitionPlan, Restore, RestoreOptions, check_source_is_gone};
 use ottla_server::config::{NodeConfig, cluster_defaults};
-use ottla_server::restore::{claim_log_dirs, write_node};
+use ottla_server::restore::{claim_log_dirs, prepare_node, write_node};
 
 use crate::join::defaults;
 use crate::store::{self, StoreArgs, sleep_ms};
@@ -50,6 +51,10 @@ pub(crate) struct RestoreArgs {
     /// Finish even if objects are missing or damaged, without the records that are listed as lost.
     #[arg(long)]
     accept_loss: bool,
+    /// Succeed without a restore if this node needs none. For an init container, which runs before every start of every
+    /// node.
+    #[arg(long, requires_all = ["source_is_gone", "cluster_id"], conflicts_with = "dry_run")]
+    init: bool,
 }
 
 impl RestoreArgs {
@@ -65,8 +70,21 @@ pub(crate) fn run(args: &RestoreArgs) -> ExitCode {
 
 async fn restore(args: &RestoreArgs) -> anyhow::Result<()> {
     let config = args.store.node_config(args.data.as_ref())?;
+    if args.init
+        && let Some(source) = &args.store.cluster_id
+        && let Some(reason) = prepare_node(&config, source, sleep_ms).await?
+    {
+        return Ok(writeln!(stdout(), "Nothing to restore: {reason}.")?);
+    }
     if !args.dry_run {
         claim_log_dirs(&config)?;
+        // With --init, each voter checks that itself.
+        ensure!(
+            args.init || config.quorum.voters.len() <= 1 || config.cluster_id.is_empty(),
+            "the other voters may have formed a cluster with the id {}, and would outvote this one. Pass \
+             --set ottla.cluster.id= to get a new id, and then set that on all nodes",
+            config.cluster_id
+        );
     }
     let backup = args.store.backup(&config).await?;
     if args.source_is_gone {
@@ -117,7 +135,15 @@ fn print_next_steps(restore: &Restore, config: &NodeConfig, options: RestoreOpti
     }
     if brokers > 1 {
         let ids = Vec::from_iter(restore.source.other_brokers(config.node_id, brokers).iter().map(i32::to_string));
-        writeln!(out, "Pass --controller-port. Then start the others with --join, and node.id {}.", ids.join(", "))?;
+        let ids = ids.join(", ");
+        if config.quorum.voters.is_empty() {
+            writeln!(out, "Pass --controller-port. Then start the others with --join, and node.id {ids}.")?;
+        } else {
+            writeln!(
+                out,
+                "All nodes need the new id in ottla.cluster.id. Start the others empty, with node.id {ids}."
+            )?;
+        }
     }
     if !is_source_gone {
         writeln!(

@@ -19,13 +19,21 @@ pub(crate) fn restore_marker(config: &NodeConfig) -> PathBuf {
     Path::new(&config.metadata_log_dir).join("ottla.restoring")
 }
 
+/// Returns the path that the [`restore_marker`] has once the restore is finished.
+pub(crate) fn restored_marker(config: &NodeConfig) -> PathBuf {
+    Path::new(&config.metadata_log_dir).join("ottla.restored")
+}
+
 /// Returns the path of the file that exists if the node was restored from a cluster with ACLs or users.
 pub(crate) fn access_marker(config: &NodeConfig) -> PathBuf {
     Path::new(&config.metadata_log_dir).join("ottla.restricted")
 }
 
 /// Checks that a node that was restored may start.
-pub(crate) fn check_restored(config: &NodeConfig) -> Result<(), StartError> {
+///
+/// # Errors
+/// The restore is unfinished, or the node lacks the authorizer that the source had.
+pub fn check_restored(config: &NodeConfig) -> Result<(), StartError> {
     if restore_marker(config).exists() {
         return Err(StartError("the data directory has an unfinished restore; run ottla restore again".into()));
     }

@@ -17,6 +17,7 @@ use anyhow::{Context as _, ensure};
 use ottla_server::Addresses;
 use ottla_server::config::{NodeConfig, Sources};
 use ottla_server::join::log_dir_owner;
+use ottla_server::restore::{check_restored, is_newly_restored, is_restricted};
 
 pub(crate) use self::clients::AdminAccess;
 use self::credentials::Credentials;
@@ -102,6 +103,16 @@ impl Secure {
 fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining: bool) -> anyhow::Result<()> {
     let has_credentials = bundle.is_some() || Credentials::exist(dir)?;
     let data = &node.metadata_log_dir;
+    check_restored(node)?;
+    let is_restored = is_newly_restored(node);
+    // A generated password would not replace that of the restored admin.
+    ensure!(
+        !(is_restored && is_restricted(node)) || has_credentials || dir.join(files::ADMIN_PASSWORD).exists(),
+        "{data} was restored with the source's users; pass your copy of its security directory as --secure-dir. If \
+         that is lost, write the admin's password to {}, and give all clients the new {}",
+        dir.join(files::ADMIN_PASSWORD).display(),
+        files::AUTHORITY
+    );
     if marker::find(node).is_some() {
         ensure!(
             has_credentials,
@@ -115,7 +126,7 @@ fn check_start(node: &NodeConfig, dir: &Path, bundle: Option<&Path>, is_joining:
     // of its listeners, because it registers them again at every start.
     let may_have_peers = node.quorum.endpoints().next().is_some() || node.listeners.iter().any(|it| it.is_controller);
     ensure!(
-        !may_have_peers || log_dir_owner(node)?.is_none(),
+        !may_have_peers || is_restored || log_dir_owner(node)?.is_none(),
         "{data} was created without --secure and may belong to a cluster with other nodes, which could no longer \
          reach this one. To secure a running cluster, see the section on migration in docs/security.md"
     );

@@ -5,6 +5,7 @@
 mod testkit;
 
 mod api_versions;
+mod backup_commands;
 mod cluster;
 mod console;
 mod crash;

@@ -142,3 +142,31 @@ fn node_joins_a_cluster_that_was_secured_by_hand() {
     let second = home.start("2", &["--config", &file, "--join", &first.join_address()]);
     assert_eq!(second.lines.find("Node is ready").unwrap()["node_id"], 2);
 }
+
+#[test]
+fn restored_node_starts_as_a_voter_with_the_credentials_or_the_admin_password_of_its_source() {
+    let home = Home::new();
+    let store = TempDir::new("store");
+    let url = format!("--set=ottla.remote.storage.url={}", store.0.display());
+    let partitions = "--set=rlmm.config.remote.log.metadata.topic.num.partitions=1";
+    let args = ["--secure", "--controller-port=0", &url, partitions, "--set=ottla.backup.interval.ms=3600000"];
+    let source = home.start("source", &args);
+    home.success(&["produce", "orders", "hello", "--create"]);
+    home.success(&["backup", "now"]);
+    source.kill();
+    fs::create_dir(home.0.join("password")).unwrap();
+    fs::write(home.0.join("password/admin.password"), home.read("source/security/admin.password")).unwrap();
+    for (data, keys) in [("first", home.0.join("source/security")), ("second", home.0.join("password"))] {
+        home.success(&["restore", &url, "--data", &home.0.join(data)]);
+        home.assert_rejected(data, &args, "--secure-dir");
+        let _node = home.start(data, &[&args[..], &["--secure-dir", &keys]].concat());
+        let settings = format!("{keys}/client.properties");
+        assert!(home.success(&["consume", "orders", "--exit-at-end", "--config", &settings]).contains("hello"));
+    }
+
+    // A restored node that has run without --secure may have peers.
+    home.success(&["restore", &url, "--data", &home.0.join("plain")]);
+    fs::remove_file(home.0.join("plain/ottla.restricted")).unwrap();
+    home.start("plain", &args[1..]).kill();
+    home.assert_rejected("plain", &args, "created without --secure");
+}

@@ -1,0 +1,83 @@
+//! `ottla backup`, and `ottla restore` with the settings of static voters.
+
+use std::fs;
+
+use crate::testkit::{Node, TempDir, command, run_json, wait_until};
+
+/// Runs a command, and checks its exit code and that its output contains `text`.
+#[track_caller]
+fn expect(line: &str, code: i32, text: &str) {
+    let output = command(&Vec::from_iter(line.split_whitespace())).output().unwrap();
+    let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(output.status.code() == Some(code) && printed.contains(text), "{line}: {}\n{printed}", output.status);
+}
+
+fn start(store: &TempDir, args: &[&str]) -> Node {
+    let url = format!("--set=ottla.remote.storage.url={}", store.0.display());
+    Node::start(&[&[&url, "--set=rlmm.config.remote.log.metadata.topic.num.partitions=1"], args].concat())
+}
+
+#[test]
+fn requests_return_once_they_are_served_and_otherwise_name_the_obstacle() {
+    let store = TempDir::new("store");
+    let data = TempDir::new("data");
+    let node = start(&store, &["--data", &data.join("1"), "--controller-port=0"]);
+    let client = |line: &str, code, text| expect(&format!("{line} -b {}", node.kafka), code, text);
+    let plan = format!("restore {} --dry-run", store.0.display());
+    for line in ["backup", "backup status", "backup now", "backup purge --yes"] {
+        client(line, 10, "backups are off");
+    }
+    client("config set --cluster ottla.backup.interval.ms=1h", 0, "");
+    for topic in ["first", "second"] {
+        client(&format!("produce {topic} x --create"), 0, "");
+        client("backup now", 0, "Complete up to");
+        expect(&plan, 0, topic);
+    }
+    let (code, status) = run_json(&["backup", "-b", &node.kafka.to_string()]);
+    assert_eq!(code, 0);
+    let earlier = format!("{plan} --at @{}", status[0]["latest_at_ms"]);
+    client("topic delete first --yes", 0, "");
+    client("backup purge", 11, "--yes");
+    client("backup purge --dry-run", 0, "nothing was changed");
+    client("backup now", 0, "");
+    expect(&earlier, 0, "first");
+    client("backup purge --yes", 0, "");
+    expect(&earlier, 1, "earliest time");
+
+    let other_store = TempDir::new("store");
+    let _second = start(&other_store, &["--data", &data.join("2"), "--join", &node.join_address()]);
+    client("config set --cluster ottla.backup.interval.ms=500", 0, "");
+    wait_until(|| {
+        let (code, status) = run_json(&["backup", "-b", &node.kafka.to_string()]);
+        code == 10 && status[0]["obstacles"].to_string().contains("broker 2 does not write")
+    });
+    client("backup now --max-wait 100ms", 4, "broker");
+}
+
+#[test]
+fn only_the_first_static_voter_is_restored_and_only_once() {
+    let store = TempDir::new("store");
+    let data = TempDir::new("data");
+    let source = start(
+        &store,
+        &["--data", &data.join("source"), "--set=ottla.cluster.id=old", "--set=ottla.backup.interval.ms=500"],
+    );
+    wait_until(|| run_json(&["backup", "now", "-b", &source.kafka.to_string()]).0 == 0);
+    source.kill();
+    let settings = "controller.quorum.voters=0@a:9093,1@b:9093,2@c:9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
+                    controller.listener.names=CONTROLLER\nottla.cluster.id=new";
+    fs::write(data.join("settings"), settings).unwrap();
+    let restore = |id: i32, dir: &str, flags: &str, code, text| {
+        let node = format!("--config {} --set node.id={id} --data {}", data.join("settings"), data.join(dir));
+        expect(&format!("restore {} {node} --cluster-id old --source-is-gone {flags}", store.0.display()), code, text);
+    };
+    restore(1, "1", "", 1, "restore only node 0");
+    restore(1, "1", "--init", 0, "Nothing to restore");
+    restore(1, "source", "--init", 1, "in use");
+    restore(0, "0", "--init --set ottla.cluster.id=old", 1, "id of its own");
+    restore(0, "0", "", 1, "--set ottla.cluster.id=");
+    restore(0, "0", "--init", 0, "Restored as the cluster new");
+    restore(0, "0", "", 1, "already restored");
+    fs::remove_dir_all(store.join("ottla")).unwrap();
+    restore(0, "0", "--init", 0, "Nothing to restore");
+}
