@@ -20,7 +20,8 @@ x-node: &node
     start_period: 5m
 
 x-settings: &settings
-  OTTLA_CLUSTER_ID: b3R0bGEtY29tcG9zZS0wMQ
+  # A cluster that is restored from a backup has another id.
+  OTTLA_CLUSTER_ID: ${OTTLA_CLUSTER_ID:-b3R0bGEtY29tcG9zZS0wMQ}
   OTTLA_PROCESS_ROLES: broker,controller
   OTTLA_CONTROLLER_QUORUM_VOTERS: 1@ottla-1:9093,2@ottla-2:9093,3@ottla-3:9093
   OTTLA_LISTENERS: INTERNAL://:9092,CONTROLLER://:9093,HOST://:9094

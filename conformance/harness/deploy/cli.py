@@ -9,12 +9,12 @@ import sys
 from .. import install, reporting
 from ..brokers import ottla_binary
 from ..paths import WORK_DIR, HarnessError
-from . import chart_cases, host_cases
+from . import chart_cases, host_cases, recovery_cases
 from .containers import Runtime
 
 DESCRIPTION = """Builds the container image, and runs clusters in it from the Compose file, the systemd unit and the
 Helm chart. Restarts their nodes under load. Needs root on Linux."""
-CASES = host_cases.CASES | chart_cases.CASES
+CASES = host_cases.CASES | chart_cases.CASES | recovery_cases.CASES
 FAILURES = (HarnessError, OSError, subprocess.TimeoutExpired)
 SYSTEM_TOOLS = ["buildah", "curl", "ip", "openssl", "systemd-analyze"]
 CONDA_TOOLS = {

@@ -102,6 +102,9 @@ class Kubelet:
         self.pods = {}
         self.started = []  # the name of every pod that was started, in order
         self.held = set()  # the names of pods that stay pending
+        self.init_containers = {}  # by the uid of their pod
+        self.failed = set()  # the names of pods whose init container has failed
+        self.mounts = {}  # additional mounts of all containers
         self.before_start = lambda container: None
 
     def run_until(self, condition, what):
@@ -115,7 +118,7 @@ class Kubelet:
         for manifest in self.api.call("GET", f"{CORE}/pods")["items"]:
             name = manifest["metadata"]["name"]
             if name not in self.pods:
-                if name not in self.held:
+                if name not in self.held and self.initialize(name, manifest):
                     self.start(name, manifest)
             elif "deletionTimestamp" in manifest["metadata"]:
                 self.terminate(name)
@@ -126,17 +129,45 @@ class Kubelet:
         # Bind the pod to a machine, because the API server deletes unbound pods without a grace period.
         self.api.call("POST", f"{CORE}/pods/{name}/binding", {"metadata": {"name": name}, "target": {"name": "test"}})
         (spec,) = manifest["spec"]["containers"]
-        volumes = {volume["name"]: self.create_volume(name, volume) for volume in manifest["spec"]["volumes"]}
-        mounts = {mount["mountPath"]: volumes[mount["name"]] for mount in spec["volumeMounts"]}
-        fields = {"metadata.name": name}
-        environment = {entry["name"]: fields[entry["valueFrom"]["fieldRef"]["fieldPath"]] for entry in spec["env"]}
-        args = [re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], arg) for arg in spec["args"]]
-        container = Container(self.runtime, name, args, environment, mounts)
+        container = self.create_container(name, manifest, spec)
         self.pods[name] = Pod(container, manifest)
         self.started.append(name)
         self.update_dns()
         self.before_start(container)
         container.start()
+
+    def initialize(self, name, manifest):
+        """Starts or restarts the pod's init container, if it has one. Returns whether that has succeeded."""
+        if "initContainers" not in manifest["spec"]:
+            return True
+        (spec,) = manifest["spec"]["initContainers"]
+        uid = manifest["metadata"]["uid"]
+        if uid not in self.init_containers:
+            self.init_containers[uid] = self.create_container(name, manifest, spec).start()
+        status = self.init_containers[uid].process.poll()
+        if status:
+            self.failed.add(name)
+            self.init_containers[uid].start()
+        return status == 0
+
+    def crash(self, names):
+        """Kills these pods, and deletes them."""
+        for container in [*self.init_containers.values(), *(pod.container for pod in self.pods.values())]:
+            if container.name in names:
+                container.process.kill()
+                container.process.wait()
+        for name in names:
+            self.pods.pop(name, None)
+            self.failed.discard(name)
+            self.api.send("DELETE", f"{CORE}/pods/{name}?gracePeriodSeconds=0")
+
+    def create_container(self, name, manifest, spec):
+        volumes = {volume["name"]: self.create_volume(name, volume) for volume in manifest["spec"]["volumes"]}
+        mounts = {mount["mountPath"]: volumes[mount["name"]] for mount in spec["volumeMounts"]}
+        fields = {"metadata.name": name}
+        environment = {entry["name"]: fields[entry["valueFrom"]["fieldRef"]["fieldPath"]] for entry in spec["env"]}
+        args = [re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], arg) for arg in spec["args"]]
+        return Container(self.runtime, name, args, environment, mounts | self.mounts)
 
     def create_volume(self, pod, volume):
         if claim := volume.get("persistentVolumeClaim"):

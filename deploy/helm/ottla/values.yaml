@@ -19,6 +19,13 @@ config:
 # Sources of environment variables, for properties that are secret. Example: [{secretRef: {name: ottla-secrets}}]
 envFrom: []
 
+# Creates the cluster from a backup in the store that `config` names. Needs empty volumes and a new `clusterId`.
+restore:
+  # The id of the lost cluster.
+  from: ""
+  # Further arguments of `ottla restore`. Example: ["--at=2030-01-31T12:00:00Z"]
+  args: []
+
 tls:
   # The name of a Secret with the keys below. If set, every port uses TLS, and nodes authenticate each other.
   secretName: ""

@@ -21,6 +21,29 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
+{{/* What the containers of the node and of the restore have in common. */}}
+{{- define "ottla.container" -}}
+image: {{ required "image is required; see docs/deploying.md for how to build one" .Values.image | quote }}
+env:
+  - name: POD_NAME
+    valueFrom: {fieldRef: {fieldPath: metadata.name}}
+{{- with .Values.envFrom }}
+envFrom: {{- toYaml . | nindent 2 }}
+{{- end }}
+resources: {{- toYaml .Values.resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+volumeMounts:
+  - {name: data, mountPath: /var/lib/ottla}
+  - {name: config, mountPath: /etc/ottla/config, readOnly: true}
+  {{- if .Values.tls.secretName }}
+  # Do not use subPath: it would keep renewed certificates from reaching the running node.
+  - {name: tls, mountPath: /etc/ottla/tls, readOnly: true}
+  {{- end }}
+{{- end }}
+
 {{/* Rejects values with which the cluster would not work. */}}
 {{- define "ottla.validate" -}}
 {{- $controllers := int .Values.controllers -}}
@@ -31,6 +54,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end -}}
 {{- if and (ne .Values.tls.clientAuth "none") (not .Values.tls.secretName) -}}
 {{- fail "tls.clientAuth needs tls.secretName" -}}
+{{- end -}}
+{{- if and .Values.restore.from (has .Values.clusterId (list "" .Values.restore.from)) -}}
+{{- fail "restore.from needs a new clusterId; see docs/deploying.md" -}}
 {{- end -}}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ottla.name" .) -}}
 {{- if ne $controllers (int (dig "metadata" "annotations" "ottla/controllers" $controllers $installed)) -}}

@@ -36,16 +36,25 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      {{- if .Values.restore.from }}
+      initContainers:
+        - name: restore
+          args:
+            - restore
+            - --init
+            - --source-is-gone
+            - --config=/etc/ottla/config/$(POD_NAME).properties
+            - {{ printf "--cluster-id=%s" .Values.restore.from | quote }}
+            - --brokers={{ .Values.replicas }}
+            {{- range .Values.restore.args }}
+            - {{ . | quote }}
+            {{- end }}
+          {{- include "ottla.container" . | nindent 10 }}
+      {{- end }}
       containers:
         - name: ottla
-          image: {{ required "image is required; see docs/deploying.md for how to build one" .Values.image | quote }}
           args: [start, --config, /etc/ottla/config/$(POD_NAME).properties]
-          env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-          {{- with .Values.envFrom }}
-          envFrom: {{- toYaml . | nindent 12 }}
-          {{- end }}
+          {{- include "ottla.container" . | nindent 10 }}
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: controller, containerPort: 9093}
@@ -70,18 +79,6 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 3
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/ottla}
-            - {name: config, mountPath: /etc/ottla/config, readOnly: true}
-            {{- if .Values.tls.secretName }}
-            # Do not use subPath: it would keep renewed certificates from reaching the running node.
-            - {name: tls, mountPath: /etc/ottla/tls, readOnly: true}
-            {{- end }}
       volumes:
         - name: config
           configMap: {name: {{ include "ottla.name" . }}}
