@@ -5,6 +5,7 @@ import contextlib
 import functools
 import os
 import pathlib
+import subprocess
 import sys
 
 from .. import install, reporting
@@ -12,7 +13,7 @@ from ..cluster.nodes import ClusterFailure
 from ..paths import WORK_DIR, HarnessError
 
 DESCRIPTION = """Shares tiered topics with Apache Kafka and Aiven's plugin, and tests tiered storage, backups and
-restores on an S3 server behind a proxy that adds latency and injects errors."""
+restores on an S3 server behind a proxy that adds latency and injects errors. Also executes the guides."""
 
 
 def main():
@@ -22,10 +23,11 @@ def main():
     restart_with_clients()
     from confluent_kafka import KafkaException
 
-    from . import kafka_cases, s3_cases
+    from . import guide_cases, kafka_cases, s3_cases
 
-    cases = reporting.select(parser, options, kafka_cases.CASES | s3_cases.CASES)
-    directory, failures = WORK_DIR / "run" / str(os.getpid()), (ClusterFailure, HarnessError, KafkaException, OSError)
+    cases = reporting.select(parser, options, kafka_cases.CASES | s3_cases.CASES | guide_cases.CASES)
+    directory = WORK_DIR / "run" / str(os.getpid())
+    failures = (ClusterFailure, HarnessError, KafkaException, OSError, subprocess.TimeoutExpired)
     passed = sum(
         reporting.run_case(name, functools.partial(run_case, case, directory / name), failures)
         for name, case in cases.items()

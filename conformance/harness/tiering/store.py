@@ -18,8 +18,10 @@ from xml.etree import ElementTree
 from ..paths import WORK_DIR, HarnessError, free_port, run, spawn, wait_until
 
 PACKAGE = "seaweedfs=4.18"
-BUCKET, REGION, ACCESS_KEY, SECRET_KEY = "bucket", "us-east-1", "conformance", "secret-of-the-test-store"
-URL = f"s3://{BUCKET}/prefix"
+# The names are those of the example in docs/tiered-storage.md.
+BUCKET, REGION, ACCESS_KEY, SECRET_KEY = "kafka", "us-east-1", "ottla", "secret-of-the-test-store"
+PREFIX = "production"
+URL = f"s3://{BUCKET}/{PREFIX}"
 LATENCY_SECONDS = 0.05
 BUFFER_BYTES = 1 << 20
 SLOW_DOWN = b"<Error><Code>SlowDown</Code><Message>Injected by the proxy.</Message></Error>"
@@ -66,7 +68,7 @@ class Bucket:
 
     def list(self, prefix=""):
         """Returns {key: size} of the objects whose keys start with `prefix` after that of URL."""
-        objects, query = {}, {"list-type": 2, "prefix": f"prefix/{prefix}"}
+        objects, query = {}, {"list-type": 2, "prefix": f"{PREFIX}/{prefix}"}
         while True:
             page = ElementTree.fromstring(self.request("GET", query=query))
             objects |= {it.findtext("{*}Key"): int(it.findtext("{*}Size")) for it in page.findall("{*}Contents")}

@@ -1,0 +1,237 @@
+"""Executes docs/tiered-storage.md and docs/backup.md, and then makes mistakes in the recovery."""
+
+import functools
+import json
+import re
+import shutil
+
+from ..paths import wait_until
+from . import azure, store
+from .nodes import expect
+from .store import BUCKET, PREFIX
+from .terminal import TIMEOUT, Refusal, Terminal, blocks
+
+# In addition to the guide's settings of the store.
+SETTINGS = """
+default.replication.factor=3
+min.insync.replicas=2
+log.retention.check.interval.ms=1000
+remote.log.manager.task.interval.ms=1000
+offsets.topic.num.partitions=2
+rlmm.config.remote.log.metadata.topic.num.partitions=2
+"""
+# The commands that print the records of each topic.
+RECORDS = {"events": "seq -f %01000g 3500", "orders": "seq 1000"}
+COMMITTED_OFFSET = 400
+# The commands of "Recover" and "Delete the old backup".
+STEPS = ["restore", "start", "join-2", "join-3", "health", "balance", "now", "list", "delete"]
+# What some command must say after a mistake. After any other mistake, all commands must succeed.
+REFUSALS = {
+    "omit-restore": "only copy",
+    "omit-start": "JOINWAIT",
+    "omit-join-2": "under-replicated",
+    "omit-join-3": "under-replicated",
+    "repeat-restore": "already restored",
+    "repeat-start": "in use",
+    "repeat-join-2": "node.id",
+    "repeat-join-3": "node.id",
+    "repeat-delete": "has no backup of",
+}
+
+
+def recovery_steps(guide):
+    """Removes the recovery from the guide, and returns {step: command}."""
+    lines = guide.pop("Recover") + guide.pop("Delete the old backup")
+    expect(len(lines) == len(STEPS), f"the recovery no longer has the steps {STEPS}")
+    return dict(zip(STEPS, lines, strict=True))
+
+
+def s3_settings(server):
+    example = "\n".join(blocks("tiered-storage.md", "properties")["Name the store"])
+    return example.replace("seaweedfs:8333", f"127.0.0.1:{server.port}")
+
+
+def open_terminal(directory, settings):
+    files = {"store.properties": settings, "server.properties": settings + SETTINGS}
+    return Terminal(directory, files, {"S3_SECRET": store.SECRET_KEY})
+
+
+def query(terminal, command):
+    return json.loads(terminal.run(f"ottla {command} --output json"))["items"][0]
+
+
+def await_tiering(terminal):
+    def is_tiered():
+        return query(terminal, "topic describe events")["partitions"][0].get("local_log_start_offset")
+
+    wait_until(is_tiered, "no record is only remote", TIMEOUT, 0.5)
+
+
+def start_source(terminal, steps):
+    """Starts three nodes, writes the RECORDS, and returns the cluster's id."""
+    for step in ("start", "join-2", "join-3"):
+        terminal.run(steps[step])
+    terminal.run(next(line for line in blocks("tiered-storage.md", "sh")["Try it"] if "topic create" in line))
+    for topic, records in RECORDS.items():
+        terminal.run(f"{records} | ottla produce {topic} --create -X compression.type=none")
+    terminal.run(f"ottla group seek billing --create --topic orders --to {COMMITTED_OFFSET} --yes")
+    await_tiering(terminal)
+    return query(terminal, "cluster info")["cluster_id"]
+
+
+def check_records(terminal):
+    for topic, records in RECORDS.items():
+        expect(terminal.run(f"ottla consume {topic} --exit-at-end") == terminal.run(records), f"{topic} differs")
+    lag = query(terminal, "group lag billing")["lag_records"]
+    expect(lag == 1000 - COMMITTED_OFFSET, f"the group has a lag of {lag}")
+
+
+def check_backup(directory, settings, cluster_id):
+    """Checks with a drill that this cluster's backup has all records."""
+    with open_terminal(directory / f"drill-of-{cluster_id}", settings) as terminal:
+        for line in blocks("backup.md", "sh")["Run a drill"]:
+            terminal.run(line.replace("ottla restore", f"ottla restore --cluster-id={cluster_id}"))
+        check_records(terminal)
+
+
+def expect_refusal(terminal, line, text):
+    try:
+        terminal.run(line)
+    except Refusal as refusal:
+        expect(text in str(refusal), refusal)
+    else:
+        expect(False, f"`{line}` has succeeded")
+
+
+def tiered_storage(directory, cleanup):
+    terminal = cleanup.enter_context(Terminal(directory, {}))
+    for lines in blocks("tiered-storage.md", "sh").values():
+        for line in lines:
+            terminal.run(line)
+    await_tiering(terminal)
+    expect(terminal.run("ottla consume events --exit-at-end") == terminal.run("seq 1000000"), "the records differ")
+
+
+def follow_guide(directory, cleanup, settings):
+    """Runs every command of docs/backup.md. Those of a section that is not named here run on the source."""
+    guide = blocks("backup.md", "sh")
+    steps = recovery_steps(guide)
+    drill_lines = guide.pop("Run a drill")
+    (promotion,) = guide.pop("Keep a drill")
+    source = cleanup.enter_context(open_terminal(directory / "source", settings))
+    old_id = start_source(source, steps)
+    for lines in guide.values():
+        for line in lines:
+            source.run(line)
+    drill = cleanup.enter_context(open_terminal(directory / "drill", settings))
+    for line in drill_lines:
+        drill.run(line)
+    check_records(drill)
+
+    restored = cleanup.enter_context(open_terminal(directory / "restored", settings))
+    restored.placeholders["OLD_ID"] = old_id
+    # Step 1 is omitted at first.
+    expect_refusal(restored, steps["restore"], "is not gone")
+    expect_refusal(restored, steps["start"], "unfinished restore")
+    source.kill()
+    for line in steps.values():
+        restored.run(line)
+    check_records(restored)
+    check_backup(directory, settings, query(restored, "cluster info")["cluster_id"])
+
+    restored.kill()
+    drill.run(promotion)
+    drill.run(steps["now"])
+    check_backup(directory, settings, query(drill, "cluster info")["cluster_id"])
+
+
+def on_s3(directory, cleanup):
+    follow_guide(directory, cleanup, s3_settings(cleanup.enter_context(store.Server(directory))))
+
+
+def on_azure(directory, cleanup):
+    options = cleanup.enter_context(azure.Server(directory, BUCKET)).options()
+    url = f"az://{BUCKET}/{PREFIX}"
+    follow_guide(directory, cleanup, f"ottla.remote.storage.url={url}\nottla.remote.storage.options={options}")
+
+
+def secure(directory, cleanup):
+    """Recovers with the flags that the guide names for --secure."""
+    settings = s3_settings(cleanup.enter_context(store.Server(directory)))
+    guide = blocks("backup.md", "sh")
+    steps = recovery_steps(guide)
+    steps["start"] += " --secure --secure-dir keys"
+    for step in ("join-2", "join-3"):
+        steps[step] += " --secure --join-bundle keys/join.bundle"
+    restored = cleanup.enter_context(open_terminal(directory / "restored", settings))
+    with open_terminal(directory / "source", settings) as source:
+        # Clients use the profile that --secure saves.
+        source.bootstrap = restored.bootstrap = {}
+        restored.placeholders["OLD_ID"] = start_source(source, steps)
+        for line in guide["Set it up"]:
+            source.run(line)
+    shutil.copytree(source.dir / "keys", restored.dir / "keys")
+    restored.run(steps.pop("restore"))
+    expect_refusal(restored, steps["start"].removesuffix(" --secure --secure-dir keys"), "no authorizer is set")
+    expect_refusal(restored, steps["start"].removesuffix(" --secure-dir keys"), "security directory")
+    for line in steps.values():
+        restored.run(line)
+    check_records(restored)
+
+
+def mistakes(kind, directory, cleanup):
+    """Omits or repeats each step in turn, with a new copy of the store each time."""
+    server = cleanup.enter_context(store.Server(directory))
+    guide = blocks("backup.md", "sh")
+    steps = recovery_steps(guide)
+    with open_terminal(directory / "source", s3_settings(server)) as source:
+        old_id = start_source(source, steps)
+        for line in guide["Set it up"]:
+            source.run(line)
+    bucket = store.Bucket(server.port)
+    objects = {key: bucket.request("GET", key) for key in bucket.list()}
+    # A shorter interval saves 45 s of watching the heartbeat in each recovery.
+    objects[f"{PREFIX}/ottla/{old_id}/heartbeat"] = b"1000 stopped\n"
+    for index, step in enumerate(STEPS):
+        name = f"{kind}-{step}"
+        for key, content in objects.items():
+            store.Bucket(server.port).request("PUT", key.replace(PREFIX, name, 1), content)
+        order = STEPS[:index] + ([step, step] if kind == "repeat" else []) + STEPS[index + 1 :]
+        settings = s3_settings(server).replace(PREFIX, name)
+        with open_terminal(directory / name, settings) as terminal:
+            terminal.placeholders["OLD_ID"] = old_id
+            survivor = recover_with_mistake(terminal, name, [steps[it] for it in order])
+        check_backup(directory / name, settings, survivor)
+
+
+def recover_with_mistake(terminal, name, lines):
+    """Runs all commands, even after a refusal. Returns the id of the cluster whose backup must have the records."""
+    refusals = []
+    for line in lines:
+        try:
+            terminal.run(line, patience=5 if name.startswith("omit") and name in REFUSALS else TIMEOUT)
+        except Refusal as refusal:
+            refusals.append(str(refusal))
+    report = "\n".join([f"{name} has caused {len(refusals)} refusals", *refusals])
+    if name in REFUSALS:
+        expect(any(re.search(REFUSALS[name], it.split("\n", 1)[1]) for it in refusals), report)
+        expect(name.startswith("omit") or len(refusals) == 1, report)
+    else:
+        # Without `backup now`, it depends on timing whether the old backup may be deleted.
+        expect(all(name == "omit-now" and "only copy" in it for it in refusals), report)
+    print(f"     {report.splitlines()[0]}", flush=True)
+    if name not in ("omit-restore", "omit-start"):
+        check_records(terminal)
+    old_id = terminal.placeholders["OLD_ID"]
+    is_kept = f"\n{old_id} " in terminal.run("ottla backup list --config store.properties")
+    return old_id if is_kept else query(terminal, "cluster info")["cluster_id"]
+
+
+CASES = {
+    "guide/tiered-storage": tiered_storage,
+    "guide/s3": on_s3,
+    "guide/azure": on_azure,
+    "guide/secure": secure,
+    "guide/omit": functools.partial(mistakes, "omit"),
+    "guide/repeat": functools.partial(mistakes, "repeat"),
+}
