@@ -75,8 +75,8 @@ pub(crate) const SOAK: Suite = Suite {
         Step::new("upgrade", "a rolling upgrade and rollback under load", upgrade).needs(LOAD_TOOLS),
         Step::new("migration", "the migration guide under load, from each Apache Kafka release", migration)
             .needs(JAVA_TOOLS),
-        Step::new("tiering", "tiered storage with Apache Kafka and an S3 server, and restores", tiering)
-            .needs(JAVA_TOOLS),
+        Step::new("tiering", "tiered storage with Apache Kafka and object stores, restores, and their guides", tiering)
+            .needs(&[CC, JAVA, MAVEN, NODE, PYTHON]),
         Step::new("endurance", "an hour of mixed load with faults, checked for leaks", endurance).needs(LOAD_TOOLS),
         Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
             .needs(JAVA_TOOLS),

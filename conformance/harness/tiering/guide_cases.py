@@ -28,7 +28,7 @@ STEPS = ["restore", "start", "join-2", "join-3", "health", "balance", "now", "li
 # What some command must say after a mistake. After any other mistake, all commands must succeed.
 REFUSALS = {
     "omit-restore": "only copy",
-    "omit-start": "JOINWAIT",
+    "omit-start": "cannot discover the cluster",
     "omit-join-2": "under-replicated",
     "omit-join-3": "under-replicated",
     "repeat-restore": "already restored",

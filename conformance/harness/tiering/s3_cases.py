@@ -255,23 +255,32 @@ def damage(directory, cleanup):
     writer.write(40)
     await_tiering(source, dict.fromkeys(PARTITIONS, 3000))
     await_backup(source)
-    topic_id = source.run("topic", "describe", "untiered")[0]["id"]
+    # Partitions share packs, so write to only one of them.
+    writer.history.partitions = [("untiered", 1)]
+    writer.write(1)
+    writer.history.partitions = PARTITIONS
+    await_backup(source)
     source.kill_all()
     bucket, copy = store.Bucket(server.port), new_cluster(directory / "restored", cleanup, proxy.settings(), 1)
     segment = sorted(key for key in bucket.list("tiered-") if re.search(r"/1/.*\.log$", key))[1]
-    batches = max((size, key) for key, size in bucket.list("ottla/").items() if f"/{topic_id}/1/" in key)[1]
+    last_value = max(writer.history.written["untiered", 1]).value
+    batches = max(key for key in bucket.list("ottla/") if "/logs/" in key and last_value in bucket.request("GET", key))
     manifest, indexes = (segment.removesuffix("log") + suffix for suffix in ("rsm-manifest", "indexes"))
     ways = {"deleted": None, "truncated": lambda it: it[: len(it) // 2], "corrupted": lambda it: it[:-9] + bytes(9)}
-    # A restore downloads no tiered records, so it cannot notice that those are corrupted.
-    cells = [("tiered", key, way) for key in (segment, indexes, manifest) for way in ("deleted", "truncated")]
+    cells = [("tiered", key, way) for key in (segment, indexes, manifest) for way in ways]
     cells += [("untiered", batches, way) for way in ways]
     unreported = []
     for topic, key, way in cells:
         original = bucket.request("GET", key)
         bucket.request(*(("PUT", key, ways[way](original)) if ways[way] else ("DELETE", key)))
+        output = ottla("backup", "verify", "--config", copy.nodes[0].config, statuses=(0, 1)).stdout
+        if key.rsplit("/", 1)[1].rsplit(".", 1)[0] not in output:
+            unreported.append(f"{key} is {way}, but the verification prints:\n{output}")
         output = restore(copy, statuses=(0, 1))
         is_reported = re.search(rf"Lost: {topic}-1, offsets \d+ to \d+", output) and "--accept-loss" in output
-        unreported += [] if is_reported else [f"{key} is {way}, but the output is:\n{output}"]
+        # A restore downloads no tiered records, so it cannot notice that those are corrupted.
+        if not is_reported and (topic, way) != ("tiered", "corrupted"):
+            unreported.append(f"{key} is {way}, but the output is:\n{output}")
         bucket.request("PUT", key, original)
         shutil.rmtree(copy.nodes[0].data, ignore_errors=True)
     step("the loss is accepted")

@@ -89,7 +89,7 @@ class Terminal:
         self.nodes.append(node)
 
         def is_stuck():
-            return "JOINWAIT" in log.read_text()
+            return "cannot discover the cluster" in log.read_text()
 
         wait_until(lambda: ready.exists() or node.poll() is not None or is_stuck(), f"no start: {log}", TIMEOUT, 0.1)
         self.check(line, 0 if ready.exists() else node.poll() or 1, log.read_text()[-3000:])
