@@ -69,6 +69,7 @@ pub(crate) const SOAK: Suite = Suite {
     name: "soak",
     steps: &[
         Step::new("simulation", "2,000 new seeds on one node and 11,000 on three", soak_simulation).needs(&[CC]),
+        Step::new("disasters", "5,000 new seeds in which clusters are lost and restored", disasters).needs(&[CC]),
         Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
         Step::new("kafka-tests", "all of Apache Kafka's own integration tests", soak_kafka_tests).needs(JAVA_TOOLS),
         Step::new("damage", "each kind of file of three nodes, damaged in each way", damage).needs(&[CC, PYTHON]),
@@ -133,11 +134,20 @@ fn sweep(workspace: &Workspace) -> Result<()> {
     sweep_seeds(workspace, &workspace.test_binary()?, 50, [50, 20, 110])
 }
 
-/// Runs many simulations. The first seed is derived from the clock, so that every soak run covers new seeds.
 fn soak_simulation(workspace: &Workspace) -> Result<()> {
+    sweep_seeds(workspace, &workspace.test_binary()?, fresh_seed()?, [2_000, 1_000, 10_000])
+}
+
+fn disasters(workspace: &Workspace) -> Result<()> {
+    let args = ["sim", "sweep", "--disasters", "--seeds", "5000", "--from", &fresh_seed()?.to_string()];
+    workspace.command(workspace.test_binary()?, &args).run()
+}
+
+/// Derives a first seed from the clock, so that every soak run covers new seeds.
+fn fresh_seed() -> Result<u64> {
     let first_seed = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() * 10_000;
     println!("first seed: {first_seed}");
-    sweep_seeds(workspace, &workspace.test_binary()?, first_seed, [2_000, 1_000, 10_000])
+    Ok(first_seed)
 }
 
 /// Simulates consecutive seeds: on one node, then on three with two replicas, then with three replicas.

@@ -1,5 +1,7 @@
 //! Seeded randomness with one named stream per purpose, so that a new draw in one place does not shift the others.
 
+use ottla_protocol::ids::Uuid;
+
 /// A SplitMix64 generator. The same seed produces the same numbers on every platform.
 #[derive(Debug, Clone)]
 pub struct Random(u64);
@@ -34,6 +36,11 @@ impl Random {
     /// Returns true with probability `times / of`.
     pub const fn chance(&mut self, times: u64, of: u64) -> bool {
         self.below(of) < times
+    }
+
+    /// Returns a random id.
+    pub fn uuid(&mut self) -> Uuid {
+        Uuid::random(|| (u128::from(self.next()) << 64) | u128::from(self.next()))
     }
 
     /// Returns a random element.

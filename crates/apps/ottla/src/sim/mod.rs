@@ -44,6 +44,9 @@ enum SimCommand {
         /// Without FILE: add tiered storage even if the seed has none.
         #[arg(long, conflicts_with = "file")]
         tiering: bool,
+        /// Without FILE: simulate clusters that are lost and restored from their backups.
+        #[arg(long, conflicts_with_all = ["file", "replicas", "transactions", "share_group", "tiering", "history"])]
+        disasters: bool,
         /// Print every event as one JSON object per line; other output goes to standard error.
         #[arg(long)]
         events: bool,
@@ -90,6 +93,9 @@ enum SimCommand {
         /// Add tiered storage to every seed, instead of a fifth of them.
         #[arg(long)]
         tiering: bool,
+        /// Simulate clusters that are lost and restored from their backups.
+        #[arg(long, conflicts_with_all = ["replicas", "transactions", "share_group", "tiering"])]
+        disasters: bool,
         /// The number of parallel simulations [default: the number of cores].
         #[arg(long)]
         jobs: Option<usize>,
@@ -115,27 +121,42 @@ fn execute(command: &SimCommand) -> Result<bool> {
         SimCommand::Run { file: Some(file), variant, seed, events, .. } => {
             scenarios::play(scenarios::load(file, variant.as_ref(), *seed)?, *events)
         }
-        SimCommand::Run { file: None, seed, replicas, transactions, share_group, tiering, events, history, .. } => {
+        SimCommand::Run {
+            file: None,
+            seed,
+            replicas,
+            transactions,
+            share_group,
+            tiering,
+            disasters,
+            events,
+            history,
+            ..
+        } => {
             let options = PlanOptions {
                 replicas: *replicas,
                 transactions: *transactions,
                 share_group: *share_group,
                 tiering: *tiering,
+                disasters: *disasters,
             };
             seeds::run_seed(seed.expect("clap requires a file or a seed"), options, *events, *history)
         }
         SimCommand::Replay { file, events } => scenarios::replay(scenarios::load(file, None, None)?, *events),
         SimCommand::Check { file, variant, seed } => scenarios::check(file.as_deref(), variant.as_ref(), *seed),
-        SimCommand::Sweep { seeds, from, replicas, transactions, share_group, tiering, jobs } => seeds::sweep(
-            *from,
-            *seeds,
-            PlanOptions {
-                replicas: *replicas,
-                transactions: *transactions,
-                share_group: *share_group,
-                tiering: *tiering,
-            },
-            *jobs,
-        ),
+        SimCommand::Sweep { seeds, from, replicas, transactions, share_group, tiering, disasters, jobs } => {
+            seeds::sweep(
+                *from,
+                *seeds,
+                PlanOptions {
+                    replicas: *replicas,
+                    transactions: *transactions,
+                    share_group: *share_group,
+                    tiering: *tiering,
+                    disasters: *disasters,
+                },
+                *jobs,
+            )
+        }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::{Context as _, Result};
 use ottla_sim::history::Exemptions;
 use ottla_sim::simulation::PlannedTransactions;
-use ottla_sim::{Plan, Report, Simulation};
+use ottla_sim::{Disaster, Plan, Report, Simulation};
 
 /// A shorter sweep does not fail because of its exemptions, whose share varies too much from seed to seed.
 const MIN_SEEDS_FOR_LIMITS: u64 = 400;
@@ -20,9 +20,22 @@ pub(super) struct PlanOptions {
     pub(super) transactions: bool,
     pub(super) share_group: bool,
     pub(super) tiering: bool,
+    pub(super) disasters: bool,
 }
 
 impl PlanOptions {
+    fn run(self, seed: u64, keeps_events: bool) -> Report {
+        if self.disasters {
+            return Disaster::new(seed, keeps_events).run();
+        }
+        Simulation::new(seed, Plan { keeps_events, ..self.plan(seed) }).run()
+    }
+
+    /// Describes how much the simulations have done.
+    fn describe_work(self, operations: u64, restores: u64) -> String {
+        if self.disasters { format!("{restores} restores") } else { format!("{operations} operations") }
+    }
+
     fn plan(self, seed: u64) -> Plan {
         let plan = self.replicas.map_or_else(|| Plan::of(seed), |replicas| Plan::of_cluster(seed, replicas));
         let plan = if self.share_group { plan.with_share_group(seed) } else { plan };
@@ -32,8 +45,7 @@ impl PlanOptions {
 }
 
 pub(super) fn run_seed(seed: u64, options: PlanOptions, events: bool, history: bool) -> Result<bool> {
-    let plan = Plan { keeps_events: events, ..options.plan(seed) };
-    let report = Simulation::new(seed, plan).run();
+    let report = options.run(seed, events);
     let mut out = io::BufWriter::new(io::stdout().lock());
     for event in &report.events {
         writeln!(out, "{event}").context("writing the events")?;
@@ -48,8 +60,8 @@ pub(super) fn run_seed(seed: u64, options: PlanOptions, events: bool, history: b
     print_report(&mut err, seed, &report)?;
     writeln!(
         err,
-        "seed {seed}: {} operations, {} crashes, {} s of simulated time, {} anomalies",
-        report.history.operations.len(),
+        "seed {seed}: {}, {} crashes, {} s of simulated time, {} anomalies",
+        options.describe_work(report.history.operations.len() as u64, report.restores.into()),
         report.crashes,
         report.elapsed_us / 1_000_000,
         report.anomalies.len()
@@ -69,7 +81,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
     let jobs = jobs.unwrap_or(cores).max(1);
     let next = AtomicU64::new(from);
     let end = from.saturating_add(seeds);
-    let [failed_seeds, operations, crashes] = [const { AtomicU64::new(0) }; 3];
+    let [failed_seeds, operations, restores, crashes] = [const { AtomicU64::new(0) }; 4];
     let exemptions = Mutex::new(Exemptions::default());
     std::thread::scope(|scope| {
         for _ in 0..jobs {
@@ -79,7 +91,8 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
                     if seed >= end {
                         break;
                     }
-                    let report = Simulation::new(seed, options.plan(seed)).run();
+                    let report = options.run(seed, false);
+                    restores.fetch_add(u64::from(report.restores), Ordering::Relaxed);
                     operations.fetch_add(report.history.operations.len() as u64, Ordering::Relaxed);
                     crashes.fetch_add(u64::from(report.crashes), Ordering::Relaxed);
                     let mut total = exemptions.lock().unwrap_or_else(PoisonError::into_inner);
@@ -95,8 +108,8 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
     let failed_seeds = failed_seeds.into_inner();
     writeln!(
         io::stdout(),
-        "{seeds} seeds starting at {from}: {} operations, {} crashes, {failed_seeds} seeds with anomalies",
-        operations.into_inner(),
+        "{seeds} seeds starting at {from}: {}, {} crashes, {failed_seeds} seeds with anomalies",
+        options.describe_work(operations.into_inner(), restores.into_inner()),
         crashes.into_inner()
     )?;
     if failed_seeds > 0 {
@@ -105,6 +118,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
             (options.transactions, " --transactions"),
             (options.share_group, " --share-group"),
             (options.tiering, " --tiering"),
+            (options.disasters, " --disasters"),
         ];
         let flags: String = flags.into_iter().filter_map(|(is_set, flag)| is_set.then_some(flag)).collect();
         writeln!(io::stderr(), "To reproduce a failure, run: ottla sim run --seed SEED{replicas}{flags} --events")?;

@@ -21,7 +21,7 @@ use crate::random::Random;
 /// The deadline of a request, in µs.
 const TIMEOUT_US: u64 = 2_000_000;
 /// A write that has failed may take effect this long after it was sent, in µs.
-const LATE_MAX_US: u64 = 3_000_000;
+pub(super) const LATE_MAX_US: u64 = 3_000_000;
 
 /// What goes wrong with requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,6 +43,8 @@ pub(super) enum StoreFault {
 /// A change to one object.
 #[derive(Debug)]
 pub(super) struct Write {
+    /// The index of the sender's cluster in a disaster.
+    pub(super) cluster: usize,
     pub(super) key: String,
     /// `None` if the object is deleted.
     pub(super) content: Option<Bytes>,
@@ -69,7 +71,22 @@ pub(super) struct Store {
 #[derive(Debug, Clone)]
 pub(super) struct SimBucket {
     store: Arc<Mutex<Store>>,
+    cluster: usize,
     machine: Option<(usize, Scheduler)>,
+}
+
+impl StoreFault {
+    pub(super) fn random(random: &mut Random) -> Self {
+        *random.pick(&[
+            Self::Slow,
+            Self::Outage,
+            Self::Hang,
+            Self::Flaky,
+            Self::Flaky,
+            Self::Corrupt,
+            Self::NoDeletions,
+        ])
+    }
 }
 
 impl Store {
@@ -161,12 +178,17 @@ impl SimBucket {
             random: Random::stream(seed, "bucket"),
             in_flight: Queue::default(),
         };
-        Self { store: Arc::new(Mutex::new(store)), machine: None }
+        Self { store: Arc::new(Mutex::new(store)), cluster: 0, machine: None }
     }
 
     /// Returns a machine's connection to the same store.
     pub(super) fn connect(&self, machine: usize, scheduler: Scheduler) -> Self {
-        Self { store: Arc::clone(&self.store), machine: Some((machine, scheduler)) }
+        Self { machine: Some((machine, scheduler)), ..self.clone() }
+    }
+
+    /// Returns a connection whose writes are those of another cluster.
+    pub(super) fn of_cluster(&self, cluster: usize) -> Self {
+        Self { cluster, ..self.clone() }
     }
 
     pub(super) fn store(&self) -> MutexGuard<'_, Store> {
@@ -174,7 +196,7 @@ impl SimBucket {
     }
 
     fn write(&self, key: &str, content: Option<Bytes>) -> Write {
-        Write { key: key.to_owned(), content, has_created: None }
+        Write { cluster: self.cluster, key: key.to_owned(), content, has_created: None }
     }
 
     async fn request<T>(&self, write: Option<Write>, read: impl FnOnce(&mut Store) -> T) -> Outcome<T> {

@@ -11,10 +11,20 @@ use crate::checkers::Anomaly;
 use crate::client::value;
 
 /// Checks that the latest committed record of every key survives, that no transaction changes its outcome, and that
-/// nothing at or after `clean_to` changes.
-pub(super) fn compare(log: LogId, before: &Bytes, after: &Bytes, clean_to: Offset) -> Vec<Anomaly> {
+/// nothing at or after `clean_to` changes. If `expires_tombstones`, a deleted key may disappear altogether.
+pub(super) fn compare(
+    log: LogId,
+    before: &Bytes,
+    after: &Bytes,
+    clean_to: Offset,
+    expires_tombstones: bool,
+) -> Vec<Anomaly> {
     let mut found = Vec::new();
-    let (latest_before, latest_after) = (latest_by_key(before), latest_by_key(after));
+    let mut latest_before = latest_by_key(before);
+    let latest_after = latest_by_key(after);
+    if expires_tombstones {
+        latest_before.retain(|key, (_, value)| value.is_some() || latest_after.contains_key(key));
+    }
     if let Some((key, latest)) =
         latest_before.iter().find(|(key, latest_by_key)| latest_after.get(*key) != Some(latest_by_key))
     {

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::future::poll_fn;
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::task::{Context, Poll, Wake, Waker};
@@ -38,14 +39,19 @@ struct Woken(AtomicBool);
 
 /// Returns the result of a future that uses only [`Inline`] and a bucket without latency.
 pub(super) fn at_once<T>(future: impl Future<Output = T>) -> T {
+    let Poll::Ready(result) = poll_until_idle(pin!(future)) else { unreachable!("a check has nothing to wait for") };
+    result
+}
+
+/// Polls a future for as long as it wakes itself.
+pub(super) fn poll_until_idle<T>(mut future: Pin<&mut impl Future<Output = T>>) -> Poll<T> {
     let woken = Arc::new(Woken(AtomicBool::new(false)));
     let waker = Waker::from(Arc::clone(&woken));
-    let mut future = std::pin::pin!(future);
     loop {
-        if let Poll::Ready(result) = future.as_mut().poll(&mut Context::from_waker(&waker)) {
-            return result;
+        let poll = future.as_mut().poll(&mut Context::from_waker(&waker));
+        if poll.is_ready() || !woken.0.swap(false, Ordering::Relaxed) {
+            return poll;
         }
-        assert!(woken.0.swap(false, Ordering::Relaxed), "a check has nothing to wait for");
     }
 }
 

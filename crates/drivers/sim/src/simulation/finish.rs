@@ -54,6 +54,7 @@ impl Simulation {
             anomalies: self.anomalies,
             events: self.events,
             crashes: self.machines.iter().map(Machine::crashes).sum(),
+            restores: 0,
             elapsed_us: self.now,
         }
     }

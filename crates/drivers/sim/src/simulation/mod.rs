@@ -16,6 +16,7 @@ mod compaction;
 mod connections;
 mod coordinator_faults;
 mod damage;
+mod disaster;
 mod disk_swaps;
 mod dump;
 mod executor;
@@ -65,6 +66,7 @@ use self::clients::SimClient;
 use self::connections::{Connections, Packet};
 use self::coordinator_faults::CoordinatorFault;
 use self::damage::LogDamage;
+pub use self::disaster::Disaster;
 use self::disk_swaps::DiskSwaps;
 pub use self::host::Host;
 use self::images::Images;
@@ -170,6 +172,8 @@ pub struct Report {
     pub events: Vec<String>,
     /// The number of machine crashes.
     pub crashes: u32,
+    /// The number of clusters that were restored and started, which only a [`Disaster`] does.
+    pub restores: u32,
     /// The simulated duration, in µs.
     pub elapsed_us: u64,
 }
@@ -245,7 +249,7 @@ impl Simulation {
         Self {
             machines,
             connections: Connections::default(),
-            clients: if plan.has_workload() { clients::build_clients(seed, &plan) } else { Vec::new() },
+            clients: if plan.has_clients() { clients::build_clients(seed, &plan) } else { Vec::new() },
             rules: request_faults::rules_of(seed, &plan),
             plan,
             now: 0,
@@ -405,6 +409,11 @@ impl Simulation {
             ScheduledEvent::SpaceFreed { machine, incarnation } => self.free_disk(machine, incarnation),
             ScheduledEvent::Drain => self.drain(),
         }
+        self.finish_event();
+    }
+
+    /// Checks and processes what the machines have done.
+    fn finish_event(&mut self) {
         // A manual simulation is not checked, because the code that drives it may break guarantees on purpose.
         if self.plan.has_workload() {
             // Track metadata first, because the responses checked below may depend on it.
@@ -438,7 +447,9 @@ impl Simulation {
         self.events.extend(machine.take_events());
         let truncations = machine.take_truncations();
         self.losses.extend(machine.take_losses().into_iter().map(|(log, from, end)| (log, from, end, self.now)));
-        let (elections, batches) = (machine.take_elections(), machine.take_committed_batches());
+        let elections = machine.take_elections();
+        // A disaster takes the batches itself.
+        let batches = if self.plan.is_in_disaster() { Vec::new() } else { machine.take_committed_batches() };
         let disputes = machine.take_disputes();
         if self.plan.has_workload() {
             for epoch in elections {
@@ -504,7 +515,7 @@ impl Simulation {
         self.note_missing_logs(machine);
         if !self.topics.is_empty() {
             self.connect_all();
-        } else if self.plan.has_workload() && self.machines.iter().all(Machine::is_serving) {
+        } else if self.plan.has_clients() && self.machines.iter().all(Machine::is_serving) {
             self.set_up();
         }
         self.process_backlog(machine);

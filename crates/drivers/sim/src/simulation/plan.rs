@@ -275,6 +275,8 @@ pub struct Plan {
     pub keeps_events: bool,
     /// Whether this is the plan of a [`ManualSimulation`](super::ManualSimulation), whose controllers are not brokers.
     pub is_manual: bool,
+    /// Whether a [`Disaster`](super::Disaster) supplies the requests, the bucket and the times of the faults.
+    pub is_scripted: bool,
 }
 
 impl Plan {
@@ -354,6 +356,7 @@ impl Plan {
             bug: InjectedBug::None,
             keeps_events: false,
             is_manual: false,
+            is_scripted: false,
         };
         // The classic protocol identifies topics by name and the consumer protocol by id, so a group does not mix the
         // two protocols when topics are re-created.
@@ -459,6 +462,35 @@ impl Plan {
             is_manual: true,
             ..Self::of(0)
         }
+    }
+
+    /// Returns the plan of one cluster in a disaster. Its nodes crash and are isolated, but their disks work.
+    pub(super) fn in_disaster(machines: usize, voters: usize) -> Self {
+        Self {
+            machines,
+            isolation: IsolationFaults { pauses: true, partitions: machines > 1, delays: false },
+            has_faults: false,
+            has_disk_errors: false,
+            drops_fsyncs: false,
+            fills_up: false,
+            is_manual: false,
+            is_scripted: true,
+            ..Self::manual(voters)
+        }
+    }
+
+    pub(super) const fn is_in_disaster(&self) -> bool {
+        self.has_workload() && self.is_scripted
+    }
+
+    /// Returns whether the simulation creates its own topics and clients.
+    pub(super) const fn has_clients(&self) -> bool {
+        self.has_workload() && !self.is_scripted
+    }
+
+    /// Returns whether the nodes have remote storage, whose checks need every committed batch.
+    pub(super) const fn has_bucket(&self) -> bool {
+        self.tiering().is_some() || self.is_in_disaster()
     }
 
     /// Returns whether the simulation has its own clients, faults and checks, unlike a manual one. WebAssembly runs

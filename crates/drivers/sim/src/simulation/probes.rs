@@ -27,9 +27,8 @@ pub(super) enum Purpose {
     Validation { sent_at: u64, is_registered: bool },
     /// The share group's offsets were requested at this time, after the last write or not.
     ShareOffsets { sent_at: u64, is_final: bool },
-    /// A test waits for the response.
-    #[cfg(test)]
-    Test,
+    /// A disaster or a test takes the response from [`Probes::responses`].
+    Script,
 }
 
 /// The probes that have no response yet.
@@ -37,8 +36,7 @@ pub(super) enum Purpose {
 pub(super) struct Probes {
     pending: OrdMap<ConnectionId, (usize, Purpose)>,
     sent: u64,
-    #[cfg(test)]
-    pub(super) response: Option<ResponseBody>,
+    pub(super) responses: Vec<ResponseBody>,
 }
 
 impl Simulation {
@@ -71,8 +69,7 @@ impl Simulation {
                 self.check_validation(at, sent_at, is_registered, body);
             }
             (Purpose::ShareOffsets { sent_at, is_final }, Some(body)) => self.on_share_offsets(sent_at, is_final, body),
-            #[cfg(test)]
-            (Purpose::Test, Some(body)) => self.probes.response = Some(body.clone()),
+            (Purpose::Script, Some(body)) => self.probes.responses.push(body.clone()),
         }
         true
     }

@@ -56,7 +56,7 @@ impl Simulation {
 
     pub(super) fn on_setup_response(&mut self, body: &ResponseBody) {
         match body {
-            _ if !self.topics.is_empty() => {}
+            _ if !self.topics.is_empty() || self.plan.is_scripted => {}
             ResponseBody::FindCoordinator(response) => match response.coordinators.first() {
                 Some(found) if found.error_code == 0 => {
                     match self.lookups().skip_while(|it| it.1 != found.key).nth(1) {

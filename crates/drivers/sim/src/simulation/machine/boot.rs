@@ -12,7 +12,7 @@ use ottla_engine::node::{Node, NodeSetup};
 use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_runtime::connection::Admission;
 use ottla_runtime::disk::{Flushes, LogQueues};
-use ottla_storage::{LogManager, LogManagerConfig};
+use ottla_storage::{LogManager, LogManagerConfig, StartError};
 
 use super::super::InjectedBug;
 use super::listeners::{ADMIN, CLIENTS, CONTROLLER, Listener, host};
@@ -27,15 +27,12 @@ impl Machine {
         self.incarnation += 1;
         self.heal_disk();
         self.forget_damaged_metadata();
-        let setup = self.setup();
-        let ids = &mut self.ids;
-        let mut fresh = || Uuid::random(|| (u128::from(ids.next()) << 64) | u128::from(ids.next()));
         let startup_failure = |why: String| Some(Anomaly { code: "L5", name: "no-start", detail: why });
-        let manager = match LogManager::start(Arc::new(self.disk.clone()), setup, &mut fresh) {
-            Ok(manager) => Arc::new(manager),
+        let manager = match self.open_log_dirs() {
+            Ok(manager) => manager,
             Err(error) => return startup_failure(error.to_string()),
         };
-        let incarnation_id = fresh();
+        let incarnation_id = self.ids.uuid();
         let found = match self.scan_with_read_errors(|| manager.scan()) {
             Ok(found) => found,
             Err(error) => return startup_failure(error.to_string()),
@@ -72,14 +69,22 @@ impl Machine {
         None
     }
 
+    pub(crate) fn open_log_dirs(&mut self) -> Result<Arc<LogManager>, StartError> {
+        LogManager::start(Arc::new(self.disk.clone()), self.setup(), &mut || self.ids.uuid()).map(Arc::new)
+    }
+
     pub(crate) fn setup(&self) -> LogManagerConfig {
         // A single node generates its own cluster id. The nodes of a cluster share a configured one.
         let named = || Uuid::from_u128(u128::from(Random::stream(self.seed, "cluster").next()) << 64).to_string();
+        let cluster_id = match &self.custom_properties {
+            Some(properties) if self.plan.is_in_disaster() => properties.get("ottla.cluster.id").cloned(),
+            _ => self.plan.is_cluster().then(named),
+        };
         LogManagerConfig {
             log_dirs: self.plan.log_dirs.iter().map(Into::into).collect(),
             metadata_log_dir: None,
             node_id: self.node_id(),
-            cluster_id: self.plan.is_cluster().then(named),
+            cluster_id,
             journal: self.plan.journal,
             // Small enough that some runs use it up.
             reserve_bytes: if self.plan.fills_up { 4096 } else { 0 },
@@ -90,7 +95,7 @@ impl Machine {
         self.plan.node_id(self.at)
     }
 
-    fn properties(&self, cluster_id: &str) -> Properties {
+    pub(crate) fn properties(&self, cluster_id: &str) -> Properties {
         let mut properties = self.custom_properties.clone().unwrap_or_default();
         let mut set = |key: &str, value: &str| {
             properties.insert(key.to_owned(), value.to_owned());

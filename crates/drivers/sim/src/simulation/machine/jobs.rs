@@ -12,7 +12,7 @@ impl Machine {
     /// Executes a disk job, and returns its report if it has one.
     pub(super) fn execute(&mut self, mut job: DiskJob) -> Option<DiskReport> {
         let requested = job.clone();
-        if self.plan.transactions.is_some() || self.plan.tiering().is_some() {
+        if self.plan.transactions.is_some() || self.plan.has_bucket() {
             self.batches.on_job(&job);
         }
         if self.plan.bug != InjectedBug::None
@@ -170,7 +170,15 @@ impl Machine {
                 // The contents lack a damaged batch, which may be a key's latest record or a marker.
                 Some(_) if is_partial => {}
                 Some(before) => {
-                    self.anomalies.extend(compaction::compare(original, &before, &after, round.first_dirty_offset))
+                    // Only the topics and clocks of a disaster let tombstones expire.
+                    let expires = self.plan.is_in_disaster();
+                    self.anomalies.extend(compaction::compare(
+                        original,
+                        &before,
+                        &after,
+                        round.first_dirty_offset,
+                        expires,
+                    ));
                 }
                 None => self.observe([Observation::Cleaned(self.at, original, round.first_dirty_offset, after)]),
             }

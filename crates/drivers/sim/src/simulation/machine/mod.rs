@@ -243,7 +243,7 @@ impl Machine {
             log_aliases: LogAliases::default(),
             log_history: LogHistory::default(),
             metadata_faults: MetadataFaults::default(),
-            batches: UncommittedBatches::new(plan.tiering().is_some()),
+            batches: UncommittedBatches::new(plan.has_bucket()),
             remote: RemoteHistory::default(),
             truncations: Vec::new(),
             retention_ends: OrdMap::new(),
@@ -562,7 +562,9 @@ impl Machine {
                 if let DiskJob::UpdateHighWatermark(log, to) = job {
                     process.opened.entry(log).and_modify(|opened| opened.node_high_watermark = to);
                     // Uploads and deletions do not wait until this job has reached the storage.
-                    self.plan.tiering().inspect(|_| self.batches.on_job(&job));
+                    if self.plan.has_bucket() {
+                        self.batches.on_job(&job);
+                    }
                 }
                 if let DiskJob::Delete(log) = job {
                     self.deleted_replicas.push((self.at, log, now));

@@ -29,6 +29,8 @@ pub(super) struct RemoteJobs {
 #[derive(Debug, Default)]
 pub(in crate::simulation) struct RemoteHistory {
     pub(in crate::simulation) bucket: Option<SimBucket>,
+    /// How far the wall clock is ahead, in ms. Only a disaster sets this.
+    pub(in crate::simulation) clock_error_ms: i64,
     /// The highest start offset that each log has ever had.
     pub(in crate::simulation) highest_starts: OrdMap<LogId, Offset>,
     /// The jobs that have failed, and the logs that were opened or restarted after remote records.
@@ -40,16 +42,20 @@ impl Machine {
     pub(super) fn connect_to_bucket(&self, config: &NodeConfig, logs: &Arc<LogManager>) -> Option<RemoteJobs> {
         let bucket = self.remote.bucket.as_ref().filter(|_| self.plan.has_workload())?;
         let futures = Futures::new(Random::stream(self.seed, &format!("remote jobs {} {}", self.at, self.incarnation)));
-        let config = RemoteConfig {
+        let config = self.remote_config(config, logs);
+        let (bucket, executor) = (bucket.connect(self.at, futures.scheduler.clone()), futures.scheduler.clone());
+        let storage = RemoteStorage::new(config, Arc::new(bucket), Arc::new(executor), Arc::clone(logs));
+        Some(RemoteJobs { storage, futures })
+    }
+
+    pub(crate) fn remote_config(&self, config: &NodeConfig, logs: &LogManager) -> RemoteConfig {
+        RemoteConfig {
             key_prefix: String::new(),
             cluster_id: logs.cluster_id().to_owned(),
             node_id: self.node_id(),
             chunk_bytes: config.remote_storage.chunk_bytes,
             cache_bytes: config.remote_storage.cache_bytes,
-        };
-        let (bucket, executor) = (bucket.connect(self.at, futures.scheduler.clone()), futures.scheduler.clone());
-        let storage = RemoteStorage::new(config, Arc::new(bucket), Arc::new(executor), Arc::clone(logs));
-        Some(RemoteJobs { storage, futures })
+        }
     }
 
     pub(super) fn start_remote_job(&mut self, now: u64, ticket: Ticket, job: RemoteJob) {

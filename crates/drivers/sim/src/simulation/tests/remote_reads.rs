@@ -40,8 +40,8 @@ impl Simulation {
     }
 
     pub(super) fn await_response(&mut self) -> ResponseBody {
-        self.run_until("the node responds", |sim| sim.probes.response.is_some());
-        self.probes.response.take().unwrap()
+        self.run_until("the node responds", |sim| !sim.probes.responses.is_empty());
+        self.probes.responses.pop().unwrap()
     }
 
     /// Sends a fetch of the first partitions, at these `offsets`.
@@ -55,7 +55,7 @@ impl Simulation {
         let partitions = (0..).zip(offsets).map(partition).collect();
         let topics = vec![FetchTopic { topic: "topic-0".into(), partitions, ..Default::default() }];
         let request = FetchRequest { max_wait_ms: 400, min_bytes: 1, max_bytes, topics, ..Default::default() };
-        self.probe(0, ADMIN, Purpose::Test, 12, &request.into());
+        self.probe(0, ADMIN, Purpose::Script, 12, &request.into());
     }
 
     fn await_fetched(&mut self) -> Vec<Fetched> {
@@ -76,7 +76,7 @@ impl Simulation {
         let partitions = vec![ListOffsetsPartition { timestamp, ..Default::default() }];
         let topics = vec![ListOffsetsTopic { name: "topic-0".into(), partitions, ..Default::default() }];
         let request: RequestBody = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() }.into();
-        self.probe(0, ADMIN, Purpose::Test, 7, &request);
+        self.probe(0, ADMIN, Purpose::Script, 7, &request);
         let ResponseBody::ListOffsets(response) = self.await_response() else { panic!("not a lookup's response") };
         assert_eq!(response.topics[0].partitions[0].error_code, 0);
         response.topics[0].partitions[0].offset

@@ -72,7 +72,7 @@ impl Simulation {
     }
 
     fn exchange(&mut self, version: i16, request: &RequestBody) -> ResponseBody {
-        self.probe(0, ADMIN, Purpose::Test, version, request);
+        self.probe(0, ADMIN, Purpose::Script, version, request);
         self.await_response()
     }
 

@@ -194,8 +194,7 @@ impl Simulation {
         let is_healthy = self.tiering.bucket.store().fault.is_none_or(|(.., until)| until <= self.now);
         let random = &mut self.tiering.random;
         if self.plan.has_faults && !self.is_draining && is_healthy && random.chance(1, 12) {
-            use StoreFault::{Corrupt, Flaky, Hang, NoDeletions, Outage, Slow};
-            let fault = *random.pick(&[Slow, Outage, Hang, Flaky, Flaky, Corrupt, NoDeletions]);
+            let fault = StoreFault::random(random);
             let only = usize::try_from(random.below(3 * self.machines.len() as u64)).ok();
             let us = random.below(FAULT_MAX_US);
             self.break_store(fault, only.filter(|at| *at < self.machines.len()), us);

@@ -1,0 +1,137 @@
+//! Runs a few disasters, and shows that each of their checks can fail.
+
+use bytes::Bytes;
+use futures_util::{StreamExt as _, stream};
+use ottla_protocol::ids::Offset;
+use ottla_storage::remote::Bucket as _;
+
+use super::cluster::{Identifier, Setup};
+use super::records::{COMPACTED, Content, Moment, PLAIN, TIERED};
+use super::{Checked, Disaster, SECOND_US};
+
+const SOURCE: usize = 0;
+const RESTORED: usize = 1;
+
+/// Returns a lost cluster, and a running one that has been restored from it. Both have a complete backup.
+fn recovered() -> Checked<Disaster> {
+    let mut disaster = Disaster::new(0, false);
+    disaster.settings.has_faults = false;
+    disaster.settings.has_clock_steps = false;
+    disaster.settings.retention_ms = 86_400_000;
+    for source in [None, Some(SOURCE)] {
+        let at = disaster.add_cluster(Setup { source, machines: 1, ..Setup::default() });
+        if let Some(source) = source {
+            disaster.lose(source)?;
+            disaster.restore(source, at)?;
+        }
+        disaster.start(at)?;
+        disaster.run_for(8 * SECOND_US)?;
+        disaster.calmly(|disaster| disaster.run_for(4 * SECOND_US))?;
+        disaster.back_up_now(at)?;
+    }
+    disaster.is_calm = true;
+    Ok(disaster)
+}
+
+impl Disaster {
+    fn key_with(&self, text: &str) -> String {
+        self.bucket.store().objects.keys().find(|key| key.contains(text)).unwrap().clone()
+    }
+
+    fn segment_of(&self, at: usize) -> String {
+        self.key_with(&format!("{}.log", self.clusters[at].points.last().unwrap().segments.last().unwrap()))
+    }
+}
+
+#[test]
+fn random_disasters_have_no_anomalies() {
+    let mut restores = 0;
+    for seed in 0..12 {
+        let report = Disaster::new(seed, false).run();
+        assert_eq!(report.anomalies, [], "seed {seed}");
+        restores += report.restores;
+    }
+    assert!(restores >= 12);
+}
+
+#[test]
+fn a_seed_determines_the_whole_disaster() {
+    assert_eq!(Disaster::new(1, true).run().events, Disaster::new(1, true).run().events);
+}
+
+#[test]
+fn a51_detects_each_kind_of_foreign_write() {
+    let mut disaster = recovered().unwrap();
+    let id = disaster.clusters[SOURCE].id.clone();
+    let emptied = disaster.add_cluster(Setup { id: id.clone(), ..Setup::default() });
+    let sibling = disaster.add_cluster(Setup { source: Some(SOURCE), ..Setup::default() });
+    let drill = disaster.add_cluster(Setup { source: Some(SOURCE), is_drill: true, ..Setup::default() });
+    let other = Some(Bytes::from_static(b"other"));
+    for (at, key, content, reason) in [
+        (emptied, disaster.key_with(&format!("{id}/logs/")), None, "in the backup of cluster 0"),
+        (emptied, disaster.entry_key(SOURCE, 9_999), other.clone(), "in the backup of cluster 0"),
+        (RESTORED, disaster.key_with(&format!("{id}/logs/")), None, "below another cluster id"),
+        (RESTORED, disaster.segment_of(SOURCE), None, "of cluster 0 needs"),
+        (RESTORED, disaster.segment_of(RESTORED), other.clone(), "has other bytes"),
+        (sibling, disaster.segment_of(RESTORED), None, "cluster 1 has written"),
+        (drill, "new".to_owned(), other, "a drill"),
+    ] {
+        let bucket = disaster.connect(at);
+        let write = match content {
+            Some(content) => bucket.put(&key, stream::iter([Ok(content)]).boxed()),
+            None => bucket.delete(&key),
+        };
+        let anomaly = disaster.execute(SECOND_US, write).unwrap_err();
+        assert!(anomaly.code == "A51" && anomaly.detail.contains(reason), "{anomaly}");
+    }
+}
+
+#[test]
+fn a50_and_a53_detect_wrong_contents() {
+    let disaster = recovered().unwrap();
+    let cluster = &disaster.clusters[RESTORED];
+    let check = |topic, complete, change: fn(&mut Content)| {
+        let mut contents = cluster.points.last().unwrap().contents.clone();
+        contents.values_mut().filter(|content| content.topic == topic).for_each(change);
+        cluster.written.check_restore(&contents, disaster.now, complete).map_err(|anomaly| anomaly.code)
+    };
+    let empty = |content: &mut Content| {
+        content.offsets = Offset::ZERO..Offset::ZERO;
+        content.records.clear();
+    };
+    let never = Moment::default();
+    for topic in [PLAIN, TIERED, COMPACTED] {
+        assert_eq!(check(topic, Moment { us: u64::MAX, max_wall_ms: i64::MAX }, |_| {}), Ok(()));
+        assert_eq!(check(topic, never, |it| it.records.values_mut().for_each(|it| it.value = None)), Err("A50"));
+        assert_eq!(check(topic, never, |it| it.records.clear()), Err("A50"));
+        assert_eq!(check(topic, never, |it| it.offsets.start = it.offsets.end), Err("A50"));
+        assert_eq!(check(topic, never, |it| it.offsets.end = it.offsets.end.next()), Err("A50"));
+        assert_eq!(check(topic, Moment { us: disaster.now, ..never }, empty), Err("A50"));
+        assert_eq!(check(topic, Moment { max_wall_ms: cluster.sim.wall(), ..never }, empty), Err("A50"));
+        assert_eq!(check(topic, never, empty), Err("A53"));
+    }
+}
+
+#[test]
+fn a52_a55_and_l9_detect_a_lost_segment() {
+    let mut disaster = recovered().unwrap();
+    let key = disaster.segment_of(RESTORED);
+    disaster.bucket.store().objects.remove(&key);
+    assert_eq!(disaster.check_retained_points(RESTORED).unwrap_err().code, "A52");
+    assert_eq!(disaster.audit(RESTORED).unwrap_err().code, "A55");
+    disaster.clusters[RESTORED].lost_at = Some(0);
+    let at = disaster.add_cluster(Setup { source: Some(RESTORED), ..Setup::default() });
+    assert_eq!(disaster.restore(RESTORED, at).unwrap_err().code, "L9");
+}
+
+#[test]
+fn a54_detects_each_identifier_of_the_source() {
+    let mut disaster = recovered().unwrap();
+    assert_eq!(disaster.check_identifiers(RESTORED), Ok(()));
+    let issued = disaster.clusters[SOURCE].issued.clone();
+    assert!(matches!((issued.first(), issued.last()), (Some(Identifier::Epoch(..)), Some(Identifier::Producer(_)))));
+    for identifier in issued {
+        disaster.clusters[RESTORED].issued = [identifier].into();
+        assert_eq!(disaster.check_identifiers(RESTORED).unwrap_err().code, "A54");
+    }
+}
