@@ -25,16 +25,30 @@ impl IssuedSchemaIds {
             (Key::MaxId(context), Value::Number(id)) => (context, id),
             _ => return,
         };
+        self.add_id(context, id);
+    }
+
+    /// Adds an id that a context has issued or skipped.
+    pub fn add_id(&mut self, context: String, id: i32) {
         let highest = self.0.entry(context).or_default();
         *highest = id.max(*highest);
     }
 
+    /// Returns the last id that a restored registry skips in each context.
+    #[must_use]
+    pub fn skipped(&self) -> OrdMap<String, i32> {
+        let mut ids = self.0.clone();
+        ids.entry(GLOBAL_CONTEXT.to_owned()).or_default();
+        for id in ids.values_mut() {
+            // A client can import any id, which must not leave its context without new ones.
+            *id += SKIPPED_IDS.min((i32::MAX - *id) / 2);
+        }
+        ids
+    }
+
     /// Returns the records after which a registry issues only much higher ids, also in contexts that it does not know.
     #[must_use]
-    pub fn into_records(mut self) -> Vec<LogRecord> {
-        self.0.entry(GLOBAL_CONTEXT.to_owned()).or_default();
-        // A client can import any id, which must not leave its context without new ones.
-        let skip = |id: i32| id + SKIPPED_IDS.min((i32::MAX - id) / 2);
-        self.0.iter().map(|(context, id)| LogRecord::max_id(context, skip(*id))).collect()
+    pub fn into_records(self) -> Vec<LogRecord> {
+        self.skipped().iter().map(|(context, id)| LogRecord::max_id(context, *id)).collect()
     }
 }

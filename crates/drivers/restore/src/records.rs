@@ -51,31 +51,37 @@ impl Restore {
         self.point.defaults().remove("ottla.registry.topic").unwrap_or_else(|| self.config.registry.topic.clone())
     }
 
-    /// Returns the records that make the registry skip the ids of the source and of its relatives among `backups`.
-    pub(crate) async fn skip_schema_ids(
-        &self,
-        backups: &[Listing],
-        image: &Image,
-    ) -> Result<Vec<Record>, StorageError> {
+    /// Returns the schema ids of the source and of its relatives among `backups`.
+    pub(crate) async fn find_schema_ids(&self, backups: &[Listing]) -> Result<IssuedSchemaIds, StorageError> {
         let name = self.registry_topic();
-        let Some(topic) = image.topics.by_name(&name) else { return Ok(Vec::new()) };
         let mut points = vec![(&self.backup, &self.point)];
         for Listing { backup, latest } in backups {
             points.extend(latest.iter().filter(|latest| self.is_related(latest)).map(|latest| (backup, latest)));
         }
         let mut issued = IssuedSchemaIds::default();
         for (backup, point) in points {
+            for (context, id) in &point.used_ids().schema_ids {
+                issued.add_id(context.clone(), *id);
+            }
             for (log, _) in point.leader_epochs().filter(|(log, _)| point.topic_of(*log) == Some(&name)) {
                 read(backup, &backup.plan(point, log).await?, &mut |key, value| issued.add(key, value)).await?;
             }
         }
-        let log = LogId { topic_id: topic.id, partition: PartitionId::new(0) };
-        let records = issued.into_records().into_iter();
-        Ok(records.map(|it| Record { log, key: Some(it.key.into()), value: it.value.map(Bytes::from) }).collect())
+        Ok(issued)
     }
 
+    /// Returns the records that make the registry skip the `issued` ids.
+    pub(crate) fn skip_schema_ids(&self, issued: IssuedSchemaIds, image: &Image) -> Vec<Record> {
+        let Some(topic) = image.topics.by_name(&self.registry_topic()) else { return Vec::new() };
+        let log = LogId { topic_id: topic.id, partition: PartitionId::new(0) };
+        let records = issued.into_records().into_iter();
+        records.map(|it| Record { log, key: Some(it.key.into()), value: it.value.map(Bytes::from) }).collect()
+    }
+
+    /// A restored cluster that has backed up nothing may descend from any other.
     fn is_related(&self, other: &RestorePoint) -> bool {
         other.history() == self.point.history()
+            || other.summary().metadata_end.is_none()
             || other.source() == Some(self.backup.cluster_id())
             || other.leader_epochs().any(|(log, _)| self.point.topic_of(log).is_some())
     }

@@ -7,12 +7,12 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use ottla_collections::OrdMap;
 use ottla_engine::metadata::{METADATA_TOPIC, Topic, topic_config};
 use ottla_engine::restore::{BROKER_EPOCH, IssuedIds, RestoredPartition, SNAPSHOT, Source, Target};
-use ottla_protocol::ids::{Timestamp, Uuid};
+use ottla_protocol::ids::{LeaderEpoch, Timestamp, Uuid};
 use ottla_protocol::log::{LogId, LogOpen, LogWrite, PendingBatch, StorageError};
 use ottla_protocol::records::{BatchBuilder, NewRecord};
 use ottla_protocol::remote::{HistoryId, RemoteSegment};
 use ottla_storage::LogManager;
-use ottla_storage::remote::{At, PartitionPlan, RemoteStorage, RestoredLog};
+use ottla_storage::remote::{At, PartitionPlan, RemoteStorage, RestoredLog, UsedIds};
 
 use crate::CONCURRENT_PARTITIONS;
 use crate::error::{RestoreError, refuse};
@@ -77,8 +77,14 @@ impl Restore {
         let metadata_log_dir = logs.open(&open)?.log_dir;
         // A directory id is random, and the same for all attempts in that directory.
         let history = HistoryId(metadata_log_dir);
-        let backups = self.list_backups().await?;
-        let issued = self.find_issued_ids(&backups, logs.cluster_id(), history)?;
+        let backups = self.list_backups(logs.cluster_id(), history).await?;
+        let issued = self.find_issued_ids(&backups);
+        let schema_ids = self.find_schema_ids(&backups).await?;
+        let used_ids = UsedIds {
+            leader_epoch: issued.first_epoch().get(),
+            next_producer_id: issued.first_producer_id(),
+            schema_ids: schema_ids.skipped().into_iter().collect(),
+        };
         let mut source = self.source.with_history(history).or_else(refuse)?;
         // The source may have created the topic, and issued schema ids, after the restore point.
         if self.config.registry.is_enabled {
@@ -103,11 +109,11 @@ impl Restore {
         }
         attempt.restore_partitions(&attempt.empty_partitions(&restored), &mut restored, &mut |_, _, _| {}).await?;
         let mut records = list_segments(&segments, attempt.source.image(), self.config.node_id, host.now);
-        records.extend(self.skip_schema_ids(&backups, attempt.source.image()).await?);
+        records.extend(self.skip_schema_ids(schema_ids, attempt.source.image()));
         records.extend(self.repair_share_groups(host.now).await?);
         attempt.append(records, &mut restored)?;
         if options.is_source_gone {
-            self.hold_segments(&segments, history, host).await?;
+            self.register(&segments, used_ids, history, host).await?;
         }
 
         let target = Target {
@@ -125,32 +131,28 @@ impl Restore {
         Ok(logs.stop(BROKER_EPOCH)?)
     }
 
-    async fn list_backups(&self) -> Result<Vec<Listing>, RestoreError> {
+    /// Returns all backups in the store but the new cluster's own. Fails if that cluster's id is taken.
+    async fn list_backups(&self, cluster_id: &str, history: HistoryId) -> Result<Vec<Listing>, RestoreError> {
         let mut backups = self.backup.others().await?;
         backups.push(self.backup.clone());
-        list(backups).await
+        let mut listings = list(backups).await?;
+        listings.retain(|listing| listing.latest.as_ref().is_none_or(|latest| latest.history() != Some(history)));
+        if listings.iter().any(|listing| listing.backup.cluster_id() == cluster_id) {
+            return Err(Self::taken_id_error(cluster_id));
+        }
+        Ok(listings)
     }
 
-    /// Returns the highest ids in all backups of the store. They include those that the source has issued after the
-    /// restore point, and those of its other restores. Fails if the new cluster's own id is taken.
-    fn find_issued_ids(
-        &self,
-        backups: &[Listing],
-        cluster_id: &str,
-        history: HistoryId,
-    ) -> Result<IssuedIds, RestoreError> {
+    /// Returns the highest ids in the `backups`. They include those that the source has issued after the restore point,
+    /// and those of its other restores.
+    fn find_issued_ids(&self, backups: &[Listing]) -> IssuedIds {
         let mut issued = IssuedIds::default();
-        issued.add(self.point.leader_epochs(), self.point.next_producer_id());
-        for listing in backups {
-            let is_own = listing.latest.as_ref().is_some_and(|latest| latest.history() == Some(history));
-            if listing.backup.cluster_id() == cluster_id && !is_own {
-                return Err(Self::taken_id_error(cluster_id));
-            }
-            if let Some(latest) = &listing.latest {
-                issued.add(latest.leader_epochs(), latest.next_producer_id());
-            }
+        for point in backups.iter().flat_map(|listing| &listing.latest).chain([&self.point]) {
+            let used = point.used_ids();
+            let epochs = point.leader_epochs().map(|(_, epoch)| epoch);
+            issued.add(epochs.fold(LeaderEpoch::new(used.leader_epoch), Ord::max), used.next_producer_id);
         }
-        Ok(issued)
+        issued
     }
 
     /// Returns the error for a new cluster whose id already has a backup.
@@ -162,14 +164,18 @@ impl Restore {
         ))
     }
 
-    /// Keeps all other clusters from deleting the segments, and checks that none has started to.
-    async fn hold_segments(
+    /// Keeps all other clusters from reusing the ids and from deleting the segments. Fails if a deletion has started.
+    async fn register(
         &self,
         segments: &[Arc<RemoteSegment>],
+        used_ids: UsedIds,
         history: HistoryId,
         host: &Host,
     ) -> Result<(), RestoreError> {
-        self.backup.of_cluster(host.logs.cluster_id()).register(history, &self.backup, segments, host.now).await?;
+        self.backup
+            .of_cluster(host.logs.cluster_id())
+            .register(history, &self.backup, segments, used_ids, host.now)
+            .await?;
         let latest = self.backup.load(At::Latest).await?;
         if !segments.iter().all(|segment| latest.holds(segment)) {
             return refuse("the restore point has expired or been deleted during the restore; choose another one");
@@ -192,7 +198,7 @@ impl Attempt<'_> {
         let mut jobs = std::pin::pin!(jobs.buffer_unordered(CONCURRENT_PARTITIONS));
         while let Some((topic, plan, log)) = jobs.try_next().await? {
             on_restored(topic, plan, &log);
-            let leader_epoch = self.source.next_epoch(plan.log, &self.issued);
+            let leader_epoch = self.issued.first_epoch();
             restored.insert(
                 plan.log,
                 RestoredPartition { end_offset: log.offsets.end, leader_epoch, log_dir: log.log_dir },
@@ -215,7 +221,7 @@ impl Attempt<'_> {
             // The storage rejects an empty result as an invalid batch.
             if has_offsets { self.source.limit_offsets(topic, batch, earlier).unwrap_or_default() } else { batch }
         };
-        let leader = (self.source.next_epoch(log, &self.issued), self.host.now);
+        let leader = (self.issued.first_epoch(), self.host.now);
         let storage = &self.host.storage;
         // An earlier attempt may have limited the offsets to other ends, or have had records without their tombstones.
         if has_offsets || open.config.cleanup_policy.compact {

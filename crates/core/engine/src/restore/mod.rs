@@ -67,7 +67,7 @@ pub struct Target<'a> {
 pub struct RestoredPartition {
     /// The log end offset.
     pub end_offset: Offset,
-    /// The result of [`Source::next_epoch`].
+    /// The result of [`IssuedIds::first_epoch`].
     pub leader_epoch: LeaderEpoch,
     /// The log directory that has the log.
     pub log_dir: Uuid,
@@ -157,12 +157,6 @@ impl Source {
             .iter()
             .chain(&configs)
             .try_for_each(|record| self.image.replay(record).map_err(|error| error.to_string()))
-    }
-
-    /// Returns the first leader epoch of a restored partition.
-    #[must_use]
-    pub fn next_epoch(&self, log: LogId, issued: &IssuedIds) -> LeaderEpoch {
-        issued.first_epoch(log, self.image.partition(log).map(|partition| partition.leader_epoch))
     }
 
     /// Returns the ids that the other brokers must have if `node` is one of `count`. The source's ids come first.

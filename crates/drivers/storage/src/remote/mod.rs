@@ -26,7 +26,9 @@ use ottla_protocol::remote::{RemoteJob, RemoteOutcome};
 use parking_lot::Mutex;
 
 use self::backup::Writer;
-pub use self::backup::{At, Backup, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, Verification};
+pub use self::backup::{
+    At, Backup, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, UsedIds, Verification,
+};
 pub use self::bucket::{Bucket, Executor, Outcome, unavailable};
 use self::cache::Cache;
 use self::readers::Readers;

@@ -3,8 +3,9 @@
 use bytes::Bytes;
 use futures_util::{StreamExt as _, stream};
 use ottla_protocol::ids::Offset;
-use ottla_storage::remote::Bucket as _;
+use ottla_storage::remote::{At, Bucket as _};
 
+use super::super::executor::at_once;
 use super::cluster::{Identifier, Setup};
 use super::records::{COMPACTED, Content, Moment, PLAIN, TIERED};
 use super::{Checked, Disaster, SECOND_US};
@@ -134,4 +135,17 @@ fn a54_detects_each_identifier_of_the_source() {
         disaster.clusters[RESTORED].issued = [identifier].into();
         assert_eq!(disaster.check_identifiers(RESTORED).unwrap_err().code, "A54");
     }
+}
+
+#[test]
+fn a_restore_skips_the_ids_of_an_earlier_one_that_has_backed_up_nothing() {
+    let mut disaster = recovered().unwrap();
+    let [first, second] = [(); 2].map(|()| {
+        let at = disaster.add_cluster(Setup { source: Some(SOURCE), ..Setup::default() });
+        disaster.restore(SOURCE, at).unwrap();
+        at_once(disaster.backup(at).load(At::Latest)).unwrap().used_ids().clone()
+    });
+    assert!(first.leader_epoch < second.leader_epoch);
+    assert!(first.next_producer_id < second.next_producer_id);
+    assert!(first.schema_ids.values().max() < second.schema_ids.values().min());
 }

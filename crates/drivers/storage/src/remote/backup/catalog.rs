@@ -16,6 +16,7 @@ pub(super) struct Catalog {
     pub(super) history: String,
     /// The id of the cluster from which that one was restored.
     pub(super) source: Option<String>,
+    pub(super) used_ids: UsedIds,
     /// The last entry.
     pub(super) point: Point,
     pub(super) metadata: Option<Metadata>,
@@ -37,6 +38,18 @@ pub(super) struct Catalog {
     pub(super) swept_floor: u64,
     /// The latest purge request whose objects have been deleted.
     pub(super) purged: i64,
+}
+
+/// How far a cluster's ids have advanced. A restore records them before its cluster starts, and they outlast deleted
+/// topics, so that a later restore can always skip them.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub struct UsedIds {
+    /// The highest leader epoch that any partition has had.
+    pub leader_epoch: i32,
+    /// The first producer id that has not been allocated.
+    pub next_producer_id: i64,
+    /// The last schema id that the restore has skipped in each context. The registry's topic has the later ones.
+    pub schema_ids: BTreeMap<String, i32>,
 }
 
 /// The number and the time of an entry.

@@ -6,7 +6,7 @@ use ottla_collections::OrdSet;
 use ottla_protocol::ids::LeaderEpoch;
 use serde::{Deserialize, Serialize};
 
-use super::catalog::{Catalog, CatalogLog, HeldSegment, LogKey, Metadata, Object, Point, Stamp, oldest};
+use super::catalog::{Catalog, CatalogLog, HeldSegment, LogKey, Metadata, Object, Point, Stamp, UsedIds, oldest};
 use super::manifest::{Header, LogCopy, LogManifest, Part, Segment};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,8 +22,8 @@ pub(super) enum Change {
         stamp: Stamp,
         except: Vec<LogKey>,
     },
-    /// The cluster has inherited these segments.
-    Hold(Vec<Segment>),
+    /// A restore has given the cluster these segments and ids, instead of those of any earlier attempt.
+    Inherit(Vec<Segment>, UsedIds),
     /// The cluster no longer needs these segments.
     Release(Vec<Arc<str>>),
     /// These objects have been deleted, and these segments have been deleted or left to other backups.
@@ -114,7 +114,7 @@ impl Catalog {
                 Change::Metadata(change) => self.apply_metadata(change),
                 Change::Log(change) => self.apply_log(*change),
                 Change::Confirm { broker, stamp, except } => self.confirm(broker, stamp, except),
-                Change::Hold(segments) => self.hold(&segments),
+                Change::Inherit(segments, used_ids) => self.inherit(&segments, used_ids),
                 Change::Release(stems) => {
                     let unused = HeldSegment { unused_since: Some(point.number), ..HeldSegment::default() };
                     for stem in stems {
@@ -140,6 +140,7 @@ impl Catalog {
     /// record was written under the new metadata. What a deposed leader has confirmed since then does not count.
     fn apply_metadata(&mut self, change: MetadataChange) {
         let unknown_until = oldest(self.brokers.values().copied()).or(self.latest_confirmed());
+        self.used_ids.next_producer_id = self.used_ids.next_producer_id.max(change.metadata.next_producer_id);
         self.metadata = Some(change.metadata);
         self.brokers.retain(|id, _| change.brokers.contains(id));
         for id in change.brokers {
@@ -151,6 +152,7 @@ impl Catalog {
         for (key, topic, leader_epoch) in change.changed {
             let new = CatalogLog { topic, leader_epoch, stamp: unknown_until, copy: Arc::default() };
             let log = self.logs.entry(key).or_insert(new);
+            self.used_ids.leader_epoch = self.used_ids.leader_epoch.max(leader_epoch);
             log.leader_epoch = leader_epoch;
             log.stamp = oldest([log.stamp, unknown_until]);
         }
@@ -167,6 +169,15 @@ impl Catalog {
         match change.rewrite {
             Some(rewrite) => rewrite.apply(copy.rewrite.get_or_insert_default()),
             None => copy.rewrite = None,
+        }
+    }
+
+    fn inherit(&mut self, segments: &[Segment], used_ids: UsedIds) {
+        self.used_ids = used_ids;
+        self.hold(segments);
+        let inherited: OrdSet<&Arc<str>> = segments.iter().map(|segment| &segment.stem).collect();
+        for (stem, held) in &mut self.segments {
+            held.is_released = !inherited.contains(stem);
         }
     }
 

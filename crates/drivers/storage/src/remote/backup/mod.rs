@@ -31,6 +31,7 @@ mod writer;
 
 use std::sync::Arc;
 
+pub use self::catalog::UsedIds;
 pub use self::plan::{Loss, PartitionPlan};
 pub use self::point::{At, RestorePoint, SelectError};
 pub use self::restore::RestoredLog;

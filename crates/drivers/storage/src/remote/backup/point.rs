@@ -10,7 +10,7 @@ use ottla_protocol::log::{LogId, StorageError};
 use ottla_protocol::remote::{BackupSummary, BackupTime, HistoryId, RemoteSegment};
 
 use super::Backup;
-use super::catalog::{Catalog, Point};
+use super::catalog::{Catalog, Point, UsedIds};
 use super::change::Change;
 use super::entries::{Appender, Body, Head};
 use super::manifest::Segment;
@@ -87,10 +87,10 @@ impl RestorePoint {
         })
     }
 
-    /// Returns the first producer id that had not been allocated.
+    /// Returns how far its cluster's ids had advanced.
     #[must_use]
-    pub fn next_producer_id(&self) -> i64 {
-        self.catalog.metadata.as_ref().map_or(0, |metadata| metadata.next_producer_id)
+    pub const fn used_ids(&self) -> &UsedIds {
+        &self.catalog.used_ids
     }
 
     /// Returns [`MetadataBackup::defaults`](ottla_protocol::remote::MetadataBackup::defaults).
@@ -177,7 +177,8 @@ impl Backup {
         bytes.map(Some).ok_or_else(|| damaged(&key, "it is missing or has a wrong checksum"))
     }
 
-    /// Creates the backup of a cluster that is being restored from `source`, which then holds the `segments`.
+    /// Creates the backup of a cluster that is being restored from `source`, which then holds the `segments`, and
+    /// shows the ids at which the cluster starts.
     ///
     /// # Errors
     /// A request has failed, or the backup exists and belongs to another history. The call can be repeated.
@@ -186,13 +187,14 @@ impl Backup {
         history: HistoryId,
         source: &Self,
         segments: &[Arc<RemoteSegment>],
+        used_ids: UsedIds,
         now: Timestamp,
     ) -> Outcome<()> {
         let new = Catalog { source: Some(source.cluster_id.clone()), ..Catalog::new(history) };
         let mut appender = Appender::default();
         appender.open(self, new, BackupTime { clock_ms: 0, wall: now }).await?;
-        let hold = Change::Hold(segments.iter().map(|segment| Segment::of(segment)).collect());
-        appender.append(self, None, &|_| Some(Body::Changes(vec![hold.clone()]))).await
+        let inherit = Change::Inherit(segments.iter().map(|segment| Segment::of(segment)).collect(), used_ids);
+        appender.append(self, None, &|_| Some(Body::Changes(vec![inherit.clone()]))).await
     }
 
     async fn require_catalog(&self, listed: &[u64], number: u64) -> Outcome<Head> {
