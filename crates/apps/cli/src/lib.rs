@@ -57,6 +57,7 @@ mod user;
 
 pub use client_args::{ClientArgs, Clients};
 pub use command::Command;
+pub use config::parse_setting;
 pub use contents::Contents;
 pub use demo::run as run_demo;
 pub use fault::{Action, ClientAction, NodeAction};

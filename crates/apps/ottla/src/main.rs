@@ -12,6 +12,7 @@ mod logging;
 mod nodes;
 mod platform;
 mod restore;
+mod restore_topic;
 mod secure;
 mod settings;
 mod signals;
@@ -47,8 +48,8 @@ enum Command {
     Start(start_args::StartArgs),
     #[command(flatten)]
     Client(ottla_cli::Command),
-    /// Create the first node of a cluster from a backup in object storage.
-    Restore(restore::RestoreArgs),
+    /// Restore a cluster, or one topic, from a backup in object storage.
+    Restore(Box<restore::RestoreArgs>),
     /// Serve the web console for any Kafka cluster.
     Console(console::ConsoleArgs),
     /// Run simulated clusters (explorer scenarios or random faults) and check the results.

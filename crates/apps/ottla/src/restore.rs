@@ -15,11 +15,14 @@ use ottla_server::config::{NodeConfig, cluster_defaults};
 use ottla_server::restore::{claim_log_dirs, prepare_node, write_node};
 
 use crate::join::defaults;
+use crate::restore_topic::{self, Selection, TopicArgs};
 use crate::store::{self, StoreArgs, sleep_ms};
 
 /// Writes the data directory of a new cluster's first node, with the topics, offsets, configs, ACLs, users and schemas
 /// of the backup. Start that node with the source's settings, and join the others to it. Tiered records stay in the
 /// store.
+///
+/// With --topic, brings one topic back into a running cluster instead. Clients see it only once it is complete.
 ///
 /// The backup is only read, so a drill is safe while the source runs. If the command is interrupted, run it again.
 ///
@@ -55,6 +58,8 @@ pub(crate) struct RestoreArgs {
     /// node.
     #[arg(long, requires_all = ["source_is_gone", "cluster_id"], conflicts_with = "dry_run")]
     init: bool,
+    #[command(flatten)]
+    one_topic: TopicArgs,
 }
 
 impl RestoreArgs {
@@ -65,6 +70,11 @@ impl RestoreArgs {
 
 /// Runs the command.
 pub(crate) fn run(args: &RestoreArgs) -> ExitCode {
+    if let Some(topic) = &args.one_topic.topic {
+        let from =
+            Selection { store: &args.store, at: args.at(), is_dry_run: args.dry_run, accepts_loss: args.accept_loss };
+        return store::run("restore", Box::pin(restore_topic::restore(topic, &args.one_topic, from)));
+    }
     store::run("restore", restore(args))
 }
 

@@ -55,6 +55,11 @@ impl StoreArgs {
     }
 }
 
+/// A failure that has already been printed, with its exit code.
+#[derive(Debug, thiserror::Error)]
+#[error("the command has failed")]
+pub(crate) struct Reported(pub(crate) ExitCode);
+
 /// Runs the command `ottla <name>`, and prints its error with the next step.
 pub(crate) fn run(name: &str, command: impl Future<Output = anyhow::Result<()>>) -> ExitCode {
     platform::raise_open_file_limit();
@@ -62,6 +67,9 @@ pub(crate) fn run(name: &str, command: impl Future<Output = anyhow::Result<()>>)
     let Err(error) = runtime.map_err(Into::into).and_then(|runtime| runtime.block_on(command)) else {
         return ExitCode::SUCCESS;
     };
+    if let Some(Reported(code)) = error.downcast_ref() {
+        return *code;
+    }
     let next_step = error.downcast_ref().and_then(next_step).map(|step| format!(". {step}")).unwrap_or_default();
     let _ = writeln!(stderr(), "ottla {name}: {error}{next_step}");
     ExitCode::FAILURE

@@ -8,6 +8,7 @@ mod plan;
 mod records;
 mod run;
 mod store;
+pub mod topic;
 
 pub use ottla_storage::remote::{
     At, Backup, Loss, PartitionPlan, RestorePoint, RestoredLog, SelectError, Verification,

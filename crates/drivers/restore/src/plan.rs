@@ -42,6 +42,16 @@ impl Restore {
     /// # Errors
     /// There is no such restore point, its metadata is lost, or a request has failed.
     pub async fn plan(backup: Backup, config: NodeConfig, at: At) -> Result<Self, RestoreError> {
+        Self::plan_topics(backup, config, at, |_| true).await
+    }
+
+    /// Like [`Self::plan`], with the partitions of only some topics.
+    pub(crate) async fn plan_topics(
+        backup: Backup,
+        config: NodeConfig,
+        at: At,
+        is_needed: impl Fn(&Topic) -> bool,
+    ) -> Result<Self, RestoreError> {
         let point = backup.load(at).await?;
         let Some(snapshot) = backup.read_metadata(&point).await? else {
             let empty = format!("the cluster {} has not backed up anything", backup.cluster_id());
@@ -52,7 +62,7 @@ impl Restore {
         let commit_point = backup.load_commit_point(&point).await?;
 
         let mut logs = Vec::new();
-        for topic in source.topics() {
+        for topic in source.topics().into_iter().filter(|topic| is_needed(topic)) {
             logs.extend(
                 topic.iter().map(|(partition, _)| (Arc::clone(&topic), LogId { topic_id: topic.id, partition })),
             );

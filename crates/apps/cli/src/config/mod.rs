@@ -8,8 +8,9 @@ use ottla_client::admin::{ConfigEntry, ConfigResource, ConfigSource};
 use ottla_client::{Admin, ErrorCode, NodeId};
 use serde::Serialize;
 
+pub use self::values::parse_setting;
 use self::values::plain_text;
-pub(crate) use self::values::{parse_setting, readable};
+pub(crate) use self::values::readable;
 use crate::context::Context;
 use crate::error::{Error, Exit, Result};
 use crate::help::examples;

@@ -11,7 +11,10 @@ const LINE_WIDTH: usize = 100;
 
 /// Parses `KEY=VALUE`, and converts a value with a unit if the key names a time or a size. Any other value is left
 /// unchanged, for the broker to validate.
-pub(crate) fn parse_setting(text: &str) -> Result<(String, String), String> {
+///
+/// # Errors
+/// Returns the reason if the key is missing, or the unit is invalid.
+pub fn parse_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = parse_key_value(text)?;
     parse_value(&key, &value).map(|value| (key, value))
 }

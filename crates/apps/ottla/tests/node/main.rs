@@ -41,4 +41,5 @@ mod signals;
 mod sim;
 mod startup;
 mod test_mode;
+mod topic_restore;
 mod transactions;

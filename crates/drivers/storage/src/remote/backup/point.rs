@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use ottla_collections::OrdMap;
-use ottla_protocol::ids::{LeaderEpoch, Timestamp};
+use ottla_protocol::ids::{LeaderEpoch, Timestamp, TopicId};
 use ottla_protocol::log::{LogId, StorageError};
 use ottla_protocol::remote::{BackupSummary, BackupTime, HistoryId, RemoteSegment};
 
@@ -136,15 +136,16 @@ impl Backup {
         self.read_point(&self.list_entries(0).await?, stamp.entry, Arc::clone(&point.sizes)).await
     }
 
-    /// Returns the number of the last restore point that has a topic with this name.
+    /// Returns the number of the last restore point that has a topic with this name, other than the `skipped` ones.
     ///
     /// # Errors
     /// A request has failed, or a later entry is lost.
-    pub async fn last_point_with(&self, topic: &str) -> Outcome<Option<u64>> {
+    pub async fn last_point_with(&self, topic: &str, skipped: &[TopicId]) -> Outcome<Option<u64>> {
         let listed = self.list_entries(0).await?;
         let Some(mut last) = listed.last().copied() else { return Ok(None) };
         let latest = self.require_catalog(&listed, last).await?.catalog;
-        let has_topic = |it: &Catalog| it.logs.values().any(|log| *log.topic == *topic);
+        let has_topic =
+            |it: &Catalog| it.logs.iter().any(|(key, log)| *log.topic == *topic && !skipped.contains(&key.0.topic_id));
         for checkpoint in latest.checkpoints.iter().rev() {
             let first = checkpoint.point.number;
             let mut head = self.require_catalog(&listed, first).await?;

@@ -1,0 +1,108 @@
+//! Copies the records and the groups' offsets from the backup into the hidden topic.
+
+use std::cell::Cell;
+use std::io::{Write as _, stdout};
+
+use anyhow::{Context as _, ensure};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use ottla_cli::Progress;
+use ottla_client::{ErrorCode, Offset, PartitionId};
+use ottla_operations::text::plural;
+use ottla_restore::topic::{Chunk, Chunker, Group, GroupOffsets, TopicRestore};
+use ottla_restore::{Backup, PartitionPlan};
+
+use super::report::{print_skipped, size_bytes};
+use super::target::HiddenTopic;
+
+/// The number of partitions that are copied at a time. Each holds one downloaded object in memory.
+const CONCURRENT_PARTITIONS: usize = 8;
+/// The errors after which the topic is published without a group's offsets. Repeating the command would not help.
+const GROUP_REJECTIONS: [ErrorCode; 3] =
+    [ErrorCode::NonEmptyGroup, ErrorCode::GroupIdNotFound, ErrorCode::OffsetMetadataTooLarge];
+
+struct Copied {
+    partition: PartitionId,
+    end: Offset,
+    aborted_transactions: usize,
+}
+
+/// Writes whatever the topic lacks, and publishes it if it is then complete.
+pub(super) async fn fill_and_publish(
+    plan: &TopicRestore,
+    groups: &[(Group, GroupOffsets)],
+    topic: &HiddenTopic<'_>,
+) -> anyhow::Result<()> {
+    let copied = copy_records(plan, topic).await?;
+    for (group, offsets) in groups {
+        let result = if group.is_share {
+            topic.set_share_offsets(&group.id, offsets).await
+        } else {
+            topic.commit(&group.id, offsets).await
+        };
+        match result {
+            Err(error) if error.code().is_some_and(|code| GROUP_REJECTIONS.contains(&code)) => {
+                print_skipped(topic.name, group, offsets, &error)?;
+            }
+            result => result.with_context(|| format!("cannot set the offsets of the group {}", group.id))?,
+        }
+    }
+    // An unclean election may have truncated a partition since it was copied.
+    for Copied { partition, end, .. } in &copied {
+        let actual = topic.end_offset(*partition).await?;
+        ensure!(actual == *end, "partition {partition} ends at offset {actual} instead of {end}");
+    }
+    let aborted: usize = copied.iter().map(|it| it.aborted_transactions).sum();
+    if aborted > 0 {
+        writeln!(stdout(), "Aborted {} at the ends of partitions.", plural(aborted, "open transaction"))?;
+    }
+    topic.publish().await.context("cannot publish the topic")
+}
+
+async fn copy_records(plan: &TopicRestore, topic: &HiddenTopic<'_>) -> anyhow::Result<Vec<Copied>> {
+    let total_bytes = plan.partitions().map(size_bytes).sum();
+    let progress = Progress::on_stderr("Restoring");
+    let done_bytes = Cell::new(0);
+    let on_progress = |bytes| {
+        done_bytes.set(done_bytes.get() + bytes);
+        progress.set_bytes(done_bytes.get(), total_bytes);
+    };
+    let copies = stream::iter(plan.partitions()).map(async |partition| {
+        let copied = copy_partition(&plan.restore.backup, partition, topic, &on_progress).await;
+        copied.with_context(|| format!("cannot restore partition {}", partition.log.partition))
+    });
+    copies.buffer_unordered(CONCURRENT_PARTITIONS).try_collect().await
+}
+
+async fn copy_partition(
+    backup: &Backup,
+    plan: &PartitionPlan,
+    topic: &HiddenTopic<'_>,
+    on_progress: &dyn Fn(u64),
+) -> anyhow::Result<Copied> {
+    let partition = plan.log.partition;
+    let committed = topic.end_offset(partition).await?;
+    let mut leader = None;
+    let mut end = Offset::ZERO;
+    let mut send = async |chunks: Vec<Chunk>| {
+        for chunk in chunks {
+            let reaches_log_start = chunk.offsets.start < plan.offsets.start && plan.offsets.start <= chunk.offsets.end;
+            end = chunk.offsets.end;
+            if end > committed {
+                topic.append(partition, chunk, &mut leader).await?;
+            }
+            if reaches_log_start {
+                topic.set_log_start(partition, plan.offsets.start).await?;
+            }
+        }
+        anyhow::Ok(())
+    };
+    let mut chunker = Chunker::new(&plan.losses);
+    let mut batches = backup.batches(plan);
+    while let Some(bytes) = batches.try_next().await? {
+        send(chunker.push(&bytes)?).await?;
+        on_progress(bytes.len() as u64);
+    }
+    let aborted_transactions = chunker.open_transactions();
+    send(chunker.finish(plan.offsets.end)).await?;
+    Ok(Copied { partition, end, aborted_transactions })
+}

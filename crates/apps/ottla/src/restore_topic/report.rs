@@ -1,0 +1,133 @@
+//! Prints the plan of a topic's restore, and its warnings.
+
+use std::io::{self, Write as _, stderr, stdout};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use ottla_cli::format_time;
+use ottla_engine::config::topic::restore::RESTORE_ID;
+use ottla_operations::shell::shell_word;
+use ottla_operations::text::plural;
+use ottla_operations::units::format_bytes;
+use ottla_restore::topic::{Group, GroupOffsets, TopicRestore};
+use ottla_restore::{Loss, PartitionPlan};
+
+use super::definition::Definition;
+
+/// Returns the size of a partition in both tiers.
+pub(super) fn size_bytes(plan: &PartitionPlan) -> u64 {
+    plan.size_bytes + plan.lineage.from(plan.offsets.start).iter().map(|link| link.size_bytes()).sum::<u64>()
+}
+
+pub(super) fn print_source(plan: &TopicRestore, name: &str) -> io::Result<()> {
+    let mut out = stdout().lock();
+    let restore = &plan.restore;
+    let point = restore.point.summary();
+    writeln!(
+        out,
+        "Source: the topic {} at restore point {} of the cluster {}.",
+        plan.topic.name,
+        point.entry,
+        restore.backup.cluster_id()
+    )?;
+    if let Some(at) = restore.complete_at {
+        writeln!(
+            out,
+            "It is complete up to {}, and has records up to {}.",
+            format_time(at.get()),
+            format_time(point.latest.wall.get())
+        )?;
+    }
+    if let Some(damage) = &restore.damage {
+        writeln!(out, "Lost: the later restore points: {damage}")?;
+    }
+    writeln!(out, "\nPARTITION  {:>14}  {:>14}  {:>10}", "START", "END", "SIZE")?;
+    for it in plan.partitions() {
+        let size = format_bytes(size_bytes(it));
+        writeln!(
+            out,
+            "{:>9}  {:>14}  {:>14}  {size:>10}",
+            it.log.partition.get(),
+            it.offsets.start.get(),
+            it.offsets.end.get()
+        )?;
+    }
+    for (topic, it) in &restore.partitions {
+        for Loss { offsets, reason } in &it.losses {
+            let last = offsets.end.get() - 1;
+            writeln!(out, "Lost: {}-{}, offsets {} to {last}: {reason}", topic.name, it.log.partition, offsets.start)?;
+        }
+    }
+    writeln!(out, "\nTarget: the topic {name}.")
+}
+
+pub(super) fn print_target(topic: &Definition<'_>, groups: &[(Group, GroupOffsets)]) -> io::Result<()> {
+    let mut out = stdout().lock();
+    writeln!(out, "  replication factor {}", topic.replication_factor)?;
+    for (key, value) in topic.overrides.iter().filter(|(key, _)| *key != RESTORE_ID) {
+        writeln!(out, "  {key}={value}")?;
+    }
+    for (group, offsets) in groups {
+        let kind = if group.is_share { "share group" } else { "group" };
+        let partitions = plural(offsets.len(), "partition");
+        writeln!(out, "  the offsets of the {kind} {} in {partitions}", group.id.escape_debug())?;
+    }
+    writeln!(out)
+}
+
+pub(super) fn print_skipped(
+    topic: &str,
+    group: &Group,
+    offsets: &GroupOffsets,
+    error: &ottla_client::Error,
+) -> io::Result<()> {
+    let mut out = stderr().lock();
+    writeln!(out, "Warning: skipped the offsets of the group {}: {error}", group.id.escape_debug())?;
+    writeln!(out, "To set them, stop its members, and run:")?;
+    let offsets = Vec::from_iter(offsets.iter().map(|(partition, it)| format!("{topic}-{partition}={}", it.offset)));
+    let group = shell_word(&group.id).replace(char::is_control, "?");
+    writeln!(out, "  ottla group seek {group} --offsets {}", offsets.join(","))
+}
+
+/// Warns if retention would delete restored records as soon as the topic is published.
+pub(super) async fn warn_of_retention(plan: &TopicRestore, topic: &Definition<'_>) -> anyhow::Result<()> {
+    if !topic.effective.get("cleanup.policy").is_some_and(|policy| policy.contains("delete")) {
+        return Ok(());
+    }
+    // A negative value means no limit.
+    let limit = |key: &str| topic.effective.get(key).and_then(|value| value.trim().parse::<u64>().ok());
+    let warn = |key: &str, reason: String| {
+        writeln!(
+            stderr(),
+            "Warning: {reason}, so {key} may delete restored records at once. To keep them, pass -c {key}=-1."
+        )
+    };
+    let now_ms = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH)?.as_millis())?;
+    if let Some(ms) = limit("retention.ms")
+        && let Some(oldest) = plan.oldest_timestamp().await?
+        && oldest.get().saturating_add_unsigned(ms) < now_ms
+    {
+        warn("retention.ms", format!("the oldest record is from {}", format_time(oldest.get())))?;
+    }
+    let largest = plan.partitions().map(size_bytes).max().unwrap_or(0);
+    if limit("retention.bytes").is_some_and(|bytes| bytes < largest) {
+        warn("retention.bytes", format!("a partition has {}", format_bytes(largest)))?;
+    }
+    Ok(())
+}
+
+/// Clients often re-create a deleted topic, and the operator then wants the one before.
+pub(super) async fn warn_of_predecessor(plan: &TopicRestore) -> io::Result<()> {
+    match plan.predecessor().await {
+        Ok(None) => Ok(()),
+        Ok(Some(earlier)) => {
+            let point = earlier.restore.point.summary();
+            writeln!(
+                stderr(),
+                "Warning: an earlier topic had the same name until {}. To restore that one, pass --point {}.",
+                format_time(point.latest.wall.get()),
+                point.entry
+            )
+        }
+        Err(error) => writeln!(stderr(), "Warning: cannot check whether an earlier topic had the same name: {error}"),
+    }
+}

@@ -1,0 +1,239 @@
+//! `ottla restore --topic` on three nodes, with a directory as the store.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use ottla_client::{AutoOffsetReset, Consumer, Producer, Record};
+use serde_json::Value;
+
+use crate::testkit::{Cluster, Process, TempDir, command, eventually, http, run_json, wait_until};
+
+struct Site {
+    cluster: Cluster,
+    dir: TempDir,
+}
+
+impl Site {
+    fn start() -> Self {
+        let dir = TempDir::new("topic-restore");
+        fs::create_dir(dir.join("bucket")).unwrap();
+        let args = [
+            "--ephemeral",
+            &format!("--set=ottla.remote.storage.url={}", dir.join("bucket")),
+            "--set=log.retention.check.interval.ms=100",
+            "--set=log.cleaner.backoff.ms=100",
+            "--set=remote.log.manager.task.interval.ms=100",
+            "--set=group.initial.rebalance.delay.ms=0",
+            "--set=default.replication.factor=3",
+            "--set=offsets.topic.num.partitions=1",
+            "--set=transaction.state.log.num.partitions=1",
+            "--set=share.coordinator.state.topic.num.partitions=1",
+            "--set=rlmm.config.remote.log.metadata.topic.num.partitions=1",
+        ];
+        Self { cluster: Cluster::launch(3, &args).await_brokers(), dir }
+    }
+
+    fn command(&self, line: &str) -> Command {
+        let mut command = command(&Vec::from_iter(line.split(' ')));
+        if line.starts_with("restore") {
+            command.arg(self.dir.join("bucket"));
+        }
+        command.args(["-b", self.cluster.bootstrap()]);
+        command
+    }
+
+    /// Checks a command's exit code, and returns all its output.
+    #[track_caller]
+    fn expect(&self, code: i32, line: &str) -> String {
+        let output = self.command(line).output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{line}: {text}");
+        text
+    }
+
+    #[track_caller]
+    fn run(&self, line: &str) -> String {
+        self.expect(0, line)
+    }
+
+    fn json(&self, line: &str) -> Value {
+        run_json(&Vec::from_iter(line.split(' ').chain(["-b", self.cluster.bootstrap()]))).1
+    }
+
+    /// Returns a field of each partition.
+    fn partitions(&self, topic: &str, field: &str) -> Vec<i64> {
+        eventually(|| {
+            let topics = self.json(&format!("topic describe {topic}"));
+            topics[0]["partitions"].as_array()?.iter().map(|it| it[field].as_i64()).collect()
+        })
+    }
+
+    /// Returns the committed records, and the offsets of the partitions.
+    fn contents(&self, topic: &str) -> (Vec<String>, [Vec<i64>; 2]) {
+        let records = self.run(&format!("consume {topic} -e -q --isolation read-committed -f %p,%o,%d,%k,%v\\n"));
+        let mut records = Vec::from_iter(records.lines().map(str::to_owned));
+        records.sort();
+        (records, ["log_start_offset", "high_watermark"].map(|field| self.partitions(topic, field)))
+    }
+
+    fn group_offset(&self, group: &str, topic: &str) -> Value {
+        let plan = self.json(&format!("group seek {group} -t {topic} -p 0 --to @earliest --dry-run"));
+        plan[0]["committed_offset"].clone()
+    }
+
+    /// Waits until the backup has everything that was written so far. The first call turns backups on, so that they
+    /// lack the records that compaction has removed by then.
+    fn await_backup(&self) {
+        self.run("config set --cluster ottla.backup.interval.ms=1000 --yes");
+        // Until the first backup is complete, the lag counts from when backups were turned on.
+        wait_until(|| command(&["restore", &self.dir.join("bucket"), "--dry-run"]).output().unwrap().status.success());
+        let started = Instant::now();
+        let ready = self.cluster.process().lines.expect("nodes are ready");
+        let address = ready["http"].as_str().unwrap().split(',').next().unwrap().parse().unwrap();
+        wait_until(|| {
+            let elapsed = started.elapsed().as_secs_f64();
+            let (_, _, metrics) = http::get(address, "/metrics", &[]);
+            let lag = metrics.lines().find_map(|line| line.strip_prefix("ottla_backup_lag_seconds "));
+            lag.is_some_and(|lag| lag.parse::<f64>().unwrap() < elapsed)
+        });
+    }
+
+    fn is_unfinished(&self) -> bool {
+        self.json("cluster health").to_string().contains("topic_restores")
+    }
+}
+
+/// Returns the objects with the batches of tiered segments, in offset order.
+fn segments(dir: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
+    for path in fs::read_dir(dir).into_iter().flatten().map(|entry| entry.unwrap().path()) {
+        if path.extension().is_some_and(|it| it == "log") {
+            found.push(path);
+        } else if !path.ends_with("ottla") {
+            found.extend(segments(&path));
+        }
+    }
+    found.sort();
+    found
+}
+
+#[test]
+fn an_interrupted_restore_stays_hidden_and_continues_after_a_failover() {
+    let site = Site::start();
+    let tiered = "-c remote.storage.enable=true -c internal.segment.bytes=1024 -c local.retention.bytes=1";
+    site.run(&format!("topic create orders -p 3 {tiered}"));
+    for value in 0..6 {
+        site.run(&format!(
+            "produce orders -p 0 --timestamp -2h -X compression.type=none -X linger.ms=100 {value:0300} {value:0301}"
+        ));
+    }
+    site.run("produce orders -p 1 a b c");
+    // The first log then starts inside a batch, the second is empty at offset 3, and the third was never used.
+    site.run("topic trim orders -p 0,1 --before 3 --yes");
+    site.run("group seek readers --create -t orders -p 0 --to 5 --yes");
+    wait_until(|| site.partitions("orders", "local_log_start_offset")[0] >= 10);
+    let original = site.contents("orders");
+    assert_eq!(original.0.len(), 9);
+    site.await_backup();
+    assert!(site.expect(1, "restore --topic orders").contains("never overwrites"));
+    assert!(site.expect(1, "restore --topic __consumer_offsets --as copy").contains("is internal"));
+    assert!(site.expect(1, "restore --topic missing").contains("no restore point"));
+    site.run("topic delete orders --yes");
+    assert!(site.run("restore --topic orders --dry-run -c retention.ms=1h").contains("-c retention.ms=-1"));
+    assert!(!site.run("restore --topic orders --dry-run").contains("Warning"));
+    assert!(!site.is_unfinished());
+
+    // A damaged segment stops each attempt after the first records.
+    let segment = segments(Path::new(&site.dir.join("bucket"))).pop().unwrap();
+    let intact = fs::read(&segment).unwrap();
+    fs::write(&segment, vec![0; intact.len()]).unwrap();
+    let interrupt = || {
+        assert!(site.expect(1, "restore --topic orders").contains("Run the command again"));
+        assert!(site.is_unfinished());
+        assert!(!site.run("topic list").contains("orders"));
+        // The next attempt must not mistake the backup of this one for the topic.
+        site.await_backup();
+    };
+    interrupt();
+    site.run("topic delete orders --yes");
+    wait_until(|| !site.is_unfinished());
+    interrupt();
+    fs::write(&segment, intact).unwrap();
+
+    // Without its first leader, the partition has too few replicas, so this attempt waits until it is killed.
+    let health = site.json("cluster health").to_string();
+    let leader = (1..=3).find(|id| health.contains(&format!("orders-0 on broker {id}"))).unwrap();
+    site.cluster.kill(leader);
+    let mut attempt = site.command("restore --topic orders -c min.insync.replicas=3");
+    let attempt = Process::spawn_unread(attempt.stdout(Stdio::null()).stderr(Stdio::null()));
+    wait_until(|| site.json("config get -t orders min.insync.replicas")[0]["value"] == "3");
+    attempt.kill();
+    site.cluster.start_node(leader);
+    assert!(site.run("restore --topic orders").contains("Continuing"));
+    assert_eq!(site.contents("orders"), original);
+    assert_eq!(site.group_offset("readers", "orders"), 5);
+    assert!(!site.is_unfinished());
+
+    // The restored topic is tiered and backed up like any other.
+    site.run("produce orders -p 1 d");
+    wait_until(|| site.partitions("orders", "local_log_start_offset")[0] >= 10);
+    site.await_backup();
+    let output = site.run("restore --topic orders --as copy");
+    let copy = site.contents("copy");
+    assert_eq!(copy.1, [[3, 3, 0], [12, 4, 0]]);
+    assert_eq!(copy, site.contents("orders"));
+
+    // The plan names the last restore point of the deleted topic.
+    let point = output.split("pass --point ").nth(1).unwrap().split('.').next().unwrap();
+    site.run(&format!("restore --topic orders --as earlier --point {point}"));
+    assert_eq!(site.contents("earlier"), original);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn transactions_and_compacted_ranges_are_restored_next_to_running_clients() {
+    let site = Site::start();
+    site.run("topic create accounts -p 1 -c cleanup.policy=compact -c segment.ms=1 -c min.cleanable.dirty.ratio=0");
+    for record in ["a:1", "b:1", "b:2", "a:2", "b:3", "c:1"] {
+        site.run(&format!("produce accounts -K : {record}"));
+    }
+    wait_until(|| site.contents("accounts").0.len() == 3);
+
+    site.run("topic create orders -p 1");
+    let bootstrap = site.cluster.bootstrap();
+    let record = |topic, value: &'static str| Record { value: Some(value.as_bytes()), ..Record::new(topic) };
+    let idempotent = Producer::builder(bootstrap).connect().await.unwrap();
+    idempotent.send(record("orders", "plain")).await.unwrap().await.unwrap();
+    let producer = Producer::builder(bootstrap).transactional_id("writer").connect().await.unwrap();
+    producer.init_transactions().await.unwrap();
+    let consumer = Consumer::builder(bootstrap).group_id("readers").auto_offset_reset(AutoOffsetReset::Earliest);
+    let mut consumer = consumer.auto_commit(false).build().unwrap();
+    consumer.subscribe(["orders"]).unwrap();
+    for outcome in ["committed", "aborted", "open"] {
+        consumer.recv().await.unwrap();
+        producer.begin_transaction().unwrap();
+        producer.send(record("orders", outcome)).await.unwrap().await.unwrap();
+        producer.send_offsets_to_transaction(consumer.positions(), consumer.group_metadata().unwrap()).await.unwrap();
+        match outcome {
+            "committed" => producer.commit_transaction().await.unwrap(),
+            "aborted" => producer.abort_transaction().await.unwrap(),
+            _ => {}
+        }
+    }
+    site.run("group seek workers --create --share -t orders --to 0 --yes");
+    site.run("consume orders --share-group workers -n 1");
+    site.await_backup();
+
+    site.run("restore --topic accounts --as accounts2");
+    assert_eq!(site.contents("accounts2"), site.contents("accounts"));
+    assert!(site.run("topic describe accounts2").contains("compact"));
+
+    assert!(site.run("restore --topic orders --as copy").contains("Aborted 1 open transaction"));
+    producer.commit_transaction().await.unwrap();
+    // This batch has the same producer id and sequence as the source's first one.
+    idempotent.send(record("copy", "new")).await.unwrap().await.unwrap();
+    assert_eq!(site.run("consume copy -e -q --isolation read-committed -f %o:%v,"), "0:plain,1:committed,7:new,");
+    assert_eq!(site.group_offset("readers", "copy"), 1);
+    assert_eq!(site.group_offset("workers", "copy"), 1);
+}

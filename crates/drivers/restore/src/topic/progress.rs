@@ -1,0 +1,136 @@
+//! Finds the offsets that groups had in one topic, by replaying the coordinators' logs.
+
+use bytes::Bytes;
+use ottla_collections::OrdMap;
+use ottla_engine::metadata::{SHARE_STATE_TOPIC, Topic};
+use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::{Offset, PartitionId, ProducerId};
+use ottla_protocol::records::{MAX_DECOMPRESSED_BYTES, RecordIter, TransactionResult, batches};
+use ottla_protocol::share_state::ShareStateRecord;
+
+use super::marker::transaction_result;
+
+type Error = Box<dyn std::error::Error + Send + Sync>;
+
+/// The position of a group in one partition.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Commit {
+    /// The committed offset, or a share group's start offset.
+    pub offset: Offset,
+    /// The text that the application has committed with it.
+    pub metadata: String,
+}
+
+/// The positions of one group.
+pub type GroupOffsets = OrdMap<PartitionId, Commit>;
+
+/// A record about the topic.
+#[derive(Debug)]
+struct Change {
+    /// The group and the partition index.
+    key: (String, i32),
+    /// `None` removes the position.
+    commit: Option<Commit>,
+}
+
+/// The replay of one partition of `__consumer_offsets` or `__share_group_state`.
+#[derive(Debug)]
+pub(super) struct Replay<'a> {
+    topic: &'a Topic,
+    pub(super) is_share_state: bool,
+    /// The latest changes, with the offsets of their records.
+    latest: OrdMap<(String, i32), (Offset, Option<Commit>)>,
+    /// The changes of open transactions.
+    pending: OrdMap<ProducerId, Vec<(Offset, Change)>>,
+}
+
+impl<'a> Replay<'a> {
+    pub(super) fn new(topic: &'a Topic, internal_topic: &str) -> Self {
+        let is_share_state = internal_topic == SHARE_STATE_TOPIC;
+        Self { topic, is_share_state, latest: OrdMap::new(), pending: OrdMap::new() }
+    }
+
+    /// Applies the next batches. Fails if one is malformed.
+    pub(super) fn push(&mut self, bytes: &[u8]) -> Result<(), Error> {
+        for batch in batches(bytes) {
+            let batch = batch?;
+            let header = batch.header();
+            if let Some((producer, result)) = header.producer_id.zip(transaction_result(&batch)) {
+                let changes = self.pending.remove(&producer).unwrap_or_default();
+                if result == TransactionResult::Commit {
+                    changes.into_iter().for_each(|(at, change)| self.apply(at, change));
+                }
+            }
+            if header.attributes.is_control() {
+                continue;
+            }
+            let body = batch.decompressed(MAX_DECOMPRESSED_BYTES)?;
+            for record in RecordIter::new(header, &body) {
+                let record = record?;
+                let key = Bytes::copy_from_slice(record.key.unwrap_or_default());
+                let value = record.value.map(Bytes::copy_from_slice);
+                let change = if self.is_share_state {
+                    ShareStateRecord::from_key_value(key, value)?.and_then(|it| self.share_change(it))
+                } else {
+                    GroupRecord::from_key_value(key, value)?.and_then(|it| self.group_change(it))
+                };
+                let Some(change) = change else { continue };
+                match header.producer_id {
+                    Some(producer) if header.attributes.is_transactional() => {
+                        self.pending.entry(producer).or_default().push((record.offset, change));
+                    }
+                    Some(_) | None => self.apply(record.offset, change),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the position of each group in each partition. Open transactions count as aborted.
+    pub(super) fn finish(self) -> impl Iterator<Item = (String, PartitionId, Commit)> {
+        self.latest
+            .into_iter()
+            .filter_map(|((group, index), (_, commit))| Some((group, PartitionId::new(index), commit?)))
+    }
+
+    /// As in the coordinator, the later record wins, even if the earlier one's transaction commits after it.
+    fn apply(&mut self, at: Offset, change: Change) {
+        if self.latest.get(&change.key).is_none_or(|(latest, _)| *latest < at) {
+            self.latest.insert(change.key, (at, change.commit));
+        }
+    }
+
+    #[expect(clippy::wildcard_enum_match_arm, reason = "only commits have offsets")]
+    fn group_change(&self, record: GroupRecord) -> Option<Change> {
+        match record {
+            GroupRecord::OffsetCommit(key, value) if key.topic == *self.topic.name => {
+                let value = value.filter(|it| it.topic_id.is_zero() || it.topic_id == self.topic.id);
+                let commit = value.and_then(|it| commit(it.offset, it.metadata));
+                Some(Change { key: (key.group, key.partition), commit })
+            }
+            GroupRecord::LegacyOffsetCommit(key, value) if key.topic == *self.topic.name => {
+                let commit = value.and_then(|it| commit(it.offset, it.metadata));
+                Some(Change { key: (key.group, key.partition), commit })
+            }
+            _ => None,
+        }
+    }
+
+    fn share_change(&self, record: ShareStateRecord) -> Option<Change> {
+        match record {
+            ShareStateRecord::Snapshot(key, value) if key.topic_id == self.topic.id => {
+                let commit = value.and_then(|it| commit(it.start_offset, String::new()));
+                Some(Change { key: (key.group_id, key.partition), commit })
+            }
+            // An update without a start offset leaves it unchanged.
+            ShareStateRecord::Update(key, Some(value)) if key.topic_id == self.topic.id && value.start_offset >= 0 => {
+                Some(Change { key: (key.group_id, key.partition), commit: commit(value.start_offset, String::new()) })
+            }
+            ShareStateRecord::Snapshot(..) | ShareStateRecord::Update(..) => None,
+        }
+    }
+}
+
+fn commit(offset: i64, metadata: String) -> Option<Commit> {
+    Some(Commit { offset: Offset::from_wire(offset)?, metadata })
+}
