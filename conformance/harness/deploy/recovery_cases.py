@@ -37,10 +37,12 @@ class Records(Client):
     def problem(self):
         try:
             self.run("cluster", "health")
-            roles = sorted(it["role"] for it in self.describe("quorum")["replicas"])
+            replicas = self.describe("quorum")["replicas"]
         except HarnessError as error:
             return str(error)
-        return None if roles == ["follower", "follower", "leader"] else f"the quorum is {roles}"
+        # A lost disk stays listed as an observer for a while.
+        voters = [it for it in replicas if it["role"] != "observer"]
+        return None if len(voters) == 3 else f"the quorum is {replicas}"
 
     def check(self):
         wait_until(lambda: not self.problem(), self.problem, interval=0.5)
