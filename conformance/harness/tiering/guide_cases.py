@@ -113,16 +113,21 @@ def tiered_storage(directory, cleanup):
 
 
 def follow_guide(directory, cleanup, settings):
-    """Runs every command of docs/backup.md. Those of a section that is not named here run on the source."""
+    """Runs every command of docs/backup.md. All but the drill and the recovery run on the source."""
     guide = blocks("backup.md", "sh")
     steps = recovery_steps(guide)
     drill_lines = guide.pop("Run a drill")
     (promotion,) = guide.pop("Keep a drill")
     source = cleanup.enter_context(open_terminal(directory / "source", settings))
     old_id = start_source(source, steps)
-    for lines in guide.values():
+    for heading, lines in guide.items():
+        if heading == "Bring one topic back":
+            source.run("ottla topic delete orders --yes")
         for line in lines:
             source.run(line)
+        check_records(source)
+        oldest = re.search(r"Restorable from +(\S+)", source.run("ottla backup"))[1]
+        source.run(f"{drill_lines[0]} --at {oldest}")
     drill = cleanup.enter_context(open_terminal(directory / "drill", settings))
     for line in drill_lines:
         drill.run(line)

@@ -160,11 +160,9 @@ fn report(status: &BackupStatus) -> Report {
     } else {
         Cell::from("ok").good()
     };
-    // Times are printed in whole seconds, and `restore --at` must accept this one.
-    let oldest_at_ms = status.oldest_at_ms.map(|at| at.saturating_add(999));
     let fields = [
         ("Status", state),
-        ("Restorable from", oldest_at_ms.map(format_time).into()),
+        ("Restorable from", status.oldest_at_ms.map(format_time).into()),
         ("Complete up to", status.complete_at_ms.map(format_time).into()),
         ("Lag", Cell::millis(status.lag_ms)),
         ("Interval", Cell::millis(status.interval_ms)),

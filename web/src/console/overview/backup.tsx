@@ -5,14 +5,15 @@ import { Section, Stats } from "../ui/page";
 /** What `ottla backup status` shows. The causes of a failure are among the page's problems. */
 export function Backup(backup: BackupStatus) {
   const progress = backup.complete_at_ms == null ? "Starting" : "OK";
-  // Times are shown in whole seconds, and `ottla restore --at` must accept this one.
-  const oldest_at_ms = backup.oldest_at_ms == null ? null : backup.oldest_at_ms + 999;
   return (
-    <Section title="Backup" aside={`Interval ${timeSpan(backup.interval_ms)}, retention ${timeSpan(backup.retention_ms)}`}>
+    <Section
+      title="Backup"
+      aside={`Interval ${timeSpan(backup.interval_ms)}, retention ${timeSpan(backup.retention_ms)}`}
+    >
       <Stats
         items={[
           { name: "Status", value: backup.is_failing ? "Failing" : progress, isBad: backup.is_failing },
-          { name: "Restorable from", value: dateTime(oldest_at_ms) },
+          { name: "Restorable from", value: dateTime(backup.oldest_at_ms) },
           { name: "Complete up to", value: dateTime(backup.complete_at_ms) },
           { name: "Lag", value: timeSpan(backup.lag_ms), isBad: backup.lag_ms > backup.interval_ms },
           { name: "Size", value: bytes(backup.size_bytes) },
