@@ -32,9 +32,9 @@ REFUSALS = {
     "omit-join-2": "under-replicated",
     "omit-join-3": "under-replicated",
     "repeat-restore": "already restored",
-    "repeat-start": "in use",
-    "repeat-join-2": "node.id",
-    "repeat-join-3": "node.id",
+    "repeat-start": "The port is in use",
+    "repeat-join-2": "in use by another process",
+    "repeat-join-3": "in use by another process",
     "repeat-delete": "has no backup of",
 }
 
@@ -219,7 +219,7 @@ def recover_with_mistake(terminal, name, lines):
             refusals.append(str(refusal))
     report = "\n".join([f"{name} has caused {len(refusals)} refusals", *refusals])
     if name in REFUSALS:
-        expect(any(re.search(REFUSALS[name], it.split("\n", 1)[1]) for it in refusals), report)
+        expect(any(REFUSALS[name] in it for it in refusals), report)
         expect(name.startswith("omit") or len(refusals) == 1, report)
     else:
         # Without `backup now`, it depends on timing whether the old backup may be deleted.

@@ -64,7 +64,8 @@ fn only_the_first_static_voter_is_restored_and_only_once() {
     );
     wait_until(|| run_json(&["backup", "now", "-b", &source.kafka.to_string()]).0 == 0);
     source.kill();
-    let settings = "controller.quorum.voters=0@a:9093,1@b:9093,2@c:9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
+    let settings = "controller.quorum.voters=0@a:9093,1@b:9093,2@c:9093\n\
+                    listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
                     controller.listener.names=CONTROLLER\nottla.cluster.id=new";
     fs::write(data.join("settings"), settings).unwrap();
     let restore = |id: i32, dir: &str, flags: &str, code, text| {
