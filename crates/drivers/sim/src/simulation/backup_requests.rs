@@ -80,9 +80,13 @@ impl Simulation {
             }
         }
         if !configs.is_empty() {
-            let resource_type = ResourceType::Broker.code();
-            let resources = vec![AlterConfigsResource { resource_type, configs, ..Default::default() }];
-            self.send_to(at, 1, IncrementalAlterConfigsRequest { resources, ..Default::default() }.into());
+            self.alter_cluster_configs(at, configs);
         }
+    }
+
+    pub(super) fn alter_cluster_configs(&mut self, at: usize, configs: Vec<AlterableConfig>) {
+        let resource_type = ResourceType::Broker.code();
+        let resources = vec![AlterConfigsResource { resource_type, configs, ..Default::default() }];
+        self.send_to(at, 1, IncrementalAlterConfigsRequest { resources, ..Default::default() }.into());
     }
 }

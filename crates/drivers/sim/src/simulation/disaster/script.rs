@@ -1,6 +1,7 @@
 //! The steps of a disaster, which the seed selects.
 
 use ottla_engine::problem::Problem;
+use ottla_protocol::messages::incremental_alter_configs_request::AlterableConfig;
 use ottla_storage::remote::Backup;
 
 use super::super::Machine;
@@ -127,12 +128,28 @@ impl Disaster {
         // A drill holds no segments, so a running source may delete them.
         if !is_drill || !self.clusters[source].is_running() {
             self.audit(at)?;
+            if is_drill && self.random.chance(1, 2) {
+                self.promote(at)?;
+            }
         }
         if !is_drill && self.random.chance(1, 2) {
             self.run_for(SECOND_US)?;
             self.back_up_now(at)?;
         }
         Ok(())
+    }
+
+    /// Turns a drill into a real cluster. It holds its segments only from its first backup on.
+    fn promote(&mut self, at: usize) -> Checked {
+        self.log(format_args!("promote cluster {at}"));
+        let cluster = &mut self.clusters[at];
+        cluster.is_drill = false;
+        let name = "ottla.remote.storage.read.only".to_owned();
+        cluster.sim.alter_cluster_configs(
+            0,
+            vec![AlterableConfig { name, value: Some("false".to_owned()), ..Default::default() }],
+        );
+        self.back_up_now(at)
     }
 
     /// The restore goes ahead even so, as it does if the source is only paused.
