@@ -179,9 +179,10 @@ fn a_replica_with_an_empty_disk_backs_off_while_the_store_fails() {
     sim.run_for(20 * SECOND_US);
     let before = sim.tiering.bucket.store().requests;
     sim.run_for(12 * SECOND_US);
-    // Two partitions and the check of the store each wait for the longest backoff.
+    // Two partitions and the check of the store each wait for the longest backoff. The search for an earlier
+    // backup is repeated every 10 s.
     let requests = sim.tiering.bucket.store().requests - before;
-    assert!((3..=6).contains(&requests), "{requests} requests");
+    assert!((4..=8).contains(&requests), "{requests} requests");
     sim.heal_store();
     sim.run_until("the replica has a log", |sim| sim.machines[emptied].end_of(sim.log()) > Some(Offset::ZERO));
 }
