@@ -1,9 +1,10 @@
 //! Runs a few disasters, and shows that each of their checks can fail.
 
 use bytes::Bytes;
+use futures_util::future::join;
 use futures_util::{StreamExt as _, stream};
 use ottla_protocol::ids::Offset;
-use ottla_storage::remote::{At, Bucket as _};
+use ottla_storage::remote::{At, Backup, Bucket as _};
 
 use super::super::executor::at_once;
 use super::cluster::{Identifier, Setup};
@@ -148,4 +149,22 @@ fn a_restore_skips_the_ids_of_an_earlier_one_that_has_backed_up_nothing() {
     assert!(first.leader_epoch < second.leader_epoch);
     assert!(first.next_producer_id < second.next_producer_id);
     assert!(first.schema_ids.values().max() < second.schema_ids.values().min());
+}
+
+#[test]
+fn a_deletion_succeeds_whenever_an_earlier_one_finishes() {
+    let mut disaster = recovered().unwrap();
+    disaster.lose(RESTORED).unwrap();
+    for delay_ms in (0..100).step_by(10) {
+        let at = disaster.add_cluster(Setup { source: Some(SOURCE), ..Setup::default() });
+        disaster.restore(SOURCE, at).unwrap();
+        let bucket = disaster.connect(at);
+        let backup = Backup::new(disaster.connect(at), "", &disaster.clusters[at].id);
+        let scheduler = disaster.commands.scheduler.clone();
+        let earlier = async {
+            scheduler.sleep(delay_ms * 1000).await;
+            bucket.store().objects.retain(|key, _| !key.contains(backup.cluster_id()));
+        };
+        assert_eq!(disaster.execute(10 * SECOND_US, join(backup.delete(), earlier)), Ok(Some((Ok(()), ()))));
+    }
 }

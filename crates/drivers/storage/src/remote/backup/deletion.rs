@@ -100,8 +100,12 @@ impl Backup {
         let listed = self.list_entries(0).await?;
         // Without a catalog, nothing proves which segments are the cluster's.
         if let Some(history) = self.read_catalog(&listed, u64::MAX).await?.and_then(|head| head.catalog.history()) {
-            let stems = self.release_all(history).await?;
-            self.delete_segments(stems, history).await?;
+            match self.release_all(history).await {
+                Ok(stems) => self.delete_segments(stems, history).await?,
+                // The last request of an earlier call has arrived meanwhile.
+                Err(_) if self.list_entries(0).await?.is_empty() => {}
+                Err(error) => return Err(error),
+            }
         }
         let last = self.entry_key(self.list_entries(0).await?.pop().unwrap_or(0));
         let mut keys = self.bucket.list_keys(self.key("").trim_end_matches('/')).await?;
