@@ -137,8 +137,8 @@ def chart(runtime):
         kubelet.crash(PODS)
         release.apply(**values)
 
-    def expect_refusal(pods, text):
-        kubelet.run_until(lambda: kubelet.failed >= set(pods), f"the refusal of {', '.join(pods)}")
+    def expect_rejection(pods, text):
+        kubelet.run_until(lambda: kubelet.failed >= set(pods), f"the rejection of {', '.join(pods)}")
         for pod in pods:
             expect(text in (runtime.dir / f"{pod}.log").read_text(), f"{pod} has not logged '{text}'")
 
@@ -152,7 +152,7 @@ def chart(runtime):
     lose(PODS)
     release.wait_for(PODS)
     reinstall(restore=restore, clusterId=new_cluster_id())
-    expect_refusal(PODS, "in use")
+    expect_rejection(PODS, "in use")
 
     # The empty voters start first, and the restore is interrupted.
     lose(PODS)
@@ -171,7 +171,7 @@ def chart(runtime):
         release.wait_for(PODS)
         records.check()
     lose(PODS)
-    expect_refusal(PODS[:1], "id of its own")
+    expect_rejection(PODS[:1], "id of its own")
 
     reinstall(restore={"from": release.values["clusterId"]}, clusterId=new_cluster_id())
     lose(PODS)

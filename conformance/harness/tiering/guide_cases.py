@@ -9,7 +9,7 @@ from ..paths import wait_until
 from . import azure, store
 from .nodes import expect
 from .store import BUCKET, PREFIX
-from .terminal import TIMEOUT, Refusal, Terminal, blocks
+from .terminal import TIMEOUT, Rejection, Terminal, blocks
 
 # In addition to the guide's settings of the store.
 SETTINGS = """
@@ -26,7 +26,7 @@ COMMITTED_OFFSET = 400
 # The commands of "Recover" and "Delete the old backup".
 STEPS = ["restore", "start", "join-2", "join-3", "health", "balance", "now", "list", "delete"]
 # What some command must say after a mistake. After any other mistake, all commands must succeed.
-REFUSALS = {
+REJECTIONS = {
     "omit-restore": "only copy",
     "omit-start": "cannot discover the cluster",
     "omit-join-2": "under-replicated",
@@ -94,11 +94,11 @@ def check_backup(directory, settings, cluster_id):
         check_records(terminal)
 
 
-def expect_refusal(terminal, line, text):
+def expect_rejection(terminal, line, text):
     try:
         terminal.run(line)
-    except Refusal as refusal:
-        expect(text in str(refusal), refusal)
+    except Rejection as rejection:
+        expect(text in str(rejection), rejection)
     else:
         expect(False, f"`{line}` has succeeded")
 
@@ -136,8 +136,8 @@ def follow_guide(directory, cleanup, settings):
     restored = cleanup.enter_context(open_terminal(directory / "restored", settings))
     restored.placeholders["OLD_ID"] = old_id
     # Step 1 is omitted at first.
-    expect_refusal(restored, steps["restore"], "is not gone")
-    expect_refusal(restored, steps["start"], "unfinished restore")
+    expect_rejection(restored, steps["restore"], "is not gone")
+    expect_rejection(restored, steps["start"], "unfinished restore")
     source.kill()
     for line in steps.values():
         restored.run(line)
@@ -177,8 +177,8 @@ def secure(directory, cleanup):
             source.run(line)
     shutil.copytree(source.dir / "keys", restored.dir / "keys")
     restored.run(steps.pop("restore"))
-    expect_refusal(restored, steps["start"].removesuffix(" --secure --secure-dir keys"), "no authorizer is set")
-    expect_refusal(restored, steps["start"].removesuffix(" --secure-dir keys"), "security directory")
+    expect_rejection(restored, steps["start"].removesuffix(" --secure --secure-dir keys"), "no authorizer is set")
+    expect_rejection(restored, steps["start"].removesuffix(" --secure-dir keys"), "security directory")
     for line in steps.values():
         restored.run(line)
     check_records(restored)
@@ -210,20 +210,20 @@ def mistakes(kind, directory, cleanup):
 
 
 def recover_with_mistake(terminal, name, lines):
-    """Runs all commands, even after a refusal. Returns the id of the cluster whose backup must have the records."""
-    refusals = []
+    """Runs all commands, even after a rejection. Returns the id of the cluster whose backup must have the records."""
+    rejections = []
     for line in lines:
         try:
-            terminal.run(line, patience=5 if name.startswith("omit") and name in REFUSALS else TIMEOUT)
-        except Refusal as refusal:
-            refusals.append(str(refusal))
-    report = "\n".join([f"{name} has caused {len(refusals)} refusals", *refusals])
-    if name in REFUSALS:
-        expect(any(REFUSALS[name] in it for it in refusals), report)
-        expect(name.startswith("omit") or len(refusals) == 1, report)
+            terminal.run(line, timeout=5 if name.startswith("omit") and name in REJECTIONS else TIMEOUT)
+        except Rejection as rejection:
+            rejections.append(str(rejection))
+    report = "\n".join([f"{name} has caused {len(rejections)} rejections", *rejections])
+    if name in REJECTIONS:
+        expect(any(REJECTIONS[name] in it for it in rejections), report)
+        expect(name.startswith("omit") or len(rejections) == 1, report)
     else:
         # Without `backup now`, it depends on timing whether the old backup may be deleted.
-        expect(all(name == "omit-now" and "only copy" in it for it in refusals), report)
+        expect(all(name == "omit-now" and "only copy" in it for it in rejections), report)
     print(f"     {report.splitlines()[0]}", flush=True)
     if name not in ("omit-restore", "omit-start"):
         check_records(terminal)

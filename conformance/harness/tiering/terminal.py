@@ -17,7 +17,7 @@ TIMEOUT = 180  # seconds
 POLLED = ("ottla cluster health",)
 
 
-class Refusal(ClusterFailure):
+class Rejection(ClusterFailure):
     """A command has exited with an error message."""
 
 
@@ -60,8 +60,8 @@ class Terminal:
             node.kill()
             node.wait()
 
-    def run(self, line, patience=TIMEOUT):
-        """Returns the standard output, or raises Refusal. Repeats a POLLED command for up to `patience` seconds."""
+    def run(self, line, timeout=TIMEOUT):
+        """Returns the standard output, or raises Rejection. Repeats a POLLED command for up to `timeout` seconds."""
         machine = (re.findall(r"node\.id=(\d+)", line) or ["1"])[0]
         own = {"/var/lib/ottla": f"node-{machine}", "--controller-port 9093": f"--controller-port {free_port()}"}
         for placeholder, value in (self.placeholders | own).items():
@@ -69,7 +69,7 @@ class Terminal:
         if line.startswith("ottla start"):
             return self.start(line, self.port if machine == "1" else free_port())
         options = {"cwd": self.dir, "env": self.environment | self.bootstrap, "input": "", "timeout": TIMEOUT}
-        deadline = time.monotonic() + (patience if line.startswith(POLLED) else 0)
+        deadline = time.monotonic() + (timeout if line.startswith(POLLED) else 0)
         while True:
             process = subprocess.run(line, shell=True, capture_output=True, text=True, **options)
             if process.returncode == 0 or time.monotonic() >= deadline:
@@ -100,4 +100,4 @@ class Terminal:
             transcript.write(f"{time.strftime('%X')} $ {line}\n{output}\n")
         expect(0 <= status < 100, f"`{line}` has crashed with status {status}:\n{output}")
         if status:
-            raise Refusal(f"`{line}` exited with status {status}:\n{output}")
+            raise Rejection(f"`{line}` exited with status {status}:\n{output}")
