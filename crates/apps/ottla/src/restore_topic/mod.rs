@@ -1,13 +1,15 @@
 //! `ottla restore --topic`: brings one topic back into a running cluster (ADR 0028).
 
+mod consumers;
 mod copy;
 mod definition;
 mod report;
 mod target;
 
 use std::io::{Write as _, stdout};
+use std::time::Instant;
 
-use anyhow::{anyhow, bail};
+use anyhow::{Context as _, anyhow, bail};
 use clap::Args;
 use ottla_cli::{ClientArgs, Clients, parse_setting};
 use ottla_client::admin::{ConfigResource, Diagnostic};
@@ -64,6 +66,7 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
     if unfinished.is_none() && admin.describe_topic(name).await.is_ok() {
         bail!("the topic {name} exists, and a restore never overwrites one. Choose another name with --as");
     }
+    let absent_since = Instant::now();
     let cluster_id = admin.describe_cluster().await?.cluster_id.unwrap_or_default();
     let plan = plan(&cluster_id, topic, name, &from, unfinished.as_deref()).await?;
     report::print_source(&plan, name)?;
@@ -96,16 +99,28 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
             "cannot open the new topic {name}, which another client may have created: {error}. Run the command again"
         )
     })?;
-    if let Err(error) = copy::fill_and_publish(&plan, &groups, &hidden).await {
+    let finish = async {
+        copy::fill(&plan, &groups, &hidden).await?;
+        consumers::await_release(&admin, name, absent_since).await?;
+        hidden.publish().await.context("cannot publish the topic")
+    };
+    if let Err(error) = finish.await {
         // A concurrent command may have finished the same topic.
         if !admin.describe_topic(name).await.is_ok_and(|topic| topic.id == Some(hidden.id)) {
             bail!(
                 "{error:#}. Clients cannot see the topic {name} until it is complete. Run the command again to \
-                 continue, or give up with `ottla topic delete {name}`"
+                 continue, or give up with `ottla topic delete {name}`. After that, --accept-loss leaves out damaged \
+                 objects"
             );
         }
     }
     hidden.await_publication(&admin).await;
+    if name == topic {
+        writeln!(
+            stdout(),
+            "Reset any consumer that keeps its offsets outside a group: those after END are used again."
+        )?;
+    }
     Ok(writeln!(stdout(), "Restored the topic {name}, with the new id {}.", hidden.id)?)
 }
 
@@ -137,19 +152,26 @@ async fn plan(
 ) -> anyhow::Result<TopicRestore> {
     let config = from.store.node_config(None)?;
     let backup = choose_backup(cluster_id, from.store, &config).await?;
-    let Some(id) = unfinished else { return Ok(TopicRestore::plan(&backup, &config, topic, from.at).await?) };
+    let plan_at = async |at| {
+        let mut plan = TopicRestore::plan(&backup, &config, topic, at).await?;
+        if from.accepts_loss {
+            plan.exclude_damage().await?;
+        }
+        anyhow::Ok(plan)
+    };
+    let Some(id) = unfinished else { return plan_at(from.at).await };
     let at = if from.at == At::Latest { TopicRestore::point_of(id).unwrap_or(At::Latest) } else { from.at };
-    let reason = match TopicRestore::plan(&backup, &config, topic, at).await {
+    let reason = match plan_at(at).await {
         Ok(plan) if plan.id(cluster_id) == id => {
             writeln!(stdout(), "Continuing the unfinished restore of the topic {name}.")?;
             return Ok(plan);
         }
-        Ok(_) => "it has other records".to_owned(),
+        Ok(_) => "it has another restore point, or other objects are lost".to_owned(),
         Err(error) => error.to_string(),
     };
     bail!(
-        "cannot continue the unfinished restore of the topic {name} ({id}): {reason}. Repeat its command without --at \
-         and --point, or start over after `ottla topic delete {name}`"
+        "cannot continue the unfinished restore of the topic {name} ({id}): {reason}. Repeat its command, or start \
+         over after `ottla topic delete {name}`"
     )
 }
 

@@ -1,14 +1,14 @@
 //! `ottla restore --topic` on three nodes, with a directory as the store.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::Instant;
 
 use ottla_client::{AutoOffsetReset, Consumer, Producer, Record};
 use serde_json::Value;
 
-use crate::testkit::{Cluster, Process, TempDir, command, eventually, http, run_json, wait_until};
+use crate::testkit::{Cluster, Process, TempDir, command, eventually, run_json, wait_until};
 
 struct Site {
     cluster: Cluster,
@@ -87,17 +87,7 @@ impl Site {
     /// lack the records that compaction has removed by then.
     fn await_backup(&self) {
         self.run("config set --cluster ottla.backup.interval.ms=1000 --yes");
-        // Until the first backup is complete, the lag counts from when backups were turned on.
-        wait_until(|| command(&["restore", &self.dir.join("bucket"), "--dry-run"]).output().unwrap().status.success());
-        let started = Instant::now();
-        let ready = self.cluster.process().lines.expect("nodes are ready");
-        let address = ready["http"].as_str().unwrap().split(',').next().unwrap().parse().unwrap();
-        wait_until(|| {
-            let elapsed = started.elapsed().as_secs_f64();
-            let (_, _, metrics) = http::get(address, "/metrics", &[]);
-            let lag = metrics.lines().find_map(|line| line.strip_prefix("ottla_backup_lag_seconds "));
-            lag.is_some_and(|lag| lag.parse::<f64>().unwrap() < elapsed)
-        });
+        self.run("backup now --max-wait 2m");
     }
 
     fn is_unfinished(&self) -> bool {
@@ -149,6 +139,9 @@ fn an_interrupted_restore_stays_hidden_and_continues_after_a_failover() {
     let segment = segments(Path::new(&site.dir.join("bucket"))).pop().unwrap();
     let intact = fs::read(&segment).unwrap();
     fs::write(&segment, vec![0; intact.len()]).unwrap();
+    assert!(site.run("restore --topic orders --as partial --accept-loss").contains("Lost: orders-0"));
+    let (partial, _) = site.contents("partial");
+    assert!((1..9).contains(&partial.len()) && partial.iter().all(|record| original.0.contains(record)));
     let interrupt = || {
         assert!(site.expect(1, "restore --topic orders").contains("Run the command again"));
         assert!(site.is_unfinished());
@@ -236,4 +229,11 @@ async fn transactions_and_compacted_ranges_are_restored_next_to_running_clients(
     assert_eq!(site.run("consume copy -e -q --isolation read-committed -f %o:%v,"), "0:plain,1:committed,7:new,");
     assert_eq!(site.group_offset("readers", "copy"), 1);
     assert_eq!(site.group_offset("workers", "copy"), 1);
+
+    // The topic stays hidden while a consumer may have a position in the deleted one.
+    site.run("topic delete orders --yes");
+    let mut attempt = site.command("restore --topic orders");
+    let attempt = Process::spawn_unread(attempt.stdout(Stdio::null()).stderr(Stdio::piped()));
+    let mut lines = BufReader::new(attempt.child().stderr.take().unwrap()).lines();
+    assert!(lines.any(|line| line.unwrap().contains("old positions: readers")));
 }

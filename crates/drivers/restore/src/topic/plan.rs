@@ -78,6 +78,17 @@ impl TopicRestore {
         Self::plan_last(backup, config, &self.topic.name, skipped).await
     }
 
+    /// Downloads all partitions once, and turns their damaged objects into losses.
+    ///
+    /// # Errors
+    /// A request has failed.
+    pub async fn exclude_damage(&mut self) -> Result<(), RestoreError> {
+        for (_, plan) in &mut self.restore.partitions {
+            self.restore.backup.exclude_damage(plan).await?;
+        }
+        Ok(())
+    }
+
     /// Returns the topic's partitions in order.
     pub fn partitions(&self) -> impl Iterator<Item = &PartitionPlan> {
         self.restore.partitions.iter().filter(|(topic, _)| topic.id == self.topic.id).map(|(_, plan)| plan)

@@ -157,7 +157,7 @@ fn batches_keep_their_offsets_and_are_appended_once() {
     let response = m.call(12, fetch(0, 0, "orders", &[(0, 0)]));
     let offsets: Vec<_> = values(bytes(partitions(&response)[0])).into_iter().map(|(offset, _)| offset).collect();
     assert_eq!(offsets, [10, 11, 20, 21, 22, 23]);
-    assert_eq!(m.log("orders", 0).derived.epochs().latest(), Some(m.leader_epoch("orders", 0)));
+    assert_eq!(m.log("orders", 0).derived.state().epochs().latest(), Some(m.leader_epoch("orders", 0)));
 }
 
 #[test]

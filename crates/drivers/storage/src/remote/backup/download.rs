@@ -6,11 +6,12 @@ use bytes::{Bytes, BytesMut};
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use ottla_protocol::ids::Offset;
+use ottla_protocol::log::StorageErrorKind;
 use ottla_protocol::records::{BatchView, HEADER_BYTES, batches, parse_header};
 
 use super::Backup;
 use super::manifest::Part;
-use super::plan::PartitionPlan;
+use super::plan::{Loss, PartitionPlan};
 use crate::remote::bucket::{Outcome, damaged};
 use crate::remote::manifest::{LOG, MANIFEST, stem};
 use crate::remote::segment::download_range;
@@ -25,7 +26,7 @@ impl Backup {
     #[must_use]
     pub fn batches<'a>(&'a self, plan: &'a PartitionPlan) -> BoxStream<'a, Outcome<Bytes>> {
         let mut sources = Vec::new();
-        for link in plan.lineage.from(plan.offsets.start) {
+        for link in plan.lineage.from(plan.offsets.start).iter().take_while(|it| it.offsets.start < plan.local_start) {
             let offsets = link.offsets.start..link.offsets.end.min(plan.local_start);
             sources.push(self.segment_batches(stem(&link.segment)).map_ok(move |it| within(&it, &offsets)).boxed());
         }
@@ -37,6 +38,31 @@ impl Backup {
             sources.push(stream::once(download).boxed());
         }
         stream::iter(sources).flatten().try_filter(|bytes| std::future::ready(!bytes.is_empty())).boxed()
+    }
+
+    /// Downloads a plan, and makes its [batches](Self::batches) end before the first damaged object.
+    ///
+    /// # Errors
+    /// A request has failed.
+    pub async fn exclude_damage(&self, plan: &mut PartitionPlan) -> Outcome<()> {
+        let mut end = plan.offsets.start;
+        let advance = |bytes: Bytes| {
+            end = batches(&bytes).flatten().last().map_or(end, |last| last.header().next_offset());
+            std::future::ready(Ok(()))
+        };
+        let result = self.batches(plan).try_for_each(advance).await;
+        let reason = match result {
+            Err(error) if error.kind == StorageErrorKind::RemoteCorrupt => error.detail,
+            other => return other,
+        };
+        if let Some(link) = plan.lineage.from(end).first() {
+            end = end.min(link.offsets.start);
+        }
+        plan.losses.push(Loss { offsets: end..plan.offsets.end, reason });
+        plan.offsets.end = end;
+        plan.local_start = plan.local_start.min(end);
+        plan.parts.retain(|part| part.offsets().end <= end);
+        Ok(())
     }
 
     /// Returns `None` if the part is missing or damaged.
