@@ -26,6 +26,14 @@ pub(crate) enum StoreCommand {
     Verify(StoreArgs),
     /// Delete the backup of a cluster that is gone, and the tiered segments that no other backup holds.
     Delete(DeleteArgs),
+    /// Let a cluster that runs on old copies of its disks replace the latest state of its backup.
+    Reset {
+        #[command(flatten)]
+        store: StoreArgs,
+        /// Confirm that the existing restore points may expire.
+        #[arg(long, short)]
+        yes: bool,
+    },
 }
 
 #[derive(Debug, Args)]
@@ -65,6 +73,7 @@ pub(crate) fn run(command: &StoreCommand) -> ExitCode {
         StoreCommand::List(args) => store::run("backup list", list(args)),
         StoreCommand::Verify(args) => store::run("backup verify", verify(args)),
         StoreCommand::Delete(args) => store::run("backup delete", delete(args)),
+        StoreCommand::Reset { store, yes } => store::run("backup reset", reset(store, *yes)),
     }
 }
 
@@ -116,4 +125,14 @@ async fn delete(args: &DeleteArgs) -> anyhow::Result<()> {
     writeln!(stderr(), "Checking that the cluster is gone, which takes up to 25 s.")?;
     ottla_restore::delete(&backup, args.force, sleep_ms).await?;
     Ok(writeln!(stdout(), "Deleted the backup of the cluster {}.", backup.cluster_id())?)
+}
+
+async fn reset(args: &StoreArgs, is_confirmed: bool) -> anyhow::Result<()> {
+    let backup = args.backup(&args.node_config(None)?).await?;
+    let last = backup.load(At::Latest).await?.summary().entry;
+    if !is_confirmed {
+        bail!("whatever only the backup has will then expire after ottla.backup.retention.ms; pass --yes to confirm");
+    }
+    backup.reset().await?;
+    Ok(writeln!(stdout(), "The cluster uploads everything again. Until it expires, the old state is --point {last}.")?)
 }

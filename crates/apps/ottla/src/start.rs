@@ -236,8 +236,8 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     let slow_shutdown_notice = async {
         tokio::time::sleep(SLOW_SHUTDOWN_THRESHOLD).await;
         tracing::info!(
-            "Controlled shutdown is still waiting for a controller, for at most one broker session timeout. A second \
-             Ctrl-C exits immediately"
+            "The shutdown is still waiting for a controller, for at most one broker session timeout, or for the last \
+             backup. A second Ctrl-C exits immediately"
         );
         std::future::pending::<()>().await;
     };

@@ -80,6 +80,8 @@ impl Site {
         }
         let mut objects = BTreeMap::new();
         list(Path::new(&self.0.join("bucket")), &mut objects);
+        // A kill can leave the temporary file of an upload.
+        objects.retain(|path, _| !path.to_str().unwrap().contains('#'));
         objects
     }
 
@@ -245,9 +247,11 @@ fn a_restore_names_lost_records_and_finishes_only_if_their_loss_is_accepted() {
     wait_until(|| site.restore("restored", &["--dry-run"]).0 == 0);
     source.kill();
 
-    // The batches of the groups are in the small packs.
-    for pack in site.logs("/logs/").iter().filter(|pack| fs::metadata(pack).unwrap().len() > 2_000_000) {
-        fs::write(pack, vec![0; fs::read(pack).unwrap().len()]).unwrap();
+    // Topics share packs, but only their first records consist of zeros.
+    for pack in site.logs("/logs/") {
+        let mut content = fs::read(&pack).unwrap();
+        content.chunks_exact_mut(1000).filter(|chunk| **chunk == [0; 1000]).for_each(|chunk| chunk.fill(1));
+        fs::write(pack, content).unwrap();
     }
     assert!(site.on_store(&["backup", "verify"], &[]).1.contains("Damaged: "));
     let (code, output) = site.restore("restored", &[]);

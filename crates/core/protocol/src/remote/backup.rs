@@ -127,6 +127,8 @@ pub struct BackupProgress {
     pub uploaded_bytes: u64,
     /// The errors of the logs that were left out.
     pub errors: Vec<StorageError>,
+    /// The logs that have lost committed records, each with the last restore point that has them.
+    pub truncated: Vec<(LogId, u64)>,
     /// Describes a remote segment that the backup needs, but that has disappeared.
     pub missing: Option<String>,
 }

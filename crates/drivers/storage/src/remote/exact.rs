@@ -17,7 +17,7 @@ struct Run {
     headers: Vec<BatchHeader>,
 }
 
-/// Returns at least one batch, without the aborted transactions, and the position up to which the segment has been read.
+/// Returns at least one batch, without the aborted transactions, and the position at which the download ends.
 ///
 /// Returns `None` if the read has to use chunks: the segment is compressed, the index is too sparse, or the
 /// batches cannot be verified, because they are damaged or compaction has left gaps between them.

@@ -74,6 +74,10 @@ pub(super) struct Stamp {
 pub(super) struct Metadata {
     pub(super) snapshot: Arc<str>,
     pub(super) end_offset: i64,
+    /// The fingerprint of the batch that ends there in the metadata log.
+    pub(super) last_batch: Option<u32>,
+    /// Whether a broker has had another batch there. From then on, each broker has to show that it has this one.
+    pub(super) is_disputed: bool,
     pub(super) next_producer_id: i64,
     pub(super) defaults: BTreeMap<String, String>,
 }
@@ -219,10 +223,13 @@ impl Catalog {
         }
     }
 
-    /// Of equally old stamps, a broker's comes first, because it explains those of its partitions.
+    /// Prefers a broker that is at least half as far behind as the oldest partition, because it explains that too.
     fn laggard(&self) -> Option<Laggard> {
-        let brokers = self.brokers.iter().map(|(id, stamp)| (Laggard::Broker(NodeId::new(*id)), *stamp));
-        let logs = self.logs.iter().map(|(key, log)| (Laggard::Partition(key.0), log.stamp));
-        brokers.chain(logs).min_by_key(|(_, stamp)| stamp.map(|it| it.entry)).map(|(laggard, _)| laggard)
+        let age = |stamp: Option<Stamp>| stamp.map_or(u64::MAX, |stamp| self.point.number.saturating_sub(stamp.entry));
+        let (broker, stamp) = self.brokers.iter().max_by_key(|(_, stamp)| age(**stamp))?;
+        Some(match self.logs.iter().max_by_key(|(_, log)| age(log.stamp)) {
+            Some((key, log)) if age(log.stamp) / 2 > age(*stamp) => Laggard::Partition(key.0),
+            Some(_) | None => Laggard::Broker(NodeId::new(*broker)),
+        })
     }
 }

@@ -15,6 +15,8 @@ pub(super) enum Change {
     /// A pack or a snapshot has been uploaded.
     Object(Arc<str>, Object),
     Metadata(MetadataChange),
+    /// A broker's metadata log does not continue the catalog's metadata.
+    Dispute,
     Log(Box<LogChange>),
     /// A broker has copied all logs whose leader it is in the catalog, with some exceptions.
     Confirm {
@@ -112,6 +114,7 @@ impl Catalog {
             match change {
                 Change::Object(name, object) => _ = self.objects.insert(name, object),
                 Change::Metadata(change) => self.apply_metadata(change),
+                Change::Dispute => self.metadata.iter_mut().for_each(|metadata| metadata.is_disputed = true),
                 Change::Log(change) => self.apply_log(*change),
                 Change::Confirm { broker, stamp, except } => self.confirm(broker, stamp, except),
                 Change::Inherit(segments, used_ids) => self.inherit(&segments, used_ids),

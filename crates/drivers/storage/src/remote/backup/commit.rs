@@ -26,6 +26,8 @@ pub(super) struct Commit {
     pub(super) unsent: Vec<(Arc<str>, Bytes)>,
     /// The object with the round's metadata, if the catalog needs it. It may be the catalog's current one.
     pub(super) snapshot: Option<Arc<str>>,
+    /// The fingerprint of the metadata log at the end of that metadata.
+    pub(super) last_batch: Option<u32>,
     /// The old and the new copy of each changed log.
     pub(super) copies: OrdMap<LogId, (Arc<LogCopy>, LogCopy)>,
     /// The lost packs, whose logs are not complete.
@@ -33,6 +35,7 @@ pub(super) struct Commit {
     /// The latest purge request that all logs of the round have followed.
     pub(super) purge: i64,
     pub(super) has_more: bool,
+    pub(super) truncated: Vec<LogId>,
     pub(super) errors: Vec<StorageError>,
 }
 
@@ -69,7 +72,7 @@ impl Commit {
         let metadata = self.round.metadata.as_ref().zip(self.snapshot.as_ref());
         match metadata {
             Some((metadata, snapshot)) if own_end >= stored_end && is_usable(snapshot, catalog, &self.objects) => {
-                changes.push(Change::Metadata(metadata_change(catalog, metadata, snapshot)));
+                changes.push(Change::Metadata(metadata_change(catalog, metadata, snapshot, self.last_batch)));
             }
             _ if own_end > stored_end => return None,
             _ => {}
@@ -125,7 +128,12 @@ fn is_usable(name: &Arc<str>, catalog: &Catalog, uploaded: &[(Arc<str>, Object)]
     }
 }
 
-fn metadata_change(catalog: &Catalog, new: &MetadataBackup, snapshot: &Arc<str>) -> MetadataChange {
+fn metadata_change(
+    catalog: &Catalog,
+    new: &MetadataBackup,
+    snapshot: &Arc<str>,
+    last_batch: Option<u32>,
+) -> MetadataChange {
     let mut removed: OrdSet<LogKey> = catalog.logs.keys().copied().collect();
     let mut changed = Vec::new();
     for (log, topic, epoch) in &new.partitions {
@@ -137,6 +145,8 @@ fn metadata_change(catalog: &Catalog, new: &MetadataBackup, snapshot: &Arc<str>)
     let metadata = Metadata {
         snapshot: Arc::clone(snapshot),
         end_offset: new.end_offset.get(),
+        last_batch,
+        is_disputed: false,
         next_producer_id: new.next_producer_id,
         defaults: new.defaults.clone(),
     };

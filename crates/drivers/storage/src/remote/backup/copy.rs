@@ -10,7 +10,7 @@ use ottla_protocol::remote::{BackupTime, LogBackup};
 
 use super::catalog::Stamp;
 use super::download::within;
-use super::local::{Slice, View, contradicts, read_batches, set_epochs};
+use super::local::{Slice, View, fingerprint_before, read_batches, set_epochs};
 use super::manifest::{Baseline, LogCopy, LogManifest, Part};
 use super::packer::Packer;
 use crate::remote::RemoteStorage;
@@ -30,6 +30,8 @@ pub(super) struct Copier<'a> {
     /// The latest purge request, and whether this broker has yet to confirm it.
     pub(super) purge: i64,
     pub(super) is_purging: bool,
+    /// The logs that have lost records since they were copied.
+    pub(super) truncated: Vec<LogId>,
 }
 
 impl Copier<'_> {
@@ -58,17 +60,23 @@ impl Copier<'_> {
         let end = leader.offsets.end;
         let view = self.storage.with_log(leader.log, move |log| View::of(log, epoch, end)).await?;
         let mut copy = LogCopy { leader: Some(self.leader_of(leader)), ..old.clone() };
+        let mut has_lost = false;
         for manifest in [&mut copy.current].into_iter().chain(&mut copy.rewrite) {
             view.reconcile(manifest, old.leader_epoch(), leader);
             if let Some(&Part { end, last_batch: Some(expected), .. }) = manifest.parts.last() {
-                let check =
-                    self.storage.with_log(leader.log, move |log| Ok(contradicts(log, Offset::new(end), expected)));
-                manifest.header.is_stale |= check.await?;
+                let found = self.storage.with_log(leader.log, move |log| Ok(fingerprint_before(log, Offset::new(end))));
+                if found.await?.is_some_and(|found| found != expected) {
+                    has_lost |= !manifest.header.is_stale;
+                    manifest.header.is_stale = true;
+                }
             }
             // Each replica compacts at its own times.
             if copy.leader != old.leader {
                 manifest.header.baseline = None;
             }
+        }
+        if has_lost || copy.current.header.end < old.current.header.end {
+            self.truncated.push(leader.log);
         }
         self.advance(&mut copy.current, leader, &view, stamp).await?;
 

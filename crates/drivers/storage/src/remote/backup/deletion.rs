@@ -97,9 +97,8 @@ impl Backup {
     /// # Errors
     /// A request has failed, or another backup is damaged. The call can be repeated.
     pub async fn delete(&self) -> Outcome<()> {
-        let listed = self.list_entries(0).await?;
         // Without a catalog, nothing proves which segments are the cluster's.
-        if let Some(history) = self.read_catalog(&listed, u64::MAX).await?.and_then(|head| head.catalog.history()) {
+        if let Some(history) = self.read_history().await? {
             match self.release_all(history).await {
                 Ok(stems) => self.delete_segments(stems, history).await?,
                 // The last request of an earlier call has arrived meanwhile.

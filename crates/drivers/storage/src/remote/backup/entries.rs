@@ -156,6 +156,12 @@ impl Backup {
         Ok(None)
     }
 
+    /// Returns the history that owns the backup, if its catalog can be read.
+    pub(super) async fn read_history(&self) -> Outcome<Option<HistoryId>> {
+        let listed = self.list_entries(0).await?;
+        Ok(self.read_catalog(&listed, u64::MAX).await?.and_then(|head| head.catalog.history()))
+    }
+
     /// Returns the error for a catalog that can be read only up to `head`.
     pub(super) fn catalog_damage(&self, head: Option<&Head>) -> StorageError {
         match head {

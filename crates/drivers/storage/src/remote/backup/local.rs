@@ -121,12 +121,12 @@ impl Slice {
     }
 }
 
-/// Returns whether the last record below `end` is known to be in another batch than one with the `expected`
-/// fingerprint. A cluster that runs on old copies of its disks uses leader epochs twice, so those cannot show that.
-pub(super) fn contradicts(log: &Log, end: Offset, expected: u32) -> bool {
-    let Ok((bytes, _)) = read_batches(log, Offset::new(end.get() - 1)..log.offsets().end, 1) else { return false };
-    let Some(Ok(batch)) = batches(&bytes).next() else { return false };
-    batch.header().base_offset < end && fingerprint(batch.header()).is_some_and(|found| found != expected)
+/// Returns the [`fingerprint`] of the batch with the last offset below `end`, if the log can read it. A cluster that
+/// runs on old copies of its disks uses epochs twice, so those cannot show that its records differ.
+pub(super) fn fingerprint_before(log: &Log, end: Offset) -> Option<u32> {
+    let (bytes, _) = read_batches(log, Offset::from_wire(end.get() - 1)?..log.offsets().end, 1).ok()?;
+    let header = *batches(&bytes).next()?.ok()?.header();
+    if header.base_offset < end { fingerprint(&header) } else { None }
 }
 
 fn has_gaps(bytes: &[u8], mut next: Offset) -> bool {

@@ -6,7 +6,7 @@
 //! |---|---|
 //! | [`manifest`], [`catalog`], [`change`], [`expiry`] | the state of a backup and its rules, without I/O |
 //! | [`entries`] | reads and appends the entries of a catalog |
-//! | [`writer`], [`copy`], [`local`], [`packer`], [`commit`], [`audit`] | a broker's rounds |
+//! | [`writer`], [`copy`], [`local`], [`packer`], [`commit`], [`audit`], [`rollback`] | a broker's rounds |
 //! | [`deletion`] | deletes what no backup holds |
 //! | [`point`], [`plan`], [`download`], [`restore`], [`verify`] | read a backup |
 
@@ -26,6 +26,7 @@ mod packer;
 mod plan;
 mod point;
 mod restore;
+mod rollback;
 mod verify;
 mod writer;
 

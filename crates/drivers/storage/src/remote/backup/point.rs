@@ -14,6 +14,7 @@ use super::catalog::{Catalog, Point, UsedIds};
 use super::change::Change;
 use super::entries::{Appender, Body, Head};
 use super::manifest::Segment;
+use super::packer::parse_name;
 use crate::remote::bucket::{Outcome, damaged};
 
 /// Restore points that match one time are equivalent if they are this close, as with slightly different clocks.
@@ -175,7 +176,9 @@ impl Backup {
         let key = self.key(&metadata.snapshot);
         let object = point.catalog.objects.get(&metadata.snapshot);
         let bytes = self.bucket.get_intact(&key, None, &|bytes| object.is_some_and(|it| it.matches(bytes))).await?;
-        bytes.map(Some).ok_or_else(|| damaged(&key, "it is missing or has a wrong checksum"))
+        let earlier = parse_name(&metadata.snapshot).map_or(0, |(entry, _)| entry);
+        let reason = format!("it is missing or has a wrong checksum. The last --point without it is {earlier}");
+        bytes.map(Some).ok_or_else(|| damaged(&key, reason))
     }
 
     /// Creates the backup of a cluster that is being restored from `source`, which then holds the `segments`, and

@@ -80,6 +80,15 @@ impl Backup {
         // A running cluster deletes the objects that expire meanwhile.
         let latest = self.load(At::Latest).await?;
         failed.retain(|(item, _)| item.is_needed(&latest.catalog));
+        let mut current = self.load_commit_point(&latest).await?.catalog;
+        current.floor = current.point.number;
+        current.mark_checkpoint(current.point);
+        for (item, reason) in &mut failed {
+            if matches!(item, Item::Object(name, _) if current.objects.contains_key(name)) && !item.is_needed(&current)
+            {
+                reason.push_str(". Only earlier restore points use it, until they expire or are purged");
+            }
+        }
         result.errors = failed.into_iter().map(|(_, reason)| reason).chain(latest.damage).collect();
         Ok(result)
     }

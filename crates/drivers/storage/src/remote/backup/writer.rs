@@ -39,6 +39,7 @@ impl RemoteStorage {
             BackupStep::Copy { round, max_bytes } => {
                 let commit = self.copy(&mut writer, &backup, job, round, *max_bytes).await?;
                 progress.has_more = commit.has_more || !Arc::ptr_eq(&commit.round, round);
+                progress.truncated = commit.truncated.iter().map(|log| (*log, commit.entry)).collect();
                 progress.errors = commit.errors;
             }
             BackupStep::Sweep => progress.has_more = backup.sweep(&mut writer.appender, job.history).await?,
@@ -78,7 +79,10 @@ impl RemoteStorage {
     ) -> Outcome<Commit> {
         let commit = match writer.unfinished.take() {
             Some(commit) => commit,
-            None => self.read_logs(writer.appender.catalog()?, &writer.findings, job, round, max_bytes).await?,
+            None => {
+                self.check_continuity(&mut writer.appender, round.metadata_end).await?;
+                self.read_logs(writer.appender.catalog()?, &writer.findings, job, round, max_bytes).await?
+            }
         };
         let commit = writer.unfinished.insert(commit);
         commit.upload(backup, &mut writer.appender.sent_bytes).await?;
@@ -117,9 +121,7 @@ impl RemoteStorage {
             let known = catalog.log(leader.log);
             let old = known.map(|log| Arc::clone(&log.copy)).unwrap_or_default();
             let is_deleted = known.is_none() && !is_metadata_newer;
-            // The copy's epoch is ahead of the metadata's only if the cluster runs on old copies of its disks.
-            let is_deposed = old.leader_epoch() > Some(leader.leader_epoch)
-                && known.is_some_and(|log| log.leader_epoch != leader.leader_epoch.get());
+            let is_deposed = old.leader_epoch() > Some(leader.leader_epoch);
             if !is_deleted && !is_deposed && copier.has_work(leader, &old) {
                 has_garbage |= copier.has_garbage(leader, &old);
                 work.push((leader, old, known.and_then(|log| log.stamp)));
@@ -150,7 +152,9 @@ impl RemoteStorage {
             entry: catalog.point.number,
             objects: unsent.iter().map(|(name, content)| (Arc::clone(name), Object::of(content))).collect(),
             unsent,
+            last_batch: if snapshot.is_some() { self.metadata_fingerprint(round.metadata_end).await? } else { None },
             snapshot,
+            truncated: copier.truncated,
             copies,
             lost: findings.lost.clone(),
             purge: if is_purge_open { catalog.purged } else { copier.purge },
@@ -176,7 +180,7 @@ impl RemoteStorage {
             // The parts of other leaders count as unused, because they may be about to delete them.
             retired.extend(packs_below(100, catalog, led()));
         }
-        Copier { storage: self, packer, now: job.now, retired, purge, is_purging }
+        Copier { storage: self, packer, now: job.now, retired, purge, is_purging, truncated: Vec::new() }
     }
 
     /// Returns whether the store has a backup of this history.

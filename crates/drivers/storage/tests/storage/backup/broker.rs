@@ -33,6 +33,8 @@ pub(super) struct Broker {
     pub(super) now: BackupTime,
     pub(super) requests: BackupRequests,
     pub(super) retention_ms: i64,
+    /// The logs that the jobs have reported as truncated.
+    pub(super) truncated: Vec<(LogId, u64)>,
     storage: Arc<RemoteStorage>,
     jobs: u32,
 }
@@ -48,6 +50,7 @@ impl Broker {
     pub(super) fn new(logs: impl IntoIterator<Item = LogId>, config: &LogConfig) -> Self {
         let bucket = Arc::default();
         let node = Arc::new(Harness::memory().start());
+        node.open(&open_request(LogId::METADATA, "__cluster_metadata", LogConfig::default())).unwrap();
         let logs: BTreeMap<_, _> = logs.into_iter().map(|log| (log, 0..0)).collect();
         for (index, log) in logs.keys().enumerate() {
             node.open(&open_request(*log, &format!("t{index}"), config.clone())).unwrap();
@@ -61,6 +64,7 @@ impl Broker {
             now: BackupTime::default(),
             requests: BackupRequests::default(),
             retention_ms: 86_400_000,
+            truncated: Vec::new(),
             jobs: 0,
         }
     }
@@ -94,6 +98,7 @@ impl Broker {
         let job = RemoteJob::BackUp(BackupJob { history: self.history, id, now: self.now, step });
         let RemoteOutcome::BackedUp(progress) = at_once(Arc::clone(&self.storage).execute(job))? else { panic!() };
         assert_eq!(progress.errors, []);
+        self.truncated.extend(&progress.truncated);
         Ok(*progress)
     }
 

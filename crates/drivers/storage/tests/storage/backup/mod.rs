@@ -6,7 +6,7 @@ mod bucket;
 use std::collections::BTreeMap;
 
 use ottla_protocol::ids::{Timestamp, Uuid};
-use ottla_protocol::log::{LogClean, LogConfig};
+use ottla_protocol::log::{LogClean, LogConfig, LogId};
 use ottla_protocol::remote::{BackupStep, HistoryId};
 use ottla_storage::remote::{At, SelectError};
 use proptest::collection::vec;
@@ -15,7 +15,7 @@ use proptest::prelude::*;
 use self::broker::{Broker, ROUND_MS};
 use self::bucket::at_once;
 use crate::clean::{RETENTION_MS, clean_to_end, compacted};
-use crate::support::{LOG, at, log_id};
+use crate::support::{LOG, append_to, at, batch, log_id};
 
 /// Returns a broker that has backed up one record in each of its rounds.
 fn with_records(count: usize) -> Broker {
@@ -212,5 +212,29 @@ fn a_log_that_was_rolled_back_is_not_appended_to_its_lost_future() {
         (0..count).for_each(|_| _ = broker.write(LOG, "other", None));
         broker.rounds(1);
         assert_eq!(broker.restored(LOG, At::Latest), vec![("other".to_owned(), None); count]);
+        let [(log, point)] = broker.truncated[..] else { panic!("{:?}", broker.truncated) };
+        assert_eq!(broker.restored(log, At::Point(point)).len(), 5);
     }
+}
+
+#[test]
+fn another_metadata_log_is_rejected_even_after_a_snapshot_until_the_backup_is_reset() {
+    let fill_metadata = |broker: &Broker, timestamp| {
+        broker.node.truncate_fully(LogId::METADATA, at(0)).unwrap();
+        append_to(&broker.node, LogId::METADATA, (0..100).map(|it| batch(it, &[timestamp])).collect()).unwrap();
+    };
+    let mut broker = with_records(3);
+    fill_metadata(&broker, 1);
+    let before = At::Point(broker.rounds(2).entry);
+    fill_metadata(&broker, 2);
+    broker.logs.clear();
+    for _ in 0..2 {
+        broker.restart();
+        assert!(broker.round().unwrap_err().detail.contains("old copies"));
+        assert_eq!(broker.restored(LOG, At::Latest).len(), 3);
+        broker.node.truncate_fully(LogId::METADATA, at(100)).unwrap();
+    }
+    at_once(broker.backup().reset()).unwrap();
+    assert!(broker.rounds(2).complete.is_some());
+    assert_eq!([before, At::Latest].map(|at| broker.restored(LOG, at).len()), [3, 0]);
 }

@@ -16,8 +16,8 @@ use crate::config::REMOTE_STORAGE_URL;
 use crate::context::Context;
 use crate::time::Mono;
 
-/// A broker that has never read the catalog reports that after this many failures, without waiting for the interval.
-const MAX_FIRST_FAILURES: u32 = 3;
+/// A broker that has never backed anything up reports that after this many failures, without waiting for the interval.
+const MAX_FIRST_FAILURES: u32 = 5;
 /// How often the descriptions are renewed while no job ends.
 const REFRESH_INTERVAL_MS: i64 = 100;
 
@@ -58,6 +58,7 @@ pub(in crate::broker::remote) struct BackupHealth {
     /// Why the last round has failed or has left out a log, and the number of failures in a row.
     error: Option<String>,
     failures: u32,
+    has_copied: bool,
     /// Since when deletions have failed, and why.
     sweep_error: Option<(Mono, String)>,
     missing: Option<String>,
@@ -115,6 +116,7 @@ impl BackupHealth {
                 let error = progress.errors.iter().find(|error| error.kind != StorageErrorKind::Missing);
                 self.error = error.map(|error| error.detail.clone());
                 self.failures = 0;
+                self.has_copied = true;
             }
             BackupStep::Sweep => self.sweep_error = None,
         }
@@ -173,7 +175,7 @@ impl BackupHealth {
     }
 
     fn find_problem(&self, is_late: bool, interval_ms: i64, cx: &Context<'_>) -> Option<String> {
-        let cannot_start = self.clock_offset_ms.is_none() && self.failures >= MAX_FIRST_FAILURES;
+        let cannot_start = !self.has_copied && self.failures >= MAX_FIRST_FAILURES;
         if cannot_start {
             return self.error.clone();
         }
@@ -201,7 +203,7 @@ impl BackupHealth {
         match self.summary.laggard {
             Some(Laggard::Broker(id)) if !is_late => format!("broker {id} has not finished its uploads"),
             Some(Laggard::Broker(id)) if id != own && age_ms <= self.status.interval_ms / 2 => format!(
-                "broker {id} does not write to the store of broker {own}. Check that it runs Ottla, with the same \
+                "broker {id} does not write to the store of broker {own}. Check that both run Ottla, with the same \
                  {REMOTE_STORAGE_URL} and ottla.backup.interval.ms"
             ),
             Some(Laggard::Partition(log)) => {

@@ -32,6 +32,7 @@ use super::ids::Ids;
 use super::queue::Backoff;
 use super::{start, warn};
 use crate::context::{Context, RemoteTimer, Timer};
+use crate::event::PartitionName;
 use crate::replica::{Replicas, Throttle};
 use crate::time::Mono;
 
@@ -97,6 +98,16 @@ fn period_ms(cx: &Context<'_>) -> Option<i64> {
 /// Returns whether this broker does the work that is needed once per cluster. Two that overlap do no harm.
 fn is_first_broker(cx: &Context<'_>) -> bool {
     cx.image.brokers.iter().find(|(_, broker)| !broker.is_fenced).is_some_and(|(id, _)| *id == cx.config.node_id)
+}
+
+/// After an unclean election, for example, earlier restore points may have the only copy of some records.
+fn warn_of_truncation(log: LogId, point: u64, cx: &mut Context<'_>) {
+    let Some(topic) = cx.image.topics.by_id(log.topic_id).map(|topic| Arc::clone(&topic.name)) else { return };
+    let reason = format!(
+        "the partition has lost records that were backed up. Until they expire, you can get them with \
+         ottla restore --topic {topic} --as NEW --point {point}"
+    );
+    warn(Some(PartitionName { topic, partition: log.partition }), reason.into(), cx);
 }
 
 impl Backups {
@@ -258,7 +269,7 @@ impl Backups {
             // This broker may be deposed, or the whole cluster may run on outdated disks.
             BackupStep::Read { .. } if progress.summary.metadata_end > Some(cx.image.end_offset) => {
                 let reason = "the backup has newer metadata than this broker. If the cluster runs on old copies of its \
-                    disks, restore the backup instead, or move it out of the store";
+                    disks, stop it and run ottla restore, or keep its state with ottla backup reset";
                 self.fail(reason, cx);
             }
             BackupStep::Read { .. } => {
@@ -266,6 +277,7 @@ impl Backups {
                 self.phase = Phase::Scanning(round, None);
             }
             BackupStep::Copy { .. } => {
+                progress.truncated.iter().for_each(|(log, point)| warn_of_truncation(*log, *point, cx));
                 self.backoff = Backoff::default();
                 if progress.has_more && (has_time || is_stopping) {
                     return;
