@@ -28,6 +28,9 @@ use crate::store::{self, StoreArgs, sleep_ms};
 ///
 /// Exit codes: 0 restored; 1 failure, or objects are missing or damaged; 2 invalid usage.
 #[derive(Debug, Args)]
+#[command(after_help = "Examples:
+  ottla restore /mnt/backup --at -2h --dry-run  # exits with 1 if that cannot be restored
+  ottla restore /mnt/backup --topic payments --dry-run  # exits with 1 if no restore point has the topic")]
 pub(crate) struct RestoreArgs {
     #[command(flatten)]
     store: StoreArgs,

@@ -16,7 +16,7 @@ const MIN_WAIT: Duration = Duration::from_secs(15);
 const MAX_WAIT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// `absent_since` is a time from which on the ordinary client `admin` has not seen the topic.
+/// `absent_since` is a time from which on no topic has had that name. Coordinators assign even a hidden one.
 pub(super) async fn await_release(admin: &Admin, topic: &str, absent_since: Instant) -> anyhow::Result<()> {
     let mut is_announced = false;
     loop {
@@ -32,7 +32,10 @@ pub(super) async fn await_release(admin: &Admin, topic: &str, absent_since: Inst
             return Ok(());
         }
         if waited >= MAX_WAIT {
-            bail!("the groups {groups} still read the deleted topic, and could skip records. Restart their members");
+            bail!(
+                "the groups {groups} still read the deleted topic, and could skip records. Restart their members, and \
+                 run the command again"
+            );
         }
         if !std::mem::replace(&mut is_announced, true) {
             writeln!(stderr(), "Waiting until these groups have given up their old positions: {groups}")?;

@@ -26,8 +26,8 @@ struct Copied {
     aborted_transactions: usize,
 }
 
-/// Writes whatever the topic lacks, and checks that it is then complete.
-pub(super) async fn fill(
+/// Writes whatever the topic lacks, and publishes it if it is then complete.
+pub(super) async fn fill_and_publish(
     plan: &TopicRestore,
     groups: &[(Group, GroupOffsets)],
     topic: &HiddenTopic<'_>,
@@ -55,7 +55,7 @@ pub(super) async fn fill(
     if aborted > 0 {
         writeln!(stdout(), "Aborted {} at the ends of partitions.", plural(aborted, "open transaction"))?;
     }
-    Ok(())
+    topic.publish().await.context("cannot publish the topic")
 }
 
 async fn copy_records(plan: &TopicRestore, topic: &HiddenTopic<'_>) -> anyhow::Result<Vec<Copied>> {

@@ -9,7 +9,7 @@ mod target;
 use std::io::{Write as _, stdout};
 use std::time::Instant;
 
-use anyhow::{Context as _, anyhow, bail};
+use anyhow::{anyhow, bail};
 use clap::Args;
 use ottla_cli::{ClientArgs, Clients, parse_setting};
 use ottla_client::admin::{ConfigResource, Diagnostic};
@@ -92,6 +92,7 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
         let changes = Vec::from_iter(args.configs.iter().map(|(key, value)| (key.clone(), Some(value.clone()))));
         restorer.alter_configs(&ConfigResource::Topic(name.into()), &changes).await?;
     } else {
+        consumers::await_release(&admin, name, absent_since).await?;
         definition.create(&restorer).await?;
     }
     let hidden = HiddenTopic::open(&restorer, name).await.map_err(|error| {
@@ -99,12 +100,7 @@ pub(crate) async fn restore(topic: &str, args: &TopicArgs, from: Selection<'_>) 
             "cannot open the new topic {name}, which another client may have created: {error}. Run the command again"
         )
     })?;
-    let finish = async {
-        copy::fill(&plan, &groups, &hidden).await?;
-        consumers::await_release(&admin, name, absent_since).await?;
-        hidden.publish().await.context("cannot publish the topic")
-    };
-    if let Err(error) = finish.await {
+    if let Err(error) = copy::fill_and_publish(&plan, &groups, &hidden).await {
         // A concurrent command may have finished the same topic.
         if !admin.describe_topic(name).await.is_ok_and(|topic| topic.id == Some(hidden.id)) {
             bail!(

@@ -230,7 +230,7 @@ async fn transactions_and_compacted_ranges_are_restored_next_to_running_clients(
     assert_eq!(site.group_offset("readers", "copy"), 1);
     assert_eq!(site.group_offset("workers", "copy"), 1);
 
-    // The topic stays hidden while a consumer may have a position in the deleted one.
+    // The restore does not start while a consumer may have a position in the deleted one.
     site.run("topic delete orders --yes");
     let mut attempt = site.command("restore --topic orders");
     let attempt = Process::spawn_unread(attempt.stdout(Stdio::null()).stderr(Stdio::piped()));

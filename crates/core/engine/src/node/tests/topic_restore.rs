@@ -45,6 +45,8 @@ fn node() -> TestNode {
     m.call(4, FindCoordinatorRequest { coordinator_keys: vec!["readers".into()], ..Default::default() });
     m.client_id = RESTORE;
     m.create_topic("orders", 1, &[(RESTORE_ID, RESTORE)]);
+    let log = m.log_id("orders", 0);
+    m.disk.logs.get_mut(&log).unwrap().allows_gaps = true;
     m
 }
 

@@ -27,6 +27,8 @@ pub(crate) struct Disk {
     pub(crate) log_start: Offset,
     pub(crate) flushed: Offset,
     pub(crate) derived: DerivedStateWriter,
+    /// Whether an append may skip offsets, as that of a restore does.
+    pub(crate) allows_gaps: bool,
 }
 
 impl Default for Disk {
@@ -41,6 +43,7 @@ impl Default for Disk {
             log_start: Offset::ZERO,
             flushed: Offset::ZERO,
             derived: DerivedStateWriter::default(),
+            allows_gaps: false,
         }
     }
 }
@@ -102,7 +105,9 @@ impl Disk {
         let base_offset = write.batches.first().unwrap().base_offset;
         let mut size_bytes = 0;
         for batch in write.batches {
-            assert_eq!(batch.base_offset, self.end(), "appends are contiguous");
+            if !self.allows_gaps || batch.base_offset < self.end() {
+                assert_eq!(batch.base_offset, self.end(), "appends are contiguous");
+            }
             let mut bytes = BytesMut::from(&batch.bytes[..]);
             patch(&mut bytes, batch.base_offset, batch.leader_epoch).unwrap();
             BatchView::parse(&bytes).unwrap().check_crc().unwrap();
