@@ -69,12 +69,14 @@ impl View {
             uploaded_end = start;
             manifest.segments.clear();
         }
-        // A new leader may not know of all segments yet. And its lineage lacks those that it is about to delete.
+        // A leader may not know of all segments yet, even of those whose records it has deleted before a restart. And
+        // its lineage lacks those that it is about to delete.
         if let Some(lineage) = &leader.lineage
-            && leader.uploaded_end > uploaded_end
+            && let Some(last) =
+                lineage.from(uploaded_end).iter().rfind(|it| it.is_whole() && it.offsets.end <= leader.uploaded_end)
             && leader.offsets.start <= start
         {
-            uploaded_end = leader.uploaded_end;
+            uploaded_end = last.offsets.end;
             let links = lineage.from(start).iter().take_while(|link| link.offsets.start < uploaded_end);
             manifest.segments = links.map(|link| Segment::of(&link.segment)).collect();
         }

@@ -10,7 +10,7 @@ use ottla_protocol::ids::{LeaderEpoch, NodeId, Timestamp, Uuid};
 use ottla_protocol::log::{LogConfig, LogId};
 use ottla_protocol::records::{BatchBuilder, NewRecord, batches};
 use ottla_protocol::remote::{
-    BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, BackupSummary, BackupTime, HistoryId,
+    BackupJob, BackupProgress, BackupRequests, BackupRound, BackupStep, BackupSummary, BackupTime, HistoryId, Lineage,
     LogBackup, MetadataBackup, RemoteJob, RemoteOutcome,
 };
 use ottla_storage::LogManager;
@@ -33,6 +33,8 @@ pub(super) struct Broker {
     pub(super) now: BackupTime,
     pub(super) requests: BackupRequests,
     pub(super) retention_ms: i64,
+    /// Makes the logs tiered up to this offset, in segments that the broker does not know yet.
+    pub(super) uploaded_end: Option<i64>,
     /// The logs that the jobs have reported as truncated.
     pub(super) truncated: Vec<(LogId, u64)>,
     storage: Arc<RemoteStorage>,
@@ -65,6 +67,7 @@ impl Broker {
             requests: BackupRequests::default(),
             retention_ms: 86_400_000,
             truncated: Vec::new(),
+            uploaded_end: None,
             jobs: 0,
         }
     }
@@ -126,8 +129,8 @@ impl Broker {
             leader_epoch,
             offsets: at(offsets.start)..at(offsets.end),
             is_high_watermark_current: true,
-            lineage: None,
-            uploaded_end: at(offsets.start),
+            lineage: self.uploaded_end.map(|_| Lineage::default()),
+            uploaded_end: at(self.uploaded_end.unwrap_or(offsets.start)),
         };
         let metadata = MetadataBackup {
             end_offset: at(self.jobs.into()),

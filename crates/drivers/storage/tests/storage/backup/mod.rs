@@ -238,3 +238,13 @@ fn another_metadata_log_is_rejected_even_after_a_snapshot_until_the_backup_is_re
     assert!(broker.rounds(2).complete.is_some());
     assert_eq!([before, At::Latest].map(|at| broker.restored(LOG, at).len()), [3, 0]);
 }
+
+#[test]
+fn parts_stay_until_the_segments_that_replace_them_are_known() {
+    for uploaded_end in 1..=3 {
+        let mut broker = with_records(3);
+        broker.uploaded_end = Some(uploaded_end);
+        broker.rounds(1);
+        assert_eq!(broker.restored(LOG, At::Latest).len(), 3);
+    }
+}
