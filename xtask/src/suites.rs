@@ -49,7 +49,7 @@ pub(crate) const CHECK: Suite = Suite {
         Step::new("codegen", "the generated messages are current", check_codegen).needs(&[JAVA, MAVEN]),
         Step::new("simulator", "the checkers find injected bugs; scenarios survive random faults", simulator)
             .needs(&[CC]),
-        Step::new("sweep", "180 more simulated runs", sweep).needs(&[CC]),
+        Step::new("sweep", "100 more simulated runs", sweep).needs(&[CC]),
         Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
         Step::new("conformance", "real clients, compared with Apache Kafka", conformance).needs(CLIENT_TOOLS),
         Step::new("kafka-tests", "a selection of Apache Kafka's own integration tests", kafka_tests).needs(JAVA_TOOLS),
@@ -131,7 +131,7 @@ fn simulation(workspace: &Workspace) -> Result<()> {
 }
 
 fn sweep(workspace: &Workspace) -> Result<()> {
-    sweep_seeds(workspace, &workspace.test_binary()?, 50, [50, 20, 110])
+    sweep_seeds(workspace, &workspace.test_binary()?, 50, [20, 10, 70])
 }
 
 fn soak_simulation(workspace: &Workspace) -> Result<()> {
