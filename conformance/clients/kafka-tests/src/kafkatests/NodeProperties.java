@@ -55,6 +55,8 @@ final class NodeProperties {
             "ottla.http.listener", "localhost:" + node.reservePort(HTTP, 0),
             "ottla.http.security.protocol", "PLAINTEXT",
             "ottla.http.anonymous.access", "metrics",
+            // Some tests delete __consumer_offsets, which Ottla rejects by default.
+            "ottla.delete.internal.topic.enable", "true",
             // Tests list the topics, and would find the registry's.
             "ottla.registry.enable", "false"));
         if (CurrentTest.isRequestTest()) {
