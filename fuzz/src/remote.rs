@@ -128,6 +128,14 @@ impl Bucket for Store {
         .boxed()
     }
 
+    fn create<'a>(&'a self, _: &'a str, _: Bytes) -> BoxFuture<'a, Outcome<bool>> {
+        unreachable!("no job of this target writes to the catalog")
+    }
+
+    fn list_after<'a>(&'a self, _: &'a str, _: &'a str) -> BoxFuture<'a, Outcome<Vec<String>>> {
+        unreachable!("no job of this target lists objects")
+    }
+
     fn list<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Outcome<Vec<(String, u64)>>> {
         unreachable!("no job of this target lists objects")
     }
