@@ -43,7 +43,8 @@ impl Machine {
         let bucket = self.remote.bucket.as_ref().filter(|_| self.plan.has_workload())?;
         let futures = Futures::new(Random::stream(self.seed, &format!("remote jobs {} {}", self.at, self.incarnation)));
         let config = self.remote_config(config, logs);
-        let (bucket, executor) = (bucket.connect(self.at, futures.scheduler.clone()), futures.scheduler.clone());
+        let bucket = bucket.connect(self.at, futures.scheduler.clone());
+        let executor = futures.scheduler.clone();
         let storage = RemoteStorage::new(config, Arc::new(bucket), Arc::new(executor), Arc::clone(logs));
         Some(RemoteJobs { storage, futures })
     }
