@@ -1,0 +1,3 @@
+# Lints that Clippy does not have.
+ruleDirs:
+  - rules
