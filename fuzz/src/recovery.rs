@@ -17,8 +17,9 @@ use ottla_protocol::ids::{
 use ottla_protocol::log::{
     CleanupPolicy, LogConfig, LogId, LogOpen, LogRead, LogState, LogWrite, PendingBatch, StorageErrorKind,
 };
-use ottla_protocol::records::{EndTxn, 
-    BatchBuilder, BatchError, BatchView, NewRecord, ProducerBatch, Records, TransactionResult, batches, end_txn_batch,
+use ottla_protocol::records::{
+    BatchBuilder, BatchError, BatchView, EndTxn, NewRecord, ProducerBatch, Records, TransactionResult, batches,
+    end_txn_batch,
 };
 use ottla_storage::{
     Disk, DiskFile, FileMode, FileSlice, JournalConfig, LogManager, LogManagerConfig, MemDisk, StartError,
@@ -85,7 +86,8 @@ impl Observed {
     /// With a corrupt batch, the producer state depends on which batches the indexes point to, and recovery may change
     /// the indexes.
     fn assert_same_state(&self, other: &Self, is_intact: bool) {
-        let (now, then) = (&self.state, &other.state);
+        let now = &self.state;
+        let then = &other.state;
         assert_eq!(now.log_start_offset, then.log_start_offset, "log start offset: {now:?} {then:?}");
         assert_eq!(now.log_end_offset, then.log_end_offset, "log end offset: {now:?} {then:?}");
         let is_same = now.derived.producers() == then.derived.producers();
@@ -125,7 +127,8 @@ fn recover_and_read(disk: &MemDisk, gaps: bool) -> (LogManager, Observed) {
 /// Reads the whole log, one batch at a time.
 fn read_each(node: &LogManager, state: &LogState, gaps: bool) -> BTreeMap<Offset, Option<Served>> {
     let mut found = BTreeMap::new();
-    let (mut offset, mut reads) = (state.log_start_offset, 0);
+    let mut offset = state.log_start_offset;
+    let mut reads = 0;
     while offset < state.log_end_offset && reads < MAX_READS {
         reads += 1;
         let Some((bytes, next_offset)) = read(node, state, offset, 1) else {
@@ -160,7 +163,8 @@ fn read_many(node: &LogManager, state: &LogState, max_bytes: u32, gaps: bool) {
     let mut errors = 0;
     while next < state.log_end_offset && errors < MAX_READS {
         let Some((bytes, next_offset)) = read(node, state, next, max_bytes) else {
-            (next, errors) = (next.next(), errors + 1);
+            next = next.next();
+            errors = errors + 1;
             continue;
         };
         assert!(next_offset > next && next_offset <= state.log_end_offset, "{next} to {next_offset} in {state:?}");

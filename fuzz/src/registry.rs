@@ -13,7 +13,9 @@ pub fn run(input: &[u8]) {
     let mut state = State::default();
     for line in input.split(|byte| *byte == b'\n').take(MAX_STEPS) {
         let mut parts = line.splitn(3, |byte| *byte == b' ');
-        let (verb, target, body) = (parts.next().unwrap_or_default(), parts.next().unwrap_or_default(), parts.next());
+        let verb = parts.next().unwrap_or_default();
+        let target = parts.next().unwrap_or_default();
+        let body = parts.next();
         if verb == b"LOG" {
             if let Ok(change) = Change::decode(target, body, 0) {
                 state.apply(change);

@@ -28,7 +28,8 @@ struct Store(Mutex<[Bytes; 3]>);
 /// # Panics
 /// If a read returns anything but whole batches of the segment, in order.
 pub fn run(input: &[u8]) {
-    let (mut rest, mut parts) = (input, Vec::new());
+    let mut rest = input;
+    let mut parts = Vec::new();
     for _ in 0..4 {
         let end = rest.windows(SEPARATOR.len()).position(|it| it == SEPARATOR).unwrap_or(rest.len());
         parts.push(Bytes::copy_from_slice(&rest[..end]));
@@ -36,8 +37,8 @@ pub fn run(input: &[u8]) {
     }
     let Ok(Some(RemoteRecord::Added { segment, .. })) = RemoteRecord::from_value(parts.remove(0)) else { return };
     let (logs, execute) = connect(Arc::new(Store(Mutex::new(parts.try_into().expect("three parts remain")))));
-    let (lineage, Range { start, end }) =
-        (Lineage::new([&segment], &segment.epochs, &segment.offsets), segment.offsets.clone());
+    let lineage = Lineage::new([&segment], &segment.epochs, &segment.offsets);
+    let Range { start, end } = segment.offsets.clone();
     for from in [start, start.next().min(Offset::new(end.get() - 1)), Offset::new(end.get() - 1)] {
         let read = LogRead {
             log: LOG,
@@ -71,7 +72,8 @@ pub fn seeds() -> Vec<Vec<u8>> {
     let store = Arc::new(Store::default());
     let (logs, execute) = connect(Arc::clone(&store));
     let written: Vec<_> = (0..4).map(|n| PendingBatch { base_offset: Offset::new(2 * n), ..batch(n) }).collect();
-    let (offsets, now) = (Offset::ZERO..Offset::new(8), Timestamp::new(1003));
+    let offsets = Offset::ZERO..Offset::new(8);
+    let now = Timestamp::new(1003);
     let segment = Arc::new(RemoteSegment {
         log: LOG,
         topic: "t".into(),

@@ -52,7 +52,9 @@ pub fn frames() -> Vec<Vec<u8>> {
 /// Builds a seed from a line of the form `Name version hex`.
 fn frame(line: &str) -> Option<Vec<u8>> {
     let mut words = line.split(' ');
-    let (name, version, body) = (words.next()?, words.next()?.parse::<i16>().ok()?, unhex(words.next()?));
+    let name = words.next()?;
+    let version = words.next()?.parse::<i16>().ok()?;
+    let body = unhex(words.next()?);
     let api_key = |name: &str| (0..100).filter_map(ApiKey::from_code).find(|key| key.name() == name);
     let mut seed = Vec::new();
     if let Some(key) = name.strip_suffix("Request").and_then(api_key) {

@@ -40,7 +40,8 @@ fn seeds_and_mutations_pass() {
             for _ in 0..20 {
                 let mut input = seed.clone();
                 for _ in 0..=below(4) {
-                    let (at, with) = (below(input.len()), below(256));
+                    let at = below(input.len());
+                    let with = below(256);
                     if let Some(byte) = input.get_mut(at) {
                         *byte = u8::try_from(with).unwrap();
                     }

@@ -69,7 +69,8 @@ fn drain(mut stream: TcpStream) {
 }
 
 fn loopback(streams: usize) -> io::Result<()> {
-    let (started, cpu_used) = (Instant::now(), cpu());
+    let started = Instant::now();
+    let cpu_used = cpu();
     let total = 2 * GIB as usize;
     std::thread::scope(|scope| -> io::Result<()> {
         for _ in 0..streams {
@@ -102,7 +103,8 @@ fn round_trip(size: usize) -> io::Result<()> {
         while b.read_exact(&mut buffer).is_ok() && b.write_all(&buffer).is_ok() {}
     });
     let mut buffer = vec![1u8; size];
-    let (started, mut times) = (Instant::now(), Vec::new());
+    let started = Instant::now();
+    let mut times = Vec::new();
     for _ in 0..5000 {
         let sent = Instant::now();
         a.write_all(&buffer)?;
@@ -124,14 +126,16 @@ fn page_cache(dir: &Path) -> io::Result<()> {
     let file = open(&dir.join("cache"), rustix::fs::OFlags::empty())?;
     let block = vec![9u8; MIB];
     for name in ["page-cache write, fresh pages", "page-cache write, cached pages"] {
-        let (started, cpu_used) = (Instant::now(), cpu());
+        let started = Instant::now();
+        let cpu_used = cpu();
         for i in 0..1024u64 {
             file.write_all_at(&block, i * MIB as u64)?;
         }
         report(name, GIB, started.elapsed().as_secs_f64(), cpu() - cpu_used);
     }
     let mut small = vec![0u8; 65_536];
-    let (started, cpu_used) = (Instant::now(), cpu());
+    let started = Instant::now();
+    let cpu_used = cpu();
     for i in 0..16_384u64 {
         file.read_exact_at(&mut small, i * 65_536)?;
     }
@@ -145,7 +149,8 @@ fn direct(dir: &Path) -> io::Result<()> {
         let buffer = vec![5u8; size + 4096];
         let start = buffer.as_ptr().align_offset(4096);
         let block = buffer.get(start..start + size).ok_or_else(|| io::Error::other("alignment"))?;
-        let (started, cpu_used) = (Instant::now(), cpu());
+        let started = Instant::now();
+        let cpu_used = cpu();
         for i in 0..(512 * MIB / size) as u64 {
             file.write_all_at(block, i * size as u64)?;
         }
@@ -164,9 +169,11 @@ fn send_file(dir: &Path) -> io::Result<()> {
     }
     let (a, b) = pair()?;
     let reader = std::thread::spawn(move || drain(b));
-    let (started, cpu_used) = (Instant::now(), cpu());
+    let started = Instant::now();
+    let cpu_used = cpu();
     for _ in 0..4 {
-        let (mut at, end) = (0u64, 512 * MIB as u64);
+        let mut at = 0u64;
+        let end = 512 * MIB as u64;
         while at < end {
             let left = usize::try_from(end - at).map_err(io::Error::other)?;
             rustix::fs::sendfile(&a, &file, Some(&mut at), left.min(MIB))?;
@@ -206,7 +213,8 @@ fn flush(dir: &Path, files: usize) -> io::Result<()> {
 
 fn checksum() {
     let block = vec![1u8; MIB];
-    let (started, cpu_used) = (Instant::now(), cpu());
+    let started = Instant::now();
+    let cpu_used = cpu();
     let mut sum = 0;
     for _ in 0..4096 {
         sum ^= crc32c::crc32c(std::hint::black_box(&block));

@@ -59,7 +59,8 @@ fn main() -> io::Result<()> {
     };
     let dir = PathBuf::from(arguments.next().ok_or_else(|| io::Error::other(usage))?);
     std::fs::create_dir_all(&dir)?;
-    let (mut port, mut partitions) = (0u16, PARTITIONS_DEFAULT);
+    let mut port = 0u16;
+    let mut partitions = PARTITIONS_DEFAULT;
     while let (Some(flag), Some(value)) = (arguments.next(), arguments.next()) {
         match flag.as_str() {
             "--port" => port = value.parse().map_err(io::Error::other)?,
@@ -79,7 +80,8 @@ fn main() -> io::Result<()> {
         appended: (Mutex::new(false), Condvar::new()),
     });
     for stream in listener.incoming() {
-        let (sink, stream) = (sink.clone(), stream?);
+        let sink = sink.clone();
+        let stream = stream?;
         std::thread::spawn(move || {
             // Any error, usually a client disconnect, only ends this connection.
             let _ = serve(&sink, stream);
@@ -91,7 +93,8 @@ fn main() -> io::Result<()> {
 fn serve(sink: &Sink, mut stream: TcpStream) -> io::Result<()> {
     stream.set_nodelay(true)?;
     // The buffer lets one system call read a small request and its length.
-    let (mut reader, mut frame) = (BufReader::new(stream.try_clone()?), Vec::new());
+    let mut reader = BufReader::new(stream.try_clone()?);
+    let mut frame = Vec::new();
     loop {
         let mut length = [0u8; 4];
         reader.read_exact(&mut length)?;
@@ -104,7 +107,9 @@ fn serve(sink: &Sink, mut stream: TcpStream) -> io::Result<()> {
         }
         reader.read_exact(&mut frame[..length])?;
         let mut request = Cursor { bytes: &frame[..length], at: 0 };
-        let (key, version, correlation) = (request.i16()?, request.i16()?, request.i32()?);
+        let key = request.i16()?;
+        let version = request.i16()?;
+        let correlation = request.i32()?;
         let mut response = Response::new(correlation);
         match key {
             18 => {
@@ -174,7 +179,9 @@ fn produce(sink: &Sink, request: &mut Cursor<'_>, version: i16, response: &mut R
     if version >= 3 {
         request.string()?;
     }
-    let (acks, _timeout, topics) = (request.i16()?, request.i32()?, request.i32()?);
+    let acks = request.i16()?;
+    let _timeout = request.i32()?;
+    let topics = request.i32()?;
     response.i32(topics);
     for _ in 0..topics {
         let topic = request.string()?;
@@ -206,7 +213,8 @@ fn store(sink: &Sink, topic: &str, partition: i32, records: &[u8]) -> io::Result
     let count = i64::from(i32::from_be_bytes(records[23..27].try_into().map_err(io::Error::other)?)) + 1;
     let log = log_of(sink, topic, partition)?;
     let mut log = log.lock().map_err(|_| io::Error::other("poisoned"))?;
-    let (base, position) = (log.next_offset, log.end);
+    let base = log.next_offset;
+    let position = log.end;
     let mut prefix: [u8; 16] = records[..16].try_into().map_err(io::Error::other)?;
     prefix[..8].copy_from_slice(&base.to_be_bytes());
     prefix[12..16].copy_from_slice(&0i32.to_be_bytes());
@@ -291,7 +299,8 @@ fn list_offsets(sink: &Sink, request: &mut Cursor<'_>, _version: i16, response: 
         let partitions = request.i32()?;
         response.string(&topic).i32(partitions);
         for _ in 0..partitions {
-            let (partition, timestamp) = (request.i32()?, request.i64()?);
+            let partition = request.i32()?;
+            let timestamp = request.i64()?;
             let log = log_of(sink, &topic, partition)?;
             let next = log.lock().map_err(|_| io::Error::other("poisoned"))?.next_offset;
             response.i32(partition).i16(0).i64(-1).i64(if timestamp == -2 { 0 } else { next });
@@ -308,13 +317,17 @@ fn fetch(
     correlation: i32,
     stream: &mut TcpStream,
 ) -> io::Result<()> {
-    let (_replica, max_wait, _min, mut budget, _isolation) =
-        (request.i32()?, request.i32()?, request.i32()?, request.i32()?, request.take(1)?);
+    let _replica = request.i32()?;
+    let max_wait = request.i32()?;
+    let _min = request.i32()?;
+    let mut budget = request.i32()?;
+    let _isolation = request.take(1)?;
     let mut requested = Vec::new();
     for _ in 0..request.i32()? {
         let topic = request.string()?;
         for _ in 0..request.i32()? {
-            let (partition, offset) = (request.i32()?, request.i64()?);
+            let partition = request.i32()?;
+            let offset = request.i64()?;
             if version >= 5 {
                 request.i64()?;
             }
@@ -354,7 +367,8 @@ fn fetch(
             let log = log.lock().map_err(|_| io::Error::other("poisoned"))?;
             log.file.as_ref().ok_or_else(|| io::Error::other("no file"))?.try_clone()?
         };
-        let (mut at, mut left) = (position, length);
+        let mut at = position;
+        let mut left = length;
         while left > 0 {
             let sent = rustix::fs::sendfile(&*stream, &file, Some(&mut at), left as usize)? as u64;
             if sent == 0 {
@@ -374,7 +388,8 @@ fn collect(sink: &Sink, requested: &[(String, i32, i64, i32)], budget: &mut i32)
         let shared = log_of(sink, topic, *partition)?;
         let log = shared.lock().map_err(|_| io::Error::other("poisoned"))?;
         let first = log.batches.partition_point(|b| b.0 <= *offset).saturating_sub(1);
-        let (mut position, mut length) = (0, 0);
+        let mut position = 0;
+        let mut length = 0;
         if *offset < log.next_offset && *budget > 0 {
             position = log.batches.get(first).map_or(0, |b| b.1);
             let limit = position + u64::try_from((*max).min(*budget)).unwrap_or(0);

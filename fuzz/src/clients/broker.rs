@@ -119,7 +119,9 @@ fn metadata() -> MetadataResponse {
 }
 
 fn find_coordinator(version: i16) -> FindCoordinatorResponse {
-    let (node_id, host, port) = (NODE, "b".into(), 9092);
+    let node_id = NODE;
+    let host = "b".into();
+    let port = 9092;
     if version < 4 {
         return new!(FindCoordinatorResponse { node_id, host, port });
     }

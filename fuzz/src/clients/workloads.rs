@@ -68,7 +68,8 @@ impl Workload for Administering {
             self.successes += usize::from(event.result.is_ok());
         }
         if !self.is_waiting {
-            (self.token, self.is_waiting) = (self.token + 1, true);
+            self.token = self.token + 1;
+            self.is_waiting = true;
             let target = if self.token.is_multiple_of(2) { Target::Broker(NodeId::new(1)) } else { Target::Any };
             self.admin.send(now, self.token, target, MetadataRequest::default().into());
         }

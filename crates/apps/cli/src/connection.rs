@@ -251,7 +251,8 @@ fn check(key: &str, value: &str) -> Result<()> {
     if others.contains(&key) {
         return Ok(());
     }
-    let (producer, consumer) = (ProducerConfig::default().entries(), ConsumerConfig::default().entries());
+    let producer = ProducerConfig::default().entries();
+    let consumer = ConsumerConfig::default().entries();
     let known: BTreeSet<&str> = producer.into_keys().chain(consumer.into_keys()).collect();
     Err(Error::usage(format!("unknown property \"{key}\""))
         .suggest(key, known.into_iter().chain(others).chain([SECURITY_PROTOCOL])))

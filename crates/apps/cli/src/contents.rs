@@ -151,7 +151,8 @@ impl Topic {
             let send = async {
                 let declared = self.encode(fields, encoders)?;
                 let mut record = Record::new(&self.name);
-                (record.key, record.value) = (declared.key.as_deref(), declared.value.as_deref());
+                record.key = declared.key.as_deref();
+                record.value = declared.value.as_deref();
                 let headers = declared.headers.iter();
                 record.headers.extend(headers.map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() }));
                 record.timestamp = declared.timestamp.map(Timestamp::new);
@@ -192,7 +193,8 @@ impl Topic {
             fields.remove(part);
             Ok::<_, Error>(Some(bytes.into()))
         };
-        let (key, value) = (take("key")?, take("value")?);
+        let key = take("key")?;
+        let value = take("value")?;
         let line = serde_json::to_vec(&fields).expect("all keys are strings");
         let record = json::parse(&line).map_err(|error| Error::usage(error.to_string()))?;
         Ok(JsonRecord { key: key.or(record.key), value: value.or(record.value), ..record })

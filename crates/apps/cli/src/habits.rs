@@ -57,7 +57,8 @@ const HABITS: &[(&str, &[&str], &str)] = &[
 #[must_use]
 pub fn explain_habit(mut error: clap::Error, program: &clap::Command, args: &[OsString]) -> clap::Error {
     let args = Vec::from_iter(args.iter().filter_map(|arg| arg.to_str()));
-    let (mut command, mut path) = (program, Vec::new());
+    let mut command = program;
+    let mut path = Vec::new();
     while let Some(inner) = args.get(path.len()).and_then(|name| command.find_subcommand(name)) {
         command = inner;
         path.push(inner.get_name());

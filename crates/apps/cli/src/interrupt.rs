@@ -76,7 +76,8 @@ impl Signals {
         let listener = async move {
             let mut signal = next(&mut interrupt, &mut terminate).await;
             if sender.send(Some(signal)).is_ok() {
-                let (caught_at, limit_text) = (Instant::now(), format_duration(limit));
+                let caught_at = Instant::now();
+                let limit_text = format_duration(limit);
                 let second_signal = async {
                     if !is_quiet {
                         let note = format!("Stopping within {limit_text}. A second Ctrl-C or SIGTERM exits at once.");

@@ -14,7 +14,8 @@ pub(crate) fn all_succeeded<T, E: Into<Error>>(
     noun: &str,
     results: impl IntoIterator<Item = (impl Display, Result<T, E>)>,
 ) -> Result<()> {
-    let (mut total, mut failures) = (0, Vec::<(String, Error)>::new());
+    let mut total = 0;
+    let mut failures = Vec::<(String, Error)>::new();
     for (item, result) in results {
         total += 1;
         failures.extend(result.err().map(|error| (item.to_string(), error.into())));

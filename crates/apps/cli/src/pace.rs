@@ -69,7 +69,8 @@ mod tests {
     async fn a_stalled_sender_keeps_its_schedule_unless_it_forgets_the_backlog() {
         let mut pace = Pace::new(parse_rate("10/s").unwrap());
         let long_ago = Instant::now() - Duration::from_secs(5);
-        (pace.started_at, pace.woke_at) = (long_ago, long_ago);
+        pace.started_at = long_ago;
+        pace.woke_at = long_ago;
         assert_eq!([pace.next().await, pace.next().await], [long_ago, long_ago + Duration::from_millis(100)]);
         pace.forget_backlog();
         assert!(pace.next().await >= long_ago + Duration::from_secs(5));

@@ -136,7 +136,8 @@ async fn print_lines(bar: ProgressBar, line: fn(&ProgressBar) -> String, interva
 /// The last line of a task has no counts, because `Progress::update` skips most updates and its counts may be stale.
 /// The command's result has the exact totals.
 fn plain_line(bar: &ProgressBar) -> String {
-    let (task, elapsed) = (bar.prefix(), format_duration(bar.elapsed()));
+    let task = bar.prefix();
+    let elapsed = format_duration(bar.elapsed());
     if bar.is_finished() {
         return printable(&format!("{task}: ended after {elapsed}"));
     }
@@ -147,7 +148,8 @@ fn plain_line(bar: &ProgressBar) -> String {
 }
 
 fn json_line(bar: &ProgressBar) -> String {
-    let (task, elapsed_ms) = (bar.prefix(), u64::try_from(bar.elapsed().as_millis()).unwrap_or(u64::MAX));
+    let task = bar.prefix();
+    let elapsed_ms = u64::try_from(bar.elapsed().as_millis()).unwrap_or(u64::MAX);
     let progress = if bar.is_finished() {
         json!({ "task": task, "state": "ended", "elapsed_ms": elapsed_ms })
     } else {

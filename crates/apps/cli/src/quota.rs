@@ -153,7 +153,8 @@ fn list(quotas: &Quotas, filter: &QuotaEntity) -> Report {
 }
 
 async fn set(args: &SetArgs, cx: &Context) -> Result<()> {
-    let (entity, changes) = (args.entity.required()?, args.changes()?);
+    let entity = args.entity.required()?;
+    let changes = args.changes()?;
     if entity.parts().any(|(_, name)| name.to_wire().is_some_and(|name| name == "<default>")) {
         cx.warn("\"<default>\" is an ordinary name here; use --default-user or --default-client-id");
     }
@@ -166,7 +167,8 @@ async fn set(args: &SetArgs, cx: &Context) -> Result<()> {
 }
 
 async fn delete(args: &DeleteArgs, cx: &Context) -> Result<()> {
-    let (entity, quotas) = (args.entity.required()?, load(cx).await?);
+    let entity = args.entity.required()?;
+    let quotas = load(cx).await?;
     let entity = quotas.as_stored(entity);
     let keys = QuotaKey::ALL.iter().filter(|key| args.keys.is_empty() || args.keys.contains(key));
     let changes: Vec<_> =
@@ -200,7 +202,8 @@ fn report(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Qu
 }
 
 fn undo_commands(entity: &QuotaEntity, changes: &[(QuotaKey, Option<f64>)], before: &Quotas) -> Vec<String> {
-    let (mut set, mut delete) = (Vec::new(), Vec::new());
+    let mut set = Vec::new();
+    let mut delete = Vec::new();
     for &(key, new_value) in changes {
         match before.get(entity, key.name()) {
             old_value if old_value == new_value => {}

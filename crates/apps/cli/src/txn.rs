@@ -99,7 +99,8 @@ async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
     let mut listing = transactions::list(&cx.responsive_admin().await?).await?;
     listing.items.retain(|it| !args.open || it.open_ms.is_some());
     let rows = listing.items.iter().map(|it| {
-        let (open_for, partitions) = (it.open_ms.map(Cell::millis).into(), Cell::partitions(&it.partitions));
+        let open_for = it.open_ms.map(Cell::millis).into();
+        let partitions = Cell::partitions(&it.partitions);
         [(&it.transactional_id).into(), (&it.state).into(), it.producer_id.into(), open_for, partitions]
     });
     let table = Table::new(["ID", "STATE", "PRODUCER", "OPEN-FOR", "PARTITIONS"], rows);
@@ -108,7 +109,8 @@ async fn list(cx: &Context, args: &ListArgs) -> Result<Report> {
 }
 
 async fn list_hanging(cx: &Context) -> Result<Report> {
-    let (admin, _progress) = (cx.responsive_admin().await?, cx.progress("Searching all partitions", None));
+    let admin = cx.responsive_admin().await?;
+    let _progress = cx.progress("Searching all partitions", None);
     let metadata = admin.metadata().await?;
     let (online, offline): (Vec<_>, Vec<_>) = metadata.partitions().partition(|(_, it)| it.leader.is_some());
     let mut open =

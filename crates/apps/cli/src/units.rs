@@ -73,7 +73,8 @@ pub(crate) fn format_duration(duration: Duration) -> String {
     let decimal = |value: f64, decimals: usize, unit: &str| {
         format!("{}{unit}", format!("{value:.decimals$}").trim_end_matches('0').trim_end_matches('.'))
     };
-    let (seconds, ms) = (duration.as_secs(), duration.as_secs_f64() * 1000.0);
+    let seconds = duration.as_secs();
+    let ms = duration.as_secs_f64() * 1000.0;
     let two_units = |(major, major_name): (u64, &str), (minor, minor_name): (u64, &str)| match seconds % major / minor {
         0 => format!("{}{major_name}", seconds / major),
         rest => format!("{}{major_name}{rest}{minor_name}", seconds / major),
@@ -136,7 +137,8 @@ mod tests {
         assert_eq!(position("2026-11-30T13:00+01:00"), Ok(Position::Time(1_796_040_000_000)));
         assert_eq!(position("2026-11-30T12:00Z"), position(&format_time(1_796_040_000_000)));
         assert!(matches!(position("2026-11-30"), Ok(Position::Time(_))));
-        let (before, two_hours_ago) = (now_ms(), parse_time("-2h").unwrap());
+        let before = now_ms();
+        let two_hours_ago = parse_time("-2h").unwrap();
         assert!((before..=now_ms()).contains(&(two_hours_ago + 7_200_000)));
         for text in ["", "-0", "+0", "soon", "@-1", "1969-01-01T00:00Z", "2026-13-01"] {
             assert!(position(text).is_err(), "{text}");

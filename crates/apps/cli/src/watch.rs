@@ -99,10 +99,12 @@ fn fit(text: &str, rows: usize, columns: usize) -> String {
 
 /// Returns the number of rows that a line takes once the terminal has wrapped it.
 fn height(line: &str, columns: usize) -> usize {
-    let (mut rows, mut column) = (1, 0);
+    let mut rows = 1;
+    let mut column = 0;
     for width in strip_str(line).flat_map(str::chars).filter_map(|c| c.width()) {
         if column + width > columns {
-            (rows, column) = (rows + 1, 0);
+            rows = rows + 1;
+            column = 0;
         }
         column += width;
     }

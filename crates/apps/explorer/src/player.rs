@@ -61,7 +61,8 @@ impl Player {
             return Err(Code::InvalidSpec.error("The commands of this run are not sorted by time."));
         }
         let simulation = Simulation::new(&spec, &run.commands)?;
-        let (seq, mut state) = (simulation.recording().last(), simulation.recording().state().clone());
+        let seq = simulation.recording().last();
+        let mut state = simulation.recording().state().clone();
         refresh_narration(&mut state, 0);
         Ok(Self { run, spec, simulation, t_us: 0, seq, state })
     }
@@ -99,8 +100,10 @@ impl Player {
     /// Returns the contents of a run file: the run, the current position and its digest.
     #[must_use]
     pub fn saved(&self) -> Run {
-        let (t_us, seq, digest, engine) =
-            (Some(self.t_us), Some(self.seq), Some(self.digest()), Some(ENGINE.to_owned()));
+        let t_us = Some(self.t_us);
+        let seq = Some(self.seq);
+        let digest = Some(self.digest());
+        let engine = Some(ENGINE.to_owned());
         Run { t_us, seq, digest, engine, ..self.run.clone() }
     }
 
@@ -108,9 +111,11 @@ impl Player {
     pub fn move_to(&mut self, to: &Move) -> StopReason {
         let last = to.seq.unwrap_or(Seq::MAX).max(self.recording().first());
         let is_stop = |event: &&Event| Filter::any(&to.stop, event);
-        let (work_until, mut seen) = (self.simulation.work() + MAX_STEPS_PER_MOVE, self.seq);
+        let work_until = self.simulation.work() + MAX_STEPS_PER_MOVE;
+        let mut seen = self.seq;
         loop {
-            let (recording, now) = (self.recording(), self.simulation.now());
+            let recording = self.recording();
+            let now = self.simulation.now();
             let end = recording.last_at(to.t_us).min(last);
             let backward = recording.between(end - 1, self.seq - 1).iter().rev().take_while(|it| it.t_us >= to.t_us);
             if let Some(event) = recording.between(seen, end).iter().chain(backward).find(is_stop) {
@@ -241,7 +246,8 @@ impl Player {
         let passed = recording.between(before.max(recording.first() - 1), self.seq);
         let tracked =
             rec.into_iter().flat_map(|rec| recording.record_events(rec)).take_while(|event| event.seq <= self.seq);
-        let (timeline, in_flight) = (recording.timeline(), self.simulation.messages().in_flight(self.t_us));
+        let timeline = recording.timeline();
+        let in_flight = self.simulation.messages().in_flight(self.t_us);
         Frame {
             v: VERSION,
             t_us: self.t_us,
@@ -273,7 +279,8 @@ impl Player {
     fn set_position(&mut self, t_us: u64, seq: Seq) {
         self.simulation.recording().move_state(&mut self.state, self.seq, seq);
         refresh_narration(&mut self.state, t_us);
-        (self.t_us, self.seq) = (t_us, seq);
+        self.t_us = t_us;
+        self.seq = seq;
     }
 
     const fn recording(&self) -> &Recording {

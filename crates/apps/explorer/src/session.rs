@@ -105,7 +105,8 @@ impl Session {
             Request::Init { run } => {
                 let player = Player::new(*run)?;
                 let fields = json!({ "engine": ENGINE, "limits": LIMITS, "spec": player.spec() });
-                (self.player, self.rec) = (Some(player), None);
+                self.player = Some(player);
+                self.rec = None;
                 (fields, Some((0, StopReason::Time)))
             }
             Request::Go(to) => {

@@ -77,7 +77,8 @@ pub async fn denials(admin: &Admin) -> Result<Listing<(NodeId, DeniedAction)>> {
     let brokers = admin.describe_cluster().await?.brokers;
     let reports = join_all(brokers.iter().map(|it| read::<DeniedAction>(admin, it.id, Diagnostic::Denials)));
     let (reports, fenced) = join(reports, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
-    let (mut items, mut missing) = (Vec::new(), BTreeMap::<String, Vec<String>>::new());
+    let mut items = Vec::new();
+    let mut missing = BTreeMap::<String, Vec<String>>::new();
     let mut miss = |id: NodeId, why: &str| missing.entry(why.to_owned()).or_default().push(format!("broker {id}"));
     for (broker, report) in brokers.iter().zip(reports) {
         match report {

@@ -90,7 +90,8 @@ pub(crate) async fn locate(
 ) -> Results<TopicPartition, Located> {
     // Read the bounds first. If the timestamp lookup finds no record, the position is the end of the log. If that end
     // were read after the lookup, the position could skip matching records that arrived between the two requests.
-    let (bounds, mut found) = (bounds(admin, partitions).await, Results::new());
+    let bounds = bounds(admin, partitions).await;
+    let mut found = Results::new();
     if let Position::Time(timestamp_ms) = position {
         let spec = OffsetSpec::Timestamp(Timestamp::new(timestamp_ms));
         found = list(admin, partitions, spec, IsolationLevel::ReadUncommitted).await;

@@ -131,7 +131,9 @@ mod tests {
     #[test]
     fn replica_that_stopped_before_it_caught_up_is_behind() {
         let is_behind = |last_fetch_ms_ago, caught_up_ms_ago| {
-            let (node, role, log_end_offset) = (2, Role::Follower, Some(5));
+            let node = 2;
+            let role = Role::Follower;
+            let log_end_offset = Some(5);
             ReplicaStatus {
                 node,
                 role,

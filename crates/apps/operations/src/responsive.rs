@@ -73,7 +73,8 @@ pub fn late_brokers(admin: &Admin) -> Option<String> {
 ///
 /// `prober` must have no slow requests in flight. The controller is checked only with a client for the [`forwarder`].
 pub async fn delays(prober: &Admin, admin: &Admin, for_controller: Option<&Admin>) -> Vec<String> {
-    let (started_at, all_slow) = (Instant::now(), || "the brokers are slow".to_owned());
+    let started_at = Instant::now();
+    let all_slow = || "the brokers are slow".to_owned();
     let Ok(probe) = timeout(PROBE_TIMEOUT + CHECK_TIMEOUT, probe(prober)).await else { return vec![all_slow()] };
     let limited = |admin: &Admin| admin.avoiding(&probe).limited_to(CHECK_TIMEOUT);
     let admin = limited(admin);

@@ -182,7 +182,8 @@ pub fn plan_seek(
 /// Fails if a position is beyond the end of its partition.
 pub fn plan_trim(targets: &BTreeMap<TopicPartition, Located>) -> Result<Vec<Trim>, PositionError> {
     let trim = |(partition, target): (&TopicPartition, &Located)| {
-        let (start, end) = (target.bounds.log_start_offset, target.bounds.high_watermark);
+        let start = target.bounds.log_start_offset;
+        let end = target.bounds.high_watermark;
         let offset = target.offset(Some(end)).unwrap_or(start).max(start);
         if offset > end {
             return Err(PositionError::BeyondEnd { partition: partition.clone(), offset, end });

@@ -38,7 +38,8 @@ pub async fn history(admin: &Admin) -> Result<Option<Listing<ThroughputSample>>>
     let read = async |id| (id, diagnostics::read(admin, id, Diagnostic::Traffic).await);
     let reports = join_all(admin.describe_cluster().await?.brokers.into_iter().map(|broker| read(broker.id)));
     let (reports, fenced) = join(reports, admin.limited_to(DETAIL_TIMEOUT).list_fenced_brokers()).await;
-    let (mut histories, mut missing) = (BTreeMap::new(), Vec::from_iter(fenced.iter().flatten().map(|it| it.id)));
+    let mut histories = BTreeMap::new();
+    let mut missing = Vec::from_iter(fenced.iter().flatten().map(|it| it.id));
     for (broker, report) in reports {
         match report.map_err(|error| error.code()) {
             Ok(samples) => _ = histories.insert(broker, samples),
@@ -98,14 +99,16 @@ impl Reading {
         let mut metadata = admin.metadata().await?;
         metadata.topics.retain(|topic| !topic.is_internal);
         let online = metadata.partitions().filter(|(_, it)| it.leader.is_some());
-        let (specs, at) = (Vec::from_iter(online.map(|(name, _)| (name, OffsetSpec::Latest))), Instant::now());
+        let specs = Vec::from_iter(online.map(|(name, _)| (name, OffsetSpec::Latest)));
+        let at = Instant::now();
         let ends = admin.limited_to(DETAIL_TIMEOUT).list_offsets(specs, IsolationLevel::ReadUncommitted).await;
         let error = ends.values().find_map(|end| end.as_ref().err());
         let warnings = Vec::from_iter(error.map(|error| format!("the rates omit some partitions: {error}")));
         let values = ends.into_iter().filter_map(|(name, end)| Some((name, end.ok()??.get().try_into().ok()?)));
         let mut reading = Self { offsets: Counters { at, values: values.collect() }, sizes: None, warnings };
         if with_sizes {
-            let (at, Listing { mut items, warnings }) = (Instant::now(), topics::sizes(admin).await);
+            let at = Instant::now();
+            let Listing { mut items, warnings } = topics::sizes(admin).await;
             let is_known = !items.is_empty() || warnings.is_empty();
             items.retain(|(name, _)| reading.offsets.values.contains_key(name));
             reading.sizes = is_known.then(|| Counters { at, values: items.into_iter().collect() });
@@ -132,7 +135,8 @@ impl Counters {
     /// Returns each topic's growth per second, counting only partitions that appear in both readings. Otherwise, the
     /// whole log of a partition that comes back online would count as growth.
     fn rates(&self, earlier: &Self) -> BTreeMap<Arc<str>, f64> {
-        let (mut rates, seconds) = (BTreeMap::new(), (self.at - earlier.at).as_secs_f64());
+        let mut rates = BTreeMap::new();
+        let seconds = (self.at - earlier.at).as_secs_f64();
         for (partition, value) in &self.values {
             if let Some(growth @ 1..) = earlier.values.get(partition).and_then(|before| value.checked_sub(*before)) {
                 *rates.entry(Arc::clone(&partition.topic)).or_default() += growth as f64 / seconds;

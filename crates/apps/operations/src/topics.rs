@@ -206,7 +206,8 @@ pub(crate) fn replication(partition: &PartitionDescription, reassignment: Option
 /// Adds the offsets, sizes, configs and [`Conditions`] to a topic's metadata. A value that cannot be read is `None`.
 /// Failed requests are reported as warnings. For `forwarder`, see [`Conditions::read`].
 pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDescription) -> TopicDetails {
-    let (admin, partitions) = (admin.limited_to(DETAIL_TIMEOUT), Vec::from_iter(topic.topic_partitions()));
+    let admin = admin.limited_to(DETAIL_TIMEOUT);
+    let partitions = Vec::from_iter(topic.topic_partitions());
     let resource = ConfigResource::Topic(topic.name.to_string());
     let cluster = admin.describe_cluster().await;
     let brokers = cluster.as_ref().map(|it| it.brokers.clone()).unwrap_or_default();
@@ -219,7 +220,8 @@ pub async fn describe(admin: &Admin, forwarder: Option<&Admin>, topic: TopicDesc
     )
     .await;
     let summary = conditions.summarize(&metadata.topics[0]);
-    let (sizes, configs) = (partition_sizes(&log_dirs), configs.remove(&resource).transpose());
+    let sizes = partition_sizes(&log_dirs);
+    let configs = configs.remove(&resource).transpose();
     let is_tiered = configs.iter().flatten().any(|entries| is_tiered(entries));
     let tiered = Vec::from_iter(bounds.iter().filter(|(_, it)| is_tiered && it.is_ok()).map(|(it, _)| it.clone()));
     let list = |spec| offsets::list(&admin, &tiered, spec, IsolationLevel::ReadUncommitted);

@@ -160,7 +160,8 @@ async fn listings(admin: &Admin) -> Result<Listing<(NodeId, TransactionListing)>
 
 /// Returns the producers with an open transaction, sorted by partition and then by the transaction's first offset.
 async fn open_producers(admin: &Admin, partitions: Vec<TopicPartition>) -> Listing<(TopicPartition, ProducerState)> {
-    let (mut items, mut failures) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut items = Vec::new();
+    let mut failures = BTreeMap::<_, Vec<_>>::new();
     for (partition, producers) in admin.describe_producers(partitions).await {
         match producers {
             Ok(mut producers) => {

@@ -24,7 +24,8 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
     if text == "0" {
         return Ok(Duration::ZERO);
     }
-    let (mut rest, mut total_ms) = (text, 0_u64);
+    let mut rest = text;
+    let mut total_ms = 0_u64;
     loop {
         let unit_start = rest.find(char::is_alphabetic).ok_or_else(invalid)?;
         let end = rest[unit_start..].find(|c: char| !c.is_alphabetic()).map_or(rest.len(), |end| unit_start + end);

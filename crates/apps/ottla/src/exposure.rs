@@ -127,7 +127,8 @@ mod tests {
             sources.put(key, *value, Origin::Set);
         }
         let config = resolve(&sources).unwrap().node;
-        let (name, protocol) = (protocol, config.listeners[0].protocol);
+        let name = protocol;
+        let protocol = config.listeners[0].protocol;
         let endpoint = Endpoint { name, addresses: &[], protocol, property_names: vec![name] };
         let all = [NoAuthentication, NoAuthorizer, CleartextPasswords];
         all.into_iter().filter(|risk| endpoint.has(*risk, &config)).collect()

@@ -135,7 +135,8 @@ async fn start_test(
     let own = OwnAddresses::new(&nodes, config, admin);
     Box::pin(contents.create(own.cluster())).await.map_err(anyhow::Error::msg)?;
     cluster.faults().clear();
-    let (faults, ids) = (cluster.faults().clone(), cluster.configs().keys().copied().collect());
+    let faults = cluster.faults().clone();
+    let ids = cluster.configs().keys().copied().collect();
     let address = test_mode::fault_address(args, first, config);
     let api = FaultApi { faults, nodes: ids, own: own.clone(), calls };
     test_mode::announce(&nodes, &own, api.serve(address, AllowedHosts::new(config, &[address])).await?)?;

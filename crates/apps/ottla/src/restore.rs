@@ -192,7 +192,8 @@ fn print_plan(restore: &Restore) -> std::io::Result<()> {
         let download = format_bytes(sum(|plan| plan.size_bytes));
         let tiered =
             format_bytes(sum(|plan| plan.lineage.from(plan.offsets.start).iter().map(|it| it.size_bytes()).sum()));
-        let (name, count) = (&partitions[0].0.name, partitions.len());
+        let name = &partitions[0].0.name;
+        let count = partitions.len();
         // An empty internal topic would look as if it were lost.
         if offsets == 0 && name.starts_with("__") {
             continue;

@@ -51,7 +51,8 @@ impl Signals {
     /// Installs the handlers, so that these signals no longer terminate the process.
     pub(crate) fn new() -> io::Result<Self> {
         let hang_up = if is_signal_ignored(SignalKind::hangup()) { None } else { Some(signal(SignalKind::hangup())?) };
-        let (interrupt, terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
+        let interrupt = signal(SignalKind::interrupt())?;
+        let terminate = signal(SignalKind::terminate())?;
         Ok(Self { interrupt, terminate, hang_up, interrupted: None })
     }
 

@@ -186,7 +186,8 @@ fn log_failure(error: &anyhow::Error) -> ExitCode {
 /// Runs a single node from startup to shutdown.
 async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at: Instant) -> anyhow::Result<ExitCode> {
     let console = args.explorer.console();
-    let (config, secure) = (&plan.settings.node, plan.secure.as_ref());
+    let config = &plan.settings.node;
+    let secure = plan.secure.as_ref();
     let mut node = tokio::select! {
         node = start_node(args, &plan, &console) => node?,
         signal = signals.next() => {

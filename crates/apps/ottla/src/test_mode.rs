@@ -203,7 +203,8 @@ mod tests {
     #[test]
     fn the_cleanup_does_not_follow_a_link() {
         let dir = TempDir::create().unwrap();
-        let (target, link) = (dir.path.join("target"), dir.path.join("link"));
+        let target = dir.path.join("target");
+        let link = dir.path.join("link");
         fs::create_dir_all(target.join("data")).unwrap();
         File::create(target.join(MARKER)).unwrap();
         std::os::unix::fs::symlink(&target, &link).unwrap();

@@ -75,7 +75,10 @@ impl Coordinator {
     /// Updates the coordinator state from the outcome of a request sent to it.
     pub(crate) fn observe<T>(&mut self, network: &mut Network<T>, error: Option<ErrorCode>) {
         match error {
-            None => (self.failures, self.confirmed_us) = (0, network.clock.now_us()),
+            None => {
+                self.failures = 0;
+                self.confirmed_us = network.clock.now_us();
+            }
             Some(ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable) => self.mark_unknown(network),
             Some(_) => {}
         }
@@ -85,7 +88,8 @@ impl Coordinator {
     pub(crate) fn mark_unknown<T>(&mut self, network: &mut Network<T>) {
         if let Some(peer) = self.peer() {
             network.disconnect(peer);
-            (self.known, self.was_connected) = (None, false);
+            self.known = None;
+            self.was_connected = false;
             self.back_off(network);
         }
     }

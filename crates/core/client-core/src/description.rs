@@ -158,7 +158,8 @@ impl GroupDescription {
             ($response:ident, $type:ident, $assignor:ident, |$group:ident, $it:ident| $epoch:expr, $member:expr) => {
                 DescribedGroups::from_iter($response.groups.into_iter().map(|$group| {
                     let members = $group.members.into_iter().map(|$it| $member).collect();
-                    let (state, assignor) = ($group.group_state, Option::from($group.$assignor).unwrap_or_default());
+                    let state = $group.group_state;
+                    let assignor = Option::from($group.$assignor).unwrap_or_default();
                     let group =
                         Self { group_type: GroupType::$type, coordinator, state, epoch: $epoch, assignor, members };
                     let group = check($group.error_code).and_then(|()| group.normalized());

@@ -83,7 +83,8 @@ pub fn fetch<'a>(
     isolation_level: IsolationLevel,
 ) -> VersionedRequest {
     let entries = positions.into_iter().map(|(name, offset)| {
-        let (partition, fetch_offset) = (name.index(), offset.get());
+        let partition = name.index();
+        let fetch_offset = offset.get();
         (name, TopicId::ZERO, FetchPartition { partition, fetch_offset, partition_max_bytes, ..Default::default() })
     });
     let topics = by_topic(entries, |topic, _, partitions| FetchTopic { topic, partitions, ..Default::default() });

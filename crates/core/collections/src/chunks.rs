@@ -42,7 +42,8 @@ impl<K, V> Chunks<K, V> {
         let Some((_, later)) = self.list.split_first() else { return Err(Position::default()) };
         let chunk = later.partition_point(|chunk| chunk[0].0.borrow() <= key);
         let entries = &self.list[chunk];
-        let (mut low, mut high) = (0, entries.len());
+        let mut low = 0;
+        let mut high = entries.len();
         while low < high {
             let index = low + (high - low) / 2;
             match entries[index].0.borrow().cmp(key) {

@@ -117,7 +117,8 @@ fn apply(operation: Operation, value: Value, map: &mut OrdMap<u8, Value>, model:
 proptest! {
     #[test]
     fn map_behaves_like_btree_map(operations in collection::vec(operation(), 0..150)) {
-        let (mut map, mut model) = (OrdMap::new(), BTreeMap::new());
+        let mut map = OrdMap::new();
+        let mut model = BTreeMap::new();
         for (step, operation) in (0..).zip(operations) {
             apply(operation, [step; 64], &mut map, &mut model);
             assert_equivalent(&map, &model);
@@ -129,7 +130,8 @@ proptest! {
     #[test]
     fn set_behaves_like_btree_set(left in btree_set(0..8u8, 0..6), right in btree_set(0..8u8, 0..6)) {
         let copy = |set: &BTreeSet<u8>| set.iter().copied().collect::<OrdSet<u8>>();
-        let (mut ours, mut other) = (copy(&left), copy(&right));
+        let mut ours = copy(&left);
+        let mut other = copy(&right);
         assert!(ours.difference(&other).eq(left.difference(&right)));
         assert!(ours.intersection(&other).eq(left.intersection(&right)));
         assert_eq!(ours.is_subset(&other), left.is_subset(&right));

@@ -72,12 +72,14 @@ impl Topics {
         for member in &group.members {
             for partition in member.assignment.iter().flatten() {
                 let (owner, count) = owners.entry(partition).or_default();
-                (*owner, *count) = (Some(member), *count + 1);
+                *owner = Some(member);
+                *count = *count + 1;
             }
         }
         let partitions = owners.into_iter().filter_map(|(partition, (owner, members))| {
             let share = (group.group_type == GroupType::Share).then_some(ShareLag { members, delivery: None });
-            let (committed, owner) = (group.offsets.get(partition), owner.filter(|_| share.is_none()).cloned());
+            let committed = group.offsets.get(partition);
+            let owner = owner.filter(|_| share.is_none()).cloned();
             Some(PartitionLag { committed, owner, share, ..self.partition(partition, cluster)? })
         });
         partitions.collect()

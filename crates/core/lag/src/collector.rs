@@ -160,7 +160,8 @@ impl Collection {
     /// Starts measuring every group that the leaders of `__consumer_offsets` list, leaving out the time lag.
     #[must_use]
     pub fn all_groups(cluster: &dyn Cluster) -> Self {
-        let (offsets_topic, mut queries) = (cluster.topic(OFFSETS_TOPIC), Queries::new());
+        let offsets_topic = cluster.topic(OFFSETS_TOPIC);
+        let mut queries = Queries::new();
         if let Some(topic) = &offsets_topic {
             queries.extend(topic.leaders.iter().filter_map(|it| it.node).map(|it| (it, GroupQuery::all(it, topic))));
         }
@@ -194,7 +195,8 @@ impl Collection {
                 match result {
                     Ok((description, offsets)) => {
                         let group = Arc::new(topics.group(id, description, offsets, cluster));
-                        let (partitions, coordinator) = (topics.partitions(&group, cluster), Some(broker));
+                        let partitions = topics.partitions(&group, cluster);
+                        let coordinator = Some(broker);
                         measurement.groups.push(GroupLag { group, coordinator, is_current: true, partitions });
                     }
                     Err(error) => _ = measurement.errors.insert(id, error),

@@ -64,9 +64,12 @@ impl Commits {
 
     /// Returns `None` until the commits cover a long enough period.
     pub(super) fn trend(&self) -> Option<(Advance, Trend)> {
-        let (first, last, [baseline, _]) = (self.commits.front()?, self.latest?, self.baselines?);
+        let first = self.commits.front()?;
+        let last = self.latest?;
+        let [baseline, _] = self.baselines?;
         let period_ms = Some(last.at_ms - first.at_ms).filter(|ms| *ms >= MIN_PERIOD_MS)?;
-        let (consumed, produced) = (last.committed.distance_from(first.committed), last.end.distance_from(first.end));
+        let consumed = last.committed.distance_from(first.committed);
+        let produced = last.end.distance_from(first.end);
         let trend = if last.is_further_behind(first) || (produced > consumed && last.is_further_behind(&baseline)) {
             Trend::Growing
         } else if first.is_further_behind(&last) {

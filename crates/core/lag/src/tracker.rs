@@ -59,7 +59,8 @@ impl Tracker {
 impl Tracked {
     fn measure(&self, lag: &mut PartitionLag, history: &mut PartitionHistory, cluster: &dyn Cluster, now_ms: i64) {
         let PartitionLag { bounds: Some(bounds), committed, .. } = *lag else { return };
-        let (start, end) = (bounds.log_start_offset, bounds.high_watermark);
+        let start = bounds.log_start_offset;
+        let end = bounds.high_watermark;
         let position = committed.unwrap_or(start).max(start);
         // A consumer commits the offset after its last record, so it may never commit past a transaction marker that
         // follows. The lag is therefore 0 if only markers and aborted records are left.
@@ -102,6 +103,8 @@ impl Tracked {
         let lacks_share_lag = stored.is_some_and(|it| it.start_offset.is_some() && it.lag.is_none()) && behind > 0;
         lag.records = (has_position && !lacks_share_lag).then_some(behind);
         lag.age_ms = (lag.records == Some(0)).then_some(0);
-        (lag.trend, lag.advance, lag.verdict) = (Some(trend), advance, verdict);
+        lag.trend = Some(trend);
+        lag.advance = advance;
+        lag.verdict = verdict;
     }
 }

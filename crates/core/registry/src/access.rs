@@ -78,7 +78,8 @@ impl Guard<'_> {
         target: &SubjectName,
         operation: &SubjectOperation,
     ) -> ApiResult<()> {
-        let (on_named, on_target) = (topic_of(&named.name), topic_of(&target.name));
+        let on_named = topic_of(&named.name);
+        let on_target = topic_of(&target.name);
         let (permissions, submission) = match operation {
             SubjectOperation::Register(submission) => {
                 ([on_named, on_target].map(Permission::Register), Some(submission))

@@ -178,7 +178,8 @@ impl Value {
         Ok(match key {
             Key::Schema(..) => {
                 let fields: SchemaFields = parse(bytes, "value")?;
-                let (id, is_deleted) = (required(fields.id, "id")?, fields.deleted == Some(true));
+                let id = required(fields.id, "id")?;
+                let is_deleted = fields.deleted == Some(true);
                 let content = fields.into_content().map_err(|reason| DecodeError(format!("id {id}: {reason}")))?;
                 Self::Schema { id, is_deleted, schema: Box::new(StoredSchema::new(content)) }
             }

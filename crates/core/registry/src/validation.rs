@@ -54,7 +54,10 @@ pub fn validate<'a>(
     let validator = |part, rule: Option<SchemaRule>| Some(PartValidator::new(part, rule?, &rules.topic, registry));
     let mut validators = [validator(Part::Key, rules.key), validator(Part::Value, rules.value)];
     let mut budget = Budget::for_payloads(size_bytes);
-    let (mut errors, mut first_error, mut has_unknown_schema, mut count) = (RecordErrors::default(), None, false, 0);
+    let mut errors = RecordErrors::default();
+    let mut first_error = None;
+    let mut has_unknown_schema = false;
+    let mut count = 0;
     for record in records {
         for validator in validators.iter_mut().flatten() {
             let Err(failure) = validator.validate(&record, &mut budget) else { continue };

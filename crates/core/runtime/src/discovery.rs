@@ -70,7 +70,8 @@ pub fn cluster_requests(peer: &PeerVersions) -> Vec<RequestBody> {
     if is_controller(peer) {
         return vec![DescribeClusterRequest { endpoint_type: ENDPOINT_TYPE_CONTROLLER, ..Default::default() }.into()];
     }
-    let (endpoint_type, include_fenced_brokers) = (ENDPOINT_TYPE_BROKER, lists_fenced_brokers(peer));
+    let endpoint_type = ENDPOINT_TYPE_BROKER;
+    let include_fenced_brokers = lists_fenced_brokers(peer);
     let brokers = DescribeClusterRequest { endpoint_type, include_fenced_brokers, ..Default::default() };
     [brokers.into()].into_iter().chain(peer.highest(ApiKey::DescribeQuorum).map(|_| quorum_request())).collect()
 }
@@ -96,7 +97,8 @@ pub fn read_cluster(
     if is_controller(peer) {
         // List the queried address first, because it is known to work. The others are the controllers' advertised
         // endpoints.
-        let (mut controllers, mut controller_ids) = (vec![node.clone()], BTreeSet::new());
+        let mut controllers = vec![node.clone()];
+        let mut controller_ids = BTreeSet::new();
         for (id, other) in listed {
             controller_ids.insert(id);
             controllers.extend((!controllers.contains(&other)).then_some(other));

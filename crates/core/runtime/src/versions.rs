@@ -12,7 +12,8 @@ impl PeerVersions {
     /// name. Later versions add nothing that a node needs.
     #[must_use]
     pub fn request() -> (i16, RequestBody) {
-        let (client_software_name, client_software_version) = ("ottla".into(), env!("CARGO_PKG_VERSION").into());
+        let client_software_name = "ottla".into();
+        let client_software_version = env!("CARGO_PKG_VERSION").into();
         (3, ApiVersionsRequest { client_software_name, client_software_version, ..Default::default() }.into())
     }
 
@@ -26,7 +27,8 @@ impl PeerVersions {
     /// Returns the highest stable version up to `max_version` that both nodes support.
     #[must_use]
     pub fn at_most(&self, api: ApiKey, max_version: i16) -> Option<i16> {
-        let (ours, theirs) = (api.stable_versions(), self.0.api_keys.iter().find(|it| it.api_key == api.code())?);
+        let ours = api.stable_versions();
+        let theirs = self.0.api_keys.iter().find(|it| it.api_key == api.code())?;
         let highest = max_version.min(*ours.end()).min(theirs.max_version);
         (highest >= theirs.min_version.max(*ours.start())).then_some(highest)
     }

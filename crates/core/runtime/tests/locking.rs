@@ -51,7 +51,8 @@ enum Input {
 
 /// Does what a driver's thread must do: steps the engine, and runs the queues that it comes to own.
 fn run(inbox: &Inbox<Engine, Input>) {
-    let (mut reports, mut owned) = (Vec::new(), Vec::new());
+    let mut reports = Vec::new();
+    let mut owned = Vec::new();
     loop {
         let is_drained = inbox.process(&mut reports, |engine, inputs| {
             for input in inputs.drain(..) {

@@ -61,7 +61,8 @@ pub struct Incompatibility {
 impl fmt::Display for Incompatibility {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { rule, path, description, old, new, fix } = self;
-        let (old, new) = (old.as_deref().unwrap_or("absent"), new.as_deref().unwrap_or("absent"));
+        let old = old.as_deref().unwrap_or("absent");
+        let new = new.as_deref().unwrap_or("absent");
         write!(f, "{path}: {description} ({rule}; old: {old}; new: {new}). {fix}")
     }
 }

@@ -155,7 +155,8 @@ impl fmt::Display for Json {
 /// The text is not valid JSON.
 pub fn compact(text: &str) -> Result<String, serde_json::Error> {
     serde_json::from_str::<de::IgnoredAny>(text)?;
-    let (mut out, mut rest) = (String::with_capacity(text.len()), text);
+    let mut out = String::with_capacity(text.len());
+    let mut rest = text;
     loop {
         let (tokens, quoted) = rest.split_at(rest.find('"').unwrap_or(rest.len()));
         out.extend(tokens.split_ascii_whitespace());
@@ -210,7 +211,8 @@ impl Numbers<'_> {
     /// Returns the next number outside a string. The parser has already validated the text up to the end of that
     /// number.
     fn next(&mut self) -> Json {
-        let (mut is_in_string, mut is_escaped) = (false, false);
+        let mut is_in_string = false;
+        let mut is_escaped = false;
         let start = self.0.bytes().position(|byte| {
             is_in_string ^= byte == b'"' && !is_escaped;
             is_escaped = byte == b'\\' && !is_escaped;
@@ -274,7 +276,8 @@ impl<'de> Visitor<'de> for Builder<'_, '_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Json, A::Error> {
-        let (mut members, mut positions) = (Vec::<(String, Json)>::new(), BTreeMap::new());
+        let mut members = Vec::<(String, Json)>::new();
+        let mut positions = BTreeMap::new();
         while let Some(key) = access.next_key::<String>()? {
             let value = access.next_value_seed(Builder(self.0))?;
             let position = *positions.entry(key.clone()).or_insert(members.len());

@@ -15,7 +15,8 @@ async fn main() -> Result<()> {
     // Send all records before waiting for any, so that they can share batches.
     let mut deliveries = Vec::new();
     for number in 0..10 {
-        let (key, value) = (format!("user-{}", number % 3), format!("order {number}"));
+        let key = format!("user-{}", number % 3);
+        let value = format!("order {number}");
         let record = Record::new("orders").key(&key).value(&value).header("source", "example");
         deliveries.push(producer.send(record).await?);
     }

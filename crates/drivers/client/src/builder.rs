@@ -64,7 +64,8 @@ impl<C: Settings> Builder<C> {
     /// Sets a value by its Kafka property name. An unknown name is an error. `security.protocol`, `ssl.*` and `sasl.*`
     /// are accepted too. Their values, and the files that they name, are read when the client is created.
     pub fn set(mut self, key: impl AsRef<str>, value: impl AsRef<str>) -> Self {
-        let (key, value) = (key.as_ref(), value.as_ref());
+        let key = key.as_ref();
+        let value = value.as_ref();
         let result = if Connector::is_property(key) {
             self.security.insert(key.into(), value.into());
             Connector::check_key(key).map_err(ConfigError::from)

@@ -146,7 +146,8 @@ async fn query_with_timeout(connector: &Connector, node: &Endpoint, limit: Durat
 async fn query_node(connector: &Connector, node: &Endpoint) -> Result<Cluster, QueryError> {
     let mut connection = Connection::open(connector, node, Arc::from("ottla")).await?;
     let is_remote = !connection.is_local().map_err(PeerError::Broken)?;
-    let (requests, mut responses) = (discovery::cluster_requests(connection.versions()), Vec::new());
+    let requests = discovery::cluster_requests(connection.versions());
+    let mut responses = Vec::new();
     for request in &requests {
         match connection.send_request(request).await {
             // A SASL listener closes the connection at the first request after ApiVersions.

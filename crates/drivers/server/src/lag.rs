@@ -122,7 +122,8 @@ impl LagMonitor {
 
     /// Runs a collection on connections of its own.
     async fn collect(&self, collector: &mut Collector, mut collection: Collection) -> Measurement {
-        let (mut idle, mut in_flight) = (BTreeMap::new(), FuturesUnordered::new());
+        let mut idle = BTreeMap::new();
+        let mut in_flight = FuturesUnordered::new();
         loop {
             let now = self.driver.now();
             match collector.poll(&mut collection, Now { mono_us: now.mono.as_micros(), wall: now.wall }, self) {
@@ -170,7 +171,8 @@ impl Cluster for LagMonitor {
     }
 
     fn verdict_changed(&self, group: &str, lag: &PartitionLag) {
-        let (topic, partition) = (&*lag.partition.topic, lag.partition.partition.get());
+        let topic = &*lag.partition.topic;
+        let partition = lag.partition.partition.get();
         tracing::debug!(group, topic, partition, verdict = lag.verdict.name(), records = lag.records, "lag.judged");
     }
 }

@@ -30,7 +30,9 @@ impl LineLimit {
 
     /// If the line may be logged, returns the number of lines suppressed since the last logged line.
     pub(crate) fn admit(&mut self, line: impl Hash, now: Mono) -> Option<u64> {
-        let (line, now_micros, mut bucket) = (self.hash.hash_one(line), now.as_micros(), self.bucket);
+        let line = self.hash.hash_one(line);
+        let now_micros = now.as_micros();
+        let mut bucket = self.bucket;
         let is_recent = |at_micros: u64| now_micros.saturating_sub(at_micros) < REPEAT_MICROS;
         let is_repeat = self.logged_at_micros.get(&line).is_some_and(|at| is_recent(*at));
         if is_repeat || bucket.take(1.0, self.lines_per_second, self.burst_seconds, now_micros) < 0.0 {
@@ -50,7 +52,8 @@ mod tests {
 
     #[test]
     fn repeats_do_not_use_up_the_rate_limit() {
-        let (mut limit, start) = (LineLimit::new(10.0, 20.0), Mono::from_micros(0));
+        let mut limit = LineLimit::new(10.0, 20.0);
+        let start = Mono::from_micros(0);
         assert_eq!((0..1000).filter_map(|_| limit.admit("a", start)).count(), 1);
         assert_eq!(limit.admit("b", start), Some(999));
         assert_eq!(limit.admit("a", Mono::from_micros(REPEAT_MICROS)), Some(0));

@@ -121,7 +121,8 @@ async fn remove_self_from_bootstrap(config: &mut NodeConfig, listeners: &[BoundL
     let own: Vec<_> = config.listeners.iter().filter(|it| it.is_controller).map(|it| it.endpoint()).collect();
     let mut retry = Retry::default();
     loop {
-        let (mut others, mut unresolved) = (Vec::new(), Vec::new());
+        let mut others = Vec::new();
+        let mut unresolved = Vec::new();
         for endpoint in std::mem::take(&mut config.quorum.bootstrap) {
             let is_own = if own.iter().any(|(host, port)| (host, *port) == (&endpoint.host, endpoint.port)) {
                 Ok(true)

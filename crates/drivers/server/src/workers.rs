@@ -29,7 +29,8 @@ const STALL_THRESHOLD: Duration = Duration::from_millis(10);
 /// The system cannot create threads.
 pub(crate) fn start(count: usize) -> io::Result<Runtime> {
     let watchdog = Arc::new(Watchdog::default());
-    let (parking, woken) = (Arc::clone(&watchdog), Arc::clone(&watchdog));
+    let parking = Arc::clone(&watchdog);
+    let woken = Arc::clone(&watchdog);
     let runtime = Builder::new_multi_thread()
         .worker_threads(count)
         .max_blocking_threads(BASE_BLOCKING_THREADS + BLOCKING_THREADS_PER_WORKER * count)
@@ -39,7 +40,8 @@ pub(crate) fn start(count: usize) -> io::Result<Runtime> {
         .on_thread_unpark(move || woken.on_unpark())
         .enable_all()
         .build()?;
-    let (workers, watching) = (runtime.handle().clone(), Arc::clone(&watchdog));
+    let workers = runtime.handle().clone();
+    let watching = Arc::clone(&watchdog);
     let thread = thread::Builder::new().name("ottla-watch".to_owned()).spawn(move || watching.run(count, &workers))?;
     let guard = WatchdogGuard { watchdog, thread: Some(thread) };
     runtime.spawn(async move {

@@ -433,7 +433,8 @@ impl History {
     pub fn discard_leader_only_acks(&mut self) {
         for op in &mut self.operations {
             if let OpKind::Send { acks: 1, base_offset, .. } = &mut op.kind {
-                (op.outcome, *base_offset) = (Outcome::Unknown, None);
+                op.outcome = Outcome::Unknown;
+                *base_offset = None;
             }
         }
     }

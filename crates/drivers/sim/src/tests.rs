@@ -22,7 +22,8 @@ fn a_seed_gives_the_same_history_and_events_every_time() {
         has(|plan| plan.has_disk_errors && plan.log_dirs.len() > 1) && has(|plan| plan.crash == CrashKind::Process)
     );
     for seed in seeds {
-        let (a, b) = (report(seed, InjectedBug::None), report(seed, InjectedBug::None));
+        let a = report(seed, InjectedBug::None);
+        let b = report(seed, InjectedBug::None);
         assert_eq!(a.history, b.history, "seed {seed}");
         assert_eq!(a.events, b.events, "seed {seed}");
         assert!(a.history.operations.len() > 100, "seed {seed}: only {} operations", a.history.operations.len());

@@ -14,7 +14,8 @@ pub(crate) fn parse(der: &[u8]) -> Result<X509Certificate<'_>, String> {
 
 /// Fails unless the certificate is valid at `now`.
 pub(crate) fn check_validity(certificate: &X509Certificate<'_>, now: UnixTime) -> Result<(), CertificateError> {
-    let (validity, now_seconds) = (certificate.validity(), i64::try_from(now.as_secs()).unwrap_or(i64::MAX));
+    let validity = certificate.validity();
+    let now_seconds = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
     if now_seconds > validity.not_after.timestamp() {
         Err(CertificateError::Expired)
     } else if now_seconds < validity.not_before.timestamp() {
@@ -36,7 +37,8 @@ pub(crate) fn check_own_chain(chain: &[CertificateDer<'_>]) -> Result<i64, Strin
     let mut expires_at_seconds = i64::MAX;
     for der in chain {
         let certificate = parse(der)?;
-        let (subject, validity) = (certificate.subject(), certificate.validity());
+        let subject = certificate.subject();
+        let validity = certificate.validity();
         if now > validity.not_after {
             return Err(format!("the certificate \"{subject}\" expired on {}; renew it", validity.not_after));
         }

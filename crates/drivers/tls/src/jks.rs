@@ -66,7 +66,9 @@ impl<'a> Input<'a> {
     }
 
     fn entry(&mut self, version: usize) -> Option<Entry> {
-        let (tag, _alias, _created_at) = (self.number(4)?, self.field(2)?, self.take(8)?);
+        let tag = self.number(4)?;
+        let _alias = self.field(2)?;
+        let _created_at = self.take(8)?;
         let (encrypted_key, count) = match tag {
             KEY_ENTRY => (Some(self.field(4)?.to_vec()), self.number(4)?),
             TRUSTED_ENTRY => (None, 1),

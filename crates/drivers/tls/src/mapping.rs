@@ -80,7 +80,8 @@ fn parse_rule(text: &str) -> Result<(Rule, &str), String> {
         _ => (str::to_owned, rest),
     };
     let compile = |source: &str| Regex::new(source).map_err(|error| error.to_string());
-    let (pattern, whole) = (compile(source)?, compile(&format!(r"\A(?:{source})\z"))?);
+    let pattern = compile(source)?;
+    let whole = compile(&format!(r"\A(?:{source})\z"))?;
     let template = parse_template(template, &pattern).ok_or("a $ must start a group reference; write \\$ for a $")?;
     Ok((Rule::Replace(Replacement { pattern, whole, template, convert_case }), rest))
 }
@@ -131,7 +132,8 @@ impl Replacement {
     /// follows another match.
     fn replace_all(&self, name: &str) -> String {
         let mut result = String::new();
-        let (mut copied, mut start) = (0, 0);
+        let mut copied = 0;
+        let mut start = 0;
         while start <= name.len()
             && let Some(captures) = self.pattern.captures_at(name, start)
             && let Some(found) = captures.get(0)

@@ -84,7 +84,8 @@ impl ServerTls {
     }
 
     pub(crate) fn handshake(&self, client: ClientConnection) -> Result<ServerConnection, rustls::Error> {
-        let (mut from, mut to) = (Connection::from(client), Connection::from(ServerConnection::new(self.config())?));
+        let mut from = Connection::from(client);
+        let mut to = Connection::from(ServerConnection::new(self.config())?);
         // Three round trips cover a HelloRetryRequest.
         for _ in 0..6 {
             let mut flight = Vec::new();
@@ -94,7 +95,7 @@ impl ServerTls {
                 to.read_tls(&mut unread).map_err(|error| rustls::Error::General(error.to_string()))?;
                 to.process_new_packets()?;
             }
-            (from, to) = (to, from);
+            std::mem::swap(&mut from, &mut to);
         }
         let Connection::Server(connection) = to else { unreachable!("the sides swapped an even number of times") };
         if connection.is_handshaking() { Err(rustls::Error::HandshakeNotComplete) } else { Ok(connection) }

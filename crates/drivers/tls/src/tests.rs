@@ -75,7 +75,8 @@ fn inline(issued: &Issued) -> [(&str, &str); 2] {
 
 #[test]
 fn handshake_succeeds_with_every_key_store_format() {
-    let (key, chain) = (text("ec.key").replace('\n', ""), (text("ec.pem") + &text("ca.pem")).replace('\n', " "));
+    let key = text("ec.key").replace('\n', "");
+    let chain = (text("ec.pem") + &text("ca.pem")).replace('\n', " ");
     let stores: [Pairs<'_>; 9] = [
         &[(KEYSTORE_LOCATION, "ec.jks")],
         RSA,
@@ -147,7 +148,8 @@ fn errors_name_the_property_and_the_next_step() {
 #[test]
 fn client_certificates_become_principals() {
     let rules: Pairs<'_> = &[(CLIENT_AUTH, "requested"), (MAPPING_RULES, "RULE:^CN=(.*)$/$1/U")];
-    let (requested, required) = (server(&[EC, TRUST_CA, rules]), server(&[EC, TRUST_CA, REQUIRED]));
+    let requested = server(&[EC, TRUST_CA, rules]);
+    let required = server(&[EC, TRUST_CA, REQUIRED]);
     assert_eq!(principal(client(&[TRUST_CA, EC]), &required), Ok(Some("CN=ec".to_owned())));
     assert_eq!(principal(client(&[TRUST_CA, EC]), &requested), Ok(Some("EC".to_owned())));
     assert_eq!(principal(client(&[TRUST_CA]), &requested), Ok(None));
@@ -179,7 +181,8 @@ fn a_damaged_jks_file_is_rejected() {
 #[test]
 fn version_1_certificates_are_verified_on_both_sides() {
     let v1: Pairs<'_> = &[(KEY_LOCATION, "ec.key"), (CERTIFICATE_LOCATION, "v1.pem")];
-    let (old, new) = (server(&[v1]), server(&[EC, TRUST_CA, REQUIRED]));
+    let old = server(&[v1]);
+    let new = server(&[EC, TRUST_CA, REQUIRED]);
     let other_ca = Authority::new("ca").unwrap();
     let distrusting = server(&[EC, REQUIRED, &[(CA_PEM, other_ca.certificate_pem())]]);
     for version in ["TLSv1.2", "TLSv1.3"] {
@@ -201,8 +204,8 @@ fn only_nodes_may_use_a_server_certificate_as_clients() {
     parameters.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
     let authority = rcgen::CertifiedIssuer::self_signed(parameters, key).unwrap();
     let [own, node, web] = ["own", "node", "web"].map(|name| {
-        let (key, mut parameters) =
-            (rcgen::KeyPair::generate().unwrap(), rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap());
+        let key = rcgen::KeyPair::generate().unwrap();
+        let mut parameters = rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap();
         parameters.distinguished_name.push(rcgen::DnType::CommonName, name);
         parameters.extended_key_usages = vec![rcgen::ExtendedKeyUsagePurpose::ServerAuth];
         Issued { certificate_pem: parameters.signed_by(&key, &authority).unwrap().pem(), key_pem: key.serialize_pem() }
@@ -222,7 +225,8 @@ fn only_nodes_may_use_a_server_certificate_as_clients() {
 
 #[test]
 fn rejections_are_explained_in_words() {
-    let (plain, mutual) = (server(&[EC]), server(&[EC, TRUST_CA, REQUIRED]));
+    let plain = server(&[EC]);
+    let mutual = server(&[EC, TRUST_CA, REQUIRED]);
     let unnamed: Pairs<'_> = &[(ENDPOINT_IDENTIFICATION, "")];
     let cases: [(&[Pairs<'_>], _, _, _); 4] = [
         (&[&[(CA_LOCATION, "self-signed.pem")]], &plain, "localhost", "was not issued by a trusted CA"),
@@ -286,7 +290,8 @@ fn the_server_chooses_the_cipher_suite_and_never_resumes_a_session() {
     ] {
         let mut client = Arc::unwrap_or_clone(client(&[TRUST_CA, client_settings]));
         client.resumption = rustls::client::Resumption::default();
-        let (client, server) = (Arc::new(client), server(&[EC, server_settings]));
+        let client = Arc::new(client);
+        let server = server(&[EC, server_settings]);
         for _ in 0..2 {
             let connection = handshake(Arc::clone(&client), &server, "localhost").unwrap();
             assert_eq!(connection.negotiated_cipher_suite().unwrap().suite(), suite);
@@ -315,7 +320,8 @@ fn reload_applies_good_files_and_keeps_the_old_ones_otherwise() {
     let server = server(&[REQUIRED, &[(KEYSTORE_LOCATION, &keystore), (TRUSTSTORE_LOCATION, &truststore)]]);
     assert_eq!(server.reload(), Ok(false));
 
-    let (authority, now) = (Authority::new("new").unwrap(), SystemTime::now());
+    let authority = Authority::new("new").unwrap();
+    let now = SystemTime::now();
     let bundle = |validity| {
         let issued = authority.issue("localhost", &[], validity).unwrap();
         issued.key_pem + &issued.certificate_pem

@@ -34,7 +34,8 @@ pub(crate) struct Trust {
 
 impl Trust {
     pub(crate) fn new(certificates: Vec<CertificateDer<'static>>, provider: &CryptoProvider) -> Result<Self, String> {
-        let (mut authorities, mut subjects) = (RootCertStore::empty(), Vec::new());
+        let mut authorities = RootCertStore::empty();
+        let mut subjects = Vec::new();
         for der in &certificates {
             let parsed = certificate::parse(der)?;
             subjects.push(parsed.subject().as_raw().to_vec().into());
@@ -158,7 +159,8 @@ impl ServerCertVerifier for ServerVerifier {
         {
             if parsed.version() != X509Version::V3 {
                 let presented = parsed.subject().iter_common_name().filter_map(|it| Some(it.as_str().ok()?.into()));
-                let (expected, presented) = (name.to_owned(), presented.collect());
+                let expected = name.to_owned();
+                let presented = presented.collect();
                 return Err(CertificateError::NotValidForNameContext { expected, presented }.into());
             }
             verify_server_name(&ParsedCertificate::try_from(leaf)?, name)?;

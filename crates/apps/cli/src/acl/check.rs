@@ -72,7 +72,8 @@ pub(super) async fn run(args: &CheckArgs, cx: &Context) -> Result<()> {
     }
     cx.print(&report(&verdicts).with_warnings(distinct(&warnings)))?;
     let Some(denied) = verdicts.iter().find(|verdict| !verdict.is_allowed) else { return Ok(()) };
-    let (operation, kind) = (spelling(denied.operation), spelling(denied.resource_type));
+    let operation = spelling(denied.operation);
+    let kind = spelling(denied.resource_type);
     let message = format!("{} may not {operation} {kind} \"{}\"", denied.principal, denied.resource_name);
     Err(Error::new(Exit::CheckFailed, message).why(&denied.reason))
 }
@@ -80,7 +81,8 @@ pub(super) async fn run(args: &CheckArgs, cx: &Context) -> Result<()> {
 impl CheckArgs {
     fn actions(&self) -> Result<Vec<Action<'_>>> {
         // Without `--host`, host-specific ACLs are made to match no client, so any placeholder address works.
-        let (principal, host) = (&self.principal, self.host.unwrap_or_else(|| Ipv4Addr::UNSPECIFIED.into()));
+        let principal = &self.principal;
+        let host = self.host.unwrap_or_else(|| Ipv4Addr::UNSPECIFIED.into());
         let mut actions = Vec::new();
         for (resource_type, resource_name, operation) in self.operations.on(&self.resources)? {
             let operations = if operation == Operation::All { resource_type.operations() } else { &[operation][..] };
@@ -102,7 +104,8 @@ async fn describe_settings(cx: &Context) -> Result<Vec<ConfigEntry>> {
 /// Returns the broker's authorizer settings, together with a note for each value that had to be assumed. Apache Kafka
 /// hides the values of these settings if they are set, and omits the settings otherwise.
 fn authorizer(entries: &[ConfigEntry]) -> (Authorizer, Vec<String>) {
-    let (mut authorizer, mut assumptions) = (Authorizer::default(), Vec::new());
+    let mut authorizer = Authorizer::default();
+    let mut assumptions = Vec::new();
     let mut assume = |name, what| assumptions.push(format!("the broker does not reveal {name}; assuming that {what}"));
     for entry in entries.iter().filter(|entry| entry.value.is_some() || entry.is_sensitive) {
         match (entry.name.as_str(), entry.value.as_deref()) {
@@ -206,7 +209,8 @@ mod tests {
     use super::*;
 
     fn write<'a>(principal: &'a Principal, resource_name: &'a str) -> Action<'a> {
-        let (host, resource_type) = (Ipv4Addr::UNSPECIFIED.into(), ResourceType::Topic);
+        let host = Ipv4Addr::UNSPECIFIED.into();
+        let resource_type = ResourceType::Topic;
         Action { principal, host, operation: Operation::Write, resource_type, resource_name }
     }
 
@@ -225,7 +229,8 @@ mod tests {
     #[test]
     fn host_specific_acls_are_listed_as_exceptions_and_still_exclude_other_hosts() {
         let acls = added("--principal a --topic t --operation read,write --host 0.0.0.0/0");
-        let (principal, effective) = (Principal::user("a"), for_other_hosts(&acls));
+        let principal = Principal::user("a");
+        let effective = for_other_hosts(&acls);
         let action = write(&principal, "t");
         let decision = Authorizer { allows_if_no_acl_found: true, ..Authorizer::default() }.decide(&effective, &action);
         assert_eq!(decision, Decision::NotAllowed);

@@ -136,7 +136,8 @@ pub(crate) async fn load(cx: &Context, principal: Option<&Principal>) -> Result<
 }
 
 async fn list(args: &ListArgs, cx: &Context) -> Result<Report> {
-    let (mut acls, resources) = (load(cx, args.principal.as_ref()).await?, args.resources.all());
+    let mut acls = load(cx, args.principal.as_ref()).await?;
+    let resources = args.resources.all();
     acls.retain(|acl| {
         let applies = |(kind, name): &(ResourceType, &str)| acl.resource_type == *kind && acl.matches_name(name);
         (resources.is_empty() || resources.iter().any(applies)) && (!args.deny || acl.permission == Permission::Deny)
@@ -147,7 +148,8 @@ async fn list(args: &ListArgs, cx: &Context) -> Result<Report> {
 /// Returns a warning for a valid ACL that probably matches nothing. A DENY ACL with such a mistake would silently fail
 /// to block access.
 fn likely_mistake(acl: &Acl) -> Option<String> {
-    let (name, principal) = (&acl.resource_name, &acl.principal);
+    let name = &acl.resource_name;
+    let principal = &acl.principal;
     if name.contains(WILDCARD) && (name != WILDCARD || acl.pattern_type == PatternType::Prefixed) {
         return Some(format!("the * in \"{name}\" is not a wildcard; use * on its own, or a prefix with --prefix"));
     }

@@ -92,7 +92,8 @@ impl Operations {
         ];
         let roles = roles.into_iter().filter(|(is_set, of, _)| *is_set && *of == kind);
         let operations: Vec<_> = roles.flat_map(|(.., it)| it).chain(&self.operation).copied().collect();
-        let (flag, valid) = (spelling(kind.name()), kind.operations());
+        let flag = spelling(kind.name());
+        let valid = kind.operations();
         let message = match operations.iter().find(|it| **it != All && !valid.contains(it)) {
             Some(operation) => format!("the operation {} does not apply to --{flag}", spelling(operation.name())),
             None if operations.is_empty() => format!("the selected role does not apply to --{flag}"),

@@ -35,7 +35,8 @@ pub(super) async fn measure(bench: &Bench<'_>, records: u64) -> Result<Measureme
     let (mut consumer, partitions) = connect(bench, AutoOffsetReset::Earliest).await?;
     let mut unfinished = BTreeSet::from_iter(partitions);
     let progress = bench.cx.progress("Consuming", None);
-    let (mut measurement, started_at) = (Measurement::new("consume"), Instant::now());
+    let mut measurement = Measurement::new("consume");
+    let started_at = Instant::now();
     let receive_all = async {
         while measurement.records < records && !unfinished.is_empty() {
             let stalled = |_| Error::new(Exit::TimedOut, "no record arrived in time").hint("ottla cluster health");

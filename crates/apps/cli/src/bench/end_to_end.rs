@@ -85,7 +85,8 @@ async fn send_all(
 ) -> Result<()> {
     let size = STAMP_BYTES + values.size;
     let failed = |error| delivery_failed(error, producer, size);
-    let (mut pace, mut value) = (Pace::new(rate), Vec::new());
+    let mut pace = Pace::new(rate);
+    let mut value = Vec::new();
     for _ in 0..records {
         value.clear();
         stamps.write(pace.next().await, &mut value);

@@ -80,8 +80,10 @@ impl Measurement {
         let latency =
             |index: usize| latencies.map(|micros| Cell::duration(Duration::from_micros(micros[index]))).into();
         let [p50, p90, p99, p999, max] = std::array::from_fn(latency);
-        let (records, time) = (Cell::count(item.records), Cell::duration(self.elapsed));
-        let (record_rate, byte_rate) = (Cell::count(item.records_per_second), Cell::bytes(item.bytes_per_second));
+        let records = Cell::count(item.records);
+        let time = Cell::duration(self.elapsed);
+        let record_rate = Cell::count(item.records_per_second);
+        let byte_rate = Cell::bytes(item.bytes_per_second);
         let header = ["BENCHMARK", "RECORDS", "TIME", "RECORDS/S", "BYTES/S", "P50", "P90", "P99", "P99.9", "MAX"];
         let row = [self.name.into(), records, time, record_rate, byte_rate, p50, p90, p99, p999, max];
         Report::new("Benchmark", [item]).table(Table::new(header, [row]))
@@ -89,7 +91,8 @@ impl Measurement {
 
     /// The position and message of a progress line.
     pub(super) fn progress(&self, elapsed: Duration) -> (u64, String) {
-        let (records, bytes) = (per_second(self.records, elapsed), per_second(self.bytes, elapsed));
+        let records = per_second(self.records, elapsed);
+        let bytes = per_second(self.bytes, elapsed);
         let total = plural(self.records, "record");
         (self.records, format!("{total}, {} records/s, {}/s", format_count(records), format_bytes(bytes)))
     }

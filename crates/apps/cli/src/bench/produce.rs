@@ -81,7 +81,9 @@ pub(super) async fn measure(
     let timer = tokio::spawn(time_deliveries(receiver));
     let progress = bench.cx.progress("Producing", Some(records));
     let mut measurement = Measurement::new("produce");
-    let (started_at, mut pace, stride) = (Instant::now(), rate.map(Pace::new), records.div_ceil(SAMPLES));
+    let started_at = Instant::now();
+    let mut pace = rate.map(Pace::new);
+    let stride = records.div_ceil(SAMPLES);
     let send_all = async {
         // `time_deliveries` closes `samples` if a sampled record has failed.
         while measurement.records < records && !samples.is_closed() && bench.interrupt.received().is_none() {
@@ -112,7 +114,8 @@ pub(super) async fn measure(
 /// Awaits the deliveries concurrently, and measures the latency of each. Partitions complete independently, so awaiting
 /// the deliveries in order would overstate their latency.
 async fn time_deliveries(mut samples: mpsc::UnboundedReceiver<(Delivery, Instant)>) -> ottla_client::Result<Latencies> {
-    let (mut pending, mut latencies) = (FuturesUnordered::new(), Latencies::new());
+    let mut pending = FuturesUnordered::new();
+    let mut latencies = Latencies::new();
     loop {
         tokio::select! {
             Some((delivery, since)) = samples.recv() => {

@@ -79,7 +79,8 @@ async fn apply(
     options: Options,
 ) -> Result<()> {
     let keys: Vec<_> = values.keys().cloned().collect();
-    let (admin, values) = (cx.admin().await?, Vec::from_iter(values));
+    let admin = cx.admin().await?;
+    let values = Vec::from_iter(values);
     let entries = describe(cx, &admin, resource, &keys).await?;
     // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would silently have
     // no effect.
@@ -154,7 +155,8 @@ fn undo_commands(resource: &ConfigResource, changes: &[Change<'_>]) -> impl Iter
         ConfigResource::Cluster => "--cluster".to_owned(),
         ConfigResource::Group(id) => format!("--group {}", shell_word(id)),
     };
-    let (mut set, mut unset) = (Vec::new(), Vec::new());
+    let mut set = Vec::new();
+    let mut unset = Vec::new();
     for change in changes.iter().filter(|it| !it.is_sensitive && it.old_value != it.new_value) {
         match change.old_value {
             Some(value) => set.push(shell_word(&format!("{}={value}", change.key))),

@@ -70,7 +70,8 @@ impl<'a> Decoder<'a> {
         let case = if args.ignore_case { Case::Insensitive } else { Case::Sensitive };
         let filter = Filter::parse(args.filter.as_deref().unwrap_or_default(), case);
         let filter = filter.map_err(|why| Error::usage("invalid --filter").why(why))?;
-        let (mode, headers) = (args.decode, args.header_format.clone().unwrap_or_default());
+        let mode = args.decode;
+        let headers = args.header_format.clone().unwrap_or_default();
         let formats = Formats { key: args.key_format.clone(), value: args.value_format.clone(), headers };
         if mode == DecodeMode::Never && formats != Formats::default() {
             return Err(Error::usage("a format cannot be combined with --decode never"));

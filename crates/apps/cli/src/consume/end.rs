@@ -83,7 +83,8 @@ impl Ends {
         } else {
             Place::Inside
         };
-        (progress.is_caught_up, progress.is_finished) = (false, place != Place::Inside);
+        progress.is_caught_up = false;
+        progress.is_finished = place != Place::Inside;
         place
     }
 

@@ -155,8 +155,8 @@ impl ConsumeArgs {
     fn check_share_flags(&self, group: &str) -> Result<()> {
         let start = format!("before a new group's first member joins, run `{}`", share::start_command(group));
         let isolation = format!("ottla config set {} share.isolation.level=read_committed", shell_flag("group", group));
-        let (unordered, count) =
-            ("a share group delivers records in no fixed order, and reports no end", "use --limit");
+        let unordered = "a share group delivers records in no fixed order, and reports no end";
+        let count = "use --limit";
         let browse = "to look at records without taking them, leave out --share-group";
         let rules = [
             ("--from", self.from.is_some(), "the position belongs to the group, not to a member", start.as_str()),

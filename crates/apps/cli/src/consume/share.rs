@@ -89,7 +89,8 @@ impl<'a> ShareReader<'a> {
 
     /// Cancel-safe: a received record either reaches the printer and `unflushed`, or is released later.
     async fn read(&mut self, limit: u64, interrupt: &Interrupt) -> Result<()> {
-        let (mut records, mut idle_since) = (Vec::new(), Instant::now());
+        let mut records = Vec::new();
+        let mut idle_since = Instant::now();
         while self.count < limit {
             self.confirm().await?;
             let wanted = usize::try_from(limit - self.count).unwrap_or(usize::MAX);

@@ -72,7 +72,8 @@ impl Template {
     }
 
     pub(super) fn write(&self, record: &ConsumerRecord, decoded: &Decoded, headers: &HeaderFormats, out: &mut Vec<u8>) {
-        let (key, value) = (record.key.as_deref(), record.value.as_deref());
+        let key = record.key.as_deref();
+        let value = record.value.as_deref();
         for part in &self.0 {
             match part {
                 Part::Literal(bytes) => out.extend_from_slice(bytes),
@@ -106,7 +107,8 @@ impl FromStr for Template {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let (mut template, mut rest) = (Self(Vec::new()), text.chars());
+        let mut template = Self(Vec::new());
+        let mut rest = text.chars();
         while let Some(next) = rest.next() {
             match next {
                 '\\' => template.push_literal(&[parse_escape(&mut rest)?]),

@@ -49,7 +49,8 @@ struct Item<'a> {
 }
 
 pub(crate) async fn run(cx: &Context) -> Result<()> {
-    let (probe, mut config) = (Probe::new(cx)?, AdminConfig::default());
+    let probe = Probe::new(cx)?;
+    let mut config = AdminConfig::default();
     config.set(BOOTSTRAP_SERVERS, cx.connection()?.bootstrap()).map_err(ottla_client::Error::Config)?;
     let progress = cx.progress("Checking", None);
     progress.set_message("the bootstrap addresses");
@@ -144,7 +145,8 @@ fn report(probe: &Probe, hops: &[Hop]) -> Report {
     let report = Report::new("ConnectionCheck", items).table(Table::new(header, hops.iter().map(row)));
     match hops.first().map(|hop| &hop.result) {
         Some(Ok(reached)) if hops.iter().all(|hop| hop.result.is_ok()) => {
-            let (cluster, brokers) = (reached.cluster_id(), plural(reached.metadata.brokers.len(), "broker"));
+            let cluster = reached.cluster_id();
+            let brokers = plural(reached.metadata.brokers.len(), "broker");
             report.text(format!("Cluster {cluster} is reachable from this machine: {brokers}."))
         }
         Some(_) | None => report,

@@ -76,7 +76,9 @@ impl From<failure::Error> for Error {
             failure::Error::Rejected(rejection) => *rejection,
         };
         let mut error = Self::new(failure.into(), message);
-        (error.0.why, error.0.hints, error.0.kafka) = (why, Vec::from_iter(hint), code);
+        error.0.why = why;
+        error.0.hints = Vec::from_iter(hint);
+        error.0.kafka = code;
         error
     }
 }

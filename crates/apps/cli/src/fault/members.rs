@@ -94,9 +94,12 @@ async fn rebalance_consumer(admin: &Admin, id: &str, group: &GroupDescription) -
     };
     let joined = admin.call(Target::Broker(group.coordinator), join).await?;
     ottla_client::Error::check(joined.error_code, joined.error_message.as_deref())?;
-    let (admin, id, group) = (admin.clone(), id.to_owned(), group.clone());
+    let admin = admin.clone();
+    let id = id.to_owned();
+    let group = group.clone();
     tokio::spawn(async move {
-        let (group_id, member_epoch) = (id.clone(), joined.member_epoch);
+        let group_id = id.clone();
+        let member_epoch = joined.member_epoch;
         let heartbeat = ConsumerGroupHeartbeatRequest {
             group_id,
             member_id: member_id.clone(),
@@ -142,7 +145,9 @@ pub(super) async fn expire_offsets(admin: &Admin, id: &str, topic: Option<&str>)
 }
 
 async fn leave(admin: &Admin, id: &str, group: &GroupDescription, member_id: &str) -> Result<()> {
-    let (group_id, member_id, member_epoch) = (id.to_owned(), member_id.to_owned(), LEAVE_EPOCH);
+    let group_id = id.to_owned();
+    let member_id = member_id.to_owned();
+    let member_epoch = LEAVE_EPOCH;
     let request = match group.group_type {
         GroupType::Classic => {
             let members = vec![MemberIdentity { member_id, ..Default::default() }];

@@ -28,7 +28,8 @@ pub(super) struct ExplainArgs {
 
 pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
     let mut client = LagClient::new(cx.admin().await?);
-    let (mut lag, started) = (measure(cx, &mut client, &args.group).await?, Instant::now());
+    let mut lag = measure(cx, &mut client, &args.group).await?;
+    let started = Instant::now();
     let progress = cx.progress(format!("Observing the progress of {}", args.group), None);
     while !lag.is_conclusive() && started.elapsed() < args.observe {
         progress.set_message(format!("{}s of at most {}", started.elapsed().as_secs(), format_duration(args.observe)));
@@ -43,7 +44,8 @@ pub(super) async fn run(args: ExplainArgs, cx: &Context) -> Result<()> {
 
 fn headline(lag: &GroupLag, is_caught_up: bool) -> String {
     let known = lag.known_records().unwrap_or(0);
-    let (group, records) = (&lag.group.id, plural(known, "record"));
+    let group = &lag.group.id;
+    let records = plural(known, "record");
     match (lag.records(), lag.age_ms()) {
         _ if lag.partitions.is_empty() => format!("Group {group} has no assigned partitions and no committed offsets."),
         _ if is_caught_up => format!("Group {group} has consumed every record."),

@@ -44,7 +44,8 @@ fn member(member: &MemberDescription) -> impl Serialize {
 }
 
 fn partition(lag: &PartitionLag) -> impl Serialize {
-    let (topic, partition) = (&lag.partition.topic, lag.partition.partition.get());
+    let topic = &lag.partition.topic;
+    let partition = lag.partition.partition.get();
     object! {
         topic: topic,
         partition: partition,

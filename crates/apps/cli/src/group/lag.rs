@@ -43,13 +43,14 @@ pub(super) struct DescribeArgs {
 
 pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
     let mut client = LagClient::new(cx.admin().await?);
-    let (mut behind, mut is_complete) = (Vec::new(), true);
+    let mut behind = Vec::new();
+    let mut is_complete = true;
     let query = async || {
         let Listing { items: groups, warnings } = measure_groups(cx, &mut client, &args.groups).await?;
         let exceeds =
             |it: &&GroupLag| !it.partitions.is_empty() && it.records().is_none_or(|lag| Some(lag) > args.max_lag);
-        (behind, is_complete) =
-            (groups.iter().filter(exceeds).map(|it| it.group.id.clone()).collect(), warnings.is_empty());
+        behind = groups.iter().filter(exceeds).map(|it| it.group.id.clone()).collect();
+        is_complete = warnings.is_empty();
         let header = ["GROUP", "STATE", "TOPIC", "LAG", "BEHIND", "TREND", "SLOWEST", "VERDICT"];
         let report = Report::new("GroupLag", groups.iter().map(json::group))
             .table(Table::new(header, groups.iter().flat_map(topic_rows)));
@@ -203,7 +204,8 @@ fn with_share_partitions(report: Report, lag: &GroupLag) -> Report {
 }
 
 fn task_row(member: &MemberDescription) -> [Cell; 7] {
-    let ([id, client, host, instance, _], tasks) = (member_row(member), member.tasks.clone().unwrap_or_default());
+    let [id, client, host, instance, _] = member_row(member);
+    let tasks = member.tasks.clone().unwrap_or_default();
     [id, client, host, instance, Cell::list(tasks.active), Cell::list(tasks.standby), Cell::list(tasks.warmup)]
 }
 

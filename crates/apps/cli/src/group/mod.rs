@@ -98,7 +98,8 @@ const fn no_groups(is_complete: bool) -> &'static str {
 }
 
 async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
-    let (admin, ids) = (cx.admin().await?, BTreeSet::from_iter(args.groups));
+    let admin = cx.admin().await?;
+    let ids = BTreeSet::from_iter(args.groups);
     let mut types = Vec::new();
     for (id, group) in groups::describe_each(&admin, ids.clone()).await? {
         match group {

@@ -55,7 +55,8 @@ pub(super) struct SeekArgs {
 }
 
 pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
-    let (admin, id) = (cx.admin().await?, &args.group);
+    let admin = cx.admin().await?;
+    let id = &args.group;
     let group = match describe_each(&admin, [id.clone()]).await?.remove(id).transpose() {
         Ok(group) => group.unwrap_or_default(),
         Err(error) if args.create && error.code() == Some(ErrorCode::GroupIdNotFound) => {
@@ -140,7 +141,8 @@ fn preview(plan: &[Seek]) -> Report {
         ]
     });
     let total = |count: fn(&Seek) -> u64| plural(plan.iter().map(count).fold(0, u64::saturating_add), "record");
-    let (replayed, skipped) = (total(|it| it.replayed_records), total(|it| it.skipped_records));
+    let replayed = total(|it| it.replayed_records);
+    let skipped = total(|it| it.skipped_records);
     let summary = match plan.iter().any(|it| it.committed_offset.is_some()) {
         true => format!("The group will consume {replayed} again, and skip {skipped}."),
         false => format!("The group will start {} behind.", total(|it| it.lag_records)),

@@ -102,7 +102,8 @@ fn check_owner(source: &Source) -> Result<()> {
 
 /// Scans all segments, and prints and returns their damaged ranges.
 fn list<'a>(logs: &'a StoppedLogs, cx: &Context) -> Result<Vec<DamagedRange<'a>>> {
-    let (mut ranges, mut batches) = (Vec::new(), 0_usize);
+    let mut ranges = Vec::new();
+    let mut batches = 0_usize;
     let progress = cx.progress("Verifying segments", Some(logs.segments.len() as u64));
     for (done, segment) in (1..).zip(&logs.segments) {
         for found in segment.scan(&RealDisk::default()).map_err(|error| storage_error(&error))? {

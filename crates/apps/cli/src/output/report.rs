@@ -100,7 +100,9 @@ impl Report {
     }
 
     fn to_json(&self, cluster: Option<&str>, at: Timestamp) -> String {
-        let (kind, items, warnings) = (self.kind, self.items.join(","), json!(self.warnings));
+        let kind = self.kind;
+        let items = self.items.join(",");
+        let warnings = json!(self.warnings);
         let origin = format!("\"cluster\":{},\"at\":\"{at:.3}\"", json!(cluster));
         format!("{{\"v\":{JSON_VERSION},\"kind\":\"{kind}\",{origin},\"items\":[{items}],\"warnings\":{warnings}}}\n")
     }

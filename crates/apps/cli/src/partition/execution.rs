@@ -125,7 +125,9 @@ fn note_remaining_throttle(cx: &Context, moves: &[Move]) {
 /// Waits until the moves have ended, and removes their throttles. If polling fails or is interrupted, the moves
 /// continue and stay throttled.
 pub(super) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
-    let (admin, interrupt, started) = (cx.admin().await?, cx.catch_interrupt("the moves continue"), Instant::now());
+    let admin = cx.admin().await?;
+    let interrupt = cx.catch_interrupt("the moves continue");
+    let started = Instant::now();
     let progress = tokio::select! {
         progress = poll(cx, &admin, moves) => progress.map_err(|error| {
             note_remaining_throttle(cx, moves);
@@ -150,7 +152,9 @@ pub(super) async fn follow(cx: &Context, moves: &[Move]) -> Result<()> {
 
 async fn poll(cx: &Context, admin: &Admin, moves: &[Move]) -> ottla_client::Result<Progress> {
     let bar = cx.progress("Moving", None);
-    let (mut interval, mut last_running, mut down) = (FIRST_INTERVAL, Instant::now(), Vec::new());
+    let mut interval = FIRST_INTERVAL;
+    let mut last_running = Instant::now();
+    let mut down = Vec::new();
     loop {
         let progress = Progress::read(admin, moves).await?;
         if progress.running > 0 {

@@ -156,7 +156,8 @@ fn moves_report(moves: &[Move]) -> Report {
 }
 
 async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
-    let (admin, moves) = (cx.admin().await?, running_moves(cx, &args.topics).await?);
+    let admin = cx.admin().await?;
+    let moves = running_moves(cx, &args.topics).await?;
     cx.print(&moves_report(&moves))?;
     let count = plural(moves.len(), "move");
     if !moves.is_empty() && args.confirm.ask(cx, format!("Cancel {count}, and discard what has been copied?"))? {
@@ -170,7 +171,8 @@ async fn cancel(args: CancelArgs, cx: &Context) -> Result<()> {
 
 /// Returns the running moves of the topics that the user named, or of all topics if there are no names.
 async fn running_moves(cx: &Context, topics: &[String]) -> Result<Vec<Move>> {
-    let (admin, selected) = (cx.admin().await?, partitions_of(cx, topics).await?);
+    let admin = cx.admin().await?;
+    let selected = partitions_of(cx, topics).await?;
     let mut moves = Move::list_running(&admin, &admin).await?;
     moves.retain(|it| selected.is_none() || topics.iter().any(|topic| **topic == *it.topic));
     Ok(moves)
@@ -187,7 +189,8 @@ async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<Top
 
 /// Reads the layout of `partitions`, or of all partitions if it is `None`. Fails if any of them is being reassigned.
 pub(crate) async fn read_layout(cx: &Context, partitions: Option<Vec<TopicPartition>>) -> Result<Layout> {
-    let (admin, _progress) = (cx.admin().await?, cx.progress("Planning", None));
+    let admin = cx.admin().await?;
+    let _progress = cx.progress("Planning", None);
     Ok(Layout::read(&admin, &admin, partitions).await?)
 }
 

@@ -110,7 +110,8 @@ impl Deliveries {
             Err(error) => {
                 self.totals.failed += 1;
                 if self.first_error.is_none() {
-                    let (location, bytes) = (oldest.location.clone(), oldest.bytes);
+                    let location = oldest.location.clone();
+                    let bytes = oldest.bytes;
                     self.first_error = Some(self.explain(error, &location, bytes));
                 }
             }

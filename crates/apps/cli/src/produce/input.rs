@@ -136,7 +136,8 @@ fn split(
     emit: &mut dyn FnMut(Chunk) -> io::Result<()>,
 ) -> io::Result<()> {
     let mut reader = BufReader::with_capacity(BUFFER_BYTES, source);
-    let (mut chunk, mut number) = (Chunk::default(), 0);
+    let mut chunk = Chunk::default();
+    let mut number = 0;
     while check_size(reader.by_ref().take(ENTRY_BYTES_MAX).read_until(delimiter, &mut chunk.bytes)?)? > 0 {
         chunk.bytes.pop_if(|last| *last == delimiter);
         number += 1;

@@ -82,11 +82,16 @@ impl Layout {
         parsed: &'a Parsed<'a>,
     ) -> Result<Record<'a>> {
         let mut record = Record::new(topic);
-        let (mut partition, mut timestamp) = (self.partition, self.timestamp);
+        let mut partition = self.partition;
+        let mut timestamp = self.timestamp;
         match parsed {
-            Parsed::Text { key, value } => (record.key, record.value) = (*key, *value),
+            Parsed::Text { key, value } => {
+                record.key = *key;
+                record.value = *value;
+            }
             Parsed::Json(json) => {
-                (record.key, record.value) = (json.key.as_deref(), json.value.as_deref());
+                record.key = json.key.as_deref();
+                record.value = json.value.as_deref();
                 let headers = json.headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() });
                 record.headers.extend(headers);
                 partition = partition.or(json.partition.filter(|_| !self.repartition));

@@ -101,7 +101,8 @@ pub(crate) async fn run(args: ProduceArgs, cx: &Context) -> Result<()> {
         producer.begin_transaction()?;
     }
 
-    let (interrupt, started_at) = (cx.catch_interrupt("some records may not have been delivered"), Instant::now());
+    let interrupt = cx.catch_interrupt("some records may not have been delivered");
+    let started_at = Instant::now();
     // Show no progress for interactive input, because it would overwrite what the user is typing.
     let progress = (!is_typed(&args)).then(|| cx.progress(&args.topic, input.size_bytes));
     let mut deliveries = Deliveries::new(&producer);
@@ -252,7 +253,8 @@ fn print_summary(topic: &str, totals: &Totals, acks: Acks, started_at: Instant, 
         let table = Table::new(["TOPIC", "RECORDS", "BYTES"], [row]);
         return cx.print(&Report::new("Produced", [Summary { topic, totals }]).table(table));
     }
-    let (records, size) = (plural(totals.records, "record"), format_bytes(totals.bytes));
+    let records = plural(totals.records, "record");
+    let size = format_bytes(totals.bytes);
     let elapsed = format_duration(started_at.elapsed());
     cx.note(match (totals.records, totals.last_partition, totals.last_offset) {
         _ if acks == Acks::None => format!("Sent {records} ({size}) to {topic}, without waiting for acknowledgements."),

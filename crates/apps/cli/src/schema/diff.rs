@@ -49,9 +49,12 @@ pub(super) async fn run(args: DiffArgs, registry: &mut Registry, cx: &Context) -
             (load(&previous, &args.options, registry).await?, first)
         }
     };
-    let (backward, forward) = (compare(&old, &new, Direction::Backward)?, compare(&old, &new, Direction::Forward)?);
-    let (is_backward, is_forward) = (backward.is_empty(), forward.is_empty());
-    let (diff, incompatibilities) = (line_diff(&old, &new), [backward, forward].concat());
+    let backward = compare(&old, &new, Direction::Backward)?;
+    let forward = compare(&old, &new, Direction::Forward)?;
+    let is_backward = backward.is_empty();
+    let is_forward = forward.is_empty();
+    let diff = line_diff(&old, &new);
+    let incompatibilities = [backward, forward].concat();
     let item = json!({
         "old": old.label,
         "new": new.label,

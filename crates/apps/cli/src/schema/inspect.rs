@@ -68,7 +68,8 @@ pub(super) async fn list(args: ListArgs, registry: &mut Registry, cx: &Context) 
         let rows = names.iter().map(|name| [Cell::from(&name.subject)]);
         return cx.print(&Report::new("Schema", None::<Item<'_>>).table(Table::new(["SUBJECT"], rows)));
     }
-    let (mut entries, progress) = (Vec::new(), cx.progress("Reading schemas", None));
+    let mut entries = Vec::new();
+    let progress = cx.progress("Reading schemas", None);
     // Fetch the versions one by one. `GET /schemas` would need only one request, but Confluent's registry silently
     // truncates its result.
     for name in &names {

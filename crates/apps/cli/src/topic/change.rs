@@ -78,7 +78,8 @@ pub(super) struct AddPartitionsArgs {
 }
 
 pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
-    let (admin, name) = (cx.admin().await?, &args.topic);
+    let admin = cx.admin().await?;
+    let name = &args.topic;
     let mut topic = args.settings.into_iter().fold(NewTopic::new(name), |topic, (key, value)| topic.config(key, value));
     topic = args.partitions.into_iter().fold(topic, NewTopic::partitions);
     topic = args.replication_factor.into_iter().fold(topic, NewTopic::replication_factor);
@@ -117,7 +118,8 @@ pub(super) async fn create(args: CreateArgs, cx: &Context) -> Result<()> {
 }
 
 pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
-    let ((responsive, forwarder), mut found) = (cx.responsive_admins().await?, Vec::new());
+    let (responsive, forwarder) = cx.responsive_admins().await?;
+    let mut found = Vec::new();
     for name in BTreeSet::from_iter(&args.topics) {
         match super::find_external(cx, name).await {
             Ok(topic) => found.push(topics::describe(&responsive, Some(&forwarder), topic).await),
@@ -130,7 +132,8 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
         }
     }
     let rows = found.iter().map(|it| {
-        let (offsets, size) = (it.offsets.map(Cell::count), it.size_bytes.map(Cell::bytes));
+        let offsets = it.offsets.map(Cell::count);
+        let size = it.size_bytes.map(Cell::bytes);
         [(*it.summary.name).into(), it.summary.partition_count.into(), offsets.into(), size.into()]
     });
     let table = Table::new(["TOPIC", "PARTITIONS", "OFFSETS", "SIZE"], rows);
@@ -143,7 +146,8 @@ pub(super) async fn delete(args: DeleteArgs, cx: &Context) -> Result<()> {
     if !args.confirm.ask(cx, format!("Permanently delete {} with all records?", abbreviate(&names)))? {
         return Ok(());
     }
-    let (admin, mut results) = (cx.admin().await?, Vec::new());
+    let admin = cx.admin().await?;
+    let mut results = Vec::new();
     for name in names {
         results.push((name, admin.delete_topic(name).await.inspect(|()| cx.note(format!("Deleted topic {name}.")))));
     }

@@ -123,7 +123,8 @@ async fn set_password(
     summary: String,
     cx: &Context,
 ) -> Result<()> {
-    let (name, mut mechanisms) = (&args.name, args.mechanism.clone());
+    let name = &args.name;
+    let mut mechanisms = args.mechanism.clone();
     if mechanisms.is_empty() {
         mechanisms.extend(defaults.iter().map(|(mechanism, _)| *mechanism));
     }
@@ -147,7 +148,8 @@ async fn delete(name: &str, confirm: Confirm, cx: &Context) -> Result<()> {
     let principal = Principal::user(name);
     let acls = crate::acl::load(cx, Some(&principal)).await.unwrap_or_default();
     let remaining = (!acls.is_empty()).then(|| {
-        let (count, flag) = (plural(acls.len(), "ACL"), shell_flag("principal", principal.as_str()));
+        let count = plural(acls.len(), "ACL");
+        let flag = shell_flag("principal", principal.as_str());
         format!("a new user with this name would inherit {count}; to remove them: ottla acl remove {flag}")
     });
     cx.print(&report(std::slice::from_ref(&user)).with_warnings(remaining))?;

@@ -121,7 +121,8 @@ impl Change for CreateAcl {
 
     async fn run(self, user: &User, mode: Mode) -> Result<()> {
         let Self(ParsedAcl(acl)) = self;
-        let (kind, operation) = (acl.resource_type, acl.operation);
+        let kind = acl.resource_type;
+        let operation = acl.operation;
         acls::parse_host(&acl.host).map_err(|why| ApiError::invalid(format!("invalid host: {why}")))?;
         if operation != Operation::All && !kind.operations().contains(&operation) {
             return Err(ApiError::invalid(format!("the operation {operation} does not apply to a {kind}")));

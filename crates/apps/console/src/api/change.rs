@@ -82,17 +82,20 @@ pub(super) struct Outcome<T> {
 pub(super) async fn execute<C: Change>(user: User, options: Options, change: C) -> Result<Outcome<C::Output>> {
     user.require_changes()?;
     let user = user.with_own_connections().await?;
-    let (command, permission) = (change.command_line(&user), change.permission());
+    let command = change.command_line(&user);
+    let permission = change.permission();
     let confirm = change.confirmation().map(str::to_owned);
     if options.dry_run {
         let (result, outage) = join(preview(&user, change), Box::pin(outage(&user))).await;
-        let (result, warnings) = (result.needs(&permission)?, Vec::from_iter(outage));
+        let result = result.needs(&permission)?;
+        let warnings = Vec::from_iter(outage);
         return Ok(Outcome { command, confirm, applied: false, warnings, result });
     }
     if let Some(name) = confirm.as_ref().filter(|_| confirm != options.confirm) {
         return Err(ApiError::new(Code::ConfirmationRequired, format!("confirm this change with the name \"{name}\"")));
     }
-    let (user, audited) = (user.applying(), change.audited());
+    let user = user.applying();
+    let audited = change.audited();
     let result = Box::pin(change.run(&user, Mode::Apply)).await.needs(&permission);
     audit(&user, &audited, result.as_ref().err().map(|error| error.code));
     Ok(Outcome { command, confirm, applied: true, warnings: Vec::new(), result: result? })
@@ -120,7 +123,8 @@ async fn outage(user: &User) -> Option<String> {
 fn audit(user: &User, command: &Command, error: Option<Code>) {
     let principal = user.principal().cloned().unwrap_or_else(Principal::anonymous);
     let command: String = command.render("").chars().take(MAX_AUDITED_CHARS).collect();
-    let (principal, host) = (principal.as_str(), user.address);
+    let principal = principal.as_str();
+    let host = user.address;
     match error {
         None => tracing::info!(target: AUDIT_TARGET, principal, %host, command, "console change applied"),
         Some(error) => tracing::warn!(target: AUDIT_TARGET, principal, %host, command, ?error, "console change failed"),

@@ -49,7 +49,8 @@ struct Config {
 }
 
 async fn list(user: User, resource: Resource) -> Result<List<Config>> {
-    let (permission, resource) = (resource.permission("DESCRIBE_CONFIGS"), resource.parse()?);
+    let permission = resource.permission("DESCRIBE_CONFIGS");
+    let resource = resource.parse()?;
     require_running(&user, &resource).await?;
     let entries = user.admin().describe_configs([resource.clone()]).await.remove(&resource);
     let entries = entries.ok_or_else(|| ApiError::new(Code::Failed, format!("the response omits {resource}")))?;
@@ -171,11 +172,13 @@ impl Change for AlterConfigs {
         if self.changes.is_empty() {
             return Err(ApiError::invalid("name at least one config"));
         }
-        let (resource, names) = (self.resource.parse()?, Vec::from_iter(self.changes.keys().cloned()));
+        let resource = self.resource.parse()?;
+        let names = Vec::from_iter(self.changes.keys().cloned());
         require_running(user, &resource).await?;
         let entries =
             user.admin().describe_named_configs([resource.clone()], &names).await.remove(&resource).transpose()?;
-        let (mut values, mut changes) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut changes = Vec::new();
         for (name, value) in self.changes {
             // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would
             // silently have no effect.

@@ -26,7 +26,8 @@ pub(super) fn check_host(node: &NodeView, sender: &Client) -> Result<()> {
         return Ok(());
     }
     let acls = sender.acls().ok_or_else(|| ApiError::new(Code::Unavailable, "the node has stopped"))?;
-    let (principal, address) = (sender.principal().as_str(), sender.address());
+    let principal = sender.principal().as_str();
+    let address = sender.address();
     if acls.applying_to(principal).any(|(acl, host)| favours_other_hosts(acl, host, address)) {
         let message = format!("host-based ACLs restrict {principal} at {address}, and this console cannot apply them");
         return Err(ApiError::new(Code::Forbidden, message).hint(OWN_CONSOLE_HINT));

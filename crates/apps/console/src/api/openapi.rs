@@ -70,7 +70,8 @@ impl Operation {
         if let Some(body) = self.body {
             let mut schema = body(requests).to_value();
             if let Some((bodies, commands)) = self.examples.map(|examples| examples()) {
-                (schema["examples"], operation["x-commands"]) = (bodies.into(), commands.into());
+                schema["examples"] = bodies.into();
+                operation["x-commands"] = commands.into();
             }
             operation["requestBody"] = json!({ "required": true, "content": { JSON: { "schema": schema } } });
             parameters.push(json!({ "$ref": "#/components/parameters/Csrf" }));
@@ -85,7 +86,8 @@ pub(super) fn document<'a>(operations: impl Iterator<Item = &'a Operation>) -> V
     // Inline the request schemas, because the same type can have different schemas in requests and in responses: a
     // request may omit a field that a response sets to null.
     let mut requests = settings.clone().with(|it| it.inline_subschemas = true).into_generator();
-    let (mut responses, mut paths) = (settings.for_serialize().into_generator(), json!({}));
+    let mut responses = settings.for_serialize().into_generator();
+    let mut paths = json!({});
     for it in operations {
         let method = if it.has_body() { "post" } else { "get" };
         paths[format!("/{}", it.path)][method] = it.describe(&mut requests, &mut responses);

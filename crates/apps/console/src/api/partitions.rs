@@ -86,7 +86,9 @@ impl Change for Balance {
         if mode == Mode::Apply {
             all_succeeded(plan.start(user.admin()).await)?;
         }
-        let (move_count, new_replicas, copy_bytes) = (plan.moves.len(), plan.new_replicas(), plan.copy_bytes());
+        let move_count = plan.moves.len();
+        let new_replicas = plan.new_replicas();
+        let copy_bytes = plan.copy_bytes();
         Ok(BalancePlan { move_count, new_replicas, copy_bytes, brokers: plan.brokers })
     }
 }

@@ -141,7 +141,8 @@ impl Routes {
 }
 
 async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<Response> {
-    let (runtime, is_safe) = (api.runtime.handle()?, request.method().is_safe());
+    let runtime = api.runtime.handle()?;
+    let is_safe = request.method().is_safe();
     let work = handle(api, handler, request).in_current_span();
     let result = if is_safe {
         // Spawn into a `JoinSet`, so that dropping this future cancels the task.
@@ -159,7 +160,8 @@ async fn dispatch(api: Arc<Api>, handler: Handler, request: Request) -> Result<R
 async fn handle(api: Arc<Api>, handler: Handler, request: Request) -> Result<Response> {
     let (head, body) = request.into_parts();
     policy::check_origin(&head.headers)?;
-    let (user, query) = (User::identify(Arc::clone(&api), &head)?, head.uri.query().unwrap_or_default().to_owned());
+    let user = User::identify(Arc::clone(&api), &head)?;
+    let query = head.uri.query().unwrap_or_default().to_owned();
     if head.method.is_safe() {
         return handler(user, &query, &[])?.await;
     }

@@ -26,7 +26,8 @@ impl HandlerRuntime {
         let runtime = Builder::new_multi_thread().worker_threads(1).thread_name("ottla-console").enable_all().build();
         let runtime = runtime
             .map_err(|error| ApiError::new(Code::Failed, format!("cannot start the console's thread: {error}")))?;
-        let (handle, guard) = (runtime.handle().clone(), StopOnDrop(Some(runtime)));
+        let handle = runtime.handle().clone();
+        let guard = StopOnDrop(Some(runtime));
         tokio::spawn(async move {
             let _guard = guard;
             std::future::pending::<()>().await;
@@ -49,7 +50,8 @@ mod tests {
 
     #[test]
     fn handlers_run_on_their_own_thread_until_the_node_stops() {
-        let (node, handlers) = (Builder::new_current_thread().build().unwrap(), HandlerRuntime::default());
+        let node = Builder::new_current_thread().build().unwrap();
+        let handlers = HandlerRuntime::default();
         let (sender, receiver) = std::sync::mpsc::channel();
         node.block_on(async { handlers.handle() }).ok().unwrap().spawn(async move {
             sender.send(std::thread::current()).unwrap();

@@ -116,7 +116,8 @@ async fn schema(user: User, VersionQuery { subject, version }: VersionQuery) -> 
 
 async fn diff(user: User, DiffQuery { subject, from, to }: DiffQuery) -> Result<SchemaDiff> {
     let load = |version| schema(user.clone(), VersionQuery { subject: subject.clone(), version: Some(version) });
-    let (old, new) = (load(from).await?.text, load(to).await?.text);
+    let old = load(from).await?.text;
+    let new = load(to).await?.text;
     let lines = tokio::task::spawn_blocking(move || all_lines(&old, &new)).await;
     Ok(SchemaDiff { lines: lines.map_err(|error| ApiError::new(Code::Unavailable, error.to_string()))? })
 }

@@ -112,8 +112,10 @@ mod tests {
 
     #[tokio::test]
     async fn least_recently_used_session_is_closed() {
-        let (sessions, address) = (Sessions::default(), "127.0.0.1:1");
-        let (admin, producer) = (Builder::new(address), Builder::new(address));
+        let sessions = Sessions::default();
+        let address = "127.0.0.1:1";
+        let admin = Builder::new(address);
+        let producer = Builder::new(address);
         let clients = Clients { admin, producer, bootstrap: String::new(), flags: String::new() };
         let open = |user: usize| {
             Arc::downgrade(

@@ -55,8 +55,8 @@ pub(super) fn routes(routes: &mut Routes) {
 }
 
 async fn list(user: User, _: NoQuery) -> Result<Transactions> {
-    let (admin, metadata) =
-        (&user.admin().limited_to(ottla_operations::DETAIL_TIMEOUT), user.admin().metadata().await?);
+    let admin = &user.admin().limited_to(ottla_operations::DETAIL_TIMEOUT);
+    let metadata = user.admin().metadata().await?;
     let online = Vec::from_iter(metadata.partitions().filter(|(_, it)| it.leader.is_some()).map(|(name, _)| name));
     let offline = metadata.partitions().count() - online.len();
     let (listed, open) = try_join(transactions::list(admin), transactions::find_open(admin, online)).await?;

@@ -59,7 +59,8 @@ impl User {
         } else {
             AnonymousAccess::Write
         };
-        let (admin, forwarder) = (session.admin.clone(), session.controller_admin.clone());
+        let admin = session.admin.clone();
+        let forwarder = session.controller_admin.clone();
         Ok(Self { api, session, address, sender, access, admin, forwarder, probe: None, is_applying: false })
     }
 

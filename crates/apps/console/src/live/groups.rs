@@ -19,7 +19,9 @@ const MAX_GROUP_ROWS: usize = 20_000;
 /// Returns one entry per group and consumed topic, and the number of omitted groups.
 pub(super) fn groups(snapshot: &ClusterSnapshot) -> (Vec<Group>, usize) {
     let all = snapshot.lag.as_ref().map_or(&[][..], |measurement| &measurement.groups);
-    let (mut shown, mut omitted, mut rows_left) = (Vec::new(), all.len().saturating_sub(MAX_GROUPS), MAX_GROUP_ROWS);
+    let mut shown = Vec::new();
+    let mut omitted = all.len().saturating_sub(MAX_GROUPS);
+    let mut rows_left = MAX_GROUP_ROWS;
     for lag in all.iter().take(MAX_GROUPS) {
         let subscribed = lag.group.members.iter().flat_map(|member| &member.subscription);
         let consumed: BTreeSet<_> = lag.partitions.iter().map(|it| &it.partition.topic).chain(subscribed).collect();

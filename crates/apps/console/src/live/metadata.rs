@@ -126,7 +126,10 @@ impl ShownTopic {
 impl Health {
     fn count(&mut self, partition: &Partition, min_isr: u32) {
         let Partition { leader, isr, replicas, adding, .. } = partition;
-        let (has_leader, replicas, adding, in_sync) = (leader.is_some(), replicas.len(), adding.len(), isr.len());
+        let has_leader = leader.is_some();
+        let replicas = replicas.len();
+        let adding = adding.len();
+        let in_sync = isr.len();
         let replication = Replication { has_leader, replicas, adding, in_sync };
         self.offline += usize::from(!has_leader);
         self.under_replicated += usize::from(replication.is_under_replicated());

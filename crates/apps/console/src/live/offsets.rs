@@ -67,7 +67,8 @@ pub(super) async fn query(
     let ends = list(connection, &led, DEBUGGING_REPLICA_ID, OffsetSpec::Latest).await?;
     let sampled_at = Instant::now();
     let complete = ends.into_iter().filter_map(|(it, log_end)| {
-        let (log_start, high_watermark) = (*starts.get(&it)?, *watermarks.get(&it)?);
+        let log_start = *starts.get(&it)?;
+        let high_watermark = *watermarks.get(&it)?;
         let offsets = Offsets { log_start, high_watermark, log_end, rate: None, is_current: true, sampled_at };
         Some(((metadata.topic_id(&it.topic)?, it.partition.get()), offsets))
     });

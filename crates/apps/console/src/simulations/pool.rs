@@ -100,7 +100,8 @@ mod tests {
 
     #[test]
     fn the_owner_with_the_most_simulations_loses_its_least_recently_used_one() {
-        let (pool, signals) = (SimulationPool::default(), [(); 4].map(|()| Arc::new(Notify::new())));
+        let pool = SimulationPool::default();
+        let signals = [(); 4].map(|()| Arc::new(Notify::new()));
         let owners = [1, 2, 2, 2].map(|host| Some(Owner::at([10, 0, 0, host].into())));
         pool.open.lock().extend(owners.into_iter().zip(signals.clone()));
         let victims = std::iter::from_fn(|| pool.take_victim());

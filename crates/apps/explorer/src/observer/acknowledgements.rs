@@ -81,7 +81,8 @@ impl Observer {
             }
         }
         for mut batch in std::mem::take(&mut self.acknowledgements.in_flight) {
-            let (state, broker) = (recording.state(), Id::Broker(batch.broker));
+            let state = recording.state();
+            let broker = Id::Broker(batch.broker);
             let delays_delivery = |fault| matches!(fault, Fault::Freeze | Fault::Cut | Fault::Deaf);
             if state.broker(batch.broker).is_some_and(|it| it.is_running)
                 && state.faults_between(&batch.producer, &broker).any(|(_, it)| delays_delivery(it.fault))

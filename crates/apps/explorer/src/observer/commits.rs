@@ -21,7 +21,8 @@ impl Commits {
     /// Handles a batch that a broker appended to `__consumer_offsets`.
     pub(super) fn on_append(&mut self, broker: i32, batch: &PendingBatch, state: &State) {
         let records = records_of(batch, |log_offset, record| {
-            let (key, value) = (Bytes::copy_from_slice(record.key?), record.value.map(Bytes::copy_from_slice));
+            let key = Bytes::copy_from_slice(record.key?);
+            let value = record.value.map(Bytes::copy_from_slice);
             Some((log_offset, GroupRecord::from_key_value(key, value).ok()??))
         });
         for (log_offset, record) in records.into_iter().flatten() {

@@ -12,7 +12,8 @@ use crate::recording::Recording;
 impl Observer {
     /// Handles injected corruption, of which the broker is not yet aware.
     pub(crate) fn on_corrupted(&self, part: Part, broker: i32, offsets: Range<Offset>, recording: &mut Recording) {
-        let (from, to) = (offsets.start.get(), offsets.end.get());
+        let from = offsets.start.get();
+        let to = offsets.end.get();
         let recs = self.logs.recs(&part, broker, from..to);
         recording.record_about(Id::Broker(broker), &recs, Detail::Corrupted { part, broker, from, to });
     }
@@ -27,7 +28,8 @@ impl Observer {
     ) -> Option<()> {
         use DamageChange::{Found, Repaired, Unrepairable};
         let (Found { offsets, .. } | Repaired { offsets, .. } | Unrepairable { offsets }) = change else { return None };
-        let (from, to) = (offsets.start.get(), offsets.end.get());
+        let from = offsets.start.get();
+        let to = offsets.end.get();
         let recs = self.logs.recs(&part, broker, from..to);
         let detail = match change {
             Found { .. } => Detail::DamageFound { part, broker, from, to },

@@ -41,7 +41,8 @@ impl Observer {
 
     /// Handles a flush of a log up to offset `to` (exclusive).
     pub(crate) fn on_flush(&self, broker: i32, log: LogId, to: Offset, recording: &mut Recording) -> Option<()> {
-        let (part, to) = (self.part_of(log)?, to.get());
+        let part = self.part_of(log)?;
+        let to = to.get();
         let from = recording.state().partition(&part)?.replica(broker)?.flushed.filter(|from| *from < to)?;
         let recs = self.logs.recs(&part, broker, from..to);
         recording.record_about(Id::Broker(broker), &recs, Detail::Flushed { part, broker, to });

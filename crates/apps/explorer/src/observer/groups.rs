@@ -46,7 +46,8 @@ impl Observer {
         let Fields { member_id, reason, generation, is_empty } = Fields::of(kind);
         // An isolated former coordinator keeps managing its groups. Ignore its events.
         let known = recording.state().group(id).filter(|it| it.coordinator.map(Id::Broker).as_ref() == Some(&node))?;
-        let (generation, session_us) = (generation.unwrap_or(known.generation), known.session_us);
+        let generation = generation.unwrap_or(known.generation);
+        let session_us = known.session_us;
         let state = |classic, consumer| {
             let state = if matches!(change, GroupChange::Classic(_)) { classic } else { consumer };
             Detail::GroupState { group: id.clone(), state, generation }
@@ -90,7 +91,9 @@ impl Observer {
 pub(crate) fn finish_rebalance(id: &Name, recording: &mut Recording) -> Option<()> {
     let group = recording.state().group(id).filter(|group| is_converged(group))?;
     let rebalance = group.rebalance.as_ref().filter(|it| it.ended_us.is_none())?;
-    let (generation, moved, paused_us) = (group.generation, rebalance.moved.clone(), rebalance.paused_us);
+    let generation = group.generation;
+    let moved = rebalance.moved.clone();
+    let paused_us = rebalance.paused_us;
     recording
         .record(Id::Group(id.clone()), Detail::RebalanceFinished { group: id.clone(), generation, moved, paused_us });
     Some(())

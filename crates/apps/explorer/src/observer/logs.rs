@@ -90,7 +90,8 @@ impl Observer {
     /// Handles a batch that a broker appended. The first broker to store the batch at this offset and epoch is the
     /// leader. Brokers that store it later are followers.
     pub(super) fn store(&mut self, part: Part, broker: i32, batch: &PendingBatch, recording: &mut Recording) {
-        let (base, epoch) = (batch.base_offset.get(), batch.leader_epoch.get());
+        let base = batch.base_offset.get();
+        let epoch = batch.leader_epoch.get();
         let leo = base + i64::from(batch.summary.offset_count);
         let txn_pid = batch.summary.producer.filter(|_| batch.summary.is_transactional).map(|it| it.id.get());
         if let Some(pid) = txn_pid.filter(|_| batch.summary.is_control && batch.summary.record_count > 0) {
@@ -121,7 +122,8 @@ impl Observer {
     }
 
     fn store_marker(&mut self, part: Part, broker: i32, pid: i64, batch: &PendingBatch, recording: &mut Recording) {
-        let (offset, epoch) = (batch.base_offset.get(), batch.leader_epoch.get());
+        let offset = batch.base_offset.get();
+        let epoch = batch.leader_epoch.get();
         let results = records_of(batch, |_, record| TransactionResult::of_marker(ControlType::from_key(record.key?)?));
         let is_commit = results == [Some(TransactionResult::Commit)];
         let is_leader = self.logs.markers.insert((part.clone(), offset, epoch));
@@ -144,7 +146,8 @@ impl Observer {
         let cells = self.logs.of(&part, broker);
         let removed: Vec<Cell> = cells.extract_if(.., |cell| is_removed(cell.offset)).collect();
         let recs: Vec<Rec> = removed.iter().filter_map(|cell| cell.rec).collect();
-        let (tail, offsets) = (projection::tail(cells), removed.iter().map(|cell| cell.offset).collect());
+        let tail = projection::tail(cells);
+        let offsets = removed.iter().map(|cell| cell.offset).collect();
         recording.record_about(Id::Broker(broker), &recs, Detail::Compacted { part, broker, to, tail, offsets });
     }
 

@@ -36,7 +36,10 @@ impl Observer {
         for topic in image.topics.iter() {
             let leaders = || topic.partitions.iter().map(|it| it.leader.map(NodeId::get)).collect();
             match &*topic.name {
-                OFFSETS_TOPIC => (self.offsets_topic, self.coordinators) = (Some(topic.id), leaders()),
+                OFFSETS_TOPIC => {
+                    self.offsets_topic = Some(topic.id);
+                    self.coordinators = leaders();
+                }
                 TRANSACTION_TOPIC => self.transaction_coordinators = leaders(),
                 SHARE_STATE_TOPIC => {}
                 SCHEMAS_TOPIC => self.read_schemas_topic(topic, recording),
@@ -88,13 +91,15 @@ impl Observer {
         let config: &Config = image.configs.get(&ConfigResource::topic(&topic.name));
         if recording.state().topic(&topic.name).is_none_or(|known| known.config != *config) {
             let min_isr = config.get("min.insync.replicas").and_then(|it| it.trim().parse().ok()).unwrap_or(1);
-            let (topic, config) = (topic.name.clone(), config.clone());
+            let topic = topic.name.clone();
+            let config = config.clone();
             record_decision(Detail::TopicConfigured { topic, min_isr, lag_max_us: self.lag_max_us, config }, recording);
         }
         for (id, now) in topic.iter() {
             let part = Part::of(&topic.name, id.get());
             let Some(before) = recording.state().partition(&part) else {
-                let (replicas, isr) = (raw_node_ids(&now.replicas), raw_node_ids(&now.isr));
+                let replicas = raw_node_ids(&now.replicas);
+                let isr = raw_node_ids(&now.isr);
                 record_decision(
                     Detail::PartitionCreated { part, replicas, leader: now.leader.map(NodeId::get), isr },
                     recording,
@@ -112,8 +117,10 @@ impl Observer {
 }
 
 fn changes(part: &Part, before: &Partition, now: &metadata::Partition) -> Vec<Detail> {
-    let (leader, epoch) = (now.leader.map(NodeId::get), now.leader_epoch.get());
-    let (isr, elr) = (raw_node_ids(&now.isr), raw_node_ids(&now.eligible_leader_replicas));
+    let leader = now.leader.map(NodeId::get);
+    let epoch = now.leader_epoch.get();
+    let isr = raw_node_ids(&now.isr);
+    let elr = raw_node_ids(&now.eligible_leader_replicas);
     let [replicas, adding, removing] = [&now.replicas, &now.adding, &now.removing].map(|it| raw_node_ids(it));
     let is_reassigned = !before.replicas.iter().map(|it| &it.id).eq(&replicas)
         || (&before.adding, &before.removing) != (&adding, &removing);

@@ -97,12 +97,14 @@ impl Observer {
                 self.on_damage(self.user_partition(part)?, broker, change, recording)?;
             }
             EventKind::ProducerAcked { part, base_offset, is_duplicate: true, .. } => {
-                let (part, base) = (self.user_partition(part)?, base_offset.get());
+                let part = self.user_partition(part)?;
+                let base = base_offset.get();
                 let recs = batch_containing(self.logs.at(&part, broker, base)?.rec?, recording)?;
                 recording.record_about(node, &recs, Detail::Deduplicated { part, broker, base });
             }
             EventKind::OffsetCommitted { group, part, offset } => {
-                let (part, offset) = (self.user_partition(part)?, offset.get());
+                let part = self.user_partition(part)?;
+                let offset = offset.get();
                 let recs = self.committed_by(group, &part, offset, recording.state());
                 let log_offset = self.commits.on_commit_stored(broker, group, part.partition, offset);
                 let detail = Detail::CommitStored { group: group.clone(), part, offset, log_offset };
@@ -111,7 +113,8 @@ impl Observer {
             EventKind::Group { group, change } => self.on_group_event(node, group, change, &event.kind, recording)?,
             EventKind::Transaction { id, change } => {
                 let known = recording.state().transaction(id)?;
-                let (id, timeout_us) = (known.id.clone(), known.timeout_us);
+                let id = known.id.clone();
+                let timeout_us = known.timeout_us;
                 let detail = match change {
                     TransactionChange::State { state, producer } => Detail::TxnState {
                         id,
@@ -141,7 +144,8 @@ impl Observer {
             let Some((report, clock_origin)) = self.leader_report(&part, leader, sim) else { continue };
             self.advance_high_watermark(part.clone(), leader, report.high_watermark, sim, recording);
             for (follower, at) in report.caught_up {
-                let (broker, at_us) = (follower.get(), (clock_origin + at.as_micros()).saturating_sub(started_at));
+                let broker = follower.get();
+                let at_us = (clock_origin + at.as_micros()).saturating_sub(started_at);
                 let known = recording.state().partition(&part).and_then(|it| it.replica(broker)?.caught_up_us);
                 if known != Some(at_us) {
                     recording.record(Id::Broker(leader), Detail::CaughtUp { part: part.clone(), broker, at_us });
@@ -168,7 +172,8 @@ impl Observer {
         recording: &mut Recording,
     ) {
         let Some(known) = recording.state().partition(&part).filter(|it| it.leader == Some(broker)) else { return };
-        let (from, to) = (known.hw, to.get().min(known.leo).max(known.hw));
+        let from = known.hw;
+        let to = to.get().min(known.leo).max(known.hw);
         let lso = match self.leader_report(&part, broker, sim) {
             // No transaction is open. Never lower the last stable offset, even if a new leader's high watermark still
             // lags. Otherwise the page would appear to show an open transaction.

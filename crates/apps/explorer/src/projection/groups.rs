@@ -18,7 +18,10 @@ use crate::contract::{
 
 pub(super) fn apply(state: &mut State, event: &Event) {
     match &event.detail {
-        RunBegan {} => state.groups.iter_mut().for_each(|group| (group.rebalances, group.rebalance) = (0, None)),
+        RunBegan {} => state.groups.iter_mut().for_each(|group| {
+            group.rebalances = 0;
+            group.rebalance = None;
+        }),
         GroupConfigured { spec, .. } if state.group(&spec.id).is_none() => {
             state.groups.push(Group { id: spec.id.clone(), state: "Empty".to_owned(), ..Group::default() });
         }
@@ -47,15 +50,23 @@ pub(super) fn apply(state: &mut State, event: &Event) {
 fn apply_to_group(group: &mut Group, event: &Event) {
     match &event.detail {
         GroupConfigured { spec, offsets_partition, session_us } => {
-            (group.topic, group.config, group.is_static) = (spec.topic.clone(), spec.config.clone(), spec.is_static);
-            (group.is_share, group.process_us) = (spec.is_share, Some(spec.process_us));
+            group.topic = spec.topic.clone();
+            group.config = spec.config.clone();
+            group.is_static = spec.is_static;
+            group.is_share = spec.is_share;
+            group.process_us = Some(spec.process_us);
             group.commit = Some(spec.commit).filter(|_| !spec.is_share);
-            (group.is_idempotent, group.role, group.external) = (spec.is_idempotent, spec.role, spec.external.clone());
+            group.is_idempotent = spec.is_idempotent;
+            group.role = spec.role;
+            group.external = spec.external.clone();
             group.output = spec.output.as_ref().map(|output| output.topic.clone());
-            (group.is_transactional, group.commit_interval_us) = (spec.is_transactional, spec.commit_interval_us);
-            (group.schema, group.on_error, group.dead_letters) =
-                (spec.schema, spec.on_error, spec.dead_letters.clone());
-            (group.offsets_partition, group.session_us) = (*offsets_partition, *session_us);
+            group.is_transactional = spec.is_transactional;
+            group.commit_interval_us = spec.commit_interval_us;
+            group.schema = spec.schema;
+            group.on_error = spec.on_error;
+            group.dead_letters = spec.dead_letters.clone();
+            group.offsets_partition = *offsets_partition;
+            group.session_us = *session_us;
         }
         CoordinatorMoved { to, .. } => {
             group.coordinator = *to;
@@ -64,7 +75,10 @@ fn apply_to_group(group: &mut Group, event: &Event) {
                 group.members.iter_mut().filter(|it| it.state == MemberState::Idle || !it.assigned.is_empty());
             members.filter(|_| to.is_some()).for_each(|it| it.last_heartbeat_us = Some(event.t_us));
         }
-        GroupState { state, generation, .. } => (group.state, group.generation) = ((*state).to_owned(), *generation),
+        GroupState { state, generation, .. } => {
+            group.state = (*state).to_owned();
+            group.generation = *generation;
+        }
         // A cooperative rebalance takes two generations but is counted once.
         RebalanceStarted { reason, .. } if group.rebalance.as_ref().is_none_or(|last| last.ended_us.is_some()) => {
             group.rebalances += 1;
@@ -120,7 +134,8 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
         ShareSampled { part, start, locks, .. } => {
             let at = group.offset_mut(part.partition)?;
             at.accepted.retain(|offset| offset >= start);
-            (at.committed, at.locks) = (Some(*start), locks.clone());
+            at.committed = Some(*start);
+            at.locks = locks.clone();
         }
         Acknowledged { part, offset, code: None, .. } => {
             let at = group.offset_mut(part.partition)?;
@@ -137,18 +152,22 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
                 let start = at.redelivered.filter(|last| last.to == *offset).map_or(*offset, |last| last.from);
                 at.redelivered = Some(OffsetRange { from: start, to: at.delivered_to.clamp(*offset + 1, *next) });
             }
-            (at.from, at.position, at.delivered_to) = (Some(*from), Some(*next), at.delivered_to.max(*next));
+            at.from = Some(*from);
+            at.position = Some(*next);
+            at.delivered_to = at.delivered_to.max(*next);
         }
         Advanced { part, next, .. } => group.offset_mut(part.partition)?.position = Some(*next),
         Poisoned { part, offset, .. } => group.offset_mut(part.partition)?.poisoned = Some(*offset),
         Processed { part, offset, .. } => group.offset_mut(part.partition)?.last_processed = Some(*offset),
         CommitRequested { member, part, offset, is_transactional: true, .. } => {
             let at = group.offset_mut(part.partition)?;
-            (at.pending, at.pending_by) = (Some(*offset), Some(member.clone()));
+            at.pending = Some(*offset);
+            at.pending_by = Some(member.clone());
         }
         CommitStored { part, offset, .. } => {
             let at = group.offset_mut(part.partition)?;
-            (at.committed, at.pending) = (Some(*offset), at.pending.filter(|pending| pending != offset));
+            at.committed = Some(*offset);
+            at.pending = at.pending.filter(|pending| pending != offset);
         }
         _ => {}
     }
@@ -156,15 +175,20 @@ fn apply_to_offsets(group: &mut Group, event: &Event) -> Option<()> {
 }
 
 fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
-    let (t_us, is_share) = (event.t_us, group.is_share);
+    let t_us = event.t_us;
+    let is_share = group.is_share;
     let member = group.member_mut(id)?;
     match &event.detail {
         HeartbeatReceived { .. } => member.last_heartbeat_us = Some(t_us),
-        Processed { .. } => (member.processed, member.error) = (member.processed + 1, None),
+        Processed { .. } => {
+            member.processed = member.processed + 1;
+            member.error = None;
+        }
         Poisoned { policy, .. } => member.error = (*policy == ErrorPolicy::Crash).then_some("DESERIALIZATION_ERROR"),
         SchemaUnavailable {} => member.error = Some("REGISTRY_UNAVAILABLE"),
         MemberJoined { .. } if matches!(member.state, MemberState::Out | MemberState::Joining) => {
-            (member.state, member.last_heartbeat_us) = (MemberState::Joining, Some(t_us));
+            member.state = MemberState::Joining;
+            member.last_heartbeat_us = Some(t_us);
         }
         ConsumerStarted { .. } => {
             member.state = MemberState::Joining;
@@ -206,7 +230,8 @@ fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
 fn assign(group: &mut Group, to: &Name, partitions: &[i32], t_us: u64) {
     for at in group.offsets.iter_mut().filter(|at| partitions.contains(&at.id)) {
         at.owner = Some(to.clone());
-        let (from, unread_since) = (at.last_owner.replace(to.clone()), at.unread_since_us.take());
+        let from = at.last_owner.replace(to.clone());
+        let unread_since = at.unread_since_us.take();
         if let Some(rebalance) = group.rebalance.as_mut().filter(|last| last.ended_us.is_none()) {
             rebalance.paused_us += unread_since.map_or(0, |since| t_us - since);
             if from.as_ref() != Some(to) {
@@ -233,7 +258,8 @@ fn release(group: &mut Group, member: &Name, t_us: u64, is_released: impl Fn(i32
 }
 
 fn stop_reading(at: &mut GroupOffset, t_us: u64) {
-    (at.position, at.from) = (None, None);
+    at.position = None;
+    at.from = None;
     at.unread_since_us.get_or_insert(t_us);
 }
 

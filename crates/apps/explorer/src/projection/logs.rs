@@ -13,7 +13,9 @@ pub(super) fn apply(state: &mut State, event: &Event, cell_of: impl Fn(Rec) -> C
                 state.topics.push(Topic { id: topic.clone(), ..Topic::default() });
             }
             let topic = state.topic_mut(topic)?;
-            (topic.min_isr, topic.lag_max_us, topic.config) = (*min_isr, *lag_max_us, config.clone());
+            topic.min_isr = *min_isr;
+            topic.lag_max_us = *lag_max_us;
+            topic.config = config.clone();
         }
         PartitionCreated { part, replicas, leader, isr } => {
             let topic = state.topic_mut(&part.topic)?;
@@ -66,22 +68,30 @@ fn assign(partition: &mut Partition, replicas: &[i32], adding: &[i32], removing:
     logs.append(&mut partition.replicas);
     let take = |id: &i32| logs.extract_if(.., |log| log.id == *id).next().unwrap_or_else(|| empty_replica(*id));
     partition.replicas = replicas.iter().map(take).collect();
-    (partition.adding, partition.removing) = (adding.to_vec(), removing.to_vec());
+    partition.adding = adding.to_vec();
+    partition.removing = removing.to_vec();
 }
 
 fn apply_to_partition(partition: &mut Partition, event: &Event) {
     match &event.detail {
         LeaderElected { to, epoch, .. } => {
-            (partition.leader, partition.epoch) = (Some(*to), *epoch);
+            partition.leader = Some(*to);
+            partition.epoch = *epoch;
             let shared_end = partition.replica_mut(*to).and_then(|leader| leader.diverges_at.take().or(leader.leo));
             for replica in partition.replicas.iter_mut().filter(|it| it.id != *to && it.leo > shared_end) {
                 replica.diverges_at = replica.diverges_at.into_iter().chain(shared_end).min();
             }
         }
-        PartitionOffline { epoch, .. } => (partition.leader, partition.epoch) = (None, *epoch),
+        PartitionOffline { epoch, .. } => {
+            partition.leader = None;
+            partition.epoch = *epoch;
+        }
         IsrShrunk { isr, .. } | IsrExpanded { isr, .. } => partition.isr.clone_from(isr),
         ElrChanged { elr, .. } => partition.elr.clone_from(elr),
-        HighWatermarkAdvanced { to, lso, .. } => (partition.hw, partition.lso) = (*to, *lso),
+        HighWatermarkAdvanced { to, lso, .. } => {
+            partition.hw = *to;
+            partition.lso = *lso;
+        }
         Appended { top_key, .. } => partition.top_key.clone_from(top_key),
         Lost { acked: true, cells, .. } => extend_tail(&mut partition.lost, cells.iter().cloned()),
         // Keep the partition's offsets when a disk loses data. The next leader starts from the same high watermark.
@@ -91,8 +101,11 @@ fn apply_to_partition(partition: &mut Partition, event: &Event) {
     }
     if let Some(&Replica { start, leo: Some(leo), records, .. }) = partition.leader.and_then(|id| partition.replica(id))
     {
-        (partition.start, partition.hw, partition.leo) = (start, partition.hw.min(leo).max(start), leo);
-        (partition.lso, partition.records) = (partition.lso.clamp(start, partition.hw), records);
+        partition.start = start;
+        partition.hw = partition.hw.min(leo).max(start);
+        partition.leo = leo;
+        partition.lso = partition.lso.clamp(start, partition.hw);
+        partition.records = records;
     }
 }
 
@@ -118,14 +131,16 @@ fn apply_to_replica(replica: &mut Replica, event: &Event, cell_of: impl Fn(Rec) 
         }
         Repaired { .. } => replica.damage = None,
         Truncated { to, tail, .. } => {
-            (replica.start, replica.leo) = (replica.start.min(*to), Some(*to));
+            replica.start = replica.start.min(*to);
+            replica.leo = Some(*to);
             replica.tail.clone_from(tail);
             replica.segments.retain(|base| base <= to);
             replica.flushed = replica.flushed.min(Some(*to));
             replica.damage.take_if(|damage| damage.from >= *to);
         }
         Expired { new_start, .. } => {
-            (replica.start, replica.leo) = (*new_start, replica.leo.max(Some(*new_start)));
+            replica.start = *new_start;
+            replica.leo = replica.leo.max(Some(*new_start));
             replica.tail.retain(|cell| cell.offset >= *new_start);
             replica.segments.retain(|base| base >= new_start);
             replica.damage.take_if(|damage| damage.to <= *new_start);

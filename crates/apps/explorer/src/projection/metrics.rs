@@ -93,5 +93,6 @@ fn change(metrics: &mut Vec<Metric>, id: &'static str, t_us: u64, to: impl FnOnc
     if !metric.moved_us.is_some_and(continues_trend) {
         metric.from = metric.value;
     }
-    (metric.value, metric.moved_us) = (value, (value != metric.from).then_some(t_us));
+    metric.value = value;
+    metric.moved_us = (value != metric.from).then_some(t_us);
 }

@@ -39,7 +39,9 @@ pub(crate) struct Content {
 impl Content {
     pub(crate) fn cell(&self, rec: Rec) -> Cell {
         let Self { ref key, ref value, is_generated, schema_id, is_duplicate, .. } = *self;
-        let (key, is_tombstone, value) = (key.clone(), value.is_none(), value.clone().filter(|_| !is_generated));
+        let key = key.clone();
+        let is_tombstone = value.is_none();
+        let value = value.clone().filter(|_| !is_generated);
         Cell { rec: Some(rec), key, value, is_tombstone, schema_id, is_duplicate, ..Cell::default() }
     }
 }
@@ -96,7 +98,8 @@ fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
         }
         ControllerAdded { ctrl } => state.controller.voters.push(Voter { id: *ctrl, faults: Vec::new() }),
         ControllerElected { ctrl, epoch } => {
-            (state.controller.active, state.controller.epoch) = (Some(*ctrl), *epoch);
+            state.controller.active = Some(*ctrl);
+            state.controller.epoch = *epoch;
             // A new controller restarts every broker's session timeout.
             state.brokers.iter_mut().filter(|it| !it.is_fenced).for_each(|it| it.last_heartbeat_us = Some(t_us));
         }
@@ -115,7 +118,10 @@ fn apply_to_nodes(state: &mut State, event: &Event) -> Option<()> {
         BrokerDraining { broker } => state.broker_mut(*broker)?.is_draining = true,
         HeartbeatReceived { from: Id::Broker(broker) } => state.broker_mut(*broker)?.last_heartbeat_us = Some(t_us),
         ScenarioStep { id, text, highlight, script } => {
-            let (id, text, highlight, script) = (id.clone(), text.clone(), highlight.clone(), script.clone());
+            let id = id.clone();
+            let text = text.clone();
+            let highlight = highlight.clone();
+            let script = script.clone();
             state.narration = Some(Narration { id, text, highlight, t_us, script });
         }
         ScenarioEnded { expect, results } => {

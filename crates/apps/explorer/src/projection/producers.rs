@@ -38,10 +38,14 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
     match &event.detail {
         ProducerConfigured { spec } => {
             let spec = (**spec).clone();
-            (producer.topic, producer.note, producer.rate) = (spec.topic, spec.note, spec.rate);
-            (producer.keys, producer.config) = (spec.keys, spec.config);
+            producer.topic = spec.topic;
+            producer.note = spec.note;
+            producer.rate = spec.rate;
+            producer.keys = spec.keys;
+            producer.config = spec.config;
             if producer.schema != spec.schema {
-                (producer.schema, producer.schema_id) = (spec.schema, None);
+                producer.schema = spec.schema;
+                producer.schema_id = None;
             }
             if producer.source.is_none() {
                 producer.source = spec.source.map(|table| SourceProgress { table, read: 0, stored: 0 });
@@ -49,7 +53,8 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
         }
         ProducerStopped { .. } => {
             producer.batches.clear();
-            (producer.schema_id, producer.error) = (None, None);
+            producer.schema_id = None;
+            producer.error = None;
         }
         SourceRead { rows, .. } => producer.source.as_mut()?.read = *rows,
         SourceStored { rows, .. } => producer.source.as_mut()?.stored = *rows,
@@ -79,17 +84,21 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
                 if producer.pid != *pid {
                     producer.sequences.clear();
                 }
-                (producer.pid, producer.epoch) = (*pid, *epoch);
+                producer.pid = *pid;
+                producer.epoch = *epoch;
                 update_sequence(&mut producer.sequences, part.partition, *base_seq, event.recs.len());
             }
             let batch = batch_of(producer, *batch)?;
-            (batch.to, batch.sent_us, batch.attempt, batch.base_seq) =
-                (Some(*to), Some(event.t_us), *attempt, *base_seq);
+            batch.to = Some(*to);
+            batch.sent_us = Some(event.t_us);
+            batch.attempt = *attempt;
+            batch.base_seq = *base_seq;
         }
         Retry { batch, code, .. } => {
             producer.error = Some(code);
             let batch = batch_of(producer, *batch)?;
-            (batch.to, batch.sent_us) = (None, None);
+            batch.to = None;
+            batch.sent_us = None;
         }
         Acked { batch, base_offset, .. } => {
             producer.error = None;
@@ -106,7 +115,8 @@ fn apply_to_producer(producer: &mut Producer, event: &Event) -> Option<()> {
 }
 
 fn update_sequence(sequences: &mut Vec<usize>, partition: i32, base: Option<i32>, count: usize) -> Option<()> {
-    let (at, base) = (usize::try_from(partition).ok()?, usize::try_from(base?).ok()?);
+    let at = usize::try_from(partition).ok()?;
+    let base = usize::try_from(base?).ok()?;
     sequences.resize(sequences.len().max(at + 1), 0);
     sequences[at] = base + count;
     Some(())

@@ -22,7 +22,9 @@ pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
             registry.rejection.take_if(|rejected| (&rejected.subject, rejected.schema) == (subject, schema));
         }
         SchemaRejected { subject, schema, message } => {
-            let (subject, schema, message) = (subject.clone(), *schema, message.clone());
+            let subject = subject.clone();
+            let schema = *schema;
+            let message = message.clone();
             registry.rejection = Some(SchemaRejection { subject, schema, message });
             registry.requests += 1;
         }

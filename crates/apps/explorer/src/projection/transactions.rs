@@ -23,7 +23,9 @@ pub(super) fn apply(state: &mut State, event: &Event) -> Option<()> {
         TxnCoordinatorMoved { id, to } => state.transaction_mut(id)?.coordinator = *to,
         &TxnState { ref id, state: new, pid, epoch } => {
             let transaction = state.transaction_mut(id)?;
-            (transaction.state, transaction.pid, transaction.epoch) = (new, Some(pid), Some(epoch));
+            transaction.state = new;
+            transaction.pid = Some(pid);
+            transaction.epoch = Some(epoch);
             let was_open = transaction.began_us.is_some();
             transaction.committed += usize::from(was_open && new == "CompleteCommit");
             transaction.aborted += usize::from(was_open && new == "CompleteAbort");

@@ -153,7 +153,8 @@ impl Recording {
     }
 
     fn group_cause(&self, event: &Event) -> Option<Seq> {
-        let (subject, node) = (event.subject(), &event.node);
+        let subject = event.subject();
+        let node = &event.node;
         let partitions_added =
             |group| self.latest(&Id::Topic(self.state.group(group)?.topic.clone()), is!(PartitionCreated));
         match &event.detail {
@@ -243,7 +244,8 @@ impl Recording {
     /// Returns the event that fenced a broker or started its controlled shutdown, or `None` if the broker is neither
     /// fenced nor shutting down.
     fn unavailability_cause(&self, broker: i32) -> Option<Seq> {
-        let (id, broker) = (Id::Broker(broker), self.state.broker(broker)?);
+        let id = Id::Broker(broker);
+        let broker = self.state.broker(broker)?;
         if broker.is_fenced {
             return self.latest(&id, is!(BrokerFenced));
         }

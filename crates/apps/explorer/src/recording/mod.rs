@@ -134,7 +134,8 @@ impl Recording {
 
     /// Moves `state` from the position after event `from` to the position after event `to`.
     pub(crate) fn move_state(&self, state: &mut State, from: Seq, to: Seq) {
-        let (mut from, to) = (self.end_of_decision(from), self.end_of_decision(to));
+        let mut from = self.end_of_decision(from);
+        let to = self.end_of_decision(to);
         let checkpoint = to.saturating_sub(1) / CHECKPOINT_EVERY;
         if !(checkpoint * CHECKPOINT_EVERY..=to).contains(&from) {
             state.clone_from(&self.checkpoints[checkpoint as usize]);

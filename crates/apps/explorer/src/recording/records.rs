@@ -35,7 +35,8 @@ impl Recording {
 
     /// Registers a new record and returns its number.
     pub(crate) fn new_record(&mut self, record: NewRecord) -> Rec {
-        let (rec, NewRecord { writer, key, value, is_generated, derives_from }) = (self.next_rec(), record);
+        let rec = self.next_rec();
+        let NewRecord { writer, key, value, is_generated, derives_from } = record;
         let origin = derives_from.map_or(rec, |from| self.origin_of(from));
         let is_duplicate = self.records.get(index(origin)).is_some_and(|first| {
             let mut earlier = first.derived.iter().rev().chain([&origin]);

@@ -96,7 +96,8 @@ impl Scope {
     /// Replaces every `{path}` with its value, and every `{path|noun}` with its value and the singular or plural of the
     /// noun. Unresolvable paths are left unchanged.
     pub(super) fn interpolate(&self, template: &str) -> String {
-        let (mut text, mut rest) = (String::new(), template);
+        let mut text = String::new();
+        let mut rest = template;
         while let Some((before, after)) = rest.split_once('{')
             && let Some((content, after)) = after.split_once('}')
         {

@@ -64,7 +64,9 @@ impl ScenarioRunner {
         }
         let is_timed = spec.steps.is_empty() || spec.challenge.is_some();
         let ends_us = if is_timed { (!spec.expect.is_empty()).then_some(spec.duration_us) } else { Some(0) };
-        let (steps, expect, results) = (spec.steps.clone().into(), spec.expect.clone(), spec.results.clone());
+        let steps = spec.steps.clone().into();
+        let expect = spec.expect.clone();
+        let results = spec.results.clone();
         Ok(Self { steps, expect, results, ends_us, challenge: spec.challenge.clone(), seen, ..Self::default() })
     }
 
@@ -134,7 +136,8 @@ impl ScenarioRunner {
         self.steps.clear();
         let scope = Scope::of(recording.state(), recording.now);
         let result = |it: &ResultValue| ResultValue { label: it.label.clone(), value: scope.interpolate(&it.value) };
-        let (expect, results) = (check_expectations(&self.expect, &scope), self.results.iter().map(result).collect());
+        let expect = check_expectations(&self.expect, &scope);
+        let results = self.results.iter().map(result).collect();
         recording.record(Id::Cluster, Detail::ScenarioEnded { expect, results });
     }
 }

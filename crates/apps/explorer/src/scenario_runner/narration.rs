@@ -14,7 +14,8 @@ use crate::contract::{Author, Detail, Id, Script, State, Step};
 /// scope in which the step's trigger fired, before the commands ran.
 pub(super) fn start(step: Step, trigger: &Scope, state: &State, t_us: u64) -> Option<Detail> {
     let Step { id, text, requires, highlight, .. } = step;
-    let (text, then) = (text?, Scope::of(state, t_us));
+    let text = text?;
+    let then = Scope::of(state, t_us);
     let operands = requires.iter().filter_map(|it| Condition::parse(it).ok()).flat_map(|it| it.operands());
     let bindings = text.iter().chain(&highlight).flat_map(|it| placeholders(it)).chain(operands).filter_map(|path| {
         let value = match path.split_once('.')? {

@@ -147,7 +147,8 @@ pub(super) fn elect_leaders(of: &Id, is_unclean: bool, state: &State) -> Request
         partitions: vec![it.partition],
         ..Default::default()
     });
-    let (election_type, topic_partitions) = (is_unclean.into(), Some(named.collect()));
+    let election_type = is_unclean.into();
+    let topic_partitions = Some(named.collect());
     RequestBody::ElectLeaders(ElectLeadersRequest {
         election_type,
         topic_partitions,

@@ -50,7 +50,8 @@ impl Simulation {
 
     /// Ends all processes of a producer. The records in their buffers are lost.
     pub(super) fn crash_producer(&mut self, name: &Name) {
-        let (id, mut unacknowledged) = (Id::Producer(name.clone()), Vec::new());
+        let id = Id::Producer(name.clone());
+        let mut unacknowledged = Vec::new();
         while let Some((process, producer)) = self.processes.producer(name) {
             unacknowledged.extend(producer.unacknowledged());
             self.crashed_producers.entry(name.clone()).or_insert_with(|| producer.workload.clone());
@@ -71,7 +72,9 @@ impl Simulation {
     }
 
     pub(super) fn configure_group(&mut self, config: &ConsumerConfig, spec: GroupSpec) {
-        let (name, id, target_count) = (spec.id.clone(), Id::Group(spec.id.clone()), spec.members as usize);
+        let name = spec.id.clone();
+        let id = Id::Group(spec.id.clone());
+        let target_count = spec.members as usize;
         let shown = if spec.is_share { Default::default() } else { displayed_config(config.entries()) };
         let displayed = GroupSpec { config: shown, ..spec.clone() };
         let before = self.recording.state().group(&name);
@@ -161,7 +164,8 @@ impl Simulation {
             && let Some(id) = config.transactional_id.as_deref()
         {
             let state_partition = coordinator_partition(id, TRANSACTION_PARTITIONS).get();
-            let (id, timeout_us) = (id.into(), u64::from(config.transaction_timeout_ms) * 1000);
+            let id = id.into();
+            let timeout_us = u64::from(config.transaction_timeout_ms) * 1000;
             self.recording.record(owner.clone(), Detail::TxnConfigured { id, owner, state_partition, timeout_us });
             self.observer.find_coordinators(&mut self.recording);
         }
@@ -170,7 +174,8 @@ impl Simulation {
 
     /// `skipped` has the records that the consumer has committed but not processed.
     pub(super) fn on_consumer_exit(&mut self, consumer: &Member, mut skipped: Vec<Rec>) {
-        let (id, (group, member)) = (consumer.id(), consumer.names());
+        let id = consumer.id();
+        let (group, member) = consumer.names();
         // After a seek, the consumer may hold records that were already processed. Those do not count as skipped.
         skipped.retain(|rec| !self.sinks.get(&group).is_some_and(|sink| sink.contains(self.recording.origin_of(*rec))));
         self.recording.record_about(
@@ -202,7 +207,8 @@ impl Simulation {
     /// Restarts a consumer. Does nothing if the consumer was removed, is already running again, or is down due to a
     /// fault.
     fn restart_consumer(&mut self, group: &Name, member: &Name) {
-        let (id, state) = (Id::Consumer(group.clone(), member.clone()), self.recording.state());
+        let id = Id::Consumer(group.clone(), member.clone());
+        let state = self.recording.state();
         let stays_down = state.faults().any(|(of, it)| of == id && matches!(it.fault, Fault::Crash | Fault::Stop));
         if state.has(&id) && !stays_down && !self.is_running(&id) {
             self.start_consumer(group, member);

@@ -46,7 +46,11 @@ impl Simulation {
                 if to.is_some() && partition.is_none() {
                     return Err(Code::Rejected.error("Sending to a specific broker requires a partition."));
                 }
-                let (key, value, partition, to, is_raw) = (key.clone(), value.clone(), *partition, *to, *is_raw);
+                let key = key.clone();
+                let value = value.clone();
+                let partition = *partition;
+                let to = *to;
+                let is_raw = *is_raw;
                 let options = SendOptions {
                     key,
                     value,

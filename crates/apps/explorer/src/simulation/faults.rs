@@ -41,8 +41,8 @@ impl Simulation {
         }
         let delay_us = delay_us.unwrap_or(slow_us);
         check_range("A delay in µs", delay_us, 0..=600_000_000)?;
-        let (from, delay_us) =
-            (is_network_partition.then(|| from.unwrap_or(Peers::All)), (fault == Fault::Slow).then_some(delay_us));
+        let from = is_network_partition.then(|| from.unwrap_or(Peers::All));
+        let delay_us = (fault == Fault::Slow).then_some(delay_us);
         Ok(Action::Fault(id, ActiveFault { fault, since_us: self.now(), from, delay_us, by }))
     }
 

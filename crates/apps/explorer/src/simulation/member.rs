@@ -59,15 +59,19 @@ impl Member {
             records.iter().map(|it| number(it).expect("simulated producers set the record number header")).collect();
         let is_own = |detail: &Detail| matches!(detail, Detail::Polled { group, .. } if *group == self.group);
         let again = recs.iter().filter(|rec| cx.recording.record_events(**rec).any(|it| is_own(&it.detail))).count();
-        let ((group, member), part) = (self.names(), part_of(&first.partition));
-        let (from, offset, next) = (first.broker.get(), first.offset.get(), last.offset.next().get());
+        let (group, member) = self.names();
+        let part = part_of(&first.partition);
+        let from = first.broker.get();
+        let offset = first.offset.get();
+        let next = last.offset.next().get();
         cx.recording.record_about(self.id(), &recs, Detail::Polled { group, member, part, from, offset, next, again });
         recs
     }
 
     /// Applies a record to the group's external system.
     pub(super) fn apply(&self, part: Part, offset: i64, rec: Rec, cx: &mut Context<'_>) {
-        let ((group, member), origin) = (self.names(), cx.recording.origin_of(rec));
+        let (group, member) = self.names();
+        let origin = cx.recording.origin_of(rec);
         let Arrival { is_again, is_out_of_order, is_overtaken } =
             cx.sinks.entry(group.clone()).or_default().accept(origin, cx.recording.key_of(rec), part.partition);
         let detail = Detail::Processed { group, member, part, offset, is_again, is_out_of_order, is_overtaken };

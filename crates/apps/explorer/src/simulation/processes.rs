@@ -256,7 +256,8 @@ impl Simulation {
     }
 
     fn context(&mut self) -> (&mut Processes, Context<'_>) {
-        let (now, is_started) = (self.clock(), self.started_at.is_some());
+        let now = self.clock();
+        let is_started = self.started_at.is_some();
         let Self { processes, recording, observer, sinks, .. } = self;
         (processes, Context { now, is_started, recording, observer, sinks })
     }

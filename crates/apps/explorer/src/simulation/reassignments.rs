@@ -44,7 +44,8 @@ impl Simulation {
         let state = self.recording.state();
         let mut drained: Vec<i32> = state.brokers.iter().filter(|it| it.is_draining).map(|it| it.id).collect();
         let Some((_, image)) = newest_image(&self.sim).filter(|_| !drained.is_empty()) else { return };
-        let (brokers, mut assignments) = (state.assignable_brokers(), Vec::new());
+        let brokers = state.assignable_brokers();
+        let mut assignments = Vec::new();
         for topic in image.topics.iter() {
             for (id, partition) in topic.iter() {
                 drained.retain(|broker| !partition.replicas.contains(&NodeId::new(*broker)));

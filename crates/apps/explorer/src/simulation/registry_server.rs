@@ -53,7 +53,8 @@ impl RegistryApp {
     }
 
     pub(super) fn start(&mut self, clients: [Admin; 3], seed: u64) {
-        let (service, replica) = (Service::new(u128::from(seed) << 64), Replica::default());
+        let service = Service::new(u128::from(seed) << 64);
+        let replica = Replica::default();
         self.instance = Some(Instance { clients, service, replica });
     }
 

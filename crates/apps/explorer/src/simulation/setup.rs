@@ -52,8 +52,8 @@ impl Simulation {
     }
 
     fn with_cluster(cluster: &ClusterSpec, seed: u64) -> Self {
-        let (mut sim, mut recording) =
-            (ManualSimulation::new(seed, cluster.controllers as usize), Recording::default());
+        let mut sim = ManualSimulation::new(seed, cluster.controllers as usize);
+        let mut recording = Recording::default();
         for _ in 0..cluster.controllers {
             let machine = sim.add_machine(cluster.properties());
             let ctrl = sim.node_id(machine).get();
@@ -139,7 +139,9 @@ impl Simulation {
     /// Runs in intervals of `PROPAGATION_US` until `condition` holds at both the start and the end of an interval.
     fn wait_until(&mut self, what: &str, condition: impl Fn(&Self) -> bool) -> Result<(), RequestError> {
         while self.sim.now() < MAX_SETUP_US && !self.is_at_limit() {
-            let (held_before, seen, until) = (condition(self), self.recording.last(), self.sim.now() + PROPAGATION_US);
+            let held_before = condition(self);
+            let seen = self.recording.last();
+            let until = self.sim.now() + PROPAGATION_US;
             while !self.is_at_limit() && self.step(until) {}
             for event in self.recording.between(seen, self.recording.last()) {
                 if matches!(event.detail, Detail::CommandRejected { .. } | Detail::NodeFailed { .. }) {
@@ -165,7 +167,8 @@ fn add_machine(cluster: &ClusterSpec, sim: &mut ManualSimulation, recording: &mu
     let mut properties = cluster.properties();
     properties.extend(rack.iter().map(|rack| ("broker.rack".to_owned(), rack.to_string())));
     let machine = sim.add_machine(properties);
-    let (broker, session_us) = (sim.node_id(machine).get(), cluster.micros("broker.session.timeout.ms"));
+    let broker = sim.node_id(machine).get();
+    let session_us = cluster.micros("broker.session.timeout.ms");
     recording.record(Id::Broker(broker), Detail::BrokerAdded { broker, rack, session_us });
     machine
 }

@@ -37,7 +37,8 @@ impl ShareConsumerApp {
         let now = cx.now;
         let is_done = |job: &mut Job| now.mono_us >= *job.since_us.get_or_insert(now.mono_us) + process_us;
         if let Some(Job { record, rec, .. }) = self.job.take_if(is_done) {
-            let (part, offset) = (part_of(&record.partition), record.offset.get());
+            let part = part_of(&record.partition);
+            let offset = record.offset.get();
             self.member.apply(part.clone(), offset, rec, cx);
             self.accepted.insert((part, offset), rec);
             self.consumer.acknowledge(now, &record, AcknowledgeType::Accept);
@@ -68,7 +69,9 @@ impl ShareConsumerApp {
                 }
                 ShareEvent::Acknowledged { partition, records, result } => {
                     for (offset, _) in records {
-                        let ((group, member), part, offset) = (self.member.names(), part_of(&partition), offset.get());
+                        let (group, member) = self.member.names();
+                        let part = part_of(&partition);
+                        let offset = offset.get();
                         let rec = self.accepted.remove(&(part.clone(), offset));
                         let code = result.err().map(|error| error.name());
                         let detail = Detail::Acknowledged { group, member, part, offset, code };

@@ -47,7 +47,9 @@ impl Workload {
 
     /// Applies the rate, keys and schema of a new spec.
     pub(super) fn update_spec(&mut self, spec: ProducerSpec) {
-        (self.spec, self.cursor.previous_at, self.cursor.next_at) = (spec, None, None);
+        self.spec = spec;
+        self.cursor.previous_at = None;
+        self.cursor.next_at = None;
     }
 
     /// Returns the number of records sent automatically.
@@ -100,7 +102,8 @@ impl Workload {
 
     /// Rewinds a source connector to its stored position.
     pub(super) fn rewind(&mut self) {
-        (self.cursor, self.storing) = (self.stored.0.clone(), None);
+        self.cursor = self.stored.0.clone();
+        self.storing = None;
     }
 
     pub(super) fn next_key(&mut self) -> Option<Name> {

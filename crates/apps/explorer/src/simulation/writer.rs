@@ -117,7 +117,9 @@ impl Writer {
         };
         let number = derives_from.map_or_else(|| cx.recording.next_rec(), |from| cx.recording.origin_of(from));
         let generate = || Some(schema.map_or_else(|| format!("{{\"n\":{number}}}"), |it| it.example(number)).into());
-        let (prod, is_generated, value) = (self.name.clone(), value.is_none(), value.unwrap_or_else(generate));
+        let prod = self.name.clone();
+        let is_generated = value.is_none();
+        let value = value.unwrap_or_else(generate);
         let new =
             NewRecord { writer: prod.clone(), key: key.clone(), value: value.clone(), is_generated, derives_from };
         let rec = cx.recording.new_record(new);
@@ -130,7 +132,8 @@ impl Writer {
             ..ProducerRecord::new(topic).key(key.as_deref())
         };
         self.unserialized.push_back(Unserialized { rec, record, value: value.clone(), schema, bytes });
-        let (timestamp_ms, is_manual) = (cx.now.wall.get(), provenance == Provenance::Manual);
+        let timestamp_ms = cx.now.wall.get();
+        let is_manual = provenance == Provenance::Manual;
         self.record(&[rec], Detail::Send { prod, key, value, headers, timestamp_ms, input, is_manual }, cx.recording);
         self.unacknowledged.insert(rec);
         self.work(registry, cx);
@@ -154,7 +157,9 @@ impl Writer {
                     let others = self.unserialized.iter().take_while(|it| is_affected(it)).count();
                     let recs: Vec<_> =
                         [next.rec].into_iter().chain(self.unserialized.drain(..others).map(|it| it.rec)).collect();
-                    let (prod, code, message) = (self.name.clone(), error.code(), Some(error.to_string()));
+                    let prod = self.name.clone();
+                    let code = error.code();
+                    let message = Some(error.to_string());
                     self.record(&recs, Detail::Failed { prod, batch: None, code, message }, cx.recording);
                 }
             }
@@ -187,7 +192,9 @@ impl Writer {
                 cx.recording.record_about(self.node.clone(), &recs, redirected);
             }
             if let Detail::Acked { part, from, base_offset, .. } = &detail {
-                let (part, recs, t_us) = (part.clone(), recs.clone(), cx.recording.now);
+                let part = part.clone();
+                let recs = recs.clone();
+                let t_us = cx.recording.now;
                 let sent = CompletedBatch {
                     producer: self.node.clone(),
                     broker: *from,
@@ -214,7 +221,8 @@ impl Writer {
         let prod = self.name.clone();
         Some(match event {
             ProducerEvent::Serialized { token, key_bytes, value_bytes } => {
-                let (value_bytes, schema_id) = (value_bytes.unwrap_or(0), recording.cell_of(rec(token)).schema_id);
+                let value_bytes = value_bytes.unwrap_or(0);
+                let schema_id = recording.cell_of(rec(token)).schema_id;
                 (vec![rec(token)], Detail::Serialized { prod, key_bytes, value_bytes, schema_id })
             }
             ProducerEvent::Partitioned { token, partition, by, partition_count: n } => {
@@ -230,16 +238,19 @@ impl Writer {
             }
             ProducerEvent::Sent { batch: info, to, producer, attempt, reason } => {
                 let (recs, batch, part) = unpack(&info)?;
-                let (pid, base_seq) =
-                    (producer.map(|it| it.id.get()), producer.and_then(|it| Some(it.base_sequence?.get())));
-                let (to, acks, reason, age_us) =
-                    (to.get(), acks_name(self.producer.config().acks), reason_name(reason), info.age_us);
+                let pid = producer.map(|it| it.id.get());
+                let base_seq = producer.and_then(|it| Some(it.base_sequence?.get()));
+                let to = to.get();
+                let acks = acks_name(self.producer.config().acks);
+                let reason = reason_name(reason);
+                let age_us = info.age_us;
                 let epoch = producer.map(|it| it.epoch.get());
                 (recs, Detail::Request { prod, batch, part, to, acks, pid, epoch, base_seq, attempt, reason, age_us })
             }
             ProducerEvent::Acked { batch: info, from, base_offset, .. } => {
                 self.batches.remove(&info.id);
-                let ((recs, batch, part), base_offset) = (unpack(&info)?, base_offset.map(Offset::get));
+                let (recs, batch, part) = unpack(&info)?;
+                let base_offset = base_offset.map(Offset::get);
                 (recs, Detail::Acked { prod, batch, part, from: from.get(), base_offset, latency_us: info.age_us })
             }
             ProducerEvent::Retrying { batch, error } => {

@@ -37,7 +37,8 @@ fn check(slug: &str, variant: Option<&str>, seed: Option<u64>) {
     assert!(!ending.expect.is_empty() && ending.expect.iter().all(|it| it.holds), "{name}: {ending:#?}");
     assert!(ending.results.iter().all(|it| !it.value.contains('{')), "{name}: {ending:#?}");
     for view in player.events(&[Filter::default()]) {
-        let (event, kind) = (view.event, view.event.detail.kind());
+        let event = view.event;
+        let kind = view.event.detail.kind();
         let is_intended = (slug, variant) == ("self-repair", Some("all")) && view.text.ends_with("CORRUPT_MESSAGE");
         assert!(is_intended || !["command.rejected", "node.failed"].contains(&kind), "{name}: {event:?}");
         assert!(!event.cause.is_empty() || ROOTS.contains(&kind), "{name}: no cause for {event:?}");

@@ -57,7 +57,8 @@ fn invalid_spec_is_rejected_with_message() {
 
 #[test]
 fn rejected_request_leaves_simulation_unchanged() {
-    let (mut session, watch) = (Session::default(), json!({ "op": "watch" }));
+    let mut session = Session::default();
+    let watch = json!({ "op": "watch" });
     assert_rejected(&mut session, &watch, "init first");
     let valid = init(&spec()).to_string();
     assert_eq!(reply(&mut session, &valid)["ok"], true);

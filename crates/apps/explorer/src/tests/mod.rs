@@ -40,7 +40,8 @@ fn spec() -> Value {
 
 /// Returns the default spec with the value at a JSON pointer replaced.
 fn spec_with(pointer: &str, value: impl Into<Value>) -> Value {
-    let (mut spec, (parent, key)) = (spec(), pointer.rsplit_once('/').unwrap());
+    let mut spec = spec();
+    let (parent, key) = pointer.rsplit_once('/').unwrap();
     spec.pointer_mut(parent).unwrap()[key] = value.into();
     spec
 }

@@ -68,7 +68,8 @@ fn interference(state: &State, random: &mut Random) -> Value {
         commands.push(json!({ "type": "send", "prod": producer.id }));
     }
     for group in &state.groups {
-        let (id, member) = (format!("group:{}", group.id), format!("cons:{}/C{}", group.id, random.between(1, 3)));
+        let id = format!("group:{}", group.id);
+        let member = format!("cons:{}/C{}", group.id, random.between(1, 3));
         commands.extend([
             json!({ "type": "add", "what": "member", "group": group.id }),
             json!({ "type": "remove", "target": member }),
@@ -81,7 +82,8 @@ fn interference(state: &State, random: &mut Random) -> Value {
 
 #[test]
 fn narration_stays_true_under_random_commands() {
-    let (mut checked, mut false_claims) = (0, std::collections::BTreeSet::new());
+    let mut checked = 0;
+    let mut false_claims = std::collections::BTreeSet::new();
     for (slug, spec) in scenarios::all() {
         for seed in seeds(3) {
             let mut random = Random::stream(seed, slug);

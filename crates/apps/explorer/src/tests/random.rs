@@ -43,7 +43,8 @@ fn random_command(random: &mut Random) -> Value {
 fn run_random_commands(seed: u64) -> Player {
     let mut random = Random::stream(seed, "clicks");
     let mut spec = spec_with("/producers/0/rate", 2);
-    (spec["seed"], spec["cluster"]["controllers"]) = (seed.into(), (*random.pick(&[1, 3])).into());
+    spec["seed"] = seed.into();
+    spec["cluster"]["controllers"] = (*random.pick(&[1, 3])).into();
     spec["cluster"]["config"] = json!({ "log.roll.ms": random.pick(&["2000", "3600000"]) });
     let mut player = player(spec);
     for _ in 0..25 {
@@ -65,8 +66,10 @@ fn cluster_recovers_from_random_commands_and_replay_is_deterministic() {
         player.execute(json!({ "type": "heal", "target": "cluster" }));
         player.execute(set("group:billing", "members", 4));
         player.run_for(70 * SECOND);
-        let (state, run) = (player.state(), json!(player.saved()));
-        let (ledger, group) = (state.ledger, &state.groups[0]);
+        let state = player.state();
+        let run = json!(player.saved());
+        let ledger = state.ledger;
+        let group = &state.groups[0];
         assert_eq!(state.gauges().map(|(_, value)| value), [0, 0, 0, 0, 1], "{run}");
         assert_eq!(
             (ledger.acked + ledger.rejected, ledger.lost_acked, ledger.stored_twice),
@@ -101,7 +104,8 @@ fn share_group_accepts_every_record_after_random_commands() {
     for seed in seeds(4) {
         let mut random = Random::stream(seed, "clicks");
         let mut spec = spec_with("/producers/0/rate", 2);
-        (spec["seed"], spec["groups"][0]["is_share"]) = (seed.into(), true.into());
+        spec["seed"] = seed.into();
+        spec["groups"][0]["is_share"] = true.into();
         let mut player = player(spec);
         for _ in 0..25 {
             _ = player.command(serde_json::from_value(random_command(&mut random)).unwrap());
@@ -111,7 +115,8 @@ fn share_group_accepts_every_record_after_random_commands() {
         player.execute(heal("cluster"));
         player.execute(set("group:billing", "members", 4));
         player.run_for(70 * SECOND);
-        let (group, run) = (player.group("billing"), json!(player.saved()));
+        let group = player.group("billing");
+        let run = json!(player.saved());
         assert!(group.members.iter().all(|it| it.state == MemberState::Active), "{run}");
         assert!(group.offsets.iter().all(|at| at.locks.is_empty() && at.accepted.is_empty()), "{run}");
         assert_eq!((group.state.as_str(), group.lag), ("Stable", Some(0)), "{run}");
@@ -125,14 +130,18 @@ fn pipeline_output_is_exactly_once_under_random_faults() {
     for seed in seeds(4) {
         let mut random = Random::stream(seed, "faults");
         let mut spec = pipeline_spec();
-        (spec["seed"], spec["producers"][0]["rate"]) = (seed.into(), 2.into());
+        spec["seed"] = seed.into();
+        spec["producers"][0]["rate"] = 2.into();
         spec["topics"][1]["config"] = json!({ "min.insync.replicas": "2" });
-        (spec["producers"][0]["schema"], spec["groups"][0]["schema"]) = ("base".into(), "base".into());
+        spec["producers"][0]["schema"] = "base".into();
+        spec["groups"][0]["schema"] = "base".into();
         spec["groups"][0]["output"]["schema"] = "base".into();
         let mut player = player(spec);
         for _ in 0..20 {
-            let (broker, member) = (format!("broker:{}", random.between(1, 3)), random.between(1, 2));
-            let (consumer, id) = (format!("cons:invoicer/C{member}"), format!("invoicer-C{member}"));
+            let broker = format!("broker:{}", random.between(1, 3));
+            let member = random.between(1, 2);
+            let consumer = format!("cons:invoicer/C{member}");
+            let id = format!("invoicer-C{member}");
             let coordinator = format!("txn-coordinator:{id}");
             let target = *random.pick(&[&*broker, &consumer, &consumer, &coordinator, "registry"]);
             let command = match random.below(12) {
@@ -151,7 +160,9 @@ fn pipeline_output_is_exactly_once_under_random_faults() {
         player.execute(set("prod:shop", "rate", 0));
         player.execute(heal("cluster"));
         player.run_for(90 * SECOND);
-        let (state, ledger, run) = (player.state(), player.group("ledger"), json!(player.saved()));
+        let state = player.state();
+        let ledger = player.group("ledger");
+        let run = json!(player.saved());
         let orders: usize = state.topics[0].partitions.iter().map(|partition| partition.records).sum();
         assert_eq!((ledger.processed - ledger.duplicates, ledger.applied_twice), (orders, ledger.duplicates), "{run}");
         assert!(state.partitions().all(|(_, it)| it.lso == it.leo), "{run}");

@@ -30,7 +30,8 @@ fn new_replica_catches_up_before_the_old_one_is_removed() {
 
     // The broker that deleted its log starts from an empty one when it gets the partition back.
     player.execute_slowly([reassign(&[2]), send(1)]);
-    let (partition, ledger) = (player.partition(), player.state().ledger);
+    let partition = player.partition();
+    let ledger = player.state().ledger;
     assert_eq!((partition.leader, partition.records, ledger.lost_acked, ledger.truncated), (Some(2), 6, 0, 0));
 }
 

@@ -26,7 +26,8 @@ fn contract_description_is_current() {
 fn document() -> Value {
     let settings = SchemaSettings::draft2020_12().with(|it| it.definitions_path = "/components/schemas".into());
     let settings = settings.with_transform(RecursiveTransform(remove_redundant_nulls));
-    let (mut inputs, mut outputs) = (settings.clone().into_generator(), settings.for_serialize().into_generator());
+    let mut inputs = settings.clone().into_generator();
+    let mut outputs = settings.for_serialize().into_generator();
     inputs.subschema_for::<Request>();
     outputs.subschema_for::<RequestError>();
     outputs.subschema_for::<LiveState>();

@@ -6,8 +6,10 @@ use crate::contract::{OrderSchema, Registry};
 fn spec_with_schemas() -> Value {
     let mut spec = spec_with("/registry", json!({}));
     spec["topics"].as_array_mut().unwrap().push(json!({ "id": "dlq", "partitions": 1, "rf": 3 }));
-    (spec["producers"][0]["schema"], spec["groups"][0]["schema"]) = ("base".into(), "base".into());
-    (spec["groups"][0]["members"], spec["groups"][0]["dead_letters"]) = (1.into(), "dlq".into());
+    spec["producers"][0]["schema"] = "base".into();
+    spec["groups"][0]["schema"] = "base".into();
+    spec["groups"][0]["members"] = 1.into();
+    spec["groups"][0]["dead_letters"] = "dlq".into();
     spec
 }
 
@@ -35,7 +37,8 @@ fn compatibility_level_decides_whether_the_producer_or_the_consumer_fails() {
         let mut player = player(spec_with_schemas());
         let upgrade = set("prod:shop", "schema", schema);
         player.execute_slowly([send(1), set("registry", "compatibility", level), upgrade, send(1)]);
-        let (registry, name) = (registry(&player), format!("{level} {schema}"));
+        let registry = registry(&player);
+        let name = format!("{level} {schema}");
         assert_eq!(registry.subjects[0].versions.len(), 1 + usize::from(is_accepted), "{name}");
         assert_eq!(registry.rejection.is_none(), is_accepted, "{name}");
         assert_eq!(player.state().producers[0].error, (!is_accepted).then_some("INCOMPATIBLE_SCHEMA"), "{name}");

@@ -8,7 +8,8 @@ fn busy() -> Player {
 
 #[test]
 fn run_depends_on_seed_but_not_on_pauses() {
-    let (mut at_once, mut in_steps) = (busy(), busy());
+    let mut at_once = busy();
+    let mut in_steps = busy();
     at_once.run_for(2 * SECOND);
     (0..40).for_each(|_| in_steps.run_until("log.copied"));
     (0..300).for_each(|_| in_steps.run_for(1_237));

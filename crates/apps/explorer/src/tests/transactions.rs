@@ -92,7 +92,8 @@ fn manual_transaction_commits_only_the_processed_records() {
 #[test]
 fn source_connector_resends_the_rows_after_its_stored_offset() {
     let mut spec = spec_with("/producers/0/source", "orders table");
-    (spec["producers"][0]["rate"], spec["producers"][0]["limit"]) = (10.into(), 60.into());
+    spec["producers"][0]["rate"] = 10.into();
+    spec["producers"][0]["limit"] = 60.into();
     let mut player = player(spec);
     player.run_until("source.stored");
     player.run_for(SECOND);
@@ -126,7 +127,8 @@ fn manual_commands_never_panic_in_any_state_of_a_transaction() {
         fault("stop", PROCESSOR),
     ];
     let mut spec = pipeline_spec();
-    (spec["groups"][0]["commit"], spec["groups"][0]["is_static"]) = ("manual".into(), false.into());
+    spec["groups"][0]["commit"] = "manual".into();
+    spec["groups"][0]["is_static"] = false.into();
     spec["groups"].as_array_mut().unwrap().truncate(1);
     for (first, has_transaction) in commands.iter().flat_map(|first| [(first, false), (first, true)]) {
         let mut player = player(spec.clone());

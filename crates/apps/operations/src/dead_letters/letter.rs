@@ -133,7 +133,9 @@ impl DeadLetter {
             return;
         };
         self.is_unverified = is_same_topic.is_none() && !has_copy;
-        (self.key, self.value, self.headers) = (record.key, record.value, record.headers);
+        self.key = record.key;
+        self.value = record.value;
+        self.headers = record.headers;
         self.status = match transaction {
             None | Some(TransactionOutcome::Committed) => Status::Original,
             Some(TransactionOutcome::Aborted) => Status::Aborted,

@@ -90,7 +90,8 @@ impl DeadLetters {
             Box::pin(start_scan(admin, &topic, |index| handled.get(&index).copied().filter(|_| !all))).await?;
         let (items, warnings, ends) = Default::default();
         let mut letters = Self { group, topic, items, has_more: false, warnings, all, handled, ends };
-        let (mut size_bytes, mut next) = (0, None);
+        let mut size_bytes = 0;
+        let mut next = None;
         while !scan.is_finished() && next.is_none() {
             let Step::Match(found) = scan.step().await? else { continue };
             let copy_bytes = found.size_bytes();

@@ -53,7 +53,8 @@ impl DeadLetters {
         self.check(admin).await?;
         let partitions = Vec::from_iter(BTreeSet::from_iter(self.items.iter().filter_map(destination).cloned()));
         let topics = Vec::from_iter(BTreeSet::from_iter(partitions.iter().map(|it| it.topic.to_string())));
-        let (mut summary, mut warnings) = (self.summarize(&topics), Vec::new());
+        let mut summary = self.summarize(&topics);
+        let mut warnings = Vec::new();
         if !partitions.is_empty() {
             let impact = Impact::consumers(admin, &partitions).await;
             let others = Vec::from_iter(impact.groups.iter().map(|it| &it.group).filter(|id| **id != self.group));
@@ -102,7 +103,8 @@ impl DeadLetters {
         let producer = producer.set_all(settings).build()?;
         // Commit before anything is sent, to find out whether the progress can be recorded.
         self.commit(admin, 0).await?;
-        let (mut done, mut sent) = (0, 0);
+        let mut done = 0;
+        let mut sent = 0;
         for letters in self.items.chunks(COMMIT_INTERVAL) {
             let results = self.send(&producer, letters).await;
             let count_sent = |from| {
@@ -114,7 +116,8 @@ impl DeadLetters {
                     .count()
             };
             let succeeded = results.iter().take_while(|result| result.is_ok()).count();
-            (done, sent) = (done + succeeded, sent + count_sent(0));
+            done = done + succeeded;
+            sent = sent + count_sent(0);
             let (message, why, repeated) = match (self.commit(admin, done).await, results.get(succeeded)) {
                 (Err(error), _) => return Err(unfinished(error, sent, count_sent(0))),
                 (Ok(()), Some(Err(error))) => {
@@ -190,7 +193,8 @@ impl DeadLetters {
     }
 
     async fn send_concurrently(&self, producer: &Producer, letters: &[DeadLetter]) -> Vec<ottla_client::Result<()>> {
-        let (mut deliveries, mut rejected) = (Vec::new(), None);
+        let mut deliveries = Vec::new();
+        let mut rejected = None;
         for letter in letters {
             let Some(to) = destination(letter) else {
                 deliveries.push(None);

@@ -51,8 +51,9 @@ impl Impact {
     /// # Errors
     /// Fails if no broker returns the metadata.
     pub async fn of_deletion(admin: &Admin, topics: &[&str]) -> Result<Self> {
-        let (metadata, admin, mut impact) =
-            (admin.metadata().await?, &admin.limited_to(DETAIL_TIMEOUT), Self::default());
+        let metadata = admin.metadata().await?;
+        let admin = &admin.limited_to(DETAIL_TIMEOUT);
+        let mut impact = Self::default();
         let topics = topics.iter().filter_map(|name| metadata.topic(name));
         let partitions = Vec::from_iter(topics.flat_map(|topic| topic.topic_partitions()));
         let plan = impact.plan(admin, &metadata, &partitions, Position::Latest).await;
@@ -64,7 +65,8 @@ impl Impact {
 
     /// Measures a trim. It affects the groups that have not consumed the deleted records.
     pub async fn of_trim(admin: &Admin, plan: &[Trim]) -> Self {
-        let (admin, mut impact) = (&admin.limited_to(DETAIL_TIMEOUT), Self::default());
+        let admin = &admin.limited_to(DETAIL_TIMEOUT);
+        let mut impact = Self::default();
         let sizes = read_sizes(admin, &Vec::from_iter(plan.iter().map(Trim::topic_partition))).await;
         impact.summarize("This deletes", plan, plan.iter().map(|it| deleted_bytes(it, &sizes)));
         impact.add_lagging_groups(admin, plan).await;
@@ -84,11 +86,14 @@ impl Impact {
         if !changes.iter().any(ConfigChange::is_destructive) {
             return Ok(None);
         }
-        let (metadata, admin, mut impact) =
-            (admin.metadata().await?, &admin.limited_to(DETAIL_TIMEOUT), Self::default());
+        let metadata = admin.metadata().await?;
+        let admin = &admin.limited_to(DETAIL_TIMEOUT);
+        let mut impact = Self::default();
         let policies = retention::changed_policies(admin, &metadata, resource, changes, &mut impact.warnings).await;
         let sizes = read_sizes(admin, &Vec::from_iter(policies.values().flatten().cloned())).await;
-        let (mut expired, mut expired_bytes, mut compacted) = (Vec::new(), Vec::new(), Vec::new());
+        let mut expired = Vec::new();
+        let mut expired_bytes = Vec::new();
+        let mut compacted = Vec::new();
         let mut at_risk = Vec::new();
         for (policy, partitions) in &policies {
             let plan = impact.plan(admin, &metadata, partitions, policy.first_retained()).await;
@@ -171,7 +176,8 @@ impl Impact {
     /// Adds the totals to the summary. `sizes` has the bytes that each trim deletes, if they are known.
     fn summarize(&mut self, subject: &str, plan: &[Trim], sizes: impl Iterator<Item = Option<u64>>) {
         let total = |count: fn(&Trim) -> u64| plan.iter().map(count).fold(0, u64::saturating_add);
-        let (deleted, kept) = (total(|it| it.deleted_records), total(|it| it.kept_records));
+        let deleted = total(|it| it.deleted_records);
+        let kept = total(|it| it.kept_records);
         let size_bytes = crate::total(sizes);
         let size = size_bytes.map(|bytes| format!(" (about {})", format_bytes(bytes))).unwrap_or_default();
         let rest = if self.warnings.is_empty() { "" } else { ", not counting what could not be read" };
@@ -268,7 +274,9 @@ mod tests {
     /// Returns what a group without members loses if both partitions of a topic are trimmed from offset 10 to 30.
     fn unread_records(committed: (&str, i64), extend: fn(&Trim) -> Trim) -> Option<u64> {
         let plan = [0, 1].map(|partition| {
-            let (topic, log_start_offset, new_log_start_offset) = ("t".into(), 10, 30);
+            let topic = "t".into();
+            let log_start_offset = 10;
+            let new_log_start_offset = 30;
             extend(&Trim {
                 topic,
                 partition,

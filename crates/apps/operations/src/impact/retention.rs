@@ -33,7 +33,8 @@ impl Policy {
             let entry = entry(name)?;
             change_of(entry, resource, changes).map_or(&entry.value, |change| &change.after).as_deref()
         });
-        let (policy, was_compacted) = (policy?, entry(NAMES[0])?.value.as_ref()?.contains("compact"));
+        let policy = policy?;
+        let was_compacted = entry(NAMES[0])?.value.as_ref()?.contains("compact");
         let limit = |value: Option<&str>| if policy.contains("delete") { parse_limit(value?) } else { Some(None) };
         let starts_compacting = policy.contains("compact") && !was_compacted;
         Some(Self { max_age_ms: limit(age)?, max_bytes: limit(size)?, starts_compacting })
@@ -82,7 +83,8 @@ pub(super) async fn changed_policies(
         }
     }
     let topics = Vec::from_iter(partitions.keys().cloned());
-    let (mut policies, mut unknown) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+    let mut policies = BTreeMap::<_, Vec<_>>::new();
+    let mut unknown = Vec::new();
     for (topic, entries) in admin.describe_named_configs(topics, &NAMES.map(str::to_owned)).await {
         if entries.as_ref().is_ok_and(|entries| entries.iter().all(|it| change_of(it, resource, changes).is_none())) {
             continue;
@@ -115,7 +117,8 @@ pub(super) fn deleted_bytes(trim: &Trim, sizes: &Sizes) -> Option<u64> {
     if trim.deleted_records == 0 {
         return Some(0);
     }
-    let (deleted, size_bytes) = (u128::from(trim.deleted_records), u128::from(*sizes.get(&trim.topic_partition())?));
+    let deleted = u128::from(trim.deleted_records);
+    let size_bytes = u128::from(*sizes.get(&trim.topic_partition())?);
     (size_bytes * deleted / (deleted + u128::from(trim.kept_records))).try_into().ok()
 }
 
@@ -174,7 +177,9 @@ mod tests {
 
     #[test]
     fn any_excess_over_the_size_limit_may_hold_nearly_all_records() {
-        let (topic, log_start_offset, new_log_start_offset) = ("t".into(), 10, 30);
+        let topic = "t".into();
+        let log_start_offset = 10;
+        let new_log_start_offset = 30;
         let trim =
             Trim { topic, partition: 0, log_start_offset, new_log_start_offset, deleted_records: 20, kept_records: 80 };
         let first_kept = |max_bytes| {

@@ -87,8 +87,10 @@ impl LagClient {
     }
 
     async fn measure_probed(&mut self, ids: &BTreeSet<String>) -> Result<Results<String, GroupLag>> {
-        let (started, mut backoff) = (Instant::now(), FIRST_BACKOFF);
-        let (mut results, mut bounds_requested_at) = (Results::new(), None);
+        let started = Instant::now();
+        let mut backoff = FIRST_BACKOFF;
+        let mut results = Results::new();
+        let mut bounds_requested_at = None;
         // The collector never retries, so measure again while a coordinator or a leader is moving.
         loop {
             let mut cluster = match self.admin.metadata().await {
@@ -145,7 +147,8 @@ impl LagClient {
     }
 
     async fn collect(&mut self, mut collection: Collection, cluster: &mut Snapshot) -> Measurement {
-        let (mut in_flight, limits) = (FuturesUnordered::new(), (self.api_timeout(), self.detail_timeout()));
+        let mut in_flight = FuturesUnordered::new();
+        let limits = (self.api_timeout(), self.detail_timeout());
         loop {
             let mono_us = self.started.elapsed().as_micros().try_into().unwrap_or(u64::MAX);
             match self.collector.poll(&mut collection, Now { mono_us, wall: Timestamp::new(now_ms()) }, cluster) {

@@ -146,7 +146,8 @@ fn catch_up_ms(lag: &PartitionLag) -> Option<u64> {
 
 /// Returns the cause and the advice for a partition, unless [`share::describe`] has them.
 fn describe(lag: &GroupLag, partition: &PartitionLag) -> (String, Option<String>) {
-    let (group, name) = (shell_word(&lag.group.id), &partition.partition);
+    let group = shell_word(&lag.group.id);
+    let name = &partition.partition;
     let (start, end) = partition.bounds.map(|it| (it.log_start_offset, it.high_watermark)).unzip();
     let [committed, start, end] = [partition.committed, start, end]
         .map(|offset| offset.map_or_else(|| "none".to_owned(), |offset| offset.to_string()));

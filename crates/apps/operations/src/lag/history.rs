@@ -103,7 +103,8 @@ impl GroupHistory {
                 if self.membership_changes.len() == MEMBERSHIP_CHANGES_MAX {
                     self.membership_changes.pop_front();
                 }
-                let (member_id, has_joined) = (id.clone(), members.contains(id));
+                let member_id = id.clone();
+                let has_joined = members.contains(id);
                 self.membership_changes.push_back(MembershipChange {
                     time_ms,
                     member_id,
@@ -160,7 +161,8 @@ mod tests {
         let group = |id: usize| Group { id: id.to_string().into(), ..Default::default() }.into();
         let groups =
             Vec::from_iter((0..=History::GROUPS_MAX).map(|id| GroupLag { group: group(id), ..Default::default() }));
-        let (mut history, last) = (History::default(), &groups[History::GROUPS_MAX]);
+        let mut history = History::default();
+        let last = &groups[History::GROUPS_MAX];
         groups.iter().for_each(|it| history.record(it, 0));
         assert!(history.get(&last.group.id).is_none());
         history.retain(|id| id != "0");

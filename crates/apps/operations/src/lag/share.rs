@@ -17,7 +17,8 @@ pub fn holder_name(lag: &GroupLag, holder: &Holder) -> String {
 /// Returns the cause and the advice for a partition, or `None` if those for a consumer group apply.
 pub(super) fn describe(lag: &GroupLag, partition: &PartitionLag) -> Option<(String, Option<String>)> {
     let delivery = partition.share.as_ref()?.delivery.clone().unwrap_or_default();
-    let (group, name) = (shell_word(&lag.group.id), &partition.partition);
+    let group = shell_word(&lag.group.id);
+    let name = &partition.partition;
     let start = partition.committed.map_or_else(|| "none".to_owned(), |offset| offset.to_string());
     let oldest = format!("The record at offset {start} of {name} has been the oldest for at least 30 s");
     let (cause, advice): (String, String) = match partition.conclusive_verdict() {

@@ -101,8 +101,8 @@ impl Findings {
     fn check_health(&mut self, snapshot: &Snapshot) {
         let is_blocking = |check: &str, status| status >= Status::Degraded || check == "reassignments";
         for check in snapshot.health.iter().filter(|it| is_blocking(it.check, it.status)) {
-            let (problem, next_step) =
-                (check.problem.as_deref().unwrap_or_default(), check.next_step.unwrap_or_default());
+            let problem = check.problem.as_deref().unwrap_or_default();
+            let next_step = check.next_step.unwrap_or_default();
             for subject in &check.subjects {
                 self.add("health", (Severity::Blocker, format!("{problem}. {next_step}")), subject);
             }

@@ -80,7 +80,9 @@ fn brokers_come_first_and_the_active_controller_last() {
     let order = |snapshot: &Snapshot| {
         Vec::from_iter(assess(snapshot, &Support, None).plan.nodes.iter().map(|it| (it.id, it.role)))
     };
-    let (broker, combined, controller) = (Role::Broker, Role::Combined, Role::Controller);
+    let broker = Role::Broker;
+    let combined = Role::Combined;
+    let controller = Role::Controller;
     let mut snapshot = cluster(&[1, 2, 9], &[2, 1, 3]);
     assert_eq!(order(&snapshot), [(9, broker), (1, combined), (3, controller), (2, combined)]);
     snapshot.brokers.insert(NodeId::new(9), configs(ConfigSource::Default, &[("ottla.registry.enable", "true")]));

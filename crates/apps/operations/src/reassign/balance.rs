@@ -98,7 +98,8 @@ fn leader_chain(draft: &Draft<'_>, source: i32) -> Option<Vec<(usize, i32)>> {
     let mut chains = BTreeMap::from([(source, Vec::new())]);
     let mut queue = VecDeque::from([source]);
     while let Some(broker) = queue.pop_front() {
-        let (chain, known) = (chains[&broker].clone(), queue.len());
+        let chain = chains[&broker].clone();
+        let known = queue.len();
         for partition in draft.hosted(broker).filter(|it| draft.replicas(*it).first() == Some(&broker)) {
             for &follower in draft.replicas(partition) {
                 chains.entry(follower).or_insert_with(|| {

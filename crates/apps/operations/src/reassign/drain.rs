@@ -24,7 +24,8 @@ impl Layout {
             for source in placement.replicas.iter().copied().filter(|it| drained.contains(it)) {
                 let target = draft.best_target(partition, source, &targets).ok_or_else(|| {
                     let brokers = draft.replicas(partition).iter().filter(|it| !drained.contains(it)).count();
-                    let (partition, replication_factor) = (placement.partition.clone(), placement.replicas.len());
+                    let partition = placement.partition.clone();
+                    let replication_factor = placement.replicas.len();
                     PlanError::TooFewBrokers { partition, replication_factor, brokers }
                 })?;
                 draft.replace(partition, source, target);

@@ -54,7 +54,8 @@ impl Layout {
             dirs.iter().any(|it| it.is_cordoned) && dirs.iter().all(|it| it.is_cordoned || !it.is_online)
         };
         let cordoned = log_dirs.iter().flatten().filter(|(_, dirs)| dirs.as_ref().is_ok_and(is_closed));
-        let (cordoned, sizes) = (cordoned.map(|(id, _)| id.get()).collect(), partition_sizes(&log_dirs));
+        let cordoned = cordoned.map(|(id, _)| id.get()).collect();
+        let sizes = partition_sizes(&log_dirs);
         let partitions = partitions.iter().filter_map(|partition| {
             let replicas = ids(&metadata.partition(partition)?.replicas);
             Some(Placement { partition: partition.clone(), replicas, size_bytes: sizes.get(partition).copied() })

@@ -132,7 +132,8 @@ impl Layout {
                 load.leaders_after += usize::from(index == 0);
             }
             if to != *replicas {
-                let (topic, partition) = (Arc::clone(&partition.topic), partition.partition.get());
+                let topic = Arc::clone(&partition.topic);
+                let partition = partition.partition.get();
                 moves.push(Move {
                     topic,
                     partition,

@@ -63,7 +63,8 @@ impl Progress {
     ) -> Self {
         let mut progress = Self::default();
         for it in moves {
-            let (partition, size_bytes) = (it.topic_partition(), it.size_bytes.unwrap_or(0));
+            let partition = it.topic_partition();
+            let size_bytes = it.size_bytes.unwrap_or(0);
             let is_running = running.contains_key(&partition);
             let is_complete =
                 !is_running && metadata.partition(&partition).is_some_and(|now| ids(&now.replicas) == it.to);
@@ -104,7 +105,8 @@ impl Move {
     /// # Errors
     /// Fails if the controller does not respond in time.
     pub async fn list_running(admin: &Admin, forwarder: &Admin) -> Result<Vec<Self>> {
-        let (mut moves, admin) = (Self::list(forwarder).await?, admin.limited_to(DETAIL_TIMEOUT));
+        let mut moves = Self::list(forwarder).await?;
+        let admin = admin.limited_to(DETAIL_TIMEOUT);
         let partitions: Vec<_> = moves.iter().map(Self::topic_partition).collect();
         let sizes = crate::topics::partition_sizes(&admin.describe_log_dirs(Some(&partitions)).await);
         // Ignore errors: like the sizes, the rates are optional details.
@@ -121,7 +123,8 @@ impl Move {
         let moves = admin.list_partition_reassignments().await?.into_iter().map(|(partition, it)| {
             let without =
                 |nodes: &[NodeId]| it.replicas.iter().filter(|it| !nodes.contains(it)).map(|it| it.get()).collect();
-            let (from, to) = (without(&it.adding), without(&it.removing));
+            let from = without(&it.adding);
+            let to = without(&it.removing);
             Self { topic: partition.topic, partition: partition.partition.get(), from, to, ..Self::default() }
         });
         Ok(moves.collect())

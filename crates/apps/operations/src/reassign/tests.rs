@@ -82,7 +82,8 @@ fn drain_never_lowers_the_replication_factor() {
 #[test]
 fn balance_gives_a_new_broker_a_part_of_each_topic() {
     let mut layout = layout("--", &[("big", &[1]), ("big", &[1]), ("small", &[1]), ("small", &[1])]);
-    (layout.partitions[0].size_bytes, layout.partitions[1].size_bytes) = (Some(9_000), Some(8_000));
+    layout.partitions[0].size_bytes = Some(9_000);
+    layout.partitions[1].size_bytes = Some(8_000);
     assert_eq!(targets(&layout.plan_balance().unwrap()), [(1, &[2][..]), (2, &[2])]);
 }
 

@@ -88,7 +88,9 @@ impl Cursor {
         self.unread = wanted.start.max(bounds.log_start_offset.get()).min(end)..end;
         self.unstable_offsets = wanted.end.min(bounds.high_watermark.get()).abs_diff(end);
         self.reader.last_stable_offset = bounds.last_stable_offset.get();
-        (self.range, self.timestamp_ms, self.error) = (Some(self.unread.clone()), None, None);
+        self.range = Some(self.unread.clone());
+        self.timestamp_ms = None;
+        self.error = None;
     }
 
     /// Returns the cursor's merge priority (highest first), or `None` if the cursor has finished.
@@ -124,7 +126,8 @@ impl Cursor {
     pub(super) fn release(&mut self) {
         self.unread = self.remaining();
         self.timestamp_ms = self.matches.front().map(|it| it.record.timestamp.get()).or(self.timestamp_ms);
-        (self.matches, self.matches_bytes) = (VecDeque::new(), 0);
+        self.matches = VecDeque::new();
+        self.matches_bytes = 0;
     }
 
     pub(super) fn coverage(&self) -> Coverage {
@@ -173,7 +176,8 @@ impl Cursor {
     }
 
     fn next_slice(&self, batch: &Batch) -> Option<Range<i64>> {
-        let (start, end) = (batch.offsets.start.max(self.unread.start), batch.offsets.end.min(self.unread.end));
+        let start = batch.offsets.start.max(self.unread.start);
+        let end = batch.offsets.end.min(self.unread.end);
         (start < end).then(|| match self.order {
             Order::NewestFirst => start.max(end.saturating_sub(SLICE_OFFSETS))..end,
             Order::OldestFirst => start..end.min(start.saturating_add(SLICE_OFFSETS)),

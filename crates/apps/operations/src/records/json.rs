@@ -193,7 +193,9 @@ mod tests {
         );
         assert_eq!(String::from_utf8_lossy(&line), expected);
         let ConsumerRecord { key, value, headers, .. } = record();
-        let (topic, partition, timestamp) = (Some("orders".into()), Some(2), Some(1_700_000_000_123));
+        let topic = Some("orders".into());
+        let partition = Some(2);
+        let timestamp = Some(1_700_000_000_123);
         assert_eq!(parse(&line).unwrap(), JsonRecord { topic, partition, timestamp, key, value, headers });
         assert_eq!(parse(b"{}").unwrap(), JsonRecord::default());
     }

@@ -69,8 +69,8 @@ impl Lookup {
     }
 
     async fn open(&self, partition: &TopicPartition) -> Result<(Cursor, LogBounds), ReadError> {
-        let (admin, unknown) =
-            (self.admin.limited_to(DETAIL_TIMEOUT), || Error::from(ErrorCode::UnknownTopicOrPartition));
+        let admin = self.admin.limited_to(DETAIL_TIMEOUT);
+        let unknown = || Error::from(ErrorCode::UnknownTopicOrPartition);
         let topic = admin.describe_topic(&partition.topic).await?;
         let leader = topic.partition(partition.partition).ok_or_else(unknown)?.leader.ok_or(ReadError::Offline)?;
         let bounds = bounds(&admin, slice::from_ref(partition)).await.remove(partition).ok_or_else(unknown)??;

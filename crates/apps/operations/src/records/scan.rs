@@ -94,9 +94,11 @@ impl Scan {
             cursors.push(Cursor::new(reader, order, isolation));
         }
         let matcher = Matcher::new(Arc::clone(&topic.name), filter, RecordDecoder::new(formats, decoder));
-        let (queue, is_whole_topic) = (BinaryHeap::new(), matches!(origin, Origin::Position { partition: None, .. }));
+        let queue = BinaryHeap::new();
+        let is_whole_topic = matches!(origin, Origin::Position { partition: None, .. });
         // Only the first lookup avoids brokers, because they may recover while the scan runs.
-        let (probed, admin) = (&admin, admin.avoiding(&Probe::default()));
+        let probed = &admin;
+        let admin = admin.avoiding(&Probe::default());
         let mut scan =
             Self { admin, topic: topic.name, matcher, cursors, queue, is_whole_topic, skipped_offsets: None };
         let wanted = |before: Coverage, located: Located| {

@@ -160,7 +160,8 @@ mod tests {
 
     #[test]
     fn failed_lookups_are_limited_per_topic_and_field() {
-        let (mut failures, keys) = (Failures::new(), ("a".to_owned(), Field::Key));
+        let mut failures = Failures::new();
+        let keys = ("a".to_owned(), Field::Key);
         let error = Error::new(ErrorKind::NotFound, "unknown");
         for id in (0..).map(SchemaKey::Id).take(FAILED_LOOKUPS_MAX) {
             assert_eq!(failures.rule_out(&keys, id), None);

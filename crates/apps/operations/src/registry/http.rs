@@ -46,7 +46,9 @@ impl HttpClient {
     ///
     /// A DELETE that may have been executed is never repeated. The registry's other requests are idempotent.
     pub(super) async fn send(&mut self, method: &Method, path: &str, body: &Bytes) -> Result<Response> {
-        let (started_at, mut reasons, mut kind) = (Instant::now(), Vec::new(), ErrorKind::Unreachable);
+        let started_at = Instant::now();
+        let mut reasons = Vec::new();
+        let mut kind = ErrorKind::Unreachable;
         for untried in (1..=self.urls.len()).rev() {
             // Each server gets a share of the time, so that a hung server leaves time to try the others.
             let share = self.timeout.saturating_sub(started_at.elapsed()) / u32::try_from(untried).unwrap_or(u32::MAX);
@@ -96,7 +98,10 @@ impl HttpClient {
     }
 
     async fn attempt(&mut self, request: &Request<Bytes>, limit: Duration) -> Result<Response, Failure> {
-        let (url, method, path, started_at) = (&self.urls[0], request.method(), request.uri().path(), Instant::now());
+        let url = &self.urls[0];
+        let method = request.method();
+        let path = request.uri().path();
+        let started_at = Instant::now();
         tracing::debug!(%url, %method, path, "Sending a request to the schema registry");
         // The server may have closed the idle connection. If a request fails on it, retry on a new connection.
         let mut idle = self.idle.take().filter(|_| *method != Method::DELETE);

@@ -116,7 +116,8 @@ impl Registry {
 
     /// Returns a live version, by default the latest.
     pub async fn version(&mut self, name: &SubjectVersion) -> Result<Entry> {
-        let (subject, version) = (&name.subject, name.version.unwrap_or(Version::Latest));
+        let subject = &name.subject;
+        let version = name.version.unwrap_or(Version::Latest);
         let entry = self.get(&format!("/subjects/{}/versions/{version}", escape(subject))).await;
         entry.map_err(|error| error.context(format!("cannot get version {version} of subject \"{subject}\"")))
     }

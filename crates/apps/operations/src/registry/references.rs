@@ -38,7 +38,9 @@ impl Registry {
     /// Returns the name and text of each referenced schema, with dependencies before their dependents.
     async fn fetch_references(&mut self, root: &Definition, subject: Option<&str>) -> Result<Vec<(String, String)>> {
         let mut steps = fetch_steps(root, subject.unwrap_or_default());
-        let (mut texts, mut names, mut size_bytes) = (Vec::new(), HashSet::new(), 0);
+        let mut texts = Vec::new();
+        let mut names = HashSet::new();
+        let mut size_bytes = 0;
         while let Some(step) = steps.pop() {
             let Reference { name, subject, version } = match step {
                 Step::Fetch(reference) if names.contains(&reference.name) => continue,

@@ -132,7 +132,8 @@ mod tests {
         let basic = Basic("Basic YTpi".to_owned());
         assert_eq!(source(Location::Brokers, &[(USER_INFO, "a:b")]), Some(Source::UserInfo(basic)));
         assert_eq!(source(Location::Brokers, &[(CREDENTIALS_SOURCE, "USER_INFO")]), None);
-        let (http, scram) = (Url::parse_list("http://a:8081").unwrap(), [("sasl.mechanism", "SCRAM-SHA-512")]);
+        let http = Url::parse_list("http://a:8081").unwrap();
+        let scram = [("sasl.mechanism", "SCRAM-SHA-512")];
         assert_eq!(super::source(&http, Location::Brokers, &properties(&scram)).ok(), Some(Source::Url));
     }
 

@@ -78,7 +78,8 @@ pub(super) async fn adopt(
 
 /// Returns no properties if the node has never adopted any.
 fn read(node: &NodeConfig) -> anyhow::Result<Properties> {
-    let (path, mut saved) = (path(node), Sources::default());
+    let path = path(node);
+    let mut saved = Sources::default();
     if path.try_exists().with_context(|| format!("cannot read {}", path.display()))? {
         saved.file(&path)?;
     }

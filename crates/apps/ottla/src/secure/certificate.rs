@@ -25,7 +25,8 @@ const BACKDATING: Duration = Duration::from_secs(60 * 60);
 pub(super) fn renew(dir: &Path, authority: &Authority, mut names: BTreeSet<String>) -> anyhow::Result<()> {
     // Drop names that no client could verify. For example, a machine's host name is not always a valid DNS name.
     names.retain(|name| server_name(name).is_ok());
-    let (path, now) = (dir.join(KEY_STORE), SystemTime::now());
+    let path = dir.join(KEY_STORE);
+    let now = SystemTime::now();
     if has_names(&path, &names) && expiry(dir).is_some_and(|expiry| expiry > now + RENEWAL_PERIOD) {
         return Ok(());
     }
@@ -56,7 +57,8 @@ mod tests {
 
     #[test]
     fn certificate_is_replaced_only_if_it_lacks_a_name_or_expires_soon() {
-        let (dir, authority) = (TempDir::create().unwrap(), Authority::new("test").unwrap());
+        let dir = TempDir::create().unwrap();
+        let authority = Authority::new("test").unwrap();
         let renewed = |names: &[&str]| {
             renew(&dir.path, &authority, names.iter().map(|name| (*name).to_owned()).collect()).unwrap();
             std::fs::read_to_string(dir.path.join(KEY_STORE)).unwrap()

@@ -50,7 +50,8 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Option<String>> {
 
 /// Replaces a file atomically and durably, unless it already contains `text`.
 pub(super) fn write(dir: &Path, name: &str, text: &str) -> anyhow::Result<()> {
-    let (path, temporary) = (dir.join(name), dir.join(format!("{name}.tmp")));
+    let path = dir.join(name);
+    let temporary = dir.join(format!("{name}.tmp"));
     if fs::read(&path).is_ok_and(|current| current == text.as_bytes()) {
         return Ok(());
     }

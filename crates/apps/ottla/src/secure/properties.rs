@@ -148,7 +148,8 @@ mod tests {
 
     #[test]
     fn joined_node_also_prevents_deletion_of_the_last_user() {
-        let (mut sources, authority) = (enabled(&[]).unwrap(), Authority::new("test").unwrap());
+        let mut sources = enabled(&[]).unwrap();
+        let authority = Authority::new("test").unwrap();
         let credentials = Credentials { authority, node_password: "n".into(), admin_password: None };
         add_credentials(&mut sources, Path::new("/security"), &credentials);
         assert!(resolve(&sources).unwrap().node.security.uses_bootstrap_credentials);

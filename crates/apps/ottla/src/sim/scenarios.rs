@@ -84,7 +84,8 @@ pub(super) fn replay(run: Run, with_events: bool) -> Result<bool> {
 pub(super) fn check(source: Option<&str>, variant: Option<&String>, seed: Option<u64>) -> Result<bool> {
     let sources = source.map_or_else(|| scenarios::all().map(|(slug, _)| slug).collect(), |source| vec![source]);
     let mut out = io::stdout().lock();
-    let (mut runs, mut failed) = (0, 0);
+    let mut runs = 0;
+    let mut failed = 0;
     for source in sources {
         for run in variants(load(source, variant, seed)?) {
             let name = run.variant.as_ref().map_or_else(|| source.to_owned(), |id| format!("{source} --variant {id}"));
@@ -122,7 +123,8 @@ fn failures(player: &Player) -> Vec<String> {
 
 /// Returns a failure message if the run has a scenario that has not finished.
 fn unfinished(player: &Player) -> Option<String> {
-    let (spec, state) = (player.spec(), player.state());
+    let spec = player.spec();
+    let state = player.state();
     let has_scenario = !spec.steps.is_empty() || !spec.expect.is_empty();
     let last = state.narration.as_ref().map_or_else(|| "none".to_owned(), |step| format!("{:?}", step.id));
     (has_scenario && state.ending.is_none())

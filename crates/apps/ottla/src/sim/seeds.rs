@@ -131,7 +131,9 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
 fn print_exemptions(exemptions: &Exemptions, has_limits: bool) -> Result<bool> {
     let mut is_within_limits = true;
     for (code, tally, limit) in exemptions.iter().filter(|(_, tally, _)| tally.exempted > 0) {
-        let (exempted, examined, percent) = (tally.exempted, tally.examined, tally.percent());
+        let exempted = tally.exempted;
+        let examined = tally.examined;
+        let percent = tally.percent();
         writeln!(io::stdout(), "{code} exempted {exempted} of {examined} operations ({percent:.2}%)")?;
         if has_limits && percent > limit {
             is_within_limits = false;

@@ -13,8 +13,10 @@ fn start(cluster: &Cluster) -> (Running, Console) {
 
 #[test]
 fn topic_is_created_changed_and_deleted() {
-    let (cluster, name) = (Cluster::start(), unique("topic"));
-    let ((_running, console), path) = (start(&cluster), format!("topic?name={name}"));
+    let cluster = Cluster::start();
+    let name = unique("topic");
+    let (_running, console) = start(&cluster);
+    let path = format!("topic?name={name}");
     let new = json!({ "name": name, "partitions": 2, "configs": { "retention.ms": "1h" } });
     console.post("topics/create", &new);
     cluster.await_metadata();
@@ -53,7 +55,8 @@ fn topic_is_created_changed_and_deleted() {
 #[test]
 fn cluster_is_described() {
     let cluster = Cluster::start();
-    let ((_running, console), topic) = (start(&cluster), cluster.create_topic(1));
+    let (_running, console) = start(&cluster);
+    let topic = cluster.create_topic(1);
     console.until("overview", |it| it["brokers"][0]["state"] == "up");
     assert!(console.get("brokers")["items"][0]["free_bytes"].is_u64());
     assert!(item(&console.get("quorum")["replicas"], "role", "leader").is_object());
@@ -127,16 +130,20 @@ fn unreachable_cluster_is_reported_at_the_start() {
 
 #[test]
 fn group_is_reset_only_while_empty_and_the_reset_can_be_undone() {
-    let (cluster, group) = (Cluster::start(), unique("group"));
-    let ((_running, console), topic) = (start(&cluster), cluster.create_topic(1));
-    let (path, reset) = (format!("group?id={group}"), format!("groups/reset?confirm={group}"));
+    let cluster = Cluster::start();
+    let group = unique("group");
+    let (_running, console) = start(&cluster);
+    let topic = cluster.create_topic(1);
+    let path = format!("group?id={group}");
+    let reset = format!("groups/reset?confirm={group}");
     console.post("records/produce", &json!({ "topic": topic, "value": "a" }));
     let mut consumer = cluster.spawn(&["consume", &topic, "--group", &group, "--from", "@earliest", "--limit", "2"]);
     consumer.read_line();
     console.until(&path, |it| it["member_count"] == 1);
     let rewind = json!({ "group": group, "to": "earliest" });
     assert_eq!(console.rejection(&reset, &rewind), "conflict");
-    let (delete, target) = (format!("groups/delete?confirm={group}"), json!({ "group": group }));
+    let delete = format!("groups/delete?confirm={group}");
+    let target = json!({ "group": group });
     assert_eq!(console.rejection(&delete, &target), "conflict");
 
     console.post("records/produce", &json!({ "topic": topic, "value": "b" }));

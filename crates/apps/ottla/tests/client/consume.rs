@@ -47,7 +47,8 @@ async fn ranges_select_records() {
 #[tokio::test]
 async fn json_round_trips_binary_records_through_produce() {
     let cluster = Cluster::start();
-    let (source, copy) = (cluster.create_topic(1), cluster.create_topic(1));
+    let source = cluster.create_topic(1);
+    let copy = cluster.create_topic(1);
     let producer = Producer::builder(cluster.bootstrap()).build().unwrap();
     let all_bytes = Vec::from_iter(0..=u8::MAX);
     drop(producer.send(Record::new(&source).key("k\n").value(&all_bytes).header("h", b"\xff")).await.unwrap());
@@ -66,7 +67,8 @@ async fn json_round_trips_binary_records_through_produce() {
 #[tokio::test]
 async fn group_commits_exactly_what_was_printed() {
     let cluster = Cluster::start();
-    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    let topic = cluster.create_topic(1);
+    let group = unique("group");
     let start_ms = write(&cluster, &topic, 1, 0..10).await;
     let consume = |flags: &str| numbers(&cluster, &topic, &format!("--group {group} {flags}"));
     assert_eq!(consume("--limit 2"), [0, 1]);
@@ -84,7 +86,8 @@ async fn group_commits_exactly_what_was_printed() {
 #[tokio::test]
 async fn closed_pipe_ends_the_command_without_a_commit() {
     let cluster = Cluster::start();
-    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    let topic = cluster.create_topic(1);
+    let group = unique("group");
     let args = ["consume", &topic, "--group", &group, "--quiet", "-X", "auto.commit.interval.ms=0"];
     // Without records, the command notices the closed pipe while it waits. With records, it notices when it writes.
     for count in [0, 3] {
@@ -101,7 +104,8 @@ async fn closed_pipe_ends_the_command_without_a_commit() {
 #[tokio::test]
 async fn records_deleted_before_the_group_read_them_are_reported() {
     let cluster = Cluster::start();
-    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    let topic = cluster.create_topic(1);
+    let group = unique("group");
     write(&cluster, &topic, 1, 0..5).await;
     assert_eq!(numbers(&cluster, &topic, &format!("-g {group} -n 1")), [0]);
     cluster.ottla(&["topic", "trim", &topic, "--before", "4", "--yes"]).success();
@@ -160,7 +164,8 @@ fn shutdown_is_bounded_by_the_timeout_if_the_cluster_is_down() {
 #[test]
 fn signal_ends_a_blocked_write_without_a_commit() {
     let cluster = Cluster::start();
-    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    let topic = cluster.create_topic(1);
+    let group = unique("group");
     // The record is larger than a pipe's buffer, so `consume` blocks while printing it.
     cluster.ottla_with_input(&["produce", &topic], "x".repeat(900_000)).success();
     let mut consume = command(&["consume", &topic, "-g", &group, "--timeout", "8s", "-b", cluster.bootstrap()]);

@@ -175,7 +175,8 @@ async fn static_member_restarts_without_disturbing_its_peer() {
         }
         let mut old = start("restarting");
         share_two_partitions(&mut peer, &mut old).await;
-        let (before, (sender, changes)) = ((peer.assignment(), old.assignment()), mpsc::channel());
+        let before = (peer.assignment(), old.assignment());
+        let (sender, changes) = mpsc::channel();
         peer.on_rebalance(move |_, change| drop(sender.send(change.clone())));
 
         old.close().await.unwrap();
@@ -218,7 +219,8 @@ async fn assigned_consumer_seeks_by_offset_and_time() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(1);
     let start_ms = write(&cluster, &topic, 1, 0..10).await;
-    let (partition, missing) = (TopicPartition::new(&*topic, 0), TopicPartition::new(&*topic, 1));
+    let partition = TopicPartition::new(&*topic, 0);
+    let missing = TopicPartition::new(&*topic, 1);
     let mut consumer = builder(&cluster).auto_offset_reset(AutoOffsetReset::None).connect().await.unwrap();
     consumer.assign([partition.clone()]).unwrap();
     assert!(matches!(in_time(consumer.recv()).await, Err(Error::Consume(ConsumeError::NoPosition { .. }))));
@@ -288,7 +290,8 @@ async fn read_committed_skips_aborted_transactions() {
     }
     assert_eq!(read(&mut subscribed(builder(&cluster), &topic), 3).await, [0, 1, 2]);
     let committed = builder(&cluster).isolation_level(IsolationLevel::ReadCommitted);
-    let (mut consumer, mut records) = (subscribed(committed, &topic), Vec::new());
+    let mut consumer = subscribed(committed, &topic);
+    let mut records = Vec::new();
     assert_eq!(in_time(consumer.recv_many(&mut records, 0)).await.unwrap(), 0);
     while records.len() < 2 {
         let before = records.len();

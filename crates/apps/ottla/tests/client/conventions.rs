@@ -71,7 +71,8 @@ fn configs_and_moves_can_be_watched() {
 
 #[test]
 fn move_prints_the_command_that_reverses_it() {
-    let (cluster, topic) = (Cluster::own(3), unique("topic"));
+    let cluster = Cluster::own(3);
+    let topic = unique("topic");
     run(&cluster, &format!("topic create {topic} -p 1 -r 1")).success();
     let line = format!("partition move {topic} -p 0 --to 1,2 -o json");
     let dry_run = run(&cluster, &format!("{line} --dry-run"));

@@ -20,7 +20,8 @@ fn every_broker_of_a_healthy_cluster_passes() {
 
 #[test]
 fn each_bootstrap_address_fails_at_its_own_step() {
-    let (cluster, other) = (Cluster::start(), Cluster::own(1));
+    let cluster = Cluster::start();
+    let other = Cluster::own(1);
     let first = cluster.bootstrap().split(',').next().unwrap();
     let http = other_server("HTTP/1.1 400 Bad Request\r\n\r\n");
     // `no..host` has an empty label, so the resolver rejects it without querying a name server.

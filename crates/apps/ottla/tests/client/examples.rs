@@ -65,7 +65,8 @@ fn run_page(page: &HelpPage) {
     let is_local = ["ottla profile", "ottla completion"].iter().any(|prefix| page.command.starts_with(prefix));
     let is_security = SECURITY_COMMANDS.iter().any(|prefix| page.command.starts_with(prefix));
     let start = || if is_security { Cluster::own_process(1, &AUTHORIZER) } else { Cluster::own(3) };
-    let (dir, cluster) = (TempDir::new("examples"), (!is_local).then(start));
+    let dir = TempDir::new("examples");
+    let cluster = (!is_local).then(start);
     let fixture = FIXTURE.into_iter().filter(|_| !is_local && !is_security);
     let share_group = SHARE_GROUP_FIXTURE.into_iter().filter(|_| page.command.starts_with("ottla group dead-letters"));
     fixture.chain(share_group).chain(examples).for_each(|example| run(example, &dir, cluster.as_ref()));
@@ -98,7 +99,8 @@ fn run_document(path: &str) {
     let lines = text.split("```sh\n").skip(1).flat_map(|block| block.lines().take_while(|line| *line != "```"));
     let examples: Vec<&str> = lines.filter(|line| line.starts_with("ottla ") || line.contains("| ottla ")).collect();
     assert!(!examples.is_empty(), "{path} has no examples");
-    let (dir, mut cluster) = (TempDir::new("examples"), Cluster::own(1));
+    let dir = TempDir::new("examples");
+    let mut cluster = Cluster::own(1);
     for example in examples {
         let words: Vec<&str> = example.split_whitespace().take_while(|word| *word != "#").collect();
         match words[..] {

@@ -90,7 +90,8 @@ impl Cluster {
 
     pub(crate) fn ottla_with_input(&self, args: &[&str], input: impl AsRef<[u8]>) -> Outcome {
         let running = self.spawn(args);
-        let (mut stdin, input) = (running.process.child().stdin.take().unwrap(), input.as_ref().to_vec());
+        let mut stdin = running.process.child().stdin.take().unwrap();
+        let input = input.as_ref().to_vec();
         // Ignore write errors, because a failing command may exit before it has read all of its input.
         thread::spawn(move || stdin.write_all(&input));
         running.wait()
@@ -166,7 +167,8 @@ impl Running {
         let stdout = process.child().stdout.take().map(BufReader::new);
         let stderr = process.child().stderr.take().unwrap();
         let stderr = thread::spawn(move || std::io::read_to_string(stderr).unwrap());
-        let ((watchdog, dropped), pid) = (mpsc::channel(), process.pid);
+        let (watchdog, dropped) = mpsc::channel();
+        let pid = process.pid;
         thread::spawn(move || {
             if dropped.recv_timeout(TEST_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
                 let _ = kill_process(pid, Signal::KILL);
@@ -212,7 +214,8 @@ impl Running {
         if let Some(pipe) = &mut self.stdout {
             pipe.read_to_end(&mut stdout).unwrap();
         }
-        let (status, stderr) = (self.process.child().wait().unwrap(), self.stderr.join().unwrap());
+        let status = self.process.child().wait().unwrap();
+        let stderr = self.stderr.join().unwrap();
         let stopped_by = status.signal().filter(|raw| [Signal::INT, Signal::TERM].map(Signal::as_raw).contains(raw));
         assert!(status.code().is_none_or(|code| code < 128), "must die from the signal, not exit with {status}");
         let code = status.code().or(stopped_by.map(|raw| 128 + raw));

@@ -20,8 +20,10 @@ fn records(cluster: &Cluster, topic: &str, fields: &[&str]) -> Value {
 
 #[test]
 fn records_come_from_arguments_standard_input_and_files() {
-    let (cluster, dir) = (Cluster::start(), TempDir::new("produce"));
-    let (topic, file) = (cluster.create_topic(1), dir.join("input"));
+    let cluster = Cluster::start();
+    let dir = TempDir::new("produce");
+    let topic = cluster.create_topic(1);
+    let file = dir.join("input");
     std::fs::write(&file, "one\n\ntwo").unwrap();
     let produce = |args: &[&str], input: &str| cluster.ottla_with_input(&[&["produce", &topic], args].concat(), input);
     let summary = produce(&["a", "b", "--key", "k", "-o", "json"], "ignored").json();
@@ -81,7 +83,8 @@ fn unknown_topic_is_created_only_on_request() {
 #[test]
 fn oversized_record_names_its_line_and_the_limit() {
     let cluster = Cluster::start();
-    let (topic, large) = (cluster.create_topic(1), "x".repeat(2 << 20));
+    let topic = cluster.create_topic(1);
+    let large = "x".repeat(2 << 20);
     let error = cluster.ottla_with_input(&["produce", &topic], &large).failure(1);
     assert!(error.contains("line 1 of standard input (2.0 MiB)") && error.contains("max.request.size"), "{error}");
 
@@ -97,7 +100,8 @@ fn oversized_record_names_its_line_and_the_limit() {
 #[test]
 fn invalid_input_stops_the_command_and_aborts_its_transaction() {
     let cluster = Cluster::start();
-    let (topic, id) = (cluster.create_topic(1), unique("txn"));
+    let topic = cluster.create_topic(1);
+    let id = unique("txn");
     cluster.ottla(&["produce", &topic, "--file", "missing.txt"]).failure(3);
     cluster.ottla(&["produce", &topic, "--json", "{"]).failure(2);
     let produce = ["produce", &topic, "-K", ":", "--transactional-id", &id];
@@ -143,8 +147,11 @@ fn lost_cluster_fails_the_command_while_its_input_is_open() {
 
 #[test]
 fn application_properties_do_not_make_the_command_take_over_its_transactional_id() {
-    let (cluster, dir) = (Cluster::start(), TempDir::new("produce"));
-    let (topic, id, file) = (cluster.create_topic(1), unique("txn"), dir.join("application.properties"));
+    let cluster = Cluster::start();
+    let dir = TempDir::new("produce");
+    let topic = cluster.create_topic(1);
+    let id = unique("txn");
+    let file = dir.join("application.properties");
     std::fs::write(&file, format!("transactional.id={id}\nsecurity.protocol=PLAINTEXT\ngroup.id=g\n")).unwrap();
     cluster.ottla(&["produce", &topic, "a", "--config", &file]).success();
     assert!(!cluster.ottla(&["txn", "list"]).success().contains(&id));
@@ -168,7 +175,8 @@ fn rejected_batch_names_the_likely_cause() {
 #[test]
 fn fenced_command_does_not_warn_that_its_transaction_stays_open() {
     let cluster = Cluster::start();
-    let (topic, id) = (cluster.create_topic(1), unique("txn"));
+    let topic = cluster.create_topic(1);
+    let id = unique("txn");
     let mut produce = cluster.spawn(&["produce", &topic, "--transactional-id", &id]);
     produce.write("a\n");
     cluster.ottla(&["consume", &topic, "--limit", "1"]).success();

@@ -16,7 +16,8 @@ use crate::testkit::Cluster;
 const NEVER: Duration = Duration::from_secs(100);
 
 async fn create(cluster: &Cluster, configure: impl FnOnce(NewTopic) -> NewTopic) -> String {
-    let (name, admin) = (unique("producer"), Admin::builder(cluster.bootstrap()).build().unwrap());
+    let name = unique("producer");
+    let admin = Admin::builder(cluster.bootstrap()).build().unwrap();
     admin.create_topic(configure(NewTopic::new(&name).partitions(1))).await.unwrap();
     name
 }
@@ -44,7 +45,8 @@ fn consumer(cluster: &Cluster, topic: &str) -> Consumer {
 
 /// Returns the first `count` committed records.
 async fn read(cluster: &Cluster, topic: &str, count: usize) -> Vec<ConsumerRecord> {
-    let (mut consumer, mut records) = (consumer(cluster, topic), Vec::new());
+    let mut consumer = consumer(cluster, topic);
+    let mut records = Vec::new();
     while records.len() < count {
         records.push(consumer.recv().await.unwrap());
     }
@@ -61,7 +63,8 @@ async fn records_arrive_unchanged_with_every_codec_and_acks_setting() {
     let topic = create(&cluster, |it| it).await;
     let codecs = [Compression::None, Compression::Gzip, Compression::Snappy, Compression::Lz4, Compression::Zstd];
     let settings = codecs.map(|codec| (codec, Acks::All)).into_iter().chain([(Compression::None, Acks::None)]);
-    let (large, mut reported) = (vec![7; 900_000], Vec::new());
+    let large = vec![7; 900_000];
+    let mut reported = Vec::new();
     for (codec, acks) in settings {
         let producer = builder(&cluster).compression(codec).acks(acks).linger(NEVER).connect().await.unwrap();
         let mut deliveries = Vec::new();
@@ -106,7 +109,8 @@ async fn full_buffer_makes_concurrent_senders_wait_and_keeps_their_order() {
     let topic = create(&cluster, |it| it).await;
     let producer = builder(&cluster).buffer_memory(2_000).linger(NEVER).build().unwrap();
     let senders = ["a", "b", "c"].map(|key| {
-        let (producer, topic) = (producer.clone(), topic.clone());
+        let producer = producer.clone();
+        let topic = topic.clone();
         tokio::spawn(async move {
             for number in 0..200 {
                 producer.send(Record::new(&topic).key(key).value(&number.to_string())).await.unwrap();
@@ -154,7 +158,8 @@ async fn dropped_producer_still_delivers() {
 async fn only_committed_transactions_are_visible() {
     let cluster = Cluster::start();
     let topic = create(&cluster, |it| it.config("max.message.bytes", "1000")).await;
-    let (id, record) = (unique("transactional"), |value: &'static str| Record::new(&topic).value(value));
+    let id = unique("transactional");
+    let record = |value: &'static str| Record::new(&topic).value(value);
     let producer = transactional(builder(&cluster), &id).await;
 
     producer.begin_transaction().unwrap();
@@ -197,7 +202,8 @@ async fn only_committed_transactions_are_visible() {
 #[tokio::test]
 async fn offsets_are_committed_with_their_transaction() {
     let cluster = Cluster::start();
-    let (topic, group) = (create(&cluster, |it| it).await, unique("group"));
+    let topic = create(&cluster, |it| it).await;
+    let group = unique("group");
     let producer = builder(&cluster).build().unwrap();
     for value in ["a", "b"] {
         deliver(&producer, Record::new(&topic).value(value)).await.unwrap();

@@ -68,7 +68,8 @@ async fn pages_are_merged_by_time_without_gaps_or_duplicates() {
     write(&cluster, &topic, 3, 0..20_000).await;
     let mut expected = Vec::from_iter((0..20_000).filter(|number: &i32| number.to_string().contains('7')));
     for order in [OldestFirst, NewestFirst] {
-        let (mut origin, mut found) = (query(&topic, order).origin, Vec::new());
+        let mut origin = query(&topic, order).origin;
+        let mut found = Vec::new();
         for _ in 0..=expected.len() / 1000 {
             let mut scan =
                 start(&cluster, Query { origin, filter: "7".parse().unwrap(), ..query(&topic, order) }).await;
@@ -94,7 +95,8 @@ async fn scan_from_a_timestamp_returns_later_or_earlier_records_depending_on_the
 #[tokio::test]
 async fn records_that_exceed_the_memory_bounds_are_all_returned() {
     let cluster = Cluster::start();
-    let (topic, producer) = (cluster.create_topic(22), Producer::builder(cluster.bootstrap()).build().unwrap());
+    let topic = cluster.create_topic(22);
+    let producer = Producer::builder(cluster.bootstrap()).build().unwrap();
     let start_ms = ottla_operations::now_ms();
     // Use records so large that the scan's merge buffer cannot hold one match from every partition. The last partition
     // also gets more data than one backward read can hold.
@@ -136,7 +138,8 @@ async fn gaps_from_compaction_are_crossed() {
     let cluster = Cluster::own_process(1, &["--set", "log.cleaner.backoff.ms=20"]);
     let topic = NewTopic::new("t").partitions(1).config("cleanup.policy", "compact").config("segment.ms", "1000");
     admin(&cluster).create_topic(topic.config("min.cleanable.dirty.ratio", "0")).await.unwrap();
-    let (producer, start_ms) = (Producer::builder(cluster.bootstrap()).build().unwrap(), ottla_operations::now_ms());
+    let producer = Producer::builder(cluster.bootstrap()).build().unwrap();
+    let start_ms = ottla_operations::now_ms();
     // The last record's timestamp is late enough to roll the segment, so that the earlier records can be compacted.
     for (key, numbers, timestamp) in
         [("a", 0..10, start_ms), ("b", 10..5000, start_ms), ("c", 5000..5001, start_ms + 5000)]

@@ -41,10 +41,12 @@ fn deliveries(records: &[ShareRecord]) -> Vec<(i64, u16)> {
 #[tokio::test]
 async fn members_share_a_partition_and_only_released_records_return() {
     let cluster = Cluster::start();
-    let (topic, group) = (cluster.create_topic(1), group(&cluster));
+    let topic = cluster.create_topic(1);
+    let group = group(&cluster);
     write(&cluster, &topic, 1, 0..6).await;
     let modes = (AcknowledgementMode::Explicit, AcquireMode::RecordLimit);
-    let (mut first, mut second) = (join(&cluster, &group, &topic, modes), join(&cluster, &group, &topic, modes));
+    let mut first = join(&cluster, &group, &topic, modes);
+    let mut second = join(&cluster, &group, &topic, modes);
     let held = take(&mut first, 4).await;
     assert_eq!(deliveries(&held), [(0, 1), (1, 1), (2, 1), (3, 1)]);
     assert_eq!(deliveries(&take(&mut second, 2).await), [(4, 1), (5, 1)]);
@@ -64,7 +66,8 @@ async fn members_share_a_partition_and_only_released_records_return() {
 #[tokio::test]
 async fn implicit_mode_accepts_what_was_received_and_skips_transaction_markers() {
     let cluster = Cluster::start();
-    let (topic, group) = (cluster.create_topic(1), group(&cluster));
+    let topic = cluster.create_topic(1);
+    let group = group(&cluster);
     let producer = Producer::builder(cluster.bootstrap()).transactional_id(unique("id")).connect().await.unwrap();
     producer.init_transactions().await.unwrap();
     for _ in 0..3 {
@@ -84,7 +87,8 @@ async fn implicit_mode_accepts_what_was_received_and_skips_transaction_markers()
 #[tokio::test]
 async fn command_accepts_exactly_what_was_printed() {
     let cluster = Cluster::start();
-    let (topic, group) = (cluster.create_topic(1), group(&cluster));
+    let topic = cluster.create_topic(1);
+    let group = group(&cluster);
     write(&cluster, &topic, 1, 0..4).await;
     let args = ["consume", &topic, "--share-group", &group, "-o", "json", "-b", cluster.bootstrap()];
     let parse = |line: &str| {
@@ -111,7 +115,8 @@ async fn command_accepts_exactly_what_was_printed() {
 #[test]
 fn command_explains_what_does_not_fit_a_share_group() {
     let cluster = Cluster::start();
-    let (topic, group) = (cluster.create_topic(1), unique("group"));
+    let topic = cluster.create_topic(1);
+    let group = unique("group");
     cluster.ottla(&["produce", &topic, "a"]).success();
     cluster.ottla(&["consume", &topic, "--group", &group, "--exit-at-end"]).success();
     for (flags, code, message) in [

@@ -31,7 +31,8 @@ impl Terminal {
         let (keyboard, device) = open_terminal();
         command.stdin(device.try_clone().unwrap()).stdout(device.try_clone().unwrap()).stderr(device);
         let process = Process::spawn_unread(&mut command);
-        let (mut reader, (sender, output)) = (keyboard.try_clone().unwrap(), mpsc::channel());
+        let mut reader = keyboard.try_clone().unwrap();
+        let (sender, output) = mpsc::channel();
         thread::spawn(move || {
             let mut buffer = [0; 4096];
             // Once the command has exited, the read fails on Linux and returns EOF on macOS.
@@ -66,8 +67,10 @@ impl Terminal {
 
 #[test]
 fn terminal_shows_colours_progress_and_prompts() {
-    let (cluster, dir) = (Cluster::start(), TempDir::new("terminal"));
-    let (topic, file) = (cluster.create_topic(1), dir.join("records"));
+    let cluster = Cluster::start();
+    let dir = TempDir::new("terminal");
+    let topic = cluster.create_topic(1);
+    let file = dir.join("records");
 
     let doctor = ["doctor", "--no-progress"];
     let coloured = Terminal::spawn(&cluster, &doctor, &[]).finish(0);

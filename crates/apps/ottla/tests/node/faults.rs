@@ -22,7 +22,8 @@ impl TestCluster {
         let timings = ["group.consumer.min.heartbeat.interval.ms=50", "group.consumer.heartbeat.interval.ms=50"];
         let mut command = command(&[&["start", "--test", "--log-format", "json"], args].concat());
         command.args(timings.map(|it| format!("--set={it}"))).env("KAFKA_CREATE_TOPICS", topics);
-        let (process, mut line) = (Process::spawn(command.stdout(Stdio::piped())), String::new());
+        let process = Process::spawn(command.stdout(Stdio::piped()));
+        let mut line = String::new();
         BufReader::new(process.child().stdout.take().unwrap()).read_line(&mut line).unwrap();
         Self { process, addresses: serde_json::from_str(&line).unwrap() }
     }

@@ -39,7 +39,8 @@ fn retention_ms(node: Node) -> Option<String> {
 fn adopted_retention_survives_restarts_without_the_join_node() {
     let dir = TempDir::new("join-defaults");
     let (first, controller) = start_cluster(&dir, &[]);
-    let (data, join) = (dir.join("2"), format!("--join={}", first.kafka));
+    let data = dir.join("2");
+    let join = format!("--join={}", first.kafka);
     let bootstrap = format!("--set=controller.quorum.bootstrap.servers={controller}");
     let starts: [&[&str]; 4] = [
         &[&join],
@@ -60,7 +61,8 @@ fn adopted_retention_survives_restarts_without_the_join_node() {
 fn new_broker_is_rejected_if_its_defaults_differ_or_cannot_be_compared() {
     let dir = TempDir::new("join-conflict");
     let (first, controller) = start_cluster(&dir, &[]);
-    let (data, join) = (format!("--data={}", dir.join("2")), format!("--join={}", first.kafka));
+    let data = format!("--data={}", dir.join("2"));
+    let join = format!("--join={}", first.kafka);
     // The first attempt leaves a metadata log, which must not make the node count as a member.
     Process::start(&[&data, "--join", &controller, "--set=node.id=2"])
         .assert_fails(1, "Point --join at a running broker, such as");

@@ -18,11 +18,13 @@ const HOUR_MS: i64 = 3_600_000;
 /// the fetches that a node sends to measure lag.
 fn produce(node: &Node, topic: &str, hours: i64) {
     let now = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();
-    let (mut builder, timestamp) = (BatchBuilder::new(), Timestamp::new(now - hours * HOUR_MS));
+    let mut builder = BatchBuilder::new();
+    let timestamp = Timestamp::new(now - hours * HOUR_MS);
     for _ in 0..2 {
         builder.push(&NewRecord { timestamp, key: None, value: Some(&[0; 20_000]), headers: &[] });
     }
-    let (mut client, batch) = (Client::connect(node.kafka), builder.build());
+    let mut client = Client::connect(node.kafka);
+    let batch = builder.build();
     wait_for_isr(&mut client, topic, 1);
     while client.produce(topic, batch.clone()).unwrap().is_err() {}
 }

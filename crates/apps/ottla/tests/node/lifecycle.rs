@@ -12,7 +12,8 @@ use crate::testkit::{
 #[test]
 fn records_survive_a_clean_restart() {
     let dir = TempDir::new("life");
-    let (data, ready) = (dir.join("data"), dir.join("ready.json"));
+    let data = dir.join("data");
+    let ready = dir.join("ready.json");
     let node = Node::start_on(&data, &["--ready-file", &ready]);
     let mut client = Client::connect(node.kafka);
     client.create_topic("orders", &[]);
@@ -84,7 +85,8 @@ fn log_dir_is_locked_by_one_node() {
 #[test]
 fn records_survive_reordered_and_missing_log_dirs() {
     let dir = TempDir::new("log-dirs");
-    let (a, b) = (dir.join("a"), dir.join("b"));
+    let a = dir.join("a");
+    let b = dir.join("b");
     let dirs =
         |list: &[&String]| format!("log.dirs={}", list.iter().map(|it| it.as_str()).collect::<Vec<_>>().join(","));
     let topics = ["first", "second", "third", "fourth"];

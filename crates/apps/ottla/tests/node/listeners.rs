@@ -126,7 +126,8 @@ fn missing_listener_is_fatal_for_a_new_broker_and_a_warning_for_a_registered_one
     ];
     let dir = TempDir::new("cluster-listeners");
     let first = Node::start_on(&dir.join("1"), &[&BOTH[..], &["--controller-port", "0"]].concat());
-    let (data, join) = (dir.join("2"), format!("--join={}", first.kafka));
+    let data = dir.join("2");
+    let join = format!("--join={}", first.kafka);
     // Try twice. The first attempt leaves a metadata log on disk, and the second attempt must still be rejected.
     for _ in 0..2 {
         Process::start(&["--data", &data, &join])

@@ -35,7 +35,9 @@ fn monitoring_files_use_only_documented_metrics() {
 
 #[test]
 fn every_alert_has_a_runbook_and_a_unit_test() {
-    let (rules, runbooks, tests) = (read(RULES), read(RUNBOOKS), read("deploy/monitoring/alerts.test.yml"));
+    let rules = read(RULES);
+    let runbooks = read(RUNBOOKS);
+    let tests = read("deploy/monitoring/alerts.test.yml");
     let alerts = values(&rules, "- alert: ");
     let sections: Vec<String> = values(&runbooks, "### Ottla").iter().map(|rest| format!("Ottla{rest}")).collect();
     assert!(!alerts.is_empty());

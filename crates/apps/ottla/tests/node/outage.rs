@@ -26,7 +26,8 @@ fn start_controller(dir: &TempDir, timeout_ms: u64) -> Node {
 }
 
 fn start_broker(controller: &Node, dir: &TempDir, id: i32) -> Node {
-    let (address, node_id) = (controller.kafka.to_string(), format!("node.id={id}"));
+    let address = controller.kafka.to_string();
+    let node_id = format!("node.id={id}");
     Node::start_on(&dir.join(&id.to_string()), &["--join", &address, "--set", &node_id])
 }
 

@@ -77,7 +77,8 @@ impl Producer {
 
     /// Writes one record, without adding the partition to the transaction.
     pub(crate) fn produce(&mut self, client: &mut Client, topic: &str) {
-        let (id, epoch) = (ProducerId::new(self.id), ProducerEpoch::new(self.epoch));
+        let id = ProducerId::new(self.id);
+        let epoch = ProducerEpoch::new(self.epoch);
         let producer = ProducerBatch { id, epoch, base_sequence: Some(Sequence::new(self.next_sequence)) };
         self.next_sequence += 1;
         let now = i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap();

@@ -56,7 +56,8 @@ fn api_reference_is_current() {
         ApiKey::ALL.iter().partition(|api| [Broker, Controller].iter().any(|it| it.supports(**api)));
     let mut text = APIS.to_owned();
     for api in supported {
-        let (broker, controller) = (cell(Broker.supported_versions(api)), cell(Controller.supported_versions(api)));
+        let broker = cell(Broker.supported_versions(api));
+        let controller = cell(Controller.supported_versions(api));
         writeln!(text, "| {} | {} | {broker} | {controller} |", api.code(), api.name()).unwrap();
     }
     text.push_str("\n## Not supported\n\n| Key | API |\n|---|---|\n");
@@ -150,7 +151,8 @@ fn config_row(key: &ConfigKey) -> String {
     let kind = format!("{:?}", key.kind).to_lowercase();
     let default = key.default.filter(|default| !default.is_empty()).map(|default| format!("`{default}`"));
     let synonym = key.synonyms.first().map(|synonym| format!(" Broker default: `{}`.", synonym.name));
-    let (default, synonym) = (default.unwrap_or_default(), synonym.unwrap_or_default());
+    let default = default.unwrap_or_default();
+    let synonym = synonym.unwrap_or_default();
     format!("| `{}` | {kind}{valid} | {default} | {}{synonym} |\n", key.name, escape(key.doc))
 }
 
@@ -175,7 +177,8 @@ fn metrics_reference_is_current() {
         let header = "| Metric | Type | Labels | Description | Kafka's JMX name |\n|---|---|---|---|---|";
         write!(text, "\n## {subject}\n\n{header}\n").unwrap();
         for Metric { name, kind, help, labels, jmx, .. } in *metrics {
-            let (labels, jmx) = (labels.join(", "), jmx.map(|jmx| format!("`{jmx}`")).unwrap_or_default());
+            let labels = labels.join(", ");
+            let jmx = jmx.map(|jmx| format!("`{jmx}`")).unwrap_or_default();
             writeln!(text, "| `{name}` | {} | {labels} | {} | {jmx} |", kind.name(), escape(help)).unwrap();
         }
     }

@@ -102,7 +102,8 @@ fn describe(node: &Node, topic: &str) -> Value {
 
 /// Counts the records, after checking that the first byte of each is its offset.
 fn count_records(node: &Node, topic: &str) -> u8 {
-    let (mut client, end) = (Client::connect(node.kafka), describe(node, topic)["high_watermark"].as_u64().unwrap());
+    let mut client = Client::connect(node.kafka);
+    let end = describe(node, topic)["high_watermark"].as_u64().unwrap();
     let mut next = 0;
     wait_until(|| {
         for (offset, value) in client.fetch(topic, next.into()).unwrap() {
@@ -158,7 +159,8 @@ fn remote_records_are_served_after_a_restart_and_deleted_with_their_topic() {
 fn a_failing_store_is_reported_and_deletes_no_local_segment() {
     let site = Site::new();
     let node = site.start_source();
-    let (bucket, moved) = (site.0.join("bucket"), site.0.join("moved"));
+    let bucket = site.0.join("bucket");
+    let moved = site.0.join("moved");
     // The node is paused, so that it cannot create the directory again in between.
     let paused = |change: &dyn Fn() -> std::io::Result<()>| {
         node.signal(Signal::STOP);

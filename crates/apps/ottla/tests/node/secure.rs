@@ -45,7 +45,8 @@ impl Home {
 
     /// Writes a record that must reach `replicas` replicas, and reads it.
     fn assert_replicates(&self, replicas: usize) {
-        let (factor, min_isr) = (replicas.to_string(), format!("min.insync.replicas={replicas}"));
+        let factor = replicas.to_string();
+        let min_isr = format!("min.insync.replicas={replicas}");
         self.success(&["topic", "create", "orders", "--replication-factor", &factor, "--set", &min_isr]);
         self.success(&["produce", "orders", "hello"]);
         assert!(self.success(&["consume", "orders", "--from", "@earliest", "--exit-at-end"]).contains("hello"));
@@ -55,7 +56,8 @@ impl Home {
 #[test]
 fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
     let home = Home::new();
-    let (ready, settings) = (home.0.join("ready.json"), home.0.join("data/security/client.properties"));
+    let ready = home.0.join("ready.json");
+    let settings = home.0.join("data/security/client.properties");
     let node = home.start("data", &["--secure", "--ready-file", &ready]);
     home.success(&["produce", "orders", "hello", "--create", "--config", &settings]);
     home.success(&["schema", "list", "--config", &settings]);
@@ -88,7 +90,8 @@ fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
 fn second_node_joins_with_the_bundle_and_restarts_without_it() {
     let home = Home::new();
     let first = home.start("1", &["--secure", "--controller-port", "0", "--set=log.retention.hours=-1"]);
-    let (address, bundle) = (first.join_address(), home.0.join("1/security/join.bundle"));
+    let address = first.join_address();
+    let bundle = home.0.join("1/security/join.bundle");
     home.assert_rejected("2", &["--secure", "--join", &address], "--join-bundle");
     let without_tls = Process::spawn(&mut home.command("plain", &["--join", &address]));
     without_tls.lines.expect("requires TLS; start this node with --secure");

@@ -16,7 +16,8 @@ impl Console {
     /// Sends a POST if there is a body, and a GET otherwise. A response that is not JSON is returned as a string.
     pub(crate) fn send(self, path: &str, headers: &[&str], body: Option<&Value>) -> (u16, Value) {
         let (method, body) = body.map_or(("GET", String::new()), |body| ("POST", body.to_string()));
-        let (stream, line) = (Client::connect(self.0).stream, format!("{method} /api/v1/console/{path} HTTP/1.0"));
+        let stream = Client::connect(self.0).stream;
+        let line = format!("{method} /api/v1/console/{path} HTTP/1.0");
         let (status, _, body) = http::exchange(stream, &line, headers, &body).expect("a complete response");
         (status, serde_json::from_str(&body).unwrap_or_else(|_| body.into()))
     }

@@ -101,7 +101,8 @@ impl Process {
 
     /// Starts reading standard error into `lines`.
     pub(crate) fn read_log(&self) {
-        let (stderr, lines) = (self.child().stderr.take().unwrap(), Arc::clone(&self.lines));
+        let stderr = self.child().stderr.take().unwrap();
+        let lines = Arc::clone(&self.lines);
         std::thread::spawn(move || lines.read(stderr));
     }
 

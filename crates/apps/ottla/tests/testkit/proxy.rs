@@ -7,10 +7,12 @@ use std::thread;
 /// Listens on `address` and proxies to `broker` until the test process ends. `edit` gets each request and its
 /// response, both without the size prefix. Every request must have a response.
 pub(crate) fn start(address: &str, broker: &str, edit: impl Fn(&[u8], &mut [u8]) + Clone + Send + 'static) {
-    let (listener, broker) = (TcpListener::bind(address).unwrap(), broker.to_owned());
+    let listener = TcpListener::bind(address).unwrap();
+    let broker = broker.to_owned();
     thread::spawn(move || {
         for client in listener.incoming().flatten() {
-            let (broker, edit) = (broker.clone(), edit.clone());
+            let broker = broker.clone();
+            let edit = edit.clone();
             thread::spawn(move || forward(&client, &broker, edit));
         }
     });

@@ -66,7 +66,8 @@ impl GrantCache {
             return Err(decision);
         }
         if resource_name.len().max(principal.as_str().len()) <= MAX_NAME_BYTES {
-            let (principal, resource_name) = (principal.clone(), resource_name.into());
+            let principal = principal.clone();
+            let resource_name = resource_name.into();
             *slot = Some(Grant { principal, host, operation, resource_type, resource_name });
         }
         Ok(())

@@ -40,7 +40,8 @@ impl HostPattern {
     #[must_use]
     pub fn matches(self, client: IpAddr) -> bool {
         let Self::Range { address, prefix_bits } = self else { return self == Self::Any };
-        let ((range, range_bits), (client, client_bits)) = (bits(address), bits(client.to_canonical()));
+        let (range, range_bits) = bits(address);
+        let (client, client_bits) = bits(client.to_canonical());
         range_bits == client_bits && (range ^ client).checked_shr(range_bits - prefix_bits).unwrap_or(0) == 0
     }
 }

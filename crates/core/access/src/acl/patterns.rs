@@ -13,7 +13,8 @@ pub(super) struct Patterns<T>(BTreeMap<(ResourceType, PatternType), BTreeMap<Box
 impl<T: Default + PartialEq> Patterns<T> {
     /// Changes the value for an ACL's pattern. A pattern is stored only while its value differs from the default.
     pub(super) fn update(&mut self, acl: &Acl, change: impl FnOnce(&mut T)) {
-        let (kind, name) = ((acl.resource_type, acl.pattern_type), acl.resource_name.as_str());
+        let kind = (acl.resource_type, acl.pattern_type);
+        let name = acl.resource_name.as_str();
         let by_name = self.0.entry(kind).or_default();
         let value = by_name.entry(name.into()).or_default();
         change(value);

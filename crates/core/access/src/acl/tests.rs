@@ -55,7 +55,8 @@ proptest! {
         }
         prop_assert_eq!(&acls, &kept.iter().cloned().collect());
         let authorizer = Authorizer { allows_if_no_acl_found, ..Authorizer::default() };
-        let (principal, resource_type) = (&Principal::user("ann"), ResourceType::Topic);
+        let principal = &Principal::user("ann");
+        let resource_type = ResourceType::Topic;
         let action = Action { principal, host: HOST.into(), operation, resource_type, resource_name: &name };
         let scan = |name: &str| is_allowed_by_scan(kept, allows_if_no_acl_found, name, operation);
         prop_assert_eq!(authorizer.decide(&acls, &action).is_allowed(), scan(&name));
@@ -74,8 +75,10 @@ proptest! {
         allows_if_no_acl_found: bool,
     ) {
         let authorizer = Authorizer { allows_if_no_acl_found, ..Authorizer::default() };
-        let (mut acls, mut cache) = (Arc::new(Acls::default()), GrantCache::default());
-        let (principal, resource_type) = (&Principal::user("ann"), ResourceType::Topic);
+        let mut acls = Arc::new(Acls::default());
+        let mut cache = GrantCache::default();
+        let principal = &Principal::user("ann");
+        let resource_type = ResourceType::Topic;
         let operation = Operation::Read;
         let action = Action { principal, host: HOST.into(), operation, resource_type, resource_name: "ab" };
         let actions = [

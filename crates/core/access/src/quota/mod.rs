@@ -154,7 +154,8 @@ impl Quotas {
             .flat_map(|user| choices(client_id).map(move |client_id| (user.clone(), client_id)))
             .map(|(user, client_id)| QuotaEntity { user, client_id, ip: None });
         let (rate, entity) = entities.find_map(|entity| Some((self.get(&entity, key.name())?, entity)))?;
-        let (user, client_id) = (entity.user.map(|_| named(user)), entity.client_id.map(|_| named(client_id)));
+        let user = entity.user.map(|_| named(user));
+        let client_id = entity.client_id.map(|_| named(client_id));
         Some(Limit { rate, bucket: (key, QuotaEntity { user, client_id, ip: None }) })
     }
 

@@ -96,8 +96,10 @@ mod tests {
     #[test]
     fn clients_that_honor_the_delay_converge_on_the_rate() {
         for clients in [1, 7] {
-            let (mut throttler, limit) = (Throttler::new(10.0), limit(1e6, 0));
-            let (mut due_micros, mut sent) = (alloc::vec![0_u64; clients], 0.0);
+            let mut throttler = Throttler::new(10.0);
+            let limit = limit(1e6, 0);
+            let mut due_micros = alloc::vec![0_u64; clients];
+            let mut sent = 0.0;
             while let Some(due) = due_micros.iter_mut().min().filter(|due| **due < 100_000_000) {
                 sent += 16_384.0;
                 *due += 1000 * u64::from(TokenBucket::delay_ms(throttler.record(&limit, 16_384.0, *due), limit.rate));

@@ -81,7 +81,8 @@ fn encode_sticky(owned: &[Owned], generation: i32) -> Result<Bytes, EncodeError>
 }
 
 fn encode<M: Message>(message: &M) -> Result<Bytes, EncodeError> {
-    let (mut w, version) = (Writer::new(), *M::VERSIONS.end());
+    let mut w = Writer::new();
+    let version = *M::VERSIONS.end();
     w.i16(version);
     message.encode(&mut w, version).map(|()| w.into_bytes())
 }

@@ -136,7 +136,8 @@ impl Consumer {
         let retry_us = add_ms(self.network.clock.now_us(), 1);
         for slot in slots {
             let (_, partition) = self.partitions.at_mut(*slot);
-            (partition.request, partition.retry_us) = (Some(number), retry_us);
+            partition.request = Some(number);
+            partition.retry_us = retry_us;
         }
         let Self { network, config, partitions, member, sessions, .. } = self;
         let requested: Vec<_> = slots.iter().map(|slot| partitions.at(*slot)).collect();

@@ -101,7 +101,8 @@ impl Consumer {
     }
 
     fn base_heartbeat(&self, member_id: String, member_epoch: i32) -> ConsumerGroupHeartbeatRequest {
-        let (group_id, instance_id) = (self.config.group_id.clone(), self.config.group_instance_id.clone());
+        let group_id = self.config.group_id.clone();
+        let instance_id = self.config.group_instance_id.clone();
         ConsumerGroupHeartbeatRequest { group_id, member_id, member_epoch, instance_id, ..Default::default() }
     }
 }

@@ -38,7 +38,8 @@ impl Consumer {
     }
 
     pub(super) fn send_membership_request(&mut self, coordinator: Peer, timeout_ms: u32, body: impl Into<RequestBody>) {
-        let (number, body) = (self.next_request(), body.into());
+        let number = self.next_request();
+        let body = body.into();
         self.member.request = Some(number);
         if body.api_key() == ApiKey::JoinGroup {
             // Schedule a step, so that the coordinator is looked up again if the join outlasts `request.timeout.ms`.

@@ -112,8 +112,12 @@ impl Partition {
 
     pub(super) fn update_leader(&mut self, leader: Leader) {
         if self.leader.replace(leader) != Some(leader) {
-            (self.is_validated, self.read_replica, self.request) = (false, None, None);
-            (self.failures, self.retry_us, self.end_offset) = (0, 0, None);
+            self.is_validated = false;
+            self.read_replica = None;
+            self.request = None;
+            self.failures = 0;
+            self.retry_us = 0;
+            self.end_offset = None;
             // Each replica applies retention on its own, so the new leader may still have the position. A reset to its
             // log start offset would then go backward.
             self.state = self.rejected.take().map_or(self.state, FetchState::Fetching);

@@ -98,7 +98,8 @@ impl Partitions {
     /// Passes up to `max_records` records to `sink` and advances the positions past them. Returns the number of
     /// records, and the partitions whose buffers were discarded because of a corrupt batch.
     pub(super) fn drain(&mut self, max_records: usize, mut sink: impl FnMut(ConsumerRecord)) -> (usize, Vec<Slot>) {
-        let (mut count, mut corrupt) = (0, Vec::new());
+        let mut count = 0;
+        let mut corrupt = Vec::new();
         while count < max_records
             && let Some(&Reverse((fetch, slot))) = self.ready.peek()
         {

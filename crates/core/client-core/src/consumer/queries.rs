@@ -48,7 +48,8 @@ pub(super) fn offset_fetch(
     };
     let mut group = OffsetFetchRequestGroup { group_id, topics: Some(by_topic(entries, topic)), ..Default::default() };
     if let Some(epoch) = member.generation.filter(|_| !config.is_classic()) {
-        (group.member_id, group.member_epoch) = (Some(member.id.clone()), epoch);
+        group.member_id = Some(member.id.clone());
+        group.member_epoch = epoch;
     }
     OffsetFetchRequest { groups: vec![group], ..request }
 }

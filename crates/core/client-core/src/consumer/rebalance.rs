@@ -37,7 +37,9 @@ impl Consumer {
             if self.member.is_stable() {
                 self.member.next_request_us = 0;
             }
-            (self.member.phase, self.member.request, self.member.needs_join) = (Phase::Joining, None, false);
+            self.member.phase = Phase::Joining;
+            self.member.request = None;
+            self.member.needs_join = false;
         }
     }
 

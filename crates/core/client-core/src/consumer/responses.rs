@@ -178,7 +178,9 @@ impl Consumer {
             (PartitionResponse::Records { bytes, aborted, end_offset }, _, Peer::Broker(broker)) => {
                 let Some(from) = partition.fetch_position() else { return Ok(()) };
                 partition.buffer(CompletedFetch::new(&bytes, aborted, from, number, broker)?);
-                (partition.is_validated, partition.failures, partition.end_offset) = (true, 0, end_offset);
+                partition.is_validated = true;
+                partition.failures = 0;
+                partition.end_offset = end_offset;
             }
             (PartitionResponse::Unchanged, ..) => partition.failures = 0,
             // Unreachable in practice. A response always matches the partition's state, because every state transition

@@ -59,7 +59,8 @@ impl FetchSession {
         let previous = core::mem::replace(&mut self.entries, wanted);
         let previous = if self.is_incremental() { previous } else { Vec::new() };
         let mut previous = previous.into_iter().peekable();
-        let (mut listed, mut forgotten) = (Vec::new(), Vec::new());
+        let mut listed = Vec::new();
+        let mut forgotten = Vec::new();
         for entry in &self.entries {
             forgotten.extend(core::iter::from_fn(|| previous.next_if(|it| it.name < entry.name)));
             if previous.next_if(|it| it.name == entry.name).as_ref() != Some(entry) {
@@ -129,7 +130,8 @@ mod tests {
         fn plans_keep_the_broker_cache_equal_to_the_wanted_partitions(
             rounds in prop::collection::vec((prop::collection::btree_map(0..6, 0..2_i64, 0..6), any::<bool>()), 1..9),
         ) {
-            let (mut session, mut cached) = (FetchSession::default(), OrdMap::new());
+            let mut session = FetchSession::default();
+            let mut cached = OrdMap::new();
             for (wanted, succeeds) in rounds {
                 let plan = session.plan(wanted.iter().map(entry).collect());
                 if plan.session_epoch == OPENING_EPOCH {

@@ -60,8 +60,10 @@ impl<T> Network<T> {
         let Some(peer) = self.any_broker() else { return };
         // If this broker is unresponsive, try another one long before the request times out.
         self.refresh.not_before_us = self.clock.schedule_after(UNRESPONSIVE_MS);
-        (self.metadata.has_new_topic, self.refresh.is_answered) = (false, false);
-        let (topics, may_create) = (self.metadata.topics_to_request(), self.config.allow_auto_create_topics);
+        self.metadata.has_new_topic = false;
+        self.refresh.is_answered = false;
+        let topics = self.metadata.topics_to_request();
+        let may_create = self.config.allow_auto_create_topics;
         self.send_for(Call::new(peer, ApiKey::Metadata), Purpose::Metadata, |version| MetadataRequest {
             topics: Some(topics),
             allow_auto_topic_creation: may_create || version < FIRST_VERSION_WITH_AUTO_CREATION,

@@ -335,7 +335,8 @@ impl<T> Network<T> {
             (Purpose::Versions, Ok(ResponseBody::ApiVersions(response))) if response.error_code == 0 => {
                 self.peers.entry(peer).or_default().failures = 0;
                 self.connections.entry(peer).and_modify(|it| {
-                    (it.versions, it.finalized_features) = (Some(response.api_keys), response.finalized_features);
+                    it.versions = Some(response.api_keys);
+                    it.finalized_features = response.finalized_features;
                 });
             }
             // An older broker rejects the request with a version 0 response. Retry with version 0, which every broker

@@ -202,8 +202,8 @@ impl Producer {
         batch.push(record, admission);
         queue.last_size_bytes = batch.size_bytes;
         if let Some(token) = admission.token {
-            let (partition, partition_count) =
-                (queue.partition.clone(), network.metadata.partition_count(record.topic));
+            let partition = queue.partition.clone();
+            let partition_count = network.metadata.partition_count(record.topic);
             let Batch { id: batch, record_count, size_bytes, .. } = *batch;
             self.events.extend([
                 ProducerEvent::Partitioned { token, partition: partition.clone(), by, partition_count },

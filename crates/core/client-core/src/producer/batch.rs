@@ -87,7 +87,8 @@ impl Batch {
         let Records::Open(builder) = &mut self.records else { unreachable!("a batch is closed before it is encoded") };
         let Record { key, value, ref headers, .. } = *record;
         builder.push(&NewRecord { timestamp: admission.timestamp, key, value, headers });
-        (self.record_count, self.size_bytes) = (builder.record_count(), builder.size_bytes());
+        self.record_count = builder.record_count();
+        self.size_bytes = builder.size_bytes();
         self.tokens.extend(admission.token);
         self.memory_bytes += admission.memory_bytes;
     }

@@ -135,7 +135,9 @@ impl Producer {
                 None if self.combines_batches => (SendReason::Linger, &mut lingering),
                 None => continue,
             };
-            let (id, topic_id, size_bytes) = (batch.id, leader.topic_id, batch.size_bytes as u64);
+            let id = batch.id;
+            let topic_id = leader.topic_id;
+            let size_bytes = batch.size_bytes as u64;
             let batch = ReadyBatch { id, partition: partition.clone(), topic_id, index, size_bytes, reason };
             list.entry(leader.node).or_default().push(batch);
         }

@@ -66,7 +66,8 @@ impl ShareConsumer {
         if member.is_in_flight || !(is_urgent || self.network.clock.is_due(member.next_heartbeat_us)) {
             return;
         }
-        (member.is_in_flight, member.needs_heartbeat) = (true, false);
+        member.is_in_flight = true;
+        member.needs_heartbeat = false;
         // Every heartbeat carries all fields, so that its response has the assignment, and a lost one does no harm.
         let request = ShareGroupHeartbeatRequest {
             group_id: group_id.clone(),
@@ -98,7 +99,8 @@ impl ShareConsumer {
         } else {
             self.report_error(None, error);
         }
-        (self.member.failures, self.member.next_heartbeat_us) = (failures, self.network.retry_at(failures));
+        self.member.failures = failures;
+        self.member.next_heartbeat_us = self.network.retry_at(failures);
     }
 
     /// Looks up the names of the assigned topics, and reports a changed assignment.
@@ -128,7 +130,8 @@ impl ShareConsumer {
     }
 
     fn apply_heartbeat(&mut self, response: ShareGroupHeartbeatResponse) {
-        let (member, epoch) = (&mut self.member, response.member_epoch);
+        let member = &mut self.member;
+        let epoch = response.member_epoch;
         if member.epoch.replace(epoch) != Some(epoch) {
             self.events.push_back(ShareEvent::Joined { member_id: self.member_id.clone(), epoch });
         }

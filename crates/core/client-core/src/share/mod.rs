@@ -117,7 +117,8 @@ impl ShareConsumer {
         self.subscription = topics.into_iter().map(|topic| topic.as_ref().into()).collect();
         self.network.metadata.retain(|topic| self.subscription.contains(topic));
         self.subscription.iter().for_each(|topic| self.network.metadata.track(topic));
-        (self.member.needs_heartbeat, self.received_us) = (true, now.mono_us);
+        self.member.needs_heartbeat = true;
+        self.received_us = now.mono_us;
         self.step(now, Input::Tick);
     }
 
@@ -127,7 +128,8 @@ impl ShareConsumer {
     /// In implicit mode, this call first accepts the records of the previous call that are not acknowledged yet.
     pub fn receive(&mut self, now: Now, max_records: usize, mut sink: impl FnMut(ShareRecord)) -> usize {
         self.accept_implicitly(now);
-        let (mut count, limit) = (0, u32::try_from(max_records).unwrap_or(u32::MAX).min(self.config.max_poll_records));
+        let mut count = 0;
+        let limit = u32::try_from(max_records).unwrap_or(u32::MAX).min(self.config.max_poll_records);
         while count < limit
             && let Some(record) = self.buffer.pop_front()
         {
@@ -221,7 +223,8 @@ impl ShareConsumer {
     }
 
     fn queue_acknowledgement(&mut self, now: Now, delivery: &Delivery, name: &TopicPartition, kind: AcknowledgeType) {
-        let (pending, peer) = (self.commits.register(delivery.offset, kind), Peer::Broker(delivery.broker));
+        let pending = self.commits.register(delivery.offset, kind);
+        let peer = Peer::Broker(delivery.broker);
         let error = match self.sessions.get_mut(&delivery.broker).filter(|it| it.is_open()) {
             Some(_)
                 if kind == AcknowledgeType::Renew

@@ -95,11 +95,13 @@ impl Acquired {
             it.last_offset.checked_add(1).filter(|_| (from..=it.last_offset).contains(&it.first_offset))
         })?;
         let range_from = |offset: Offset| ranges.get(ranges.partition_point(|it| it.last_offset < offset.get()));
-        let (mut acquired, mut read_to) = (Self::default(), Offset::ZERO);
+        let mut acquired = Self::default();
+        let mut read_to = Offset::ZERO;
         for batch in batches(bytes).take_while(|batch| !matches!(batch, Err(BatchError::Incomplete { .. }))) {
             let decoded = batch.ok().and_then(|batch| {
                 batch.check_crc().ok()?;
-                let (from, end) = (batch.header().base_offset.max(read_to), end_offset(batch.header())?);
+                let from = batch.header().base_offset.max(read_to);
+                let end = end_offset(batch.header())?;
                 let is_wanted = range_from(from).is_some_and(|it| it.first_offset < end.get());
                 if !is_wanted || batch.header().attributes.is_control() {
                     return Some((Vec::new(), end));

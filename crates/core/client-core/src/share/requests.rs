@@ -42,7 +42,8 @@ impl ShareConsumer {
             self.send_fetches(max_records);
         }
         let Self { network, sessions, config, commits, .. } = self;
-        let (is_closing, now_us) = (self.closing_since_us.is_some(), network.clock.now_us());
+        let is_closing = self.closing_since_us.is_some();
+        let now_us = network.clock.now_us();
         for (broker, session) in sessions.iter_mut().filter(|(_, it)| it.is_open() && it.in_flight.is_none()) {
             let is_due = session.flush_us.is_some_and(|at_us| commits.is_waiting() || network.clock.is_due(at_us));
             if (is_due || is_closing) && network.connect(*broker) {
@@ -60,7 +61,8 @@ impl ShareConsumer {
     fn send_fetches(&mut self, max_records: u32) {
         let mut wanted = self.fetchable_partitions();
         let broker_count = u32::try_from(wanted.len()).unwrap_or(u32::MAX);
-        let (now_us, network) = (self.network.clock.now_us(), &mut self.network);
+        let now_us = self.network.clock.now_us();
+        let network = &mut self.network;
         wanted.retain(|broker, partitions| {
             let session = self.sessions.entry(*broker).or_default();
             if session.in_flight.is_some() || !network.clock.is_due(session.retry_us) || !network.connect(*broker) {
@@ -75,7 +77,8 @@ impl ShareConsumer {
             !must_flush
         });
         if self.config.acquire_mode == AcquireMode::BatchOptimized {
-            let (max_records, wait_ms) = (self.config.max_poll_records, self.config.fetch_max_wait_ms);
+            let max_records = self.config.max_poll_records;
+            let wait_ms = self.config.fetch_max_wait_ms;
             return wanted.into_iter().for_each(|(broker, it)| self.send_fetch(broker, it, max_records, wait_ms));
         }
         let next = wanted.keys().copied().min_by_key(|broker| Some(*broker) <= self.turns.last);
@@ -107,7 +110,8 @@ impl ShareConsumer {
     }
 
     fn send_fetch(&mut self, broker: NodeId, partitions: Partitions, max_records: u32, wait_ms: u32) {
-        let (peer, is_limited) = (Peer::Broker(broker), self.config.acquire_mode == AcquireMode::RecordLimit);
+        let peer = Peer::Broker(broker);
+        let is_limited = self.config.acquire_mode == AcquireMode::RecordLimit;
         // An older version would silently ignore the acquire mode.
         if is_limited && !self.network.supports(peer, ApiKey::ShareFetch, FIRST_VERSION_WITH_RENEWALS) {
             return self.fail_session(broker, ErrorCode::UnsupportedVersion);
@@ -124,7 +128,8 @@ impl ShareConsumer {
             share_acquire_mode: is_limited.into(),
             ..Default::default()
         };
-        let (session, now_us) = (self.sessions.entry(broker).or_default(), network.clock.now_us());
+        let session = self.sessions.entry(broker).or_default();
+        let now_us = network.clock.now_us();
         // Wait at least 1 ms between empty fetches, so that immediate responses cannot cause a busy loop.
         session.retry_us = add_ms(now_us, 1);
         let request = session.fetch(partitions, request, now_us);

@@ -127,7 +127,8 @@ impl ShareConsumer {
         };
         let bytes = data.records.as_ref().and_then(|it| it.in_memory().cloned()).unwrap_or_default();
         let acquired = Acquired::decode(&bytes, &mut data.acquired_records, name, broker).ok_or(INCOMPLETE_RESPONSE)?;
-        let (now_us, acquisition) = (self.network.clock.now_us(), self.network.random.uuid());
+        let now_us = self.network.clock.now_us();
+        let acquisition = self.network.random.uuid();
         let locks = session.locks.entry(key).or_insert_with(|| Locks::new(name.clone()));
         let outdated =
             locks.acquire(&acquired, Lock { acquisition, expires_us: add_ms(now_us, lock_duration_ms) }, now_us);
@@ -135,7 +136,8 @@ impl ShareConsumer {
         self.events.extend(self.commits.complete(name, outdated, Err(ErrorCode::InvalidRecordState)));
         session.flush_us = session.has_unsent().then(|| session.flush_us.unwrap_or(add_ms(now_us, LINGER_MS)));
         if !acquired.records.is_empty() {
-            (session.retry_us, self.turns.empty_fetches) = (0, 0);
+            session.retry_us = 0;
+            self.turns.empty_fetches = 0;
             if self.demand.take().is_some() {
                 self.received_us = now_us;
             }

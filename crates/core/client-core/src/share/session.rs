@@ -65,7 +65,8 @@ impl Session {
 
     /// Handles a successful response.
     pub(super) fn advance(&mut self) {
-        (self.epoch, self.failures) = (self.epoch.checked_add(1).unwrap_or(1), 0);
+        self.epoch = self.epoch.checked_add(1).unwrap_or(1);
+        self.failures = 0;
     }
 
     /// Adds the session's fields to a request that fetches `wanted`.

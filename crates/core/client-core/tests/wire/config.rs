@@ -37,7 +37,8 @@ fn conflicting_settings_disable_idempotence_unless_explicitly_enabled() {
 
 #[test]
 fn entries_round_trip_through_set() {
-    let (mut config, mut copy) = (ConsumerConfig::default(), ConsumerConfig::default());
+    let mut config = ConsumerConfig::default();
+    let mut copy = ConsumerConfig::default();
     for (key, value) in [("bootstrap.servers", "[::1]:1, b:2"), ("client.rack", "a"), ("group.protocol", "CONSUMER")] {
         config.set(key, value).unwrap();
     }

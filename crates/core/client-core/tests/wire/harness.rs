@@ -69,7 +69,8 @@ impl<C: Client> Harness<C> {
         self.step(Input::Tick);
         while let Some(at_us) = self.client.next_deadline().filter(|at_us| *at_us <= until_us) {
             assert!(at_us > self.now.mono_us, "the client's deadline is not in the future");
-            (self.now.mono_us, self.ticks) = (at_us, self.ticks + 1);
+            self.now.mono_us = at_us;
+            self.ticks = self.ticks + 1;
             self.step(Input::Tick);
         }
         self.now.mono_us = until_us;

@@ -166,7 +166,8 @@ fn batches_are_not_pipelined_to_a_recreated_topic_before_its_first_ack() {
         it.topic_id = TopicId::from_u128(1);
         it.advance(1_000);
         send(&mut it, 0);
-        let (request, mut acknowledgement) = (it.requests.pop_front().unwrap(), response(Ok(0)));
+        let request = it.requests.pop_front().unwrap();
+        let mut acknowledgement = response(Ok(0));
         acknowledgement.responses[0].topic_id = it.topic_id;
         it.respond(&request, acknowledgement);
         it.topic_id = TopicId::from_u128(topic_id);
@@ -228,7 +229,8 @@ impl Log {
         let RequestBody::Produce(request) = &received.1.body else { panic!("{received:?}") };
         let bytes = request.topic_data[0].partition_data[0].records.as_ref().unwrap().in_memory().unwrap();
         let batch = BatchView::parse(bytes).unwrap();
-        let (sequence, offset) = (batch.header().base_sequence.unwrap().get(), self.tokens.len());
+        let sequence = batch.header().base_sequence.unwrap().get();
+        let offset = self.tokens.len();
         let known = self.producers.entry(batch.header().producer_id.unwrap()).or_default();
         if let Some((.., offset)) = known.iter().rev().take(5).find(|(base, ..)| *base == sequence) {
             return Ok(*offset);
@@ -263,7 +265,8 @@ proptest! {
         timeout in prop::sample::select(vec!["700", "120000"]),
     ) {
         let mut it = producer(&[("linger.ms", "0"), ("batch.size", "150"), ("delivery.timeout.ms", timeout)]);
-        let (mut log, mut count) = (Log::default(), 0);
+        let mut log = Log::default();
+        let mut count = 0;
         for step in steps {
             match step {
                 ..12 => log.serve(&mut it, step),

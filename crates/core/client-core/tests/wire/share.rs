@@ -32,7 +32,8 @@ fn member_of(settings: &str, max_fetch_version: i16) -> Harness<ShareConsumer> {
         config.set(key, value).unwrap();
     }
     let mut it = Harness::new(ShareConsumer::new(config, 1).unwrap());
-    (it.topic_id, it.api_max_version) = (TOPIC_ID, Some((ApiKey::ShareFetch, max_fetch_version)));
+    it.topic_id = TOPIC_ID;
+    it.api_max_version = Some((ApiKey::ShareFetch, max_fetch_version));
     it.client.subscribe(it.now, ["t"]);
     it.advance(200);
     assert_eq!(it.serve_heartbeat(ErrorCode::None), 0);
@@ -156,7 +157,8 @@ fn only_acquired_offsets_are_delivered_and_the_next_fetch_carries_their_acknowle
 
 #[test]
 fn corrupt_batch_is_released_instead_of_skipped() {
-    let (mut it, mut corrupt) = (member(EXPLICIT), batch(2, 2).build().to_vec());
+    let mut it = member(EXPLICIT);
+    let mut corrupt = batch(2, 2).build().to_vec();
     corrupt[67] ^= 1;
     it.serve_fetch(vec![data(&[batch(0, 2).build(), corrupt.into(), batch(4, 2).build()], &[(0, 5)])]);
     assert_eq!((it.receive(100).len(), it.outcomes()), (2, vec![Err(ErrorCode::CorruptMessage)]));

@@ -61,7 +61,8 @@ fn written(protocol: TransactionProtocol) -> It {
 fn serve(it: &mut It, error: Option<ErrorCode>) -> Option<String> {
     it.advance(0);
     let received = it.requests.pop_front()?;
-    let (version, error_code) = (received.1.header.version, error.map_or(0, ErrorCode::code));
+    let version = received.1.header.version;
+    let error_code = error.map_or(0, ErrorCode::code);
     let (description, body): (_, ResponseBody) = match &received.1.body {
         RequestBody::InitProducerId(request) => {
             let producer_epoch = request.producer_epoch + 1;
@@ -78,7 +79,8 @@ fn serve(it: &mut It, error: Option<ErrorCode>) -> Option<String> {
             let records = request.topic_data[0].partition_data[0].records.as_ref().unwrap();
             let header = parse_header(records.in_memory().unwrap()).unwrap();
             assert!(header.attributes.is_transactional() && request.transactional_id.as_deref() == Some("id"));
-            let (epoch, sequence) = (header.producer_epoch, header.base_sequence.unwrap());
+            let epoch = header.producer_epoch;
+            let sequence = header.base_sequence.unwrap();
             (format!("Produce v{version} epoch {epoch} sequence {sequence}"), response(error.map_or(Ok(0), Err)).into())
         }
         RequestBody::AddOffsetsToTxn(_) => {
@@ -87,7 +89,8 @@ fn serve(it: &mut It, error: Option<ErrorCode>) -> Option<String> {
         RequestBody::TxnOffsetCommit(request) => {
             let partitions = vec![TxnOffsetCommitResponsePartition { error_code, ..Default::default() }];
             let topics = vec![TxnOffsetCommitResponseTopic { partitions, ..Default::default() }];
-            let (member, generation) = (&request.member_id, request.generation_id_or_member_epoch);
+            let member = &request.member_id;
+            let generation = request.generation_id_or_member_epoch;
             let body = TxnOffsetCommitResponse { topics, ..Default::default() };
             (format!("TxnOffsetCommit v{version} {member} {generation}"), body.into())
         }

@@ -67,7 +67,8 @@ impl GroupQuery {
     fn on_described(&mut self, index: usize, ids: Vec<String>, reply: Reply) {
         let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
         let mut described = reply.map(|response| GroupDescription::read(response, self.broker)).unwrap_or_default();
-        let (mut found, mut of_other_type) = (BTreeMap::new(), Vec::new());
+        let mut found = BTreeMap::new();
+        let mut of_other_type = Vec::new();
         for id in ids {
             match described.remove(&id).unwrap_or(Err((missing, None))) {
                 Ok(description) => _ = found.insert(id, description),
@@ -86,7 +87,8 @@ impl GroupQuery {
 
     fn on_offsets(&mut self, mut groups: BTreeMap<String, GroupDescription>, reply: Reply) {
         let first_id = groups.keys().next().cloned().unwrap_or_default();
-        let (mut offsets, missing) = (Results::new(), reply.as_ref().err().copied().unwrap_or(OMITTED));
+        let mut offsets = Results::new();
+        let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
         if let Ok(ResponseBody::OffsetFetch(response)) = reply {
             // A broker that predates KIP-709 responds only for the first group, so request the others again.
             if response.groups.is_empty() && groups.len() > 1 {
@@ -99,7 +101,8 @@ impl GroupQuery {
     }
 
     fn on_share_offsets(&mut self, groups: BTreeMap<String, GroupDescription>, reply: Reply) {
-        let (mut offsets, missing) = (Results::new(), reply.as_ref().err().copied().unwrap_or(OMITTED));
+        let mut offsets = Results::new();
+        let missing = reply.as_ref().err().copied().unwrap_or(OMITTED);
         if let Ok(ResponseBody::DescribeShareGroupOffsets(response)) = reply {
             offsets = requests::share_offsets(response);
         }

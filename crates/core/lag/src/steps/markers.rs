@@ -41,7 +41,8 @@ impl Markers {
     /// Evicts the scans that no group needs. Continues those that have found no records yet, starting with the ones
     /// closest to the end of their log.
     pub(crate) fn queries(&mut self, groups: &mut [GroupLag]) -> Queries<ScanQuery> {
-        let (earlier, mut due) = (core::mem::take(&mut self.scans), BTreeMap::new());
+        let earlier = core::mem::take(&mut self.scans);
+        let mut due = BTreeMap::new();
         for lag in current_partitions(groups) {
             let (Some(position), Some(bounds), Some(leader)) = (position(lag), lag.bounds, lag.leader.node) else {
                 continue;
@@ -71,7 +72,9 @@ impl Markers {
     ) -> Queries<ScanQuery> {
         self.scans.extend(scan::results(stable));
         let due = current_partitions(groups).filter_map(|lag| {
-            let (position, bounds, leader) = (position(lag)?, lag.bounds?, lag.leader.node?);
+            let position = position(lag)?;
+            let bounds = lag.bounds?;
+            let leader = lag.leader.node?;
             let is_unstable = bounds.last_stable_offset < position.offset && position.offset < bounds.high_watermark;
             let is_near = || bounds.high_watermark.distance_from(position.offset) <= MAX_IMMEDIATE_DISTANCE;
             (is_unstable && (self.policy == ScanPolicy::Eager || is_near())).then_some((position, leader))

@@ -221,7 +221,8 @@ impl Broker {
             let partition = DescribeShareGroupOffsetsResponsePartition { lag, error_code, ..default() };
             DescribeShareGroupOffsetsResponsePartition { partition_index: index, start_offset: *start, ..partition }
         });
-        let (topic_name, partitions) = ("orders".into(), partitions.collect());
+        let topic_name = "orders".into();
+        let partitions = partitions.collect();
         let topics = vec![DescribeShareGroupOffsetsResponseTopic { topic_name, partitions, ..default() }];
         let group = |id| DescribeShareGroupOffsetsResponseGroup { group_id: id, topics: topics.clone(), ..default() };
         let groups = request.groups.into_iter().map(|it| group(it.group_id)).collect();
@@ -283,7 +284,8 @@ impl Broker {
                 headers: &[],
             });
             let [_, last_stable_offset, high_watermark] = self.log(it.partition).unwrap();
-            let (partition_index, records) = (it.partition, Some(builder.build().into()));
+            let partition_index = it.partition;
+            let records = Some(builder.build().into());
             PartitionData { partition_index, last_stable_offset, high_watermark, records, ..default() }
         });
         let topic = FetchableTopicResponse { topic: "orders".into(), partitions: partitions.collect(), ..default() };
@@ -302,7 +304,8 @@ impl Broker {
     fn describe_transactions(&self) -> DescribeTransactionsResponse {
         use describe_transactions_response::*;
         let topics = vec![TopicData { topic: "orders".into(), partitions: self.transaction.clone(), ..default() }];
-        let (transactional_id, transaction_state) = ("checkout".into(), "Ongoing".into());
+        let transactional_id = "checkout".into();
+        let transaction_state = "Ongoing".into();
         let state = TransactionState { transactional_id, transaction_state, producer_id: 3, topics, ..default() };
         DescribeTransactionsResponse { transaction_states: vec![state], ..default() }
     }

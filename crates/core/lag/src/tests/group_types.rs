@@ -15,7 +15,8 @@ use crate::{DeliveredRecord, Delivery, Verdict, redact};
 /// Creates a share group that has finished partition 1. Partition 0 has this start offset and lag.
 fn share_group(start_offset: i64, lag: i64, delivery: Option<Delivery>) -> Harness {
     let mut harness = Harness::new(&[start_offset, 100]);
-    (harness.broker.group_type, harness.broker.share_lags) = (GroupType::Share, [Ok(lag), Ok(0)]);
+    harness.broker.group_type = GroupType::Share;
+    harness.broker.share_lags = [Ok(lag), Ok(0)];
     harness.broker.delivery = delivery;
     harness
 }

@@ -21,7 +21,8 @@ fn time_lag(harness: &mut Harness) -> (Option<u64>, usize) {
 fn blocked() -> Harness {
     let mut harness = Harness::new(&[40, 100]);
     harness.broker.logs[0] = Ok([0, 40, 100]);
-    (harness.broker.producers, harness.broker.transaction) = ([(1, -1), (2, 50), (3, 40)].into(), [0].into());
+    harness.broker.producers = [(1, -1), (2, 50), (3, 40)].into();
+    harness.broker.transaction = [0].into();
     harness
 }
 
@@ -38,7 +39,8 @@ fn an_offset_far_from_the_log_end_is_scanned_only_if_the_group_stays_at_that_off
 #[test]
 fn an_eager_scan_starts_at_once_and_continues_after_its_time_limit() {
     let mut harness = Harness::new(&[40, 100]);
-    (harness.collector, harness.latency_us) = (Collector::new(ScanPolicy::Eager), 25_000);
+    harness.collector = Collector::new(ScanPolicy::Eager);
+    harness.latency_us = 25_000;
     harness.broker.markers = 40..100;
     assert_eq!((harness.after(1).records(), harness.count(ApiKey::Fetch)), (Some(60), 40));
     assert_eq!((harness.after(1).records(), harness.count(ApiKey::Fetch)), (Some(0), 20));
@@ -57,14 +59,16 @@ fn a_timestamp_is_fetched_once_per_position() {
 fn scan_is_repeated_once_its_transaction_has_ended() {
     let mut harness = blocked();
     assert_eq!(time_lag(&mut harness).0, Some(960));
-    (harness.broker.logs[0], harness.broker.markers) = (Ok([0, 50, 50]), 40..45);
+    harness.broker.logs[0] = Ok([0, 50, 50]);
+    harness.broker.markers = 40..45;
     assert_eq!(time_lag(&mut harness).0, Some(955));
 }
 
 #[test]
 fn markers_beyond_an_open_transaction_are_no_lag_for_a_group_that_reads_uncommitted_records() {
     let mut harness = blocked();
-    (harness.broker.committed[0], harness.broker.markers) = (98, 98..99);
+    harness.broker.committed[0] = 98;
+    harness.broker.markers = 98..99;
     assert_eq!(harness.after(1).records(), Some(2));
     harness.broker.markers = 98..100;
     assert_eq!(harness.after(1).records(), Some(0));
@@ -103,7 +107,8 @@ fn groups_are_read_in_batches_and_a_failed_broker_gets_no_more_requests() {
 #[test]
 fn named_groups_are_read_from_an_old_broker() {
     let mut harness = Harness::new(&[40, 100]);
-    (harness.broker.is_old, harness.broker.group_ids) = (true, ["a".into(), "b".into()].into());
+    harness.broker.is_old = true;
+    harness.broker.group_ids = ["a".into(), "b".into()].into();
     let measurement = harness.run(Collection::named_groups(["a", "b", "c"].map(|id| (id.into(), BROKER))));
     let groups = Vec::from_iter(measurement.groups.iter().map(|lag| (&*lag.group.id, lag.records())));
     assert_eq!(groups, [("a", Some(60)), ("b", Some(60))]);

@@ -64,7 +64,8 @@ fn a_group_stays_unknown_until_its_coordinator_responds() {
     let lag = harness.after(2);
     assert_eq!((lag.state(), summary(&lag)), ("Unknown", (None, None, Some(Verdict::Unknown))));
     assert!(!harness.measure().is_complete() && !harness.measure().covers("other"));
-    (harness.broker.failing, harness.broker.group_ids) = (None, Vec::new());
+    harness.broker.failing = None;
+    harness.broker.group_ids = Vec::new();
     assert_eq!(harness.measure().groups, []);
 }
 
@@ -110,7 +111,8 @@ fn an_open_transaction_blocks_a_group_that_has_not_committed_past_a_marker() {
     let mut harness = Harness::new(&[89, 100]);
     harness.broker.logs[0] = Ok([0, 90, 100]);
     assert_eq!(verdict(&harness.after(1)), Some(Verdict::CatchingUp));
-    (harness.broker.markers, harness.broker.committed[0]) = (88..90, 88);
+    harness.broker.markers = 88..90;
+    harness.broker.committed[0] = 88;
     assert_eq!(verdict(&harness.after(1)), Some(Verdict::OpenTransaction));
 }
 

@@ -65,7 +65,8 @@ impl ControlType {
             Self::KraftVoters => 6,
             Self::Unknown(other) => other,
         };
-        let ([a, b], [c, d]) = (KEY_VERSION.to_be_bytes(), i16::to_be_bytes(kind));
+        let [a, b] = KEY_VERSION.to_be_bytes();
+        let [c, d] = i16::to_be_bytes(kind);
         [a, b, c, d]
     }
 }

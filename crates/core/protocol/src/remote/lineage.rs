@@ -48,7 +48,9 @@ impl Lineage {
         epochs: &EpochCache,
         offsets: &Range<Offset>,
     ) -> Self {
-        let (mut links, mut at, mut best) = (Vec::new(), offsets.start, None::<Link>);
+        let mut links = Vec::new();
+        let mut at = offsets.start;
+        let mut best = None::<Link>;
         for segment in segments {
             let shared = segment.offsets.start.max(offsets.start)..segment.offsets.end.min(offsets.end);
             let end = epochs.first_difference(&segment.epochs, &shared);
@@ -141,11 +143,13 @@ mod tests {
         ) {
             planned.sort_unstable();
             let segments: Vec<_> = planned.iter().map(|(start, len, fork)| segment(*start, *len, *fork)).collect();
-            let (epochs, offsets) = (history(25), Offset::new(start)..Offset::new(END));
+            let epochs = history(25);
+            let offsets = Offset::new(start)..Offset::new(END);
             let lineage = Lineage::new(&segments, &epochs.slice(&offsets), &offsets);
             let holds =
                 |it: &RemoteSegment, at| it.offsets.contains(&at) && it.epochs.epoch_at(at) == epochs.epoch_at(at);
-            let (mut missing, mut held) = (None, 0);
+            let mut missing = None;
+            let mut held = 0;
             for at in (start..END).map(Offset::new) {
                 let links: Vec<_> = lineage.from(Offset::ZERO).iter().filter(|it| it.offsets.contains(&at)).collect();
                 prop_assert_eq!(links.len(), usize::from(segments.iter().any(|it| holds(it, at))));

@@ -90,7 +90,9 @@ impl RemoteSegment {
         if state == SegmentState::CopyStarted {
             return self.to_added(metadata_offset).into_bytes();
         }
-        let (name, id, partition) = (self.topic.to_string(), self.log.topic_id, self.log.partition.get());
+        let name = self.topic.to_string();
+        let id = self.log.topic_id;
+        let partition = self.log.partition.get();
         let topic_id_partition = updated::TopicIdPartitionEntry { name, id, partition, ..Default::default() };
         let id = updated::RemoteLogSegmentIdEntry { topic_id_partition, id: self.id, ..Default::default() };
         let record = RemoteLogSegmentMetadataUpdateRecord {
@@ -106,7 +108,9 @@ impl RemoteSegment {
     }
 
     fn to_added(&self, metadata_offset: Offset) -> Writer {
-        let (name, id, partition) = (self.topic.to_string(), self.log.topic_id, self.log.partition.get());
+        let name = self.topic.to_string();
+        let id = self.log.topic_id;
+        let partition = self.log.partition.get();
         let topic_id_partition = added::TopicIdPartitionEntry { name, id, partition, ..Default::default() };
         let id = added::RemoteLogSegmentIdEntry { topic_id_partition, id: self.id, ..Default::default() };
         let entry = |(epoch, start): &(LeaderEpoch, Offset)| added::SegmentLeaderEpochEntry {

@@ -455,7 +455,9 @@ mod tests {
     #[test]
     fn known_tags_ignore_declared_size_and_unknown_tags_are_preserved() {
         for bytes in [b"\x02\x00\x01\x07\x05\x02ab", b"\x02\x00\x00\x07\x05\x02ab", b"\x02\x00\x7f\x07\x05\x02ab"] {
-            let (mut r, mut unknown, mut seen) = (reader(bytes), UnknownTags::NONE, 0);
+            let mut r = reader(bytes);
+            let mut unknown = UnknownTags::NONE;
+            let mut seen = 0;
             let read = r.tagged_fields(&mut unknown, |r, tag| {
                 if tag == 0 {
                     seen = r.i8()?;

@@ -22,7 +22,8 @@ fn kafka_messages_round_trip() {
     let mut lines = 0;
     for line in GOLDEN.lines().chain(NODES.lines()).filter(|l| !l.starts_with('#')) {
         let [name, version, hex] = line.split(' ').collect::<Vec<_>>()[..] else { panic!("line {line:?}") };
-        let (version, bytes) = (version.parse().unwrap(), unhex(hex));
+        let version = version.parse().unwrap();
+        let bytes = unhex(hex);
         let message = schema::ALL.iter().find(|m| m.name == name).unwrap();
         let mut w = Writer::new();
         (message.recode)(&mut Reader::new(Bytes::from(bytes.clone())), &mut w, version)
@@ -39,7 +40,8 @@ fn kafka_group_records_round_trip() {
     let mut kinds = BTreeSet::new();
     for line in lines {
         let (key, value) = line.split_once(' ').unwrap();
-        let (key, value) = (Bytes::from(unhex(key)), (value != "-").then(|| Bytes::from(unhex(value))));
+        let key = Bytes::from(unhex(key));
+        let value = (value != "-").then(|| Bytes::from(unhex(value)));
         let record = GroupRecord::from_key_value(key.clone(), value.clone()).unwrap().unwrap();
         kinds.insert(key[1]);
         let (key_again, value_again) = record.to_key_value().unwrap();

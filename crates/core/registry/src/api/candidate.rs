@@ -42,7 +42,9 @@ impl<'a> Candidate<'a> {
     /// The list of references is malformed, the schema cannot be derived from the request, or the call's allowance is
     /// exhausted.
     pub(super) fn new(call: &'a Call<'_>, subject: &SubjectName, submission: &Submission) -> ApiResult<Self> {
-        let (state, query, allowance) = (call.state, call.query, &call.allowance);
+        let state = call.state;
+        let query = call.query;
+        let allowance = &call.allowance;
         allowance.check().map_err(ApiError::invalid_schema)?;
         // Charge the copied fields to the allowance too, because a lookup builds one candidate per context.
         let Content { references, metadata, rule_set, .. } = &submission.content;
@@ -119,7 +121,8 @@ impl<'a> Candidate<'a> {
 
     /// Returns whether a version has this schema, possibly formatted differently.
     pub(super) fn is_same_as(&self, version: &Version) -> bool {
-        let (wanted, stored) = (&self.submitted, &version.schema.content);
+        let wanted = &self.submitted;
+        let stored = &version.schema.content;
         if wanted.format != stored.format
             || !(self.is_annotated_as(version) || annotations_match(&self.content, version))
         {
@@ -197,7 +200,8 @@ fn parse(call: &Call<'_>, context: &str, content: &Content) -> (Result<Schema, S
 }
 
 fn annotations_match(wanted: &Content, version: &Version) -> bool {
-    let (stored, empty) = (&version.schema.content, Metadata::default());
+    let stored = &version.schema.content;
+    let empty = Metadata::default();
     wanted.metadata.as_ref().unwrap_or(&empty).finds(stored.metadata.as_ref().unwrap_or(&empty), version.number)
         // Normalize the stored rules with `merge`, which removes the empty lists and default values that another
         // registry may have stored.

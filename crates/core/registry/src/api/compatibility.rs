@@ -85,8 +85,10 @@ fn compare(
     candidate: &Candidate<'_>,
     versions: &[&Version],
 ) -> ApiResult<Report> {
-    let (config, new) = (call.state.config(&call.subject), candidate.schema()?);
-    let (mut report, mut budget) = (Report::default(), Budget::for_comparisons());
+    let config = call.state.config(&call.subject);
+    let new = candidate.schema()?;
+    let mut report = Report::default();
+    let mut budget = Budget::for_comparisons();
     if config.validates_fields() {
         let previous = versions.last().map(|version| &version.schema.content);
         reserved::violations(new, &candidate.content, previous).for_each(|message| report.add_message(message));
@@ -197,7 +199,8 @@ impl Finding {
 
     fn message(&self) -> String {
         let Self { version, direction, rule, path, description, old, new, fix } = self;
-        let (old, new) = (old.as_deref().unwrap_or("absent"), new.as_deref().unwrap_or("absent"));
+        let old = old.as_deref().unwrap_or("absent");
+        let new = new.as_deref().unwrap_or("absent");
         format!(
             "{{errorType:'{rule}', description:'{path}: {description} ({direction} check against version {version})', \
              additionalInfo:'version {version}: {old}; new schema: {new}. {fix}'}}"

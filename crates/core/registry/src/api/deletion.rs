@@ -14,7 +14,9 @@ use crate::subject::SubjectName;
 
 /// `DELETE /subjects/{subject}`
 pub(super) fn delete_subject(call: &Call<'_>) -> ApiResult<Decision> {
-    let (state, subject, is_permanent) = (call.state, &call.subject, call.query.flag(Parameter::PERMANENT));
+    let state = call.state;
+    let subject = &call.subject;
+    let is_permanent = call.query.flag(Parameter::PERMANENT);
     select(state, subject, VersionSelector::Latest, Visibility::All)?;
     let is_live = state.latest(subject, Visibility::Live).is_some();
     if is_permanent && is_live {
@@ -43,7 +45,9 @@ pub(super) fn delete_subject(call: &Call<'_>) -> ApiResult<Decision> {
 
 /// `DELETE /subjects/{subject}/versions/{version}`
 pub(super) fn delete_version(call: &Call<'_>, selector: VersionSelector) -> ApiResult<Decision> {
-    let (state, subject, is_permanent) = (call.state, &call.subject, call.query.flag(Parameter::PERMANENT));
+    let state = call.state;
+    let subject = &call.subject;
+    let is_permanent = call.query.flag(Parameter::PERMANENT);
     let visibility = if is_permanent { Visibility::All } else { Visibility::Live };
     // An explicit version number can select a soft-deleted version, so that a repeated soft delete fails with
     // `VersionSoftDeleted` instead of "not found".

@@ -58,7 +58,8 @@ impl<'a> Entry<'a> {
 
     /// Returns the complete entry, in the form that `format`, `referenceFormat` and `findTags` ask for.
     pub(super) fn formatted(state: &State, version: &'a Version, query: &Query, guard: Guard<'_>) -> ApiResult<Self> {
-        let (mut entry, context) = (Self::stored(version), version.subject.context.as_str());
+        let mut entry = Self::stored(version);
+        let context = version.subject.context.as_str();
         if query.get(Parameter::FIND_TAGS).is_some() {
             let wanted: OrdSet<&str> = query.all(Parameter::FIND_TAGS).collect();
             let mut found = parse(state, context, &entry.content, guard)?.tags().map_err(ApiError::invalid_schema)?;
@@ -105,7 +106,8 @@ pub(super) fn check_references(state: &State, context: &str, content: &Content, 
     if !guard.is_restricted() {
         return Ok(());
     }
-    let (mut pending, mut seen) = (vec![(context, content)], OrdSet::new());
+    let mut pending = vec![(context, content)];
+    let mut seen = OrdSet::new();
     while let Some((context, content)) = pending.pop() {
         for reference in &content.references {
             let (subject, number) = reference.target(context);

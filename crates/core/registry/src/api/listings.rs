@@ -35,7 +35,8 @@ pub(super) fn subjects(state: &State, query: &Query, guard: Guard<'_>) -> Respon
 
 /// `GET /schemas`
 pub(super) fn schemas(state: &State, query: &Query, guard: Guard<'_>) -> ApiResult<Response> {
-    let (visibility, selection) = (query.visibility(), Selection::new(query, ""));
+    let visibility = query.visibility();
+    let selection = Selection::new(query, "");
     let mut subjects = selection.subjects(state, guard);
     let mut aliases = OrdMap::<SubjectName, Vec<&SubjectName>>::new();
     if query.flag(Parameter::ALIASES) {
@@ -44,7 +45,8 @@ pub(super) fn schemas(state: &State, query: &Query, guard: Guard<'_>) -> ApiResu
         let others = aliases.keys().filter(|target| !selection.contains(target) && guard.can_see(&target.name));
         subjects.extend(others.filter_map(|target| state.subject(target)));
     }
-    let (is_latest_only, rule_type) = (query.flag(Parameter::LATEST_ONLY), query.get(Parameter::RULE_TYPE));
+    let is_latest_only = query.flag(Parameter::LATEST_ONLY);
+    let rule_type = query.get(Parameter::RULE_TYPE);
     let versions = subjects.into_iter().flat_map(|subject| {
         let all = (!is_latest_only).then(|| subject.versions(visibility)).into_iter().flatten();
         all.chain(subject.latest(visibility).filter(|_| is_latest_only))
@@ -73,8 +75,8 @@ pub(super) fn schemas(state: &State, query: &Query, guard: Guard<'_>) -> ApiResu
 
 /// `GET /subjects/{subject}/versions`
 pub(super) fn versions(call: &Call<'_>) -> ApiResult<Response> {
-    let (is_deleted_only, is_negated) =
-        (call.query.flag(Parameter::DELETED_ONLY), call.query.flag(Parameter::DELETED_AS_NEGATIVE));
+    let is_deleted_only = call.query.flag(Parameter::DELETED_ONLY);
+    let is_negated = call.query.flag(Parameter::DELETED_AS_NEGATIVE);
     let visibility = if is_deleted_only || is_negated { Visibility::All } else { call.query.visibility() };
     let versions = call.state.versions(&call.subject, visibility);
     if versions.is_empty() {

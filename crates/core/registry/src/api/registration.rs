@@ -142,7 +142,8 @@ fn plan_import(call: &Call<'_>, candidate: &Candidate<'_>, id: i32, number: Opti
 }
 
 fn write(call: &Call<'_>, new: &NewVersion) -> ApiResult<Decision> {
-    let (state, subject) = (call.state, &call.subject);
+    let state = call.state;
+    let subject = &call.subject;
     let mut batch = Batch::new(state);
     // Remove earlier soft-deleted versions that have the same id as the new version, unless another schema references
     // them.

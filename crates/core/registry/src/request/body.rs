@@ -67,7 +67,8 @@ pub(super) fn submission(body: &[u8]) -> ApiResult<Box<Submission>> {
         propagate_schema_tags: Option<bool>,
     }
     check(body, SUBMISSION, PROVENANCE)?;
-    let (mut fields, tags): (SchemaFields, TagFields) = (decode(body)?, decode(body)?);
+    let mut fields: SchemaFields = decode(body)?;
+    let tags: TagFields = decode(body)?;
     let tags = TagEdits {
         added: tags.schema_tags_to_add.unwrap_or_default(),
         removed: tags.schema_tags_to_remove.unwrap_or_default(),
@@ -108,7 +109,8 @@ pub(super) fn tag_change(body: &[u8]) -> ApiResult<Box<TagChange>> {
         return Err(Code::InvalidRuleSet.with("Send either ruleSet, or rulesToMerge and rulesToRemove."));
     }
     rule_set.iter().chain(&rules_to_merge).try_for_each(RuleSet::validate)?;
-    let (added, removed) = (tags_to_add.unwrap_or_default(), tags_to_remove.unwrap_or_default());
+    let added = tags_to_add.unwrap_or_default();
+    let removed = tags_to_remove.unwrap_or_default();
     Ok(Box::new(TagChange {
         new_version: version(new_version)?.unwrap_or(VersionSelector::Latest),
         tags: TagEdits { added, removed, is_propagated: false },

@@ -28,7 +28,8 @@ impl Query {
         let mut query = Self { parameters: Vec::new(), path_context };
         for pair in text.split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-            let (name, value) = (decode(name)?, decode(value)?);
+            let name = decode(name)?;
+            let value = decode(value)?;
             if let Some(&parameter) = known.iter().find(|parameter| parameter.has_name(&name)) {
                 query.add(parameter, value)?;
                 continue;
@@ -92,7 +93,8 @@ impl Query {
     /// Returns the part of a list that `offset` and `limit` select. Clients send 0 or -1 for "no limit".
     pub(crate) fn page<T>(&self, items: impl IntoIterator<Item = T>) -> Vec<T> {
         let positive = |parameter| self.get(parameter)?.parse::<usize>().ok().filter(|&number| number > 0);
-        let (offset, limit) = (positive(Parameter::OFFSET), positive(Parameter::LIMIT));
+        let offset = positive(Parameter::OFFSET);
+        let limit = positive(Parameter::LIMIT);
         items.into_iter().skip(offset.unwrap_or(0)).take(limit.unwrap_or(usize::MAX)).collect()
     }
 

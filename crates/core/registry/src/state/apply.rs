@@ -22,7 +22,8 @@ impl State {
         self.track_spelling(&key, spelling, value.as_ref());
         match (key, value) {
             (Key::Schema(subject, number), Some(Value::Schema { id, is_deleted, schema })) => {
-                let (schema, sequence) = (self.share(&subject.context, *schema), self.sequence);
+                let schema = self.share(&subject.context, *schema);
+                let sequence = self.sequence;
                 self.put_record(Version { subject, number, id, schema, is_deleted, timestamp_ms, sequence });
             }
             (Key::Schema(subject, number), Some(Value::Unreadable { id, .. })) => self.reserve(&subject, number, id),
@@ -71,7 +72,8 @@ impl State {
     }
 
     fn put_record(&mut self, version: Version) {
-        let (name, number) = (version.subject.clone(), version.number);
+        let name = version.subject.clone();
+        let number = version.number;
         let context = self.context_mut(&name.context);
         context.max_id = context.max_id.max(version.id);
         let subject = context.subjects.entry(name.name.clone()).or_default();

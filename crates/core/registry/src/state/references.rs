@@ -49,7 +49,9 @@ impl State {
         allowance: &Allowance,
     ) -> Result<Vec<Reference<'a>>, String> {
         let mut stack = vec![Frame { target: None, pending: content.references.iter() }];
-        let (mut resolved, mut seen, mut ancestors) = (Vec::new(), OrdSet::new(), OrdSet::new());
+        let mut resolved = Vec::new();
+        let mut seen = OrdSet::new();
+        let mut ancestors = OrdSet::new();
         let mut expanded = OrdSet::new();
         while let Some(frame) = stack.last_mut() {
             let referrer = frame.target;
@@ -89,7 +91,8 @@ impl State {
             Some(target) => format!("has the format {} instead of {format}", target.schema.content.format),
             None => "does not exist".to_owned(),
         };
-        let (name, subject) = (excerpt(&reference.name), excerpt(&subject.to_string()));
+        let name = excerpt(&reference.name);
+        let subject = excerpt(&subject.to_string());
         Err(format!("the reference '{name}' points to version {number} of subject '{subject}', which {problem}"))
     }
 }

@@ -30,7 +30,8 @@ fn each_level_checks_its_directions_and_versions() {
             registry.register("s", &enumeration("AB")).unwrap();
             registry.register("s", &enumeration("BC")).unwrap();
             registry.set_level("/config", level);
-            let (new, expected) = (enumeration(symbols), accepted.contains(&symbols));
+            let new = enumeration(symbols);
+            let expected = accepted.contains(&symbols);
             assert_eq!(registry.post(CHECK, &new), Ok(json!({"is_compatible": expected})), "{level} {symbols}");
             assert_eq!(registry.register("s", &new), if expected { Ok(3) } else { Err(40901) }, "{level} {symbols}");
         }

@@ -48,7 +48,8 @@ fn tags_are_added_listed_and_removed_in_each_format() {
         (&json, "object.c.object!", Some("object.c")),
         (&json, "object.definitions.Payment.object.card", None),
     ] {
-        let (mut registry, listed) = (Registry::default(), listed.unwrap_or(path));
+        let mut registry = Registry::default();
+        let listed = listed.unwrap_or(path);
         let first = registry.post("/subjects/s/versions", plain).unwrap();
         let adding = with(plain.clone(), "schemaTagsToAdd", tagged(path, &["PII", "é\"", "PII"]));
         assert_eq!([(); 2].map(|()| registry.register("s", &adding)), [Ok(2), Ok(2)], "{path}");

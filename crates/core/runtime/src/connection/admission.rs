@@ -120,13 +120,16 @@ impl Admission {
         frame: &Bytes,
         cost: Cost,
     ) -> Result<Decoded, String> {
-        let (is_cheap, size_bytes) = (cost == Cost::Cheap, frame.len());
+        let is_cheap = cost == Cost::Cheap;
+        let size_bytes = frame.len();
         let budget_bytes = (is_cheap && size_bytes > EXPENSIVE_BYTES).then_some(PRODUCE_BUDGET_BYTES);
         let next_id = || RequestId(self.requests.fetch_add(1, Ordering::Relaxed) + 1);
         match decode_supported_request(frame.clone(), &|api| listener_type.supports(api), budget_bytes) {
             Ok(request) if is_cheap && exceeds_step(&request.body) => Ok(Decoded::Expensive),
             Ok(DecodedRequest { header, body, extra_bytes }) => {
-                let (correlation_id, version, client_id) = (header.correlation_id, header.version, header.client_id);
+                let correlation_id = header.correlation_id;
+                let version = header.version;
+                let client_id = header.client_id;
                 let request = Box::new(Request { id: next_id(), origin: Arc::clone(origin), client_id, version, body });
                 Ok(Decoded::Request(Received { request, correlation_id, extra_bytes, listener_type, size_bytes }))
             }
@@ -147,7 +150,9 @@ impl Admission {
     pub fn admit(&self, received: Received, throttle: &Throttle, clock: impl FnOnce() -> Mono) -> Admitted {
         let Received { mut request, correlation_id, listener_type, size_bytes, .. } = received;
         let meter = self.quotas.begin(listener_type, throttle, &mut request, size_bytes, clock);
-        let (id, version, api) = (request.id, request.version, request.body.api_key());
+        let id = request.id;
+        let version = request.version;
+        let api = request.body.api_key();
         let split = split_request(request, self.max_page_partitions);
         // Nothing may be pipelined behind a split request, because its parts reach the engine one at a time.
         let pipelined_api = pipelined(api).filter(|_| matches!(split, Split::Whole(_)));

@@ -106,7 +106,8 @@ impl Authentication {
     /// The client must authenticate by `deadline`, and complete each re-authentication within `timeout_ms`.
     #[must_use]
     pub const fn new(deadline: Mono, timeout_ms: u32) -> Self {
-        let (state, may_reauthenticate_at) = (State::Unauthenticated, Mono::from_micros(0));
+        let state = State::Unauthenticated;
+        let may_reauthenticate_at = Mono::from_micros(0);
         Self { timeout_ms, state, first: None, deadline: Some(deadline), may_reauthenticate_at }
     }
 
@@ -200,7 +201,8 @@ impl Authentication {
     ) -> Outcome {
         let respond = |message: Vec<u8>, session_lifetime_ms| {
             let Some(header) = &header else { return bare_message(&message) };
-            let (auth_bytes, error_message) = (message.into(), None);
+            let auth_bytes = message.into();
+            let error_message = None;
             let body =
                 SaslAuthenticateResponse { auth_bytes, session_lifetime_ms, error_message, ..Default::default() };
             Outcome::respond(header, body)
@@ -234,7 +236,8 @@ impl Authentication {
         // Use at least 1 ms, because clients interpret a lifetime of 0 as a session that never expires.
         let lifetime_ms = remaining_ms.into_iter().chain(config.max_session_ms(mechanism)).min().map(|ms| ms.max(1));
         self.state = State::Authenticated { expires_at: lifetime_ms.map(|ms| now.mono.plus_ms(ms)) };
-        (self.first, self.deadline) = (Some((mechanism, identity.principal)), None);
+        self.first = Some((mechanism, identity.principal));
+        self.deadline = None;
         lifetime_ms
     }
 }

@@ -121,7 +121,8 @@ impl QuotaManager {
         {
             return None;
         }
-        let (is_inter_broker, now) = (is_inter_broker_request(request), clock());
+        let is_inter_broker = is_inter_broker_request(request);
+        let now = clock();
         let limits = self.limits(throttle, request, generation);
         match (byte_quota(&mut request.body), &limits.produce, &limits.fetch) {
             (Some(ByteQuota::Producer), Some(limit), _) => {

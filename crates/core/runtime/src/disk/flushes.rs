@@ -78,7 +78,8 @@ mod tests {
         let log = |partition| LogId { topic_id: Uuid::from_u128(7), partition: PartitionId::new(partition) };
         let request = |partition| (log(partition), Offset::new(1));
         let mut pending = Flushes::default();
-        let (shared, own) = (FlushGroup::Journal(Uuid::ZERO), FlushGroup::Log(log(1)));
+        let shared = FlushGroup::Journal(Uuid::ZERO);
+        let own = FlushGroup::Log(log(1));
         assert!(pending.add(shared, request(0)));
         assert!(pending.add(own, request(1)), "different groups flush in parallel");
         assert!(!pending.add(shared, request(2)));

@@ -134,12 +134,14 @@ impl Rule {
         if !possible.contains(&error) {
             // The list for a share session has only the errors that fail the whole request.
             let scope = if matches!(api, ApiKey::ShareFetch | ApiKey::ShareAcknowledge) { " as a whole" } else { "" };
-            let (api, error) = (api.name(), error.name());
+            let api = api.name();
+            let error = error.name();
             return Err(format!("{api}{scope} cannot return {error}; it can return {}", list(&possible)));
         }
         possible.retain(|code| errors::may_follow_effect(*code));
         if self.when == When::After && !possible.contains(&error) {
-            let (error, possible) = (error.name(), list(&possible));
+            let error = error.name();
+            let possible = list(&possible);
             return Err(format!("{error} means that nothing was applied; use `before`, or one of {possible}"));
         }
         Ok(())

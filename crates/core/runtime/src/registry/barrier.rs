@@ -74,7 +74,10 @@ impl Barrier {
                 self.query = Some((metadata.topic.as_ref().map(|topic| topic.id), std::mem::take(&mut self.next)));
                 cx.send(call);
             }
-            Err(error) => (self.last_error, self.retry_at) = (Some(error), cx.retry_at()),
+            Err(error) => {
+                self.last_error = Some(error);
+                self.retry_at = cx.retry_at();
+            }
         }
     }
 
@@ -94,7 +97,8 @@ impl Barrier {
             Ok(end) => self.rounds.push(Round { end, expires_at: cx.now.mono.plus_ms(FOLLOWER_TIMEOUT_MS), requests }),
             Err(error) => {
                 self.next.extend(requests);
-                (self.last_error, self.retry_at) = (Some(error), cx.retry_at());
+                self.last_error = Some(error);
+                self.retry_at = cx.retry_at();
             }
         }
     }

@@ -117,7 +117,8 @@ pub(super) fn conditional_append(
         batch.push(&NewRecord { timestamp, key: Some(key), value: value.as_deref(), headers: &headers });
     }
     let partition = PartitionProduceData { records: Some(batch.build().into()), ..Default::default() };
-    let (name, topic_id) = (name.to_owned(), basis.topic_id);
+    let name = name.to_owned();
+    let topic_id = basis.topic_id;
     let topic_data = vec![TopicProduceData { name, topic_id, partition_data: vec![partition], ..Default::default() }];
     ProduceRequest { acks: -1, timeout_ms: BROKER_TIMEOUT_MS, topic_data, ..Default::default() }
 }

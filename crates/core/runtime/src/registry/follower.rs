@@ -122,7 +122,8 @@ impl Follower {
     }
 
     pub(super) fn on_reset(&mut self, position: Option<Position>, cx: &Context<'_>) {
-        (self.progress, self.must_reload) = (Progress { position, ..Progress::default() }, false);
+        self.progress = Progress { position, ..Progress::default() };
+        self.must_reload = false;
         self.succeed(cx);
     }
 
@@ -131,7 +132,8 @@ impl Follower {
             Ok(applied) => applied,
             Err(error) => return self.fail(error, cx),
         };
-        (self.progress.position, self.progress.is_loaded) = (Some(end), is_loaded);
+        self.progress.position = Some(end);
+        self.progress.is_loaded = is_loaded;
         self.progress.foreign_records += foreign_records;
         invalid_records.into_iter().for_each(|(offset, error)| cx.notify(Notice::InvalidRecord(offset, error)));
         self.succeed(cx);
@@ -143,7 +145,9 @@ impl Follower {
     }
 
     fn succeed(&mut self, cx: &Context<'_>) {
-        (self.activity, self.progress.error, self.has_warned) = (Activity::Idle, None, false);
+        self.activity = Activity::Idle;
+        self.progress.error = None;
+        self.has_warned = false;
         self.last_success = self.last_success.map(|_| cx.now.mono);
     }
 
@@ -152,6 +156,8 @@ impl Follower {
         if is_lasting && !std::mem::replace(&mut self.has_warned, true) {
             cx.notify(Notice::Unreadable(error.clone()));
         }
-        (self.activity, self.progress.error, self.retry_at) = (Activity::Idle, Some(error), cx.retry_at());
+        self.activity = Activity::Idle;
+        self.progress.error = Some(error);
+        self.retry_at = cx.retry_at();
     }
 }

@@ -40,7 +40,8 @@ impl Metadata {
     pub fn of(image: &Image, config: &NodeConfig) -> Self {
         let name = &config.registry.topic;
         let topic = image.topics.by_name(name).map(|topic| {
-            let (partitions, config) = (topic.partitions.len(), topic_config(image, config, topic));
+            let partitions = topic.partitions.len();
+            let config = topic_config(image, config, topic);
             let policy = config.log.cleanup_policy;
             let problem = if partitions != 1 {
                 Some(format!("has {partitions} partitions instead of one. Set ottla.registry.topic to another topic"))

@@ -148,7 +148,8 @@ impl Service {
     fn expire_requests(&mut self, cx: &mut Context<'_>) {
         while let Some((id, stage)) = self.requests.first_expired(cx.now.mono) {
             if matches!(stage, Stage::CatchingUp) {
-                let (topic, reason) = (&cx.metadata.name, self.barrier.last_error());
+                let topic = &cx.metadata.name;
+                let reason = self.barrier.last_error();
                 let message = format!("The schema registry cannot read topic {topic}: {reason}");
                 self.requests.fail(id, NO_LEADER, message, cx);
             } else {

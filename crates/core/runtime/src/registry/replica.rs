@@ -194,7 +194,8 @@ impl fmt::Debug for Job {
 impl Applied {
     fn decode(&mut self, batch: &BatchView<'_>, changes: &mut Vec<Change>) -> Result<(), Box<dyn std::error::Error>> {
         batch.check_crc()?;
-        let (header, body) = (batch.header(), batch.decompressed(MAX_DECOMPRESSED_BYTES)?);
+        let header = batch.header();
+        let body = batch.decompressed(MAX_DECOMPRESSED_BYTES)?;
         for record in RecordIter::new(header, &body).filter(|_| !header.attributes.is_control()) {
             let record = record?;
             // The log can start in the middle of a batch.

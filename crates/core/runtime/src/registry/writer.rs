@@ -116,7 +116,8 @@ impl Writer {
                 }
                 Ok(Next::Wait) => {}
                 Ok(Next::Send(purpose, call)) => {
-                    (self.call, turn.owns_call) = (Some(purpose), true);
+                    self.call = Some(purpose);
+                    turn.owns_call = true;
                     cx.send(call);
                 }
                 Ok(Next::CatchUp) => catches_up = true,
@@ -220,7 +221,8 @@ impl Writer {
     /// Returns the response to a request whose deadline has passed, unless it was still waiting for its turn.
     pub(super) fn timeout_of(&self, id: RequestId, cx: &Context<'_>) -> Option<Response> {
         let turn = self.turn.as_ref().filter(|turn| turn.id == id)?;
-        let (topic, reason) = (&cx.metadata.name, turn.last_error.as_deref().unwrap_or("the request timed out"));
+        let topic = &cx.metadata.name;
+        let reason = turn.last_error.as_deref().unwrap_or("the request timed out");
         Some(if turn.append.is_some() {
             Response::error(TIMEOUT, &format!("The write to topic {topic} may or may not take effect: {reason}"))
         } else {
@@ -239,7 +241,8 @@ impl Turn {
     }
 
     fn retry(&mut self, error: String, cx: &Context<'_>) {
-        (self.last_error, self.retry_at) = (Some(error), cx.retry_at());
+        self.last_error = Some(error);
+        self.retry_at = cx.retry_at();
     }
 }
 

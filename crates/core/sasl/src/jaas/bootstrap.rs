@@ -59,7 +59,8 @@ fn credential(mechanism: ScramMechanism, mut fields: BTreeMap<String, String>) -
     let mut binary = |name| {
         fields.remove(name).map(|text| STANDARD.decode(text)).transpose().map_err(|_| format!("{name} must be Base64"))
     };
-    let (salt, salted_password) = (binary("salt")?, binary("saltedpassword")?);
+    let salt = binary("salt")?;
+    let salted_password = binary("saltedpassword")?;
     let password = fields.remove("password").filter(|password| !password.is_empty());
     let iterations = (fields.remove("iterations").map_or(Some(*ITERATIONS.start()), |text| text.parse().ok()))
         .filter(|iterations| ITERATIONS.contains(iterations))

@@ -18,10 +18,12 @@ impl JaasFile {
     /// # Errors
     /// If the syntax is wrong, or a section appears twice.
     pub fn parse(text: &str) -> Result<Self, String> {
-        let (mut scanner, mut sections) = (Scanner::new(text), BTreeMap::new());
+        let mut scanner = Scanner::new(text);
+        let mut sections = BTreeMap::new();
         while !scanner.is_at_end() {
             let is_end = |rest: &str| rest.starts_with(|next: char| next.is_whitespace() || "{/".contains(next));
-            let (name, mut entries) = (scanner.text_until("the name of a section", is_end)?, Vec::new());
+            let name = scanner.text_until("the name of a section", is_end)?;
+            let mut entries = Vec::new();
             scanner.expect('{')?;
             while !scanner.accept('}') {
                 entries.push(scan_entry(&mut scanner)?);

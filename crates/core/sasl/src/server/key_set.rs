@@ -144,7 +144,8 @@ impl Key {
     }
 
     fn verifies(&self, algorithm: &Algorithm, jwt: &Jwt<'_>) -> bool {
-        let (signed, signature) = (jwt.signed.as_bytes(), &jwt.signature);
+        let signed = jwt.signed.as_bytes();
+        let signature = &jwt.signature;
         match (&self.material, algorithm) {
             (Material::Rsa { modulus, exponent }, Algorithm::Rsa(parameters)) => {
                 RsaPublicKeyComponents { n: modulus, e: exponent }.verify(parameters, signed, signature).is_ok()

@@ -120,7 +120,8 @@ impl<'a> ClientFinal<'a> {
     fn parse(message: &'a [u8]) -> Option<Self> {
         let (without_proof, proof) = str::from_utf8(message).ok()?.rsplit_once(",p=")?;
         let mut fields = without_proof.split(',');
-        let (header_base64, nonce) = (fields.next()?.strip_prefix("c=")?, fields.next()?.strip_prefix("r=")?);
+        let header_base64 = fields.next()?.strip_prefix("c=")?;
+        let nonce = fields.next()?.strip_prefix("r=")?;
         Some(Self { without_proof, header_base64, nonce, proof: STANDARD.decode(proof).ok()? })
     }
 }

@@ -53,7 +53,9 @@ fn java_and_librdkafka_properties_give_the_same_login() {
          sasl.oauthbearer.client.secret=hunter2\nsasl.oauthbearer.extensions=k=v";
     for text in [&java, librdkafka] {
         let config = ClientConfig::from_properties(&properties(&format!("{OAUTH_CLIENT}\n{text}"))).unwrap();
-        let (url, client_id, client_secret) = ("https://idp/token".into(), "a".into(), "hunter2".into());
+        let url = "https://idp/token".into();
+        let client_id = "a".into();
+        let client_secret = "hunter2".into();
         let source = TokenSource::ClientCredentials { url, client_id, client_secret, scope: None };
         assert_eq!((&config.login, &config.extensions), (&Login::Token(source), &properties("k=v")));
         assert!(!format!("{config:?}").contains("hunter2"));

@@ -6,7 +6,8 @@ pub(super) fn blank_comments(text: &str) -> String {
     if !text.contains('/') {
         return text.to_owned();
     }
-    let (mut json, mut rest) = (String::with_capacity(text.len()), text);
+    let mut json = String::with_capacity(text.len());
+    let mut rest = text;
     while let Some(start) = rest.find(['"', '/']) {
         json.push_str(&rest[..start]);
         rest = &rest[start..];

@@ -50,7 +50,8 @@ struct Node {
 
 fn failed_pairs(rules: &Rules<'_>, root: Pair, budget: &mut Budget) -> Result<BTreeSet<Pair>, TooComplex> {
     let mut nodes = BTreeMap::from([(root, Node::default())]);
-    let (mut unvisited, mut failing) = (vec![root], Vec::new());
+    let mut unvisited = vec![root];
+    let mut failing = Vec::new();
     while let Some(pair) = unvisited.pop() {
         let conditions = rules.conditions(pair, budget)?;
         budget.spend(STEPS_PER_PAIR * conditions.dependencies.len())?;
@@ -127,7 +128,8 @@ impl Report<'_> {
             let mut inner =
                 Visit { pair: dependency.pair, is_in_branch: is_in_branch || conditions.is_choice, ..visit };
             if let Some(name) = dependency.field {
-                (inner.declared, inner.field) = (dependency.pair, Some(self.trail.len()));
+                inner.declared = dependency.pair;
+                inner.field = Some(self.trail.len());
                 self.trail.push((name, field));
             }
             next.push(inner);

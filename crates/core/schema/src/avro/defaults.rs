@@ -40,7 +40,8 @@ struct Checker<'a> {
 
 impl Checker<'_> {
     fn fits(&mut self, id: TypeId, value: &Json, depth: usize) -> Result<bool, TooComplex> {
-        let (tree, depth) = (self.tree, descend(depth)?);
+        let tree = self.tree;
+        let depth = descend(depth)?;
         self.budget.spend(1 + float_literal(value).map_or(0, str::len) / 64)?;
         match (&tree[id].kind, value) {
             (Kind::Primitive(Primitive::Null), Json::Null)

@@ -30,7 +30,8 @@ struct Encoder<'a> {
 
 impl Encoder<'_> {
     fn write_value(&mut self, id: TypeId, value: &Json, depth: usize) -> Result<(), PayloadError> {
-        let (tree, depth) = (self.tree, descend(depth)?);
+        let tree = self.tree;
+        let depth = descend(depth)?;
         let stored = tree[id].logical.filter(|_| self.is_input()).map(|it| it.encode(value)).transpose()?;
         let value = stored.as_deref().unwrap_or(value);
         // Text costs a step per byte, because a short input can repeat a long default.

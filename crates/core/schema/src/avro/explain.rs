@@ -53,8 +53,10 @@ struct Text {
 }
 
 fn type_mismatch(rules: &Rules<'_>, pair: Pair, declared: Pair) -> Text {
-    let (reader, writer) = (rules.reader.describe(declared.reader), rules.writer.describe(declared.writer));
-    let (read, written) = (rules.reader.describe(pair.reader), rules.writer.describe(pair.writer));
+    let reader = rules.reader.describe(declared.reader);
+    let writer = rules.writer.describe(declared.writer);
+    let read = rules.reader.describe(pair.reader);
+    let written = rules.writer.describe(pair.writer);
     Text {
         rule: "TYPE_MISMATCH",
         description: format!("A value written as {written} cannot be read as {read}"),
@@ -66,8 +68,10 @@ fn type_mismatch(rules: &Rules<'_>, pair: Pair, declared: Pair) -> Text {
 }
 
 fn name_mismatch(rules: &Rules<'_>, pair: Pair) -> Text {
-    let (read, written) = (&rules.reader[pair.reader], &rules.writer[pair.writer]);
-    let (reader, writer) = (read.label(), written.label());
+    let read = &rules.reader[pair.reader];
+    let written = &rules.writer[pair.writer];
+    let reader = read.label();
+    let writer = written.label();
     // If the writer's name has no namespace, suggest an alias with a leading dot. Without the dot, the alias would
     // inherit the reader's namespace.
     let dot = if reader.contains('.') && !writer.contains('.') { "." } else { "" };
@@ -82,7 +86,8 @@ fn name_mismatch(rules: &Rules<'_>, pair: Pair) -> Text {
 }
 
 fn missing_default(tree: &Tree, field: &Field) -> Text {
-    let (name, field_type) = (excerpt(&field.name), tree.describe(field.type_id));
+    let name = excerpt(&field.name);
+    let field_type = tree.describe(field.type_id);
     let is_null = |id: &usize| tree[*id].keyword() == "null";
     let is_nullable = is_null(&field.type_id)
         || matches!(&tree[field.type_id].kind, Kind::Union(union) if union.branches.iter().any(is_null));
@@ -124,7 +129,8 @@ fn fixed_size(reader: usize, writer: usize) -> Text {
 }
 
 fn missing_branch(rules: &Rules<'_>, pair: Pair, declared: Pair) -> Text {
-    let (union, written) = (rules.reader.describe(pair.reader), rules.writer.describe(pair.writer));
+    let union = rules.reader.describe(pair.reader);
+    let written = rules.writer.describe(pair.writer);
     Text {
         rule: MISSING_UNION_BRANCH,
         description: format!("No branch of the reader's union can read {written}"),

@@ -45,7 +45,8 @@ struct Printer<'a> {
 
 impl Printer<'_> {
     fn print_type(&mut self, id: TypeId, enclosing: &Arc<str>, depth: usize) -> Result<Json, TooComplex> {
-        let (tree, depth) = (self.tree, descend(depth)?);
+        let tree = self.tree;
+        let depth = descend(depth)?;
         let definition = &tree[id];
         let named = definition.named.as_deref();
         let mut members = vec![member("type", string(definition.keyword()))];

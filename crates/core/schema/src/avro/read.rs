@@ -94,7 +94,8 @@ struct Reader<'a, B> {
 
 impl<B: Builder> Reader<'_, B> {
     fn read_value(&mut self, id: TypeId, depth: usize) -> Result<B::Value, PayloadError> {
-        let (tree, depth) = (self.tree, descend(depth)?);
+        let tree = self.tree;
+        let depth = descend(depth)?;
         self.budget.spend(1)?;
         let scalar = match &tree[id].kind {
             Kind::Primitive(primitive) => self.input.primitive(*primitive)?,

@@ -72,7 +72,8 @@ impl<'a> Rules<'a> {
     }
 
     pub(super) fn conditions(&self, pair: Pair, budget: &mut Budget) -> Result<Conditions<'a>, TooComplex> {
-        let (reader_tree, writer_tree) = (self.reader, self.writer);
+        let reader_tree = self.reader;
+        let writer_tree = self.writer;
         let mut found = Conditions::default();
         match (&reader_tree[pair.reader].kind, &writer_tree[pair.writer].kind) {
             (_, Kind::Union(union)) => {
@@ -104,7 +105,8 @@ impl<'a> Rules<'a> {
     }
 
     fn check_name(&self, pair: Pair) -> Option<Violation<'a>> {
-        let (reader, writer) = (self.reader[pair.reader].named.as_ref()?, self.writer[pair.writer].named.as_ref()?);
+        let reader = self.reader[pair.reader].named.as_ref()?;
+        let writer = self.writer[pair.writer].named.as_ref()?;
         let is_alias = self.by_alias.get(&writer.name).is_some_and(|ids| ids.contains(&pair.reader));
         (reader.name.simple != writer.name.simple && !is_alias).then_some(Violation::Name)
     }

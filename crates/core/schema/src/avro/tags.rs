@@ -23,7 +23,8 @@ pub(super) fn visit(tree: &Tree, json: &mut Json, enclosing: &str, tagger: &mut 
     tagger.visit_json(&[(EntityType::Record, &full), (EntityType::Record, &simple)], json);
     let Some(Json::Array(fields)) = json.get_mut("fields") else { return Ok(()) };
     for field in fields {
-        let (long, short) = (tagger.path(&full, name(field))?, tagger.path(&simple, name(field))?);
+        let long = tagger.path(&full, name(field))?;
+        let short = tagger.path(&simple, name(field))?;
         tagger.visit_json(&[(EntityType::Field, &long), (EntityType::Field, &short)], field);
         field.get_mut("type").map_or(Ok(()), |field_type| visit(tree, field_type, &namespace, tagger))?;
     }

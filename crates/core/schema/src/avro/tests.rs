@@ -71,7 +71,8 @@ fn comments_are_ignored_outside_strings() {
 #[test]
 fn canonical_text_defines_a_forward_referenced_type_at_its_first_use() {
     let pair = |a: &str, b: &str| record("n.R", &format!("{{'name':'a','type':{a}}},{{'name':'b','type':{b}}}"));
-    let (inner, nested) = (record("S", ""), holder("S", &holder("T", "['null','S']")));
+    let inner = record("S", "");
+    let nested = holder("S", &holder("T", "['null','S']"));
     for (text, expected) in [
         (pair("'S'", &inner), pair(&inner, "'S'")),
         (pair("['null','n.S']", &format!("[{inner}]")), pair(&format!("['null',{inner}]"), "['S']")),
@@ -158,7 +159,8 @@ fn each_rule_applies_in_both_directions() {
         (fixed("'name':'F','size':1,'aliases':['G']"), fixed("'name':'G','size':1"), None),
         ("['null','R']".to_owned(), "['R']".to_owned(), None),
     ] {
-        let (reader, writer) = (parse(&holder("R", &reader)), parse(&holder("R", &writer)));
+        let reader = parse(&holder("R", &reader));
+        let writer = parse(&holder("R", &writer));
         for found in [compare(&reader, &writer, Direction::Backward), compare(&writer, &reader, Direction::Forward)] {
             let found: Vec<_> = found.iter().map(|it| format!("{} {}", it.rule, it.path)).collect();
             assert_eq!(found, Vec::from_iter(expected));
@@ -168,7 +170,8 @@ fn each_rule_applies_in_both_directions() {
 
 #[test]
 fn suggested_fix_applies_to_the_new_schema() {
-    let (with, without) = (parse(&holder("R", "['null','int']")), parse(&record("R", "")));
+    let with = parse(&holder("R", "['null','int']"));
+    let without = parse(&record("R", ""));
     let added = compare(&with, &without, Direction::Backward).remove(0);
     assert!(added.old.is_none() && added.fix.starts_with("Add \"default\": null"), "{added}");
     let removed = compare(&without, &with, Direction::Forward).remove(0);
@@ -181,7 +184,8 @@ fn long_chains_of_types_need_no_recursion() {
         let links: Vec<_> = (1..10_000).map(|at| holder(&format!("T{at}"), &format!("'T{}'", at - 1))).collect();
         parse_with("'T9999'", &[holder("T0", leaf), format!("[{}]", links.join(","))]).unwrap()
     };
-    let (new, old) = (chain("'int'"), chain("'long'"));
+    let new = chain("'int'");
+    let old = chain("'long'");
     assert_eq!(compare(&new, &old, Direction::Backward).len(), 1);
     assert!(compare(&new, &old, Direction::Forward).is_empty());
     assert_eq!(new.resolved(), Err(TooComplex));

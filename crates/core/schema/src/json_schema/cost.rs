@@ -107,7 +107,8 @@ impl Walk<'_> {
         if node.has_unique_items {
             self.spend(uniqueness_steps(elements), visit)?;
         }
-        let (items, contains) = (node.subschema("items"), node.subschema("contains"));
+        let items = node.subschema("items");
+        let contains = node.subschema("contains");
         let unevaluated = node.subschema("unevaluatedItems");
         for (index, element) in elements.iter().enumerate() {
             let own = node.prefix_items.get(index).copied().or(items);

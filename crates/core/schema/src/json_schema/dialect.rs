@@ -113,7 +113,8 @@ impl<'a> Translator<'a> {
 
     fn class(&mut self) {
         let mut class = String::from(if self.take("^") { "[^" } else { "[" });
-        let (start, mut follows_set) = (class.len(), false);
+        let start = class.len();
+        let mut follows_set = false;
         loop {
             let is_set = starts_with_set(self.rest);
             self.output.is_misread |= self.rest.starts_with("&&[");

@@ -39,7 +39,8 @@ impl<'a> Converter<'a> {
     /// Adds the subschemas that are certain to apply to a value other than null. An alternative of `oneOf` or `anyOf`
     /// is certain only if all others are null, which is how the converter writes an optional field.
     fn applicable(&mut self, mut pending: Vec<NodeId>) -> Result<Vec<&'a Node>, TooComplex> {
-        let (model, mut nodes) = (self.model, Vec::<&Node>::new());
+        let model = self.model;
+        let mut nodes = Vec::<&Node>::new();
         while let Some(id) = pending.pop() {
             let node = model.node(id);
             self.budget.spend(1 + nodes.len() + node.one_of.len() + node.any_of.len())?;

@@ -23,7 +23,8 @@ pub(super) fn lower(model: &Model) -> Result<Value, String> {
         return Err("it overrides the target of a `$dynamicRef` or `$recursiveRef`".to_owned());
     }
     let mut lowering = Lowering { model, seen: BTreeSet::new(), queue: Vec::new() };
-    let (root, mut definitions) = (lowering.reference(ROOT), Map::new());
+    let root = lowering.reference(ROOT);
+    let mut definitions = Map::new();
     let mut budget = Budget::new(MAX_EXPANDED_STEPS);
     while let Some(id) = lowering.queue.pop() {
         if definitions.len() == MAX_DEFINITIONS {

@@ -157,7 +157,8 @@ impl<'a> Patterns<'a> {
     }
 
     fn build_linear(&mut self, expression: &str) -> Result<Option<Program>, String> {
-        let (schema, parsing) = (json!({ "pattern": expression }), parsing_cost(expression));
+        let schema = json!({ "pattern": expression });
+        let parsing = parsing_cost(expression);
         for size_bytes in PROGRAM_BYTES {
             self.spend(size_bytes + parsing)?;
             if let Ok(matcher) = linear_options(size_bytes).build(&schema) {
@@ -173,7 +174,8 @@ impl<'a> Patterns<'a> {
     fn build_backtracking(&mut self, expression: &str, outline_bytes: usize) -> Result<Option<Program>, String> {
         // Wrap the pattern in a group. Otherwise, the library would compile leading lookaheads separately, with no size
         // limit.
-        let (schema, parsing) = (json!({ "pattern": format!("(?:{expression})") }), parsing_cost(expression));
+        let schema = json!({ "pattern": format!("(?:{expression})") });
+        let parsing = parsing_cost(expression);
         // Estimate how many parts of the pattern are delegated to the linear-time engine. The size limit applies to
         // each part separately, so each part is charged to the budget.
         let parts = 1 + expression.matches(['(', '|']).count() + expression.matches(r"\b").count();

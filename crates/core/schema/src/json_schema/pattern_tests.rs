@@ -19,7 +19,8 @@ fn validate(schema: &Value, value: &Value) -> Result<(), PayloadError> {
 
 #[test]
 fn patterns_of_both_dialects_are_validated() {
-    let (letters, line) = ("é".repeat(255), "a".repeat(1_000));
+    let letters = "é".repeat(255);
+    let line = "a".repeat(1_000);
     for (pattern, valid, invalid) in [
         (ZOD_EMAIL, "a.b@example.com", "a..b@example.com"),
         (r"^(?!^[-+.]*$)[+-]?0*\d*\.?\d*$", "-1.50", "-."),

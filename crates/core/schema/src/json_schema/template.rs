@@ -12,7 +12,8 @@ pub(super) fn value(
     path: &mut Vec<NodeId>,
     budget: &mut Budget,
 ) -> Result<Option<Json>, TooComplex> {
-    let (id, node) = (model.resolve(id), model.node(id));
+    let node = model.node(id);
+    let id = model.resolve(id);
     budget.spend(1)?;
     if node.is_false || path.contains(&id) {
         return Ok(None);

@@ -15,7 +15,8 @@ fn validate(schema: &JsonSchema, payload: &str) -> Result<(), PayloadError> {
 }
 
 fn compare(old: &str, new: &str, direction: Direction, policy: Policy) -> Vec<Incompatibility> {
-    let (old, new) = (parse(old).unwrap(), parse(new).unwrap());
+    let old = parse(old).unwrap();
+    let new = parse(new).unwrap();
     new.compare(&old, Comparison { direction, policy }, &mut Budget::for_comparisons()).unwrap()
 }
 
@@ -91,7 +92,8 @@ fn payloads_are_validated_by_the_rules_of_their_draft() {
 
 #[test]
 fn encoding_validates_and_compacts_without_echoing_values() {
-    let (schema, budget) = (parse("{'type':'array'}").unwrap(), &mut Budget::for_payloads(0));
+    let schema = parse("{'type':'array'}").unwrap();
+    let budget = &mut Budget::for_payloads(0);
     assert_eq!(schema.decode(&schema.encode("[ 1.50,\n2 ]", budget).unwrap(), budget).unwrap(), "[1.50,2]");
     assert!(!schema.encode("\"secret\"", budget).unwrap_err().reason.contains("secret"));
 }
@@ -152,7 +154,8 @@ fn each_rule_applies_in_one_direction() {
 
 #[test]
 fn lenient_policy_assumes_only_declared_properties() {
-    let (open, closed) = ("{'properties':{'a':{'type':'null'}}}", "{'additionalProperties':false}");
+    let open = "{'properties':{'a':{'type':'null'}}}";
+    let closed = "{'additionalProperties':false}";
     for (old, new, is_compatible) in [
         ("{'type':'object'}", open, true),
         (open, closed, true),
@@ -189,8 +192,8 @@ fn hostile_schemas_and_payloads_reach_a_limit() {
         assert!(error.reason.contains(expected), "{error}");
     }
     assert!(compare(&diamonds, &diamonds, Direction::Backward, Policy::Strict).is_empty());
-    let (deep, comparison) =
-        (parse(&deep).unwrap(), Comparison { direction: Direction::Backward, policy: Policy::Strict });
+    let deep = parse(&deep).unwrap();
+    let comparison = Comparison { direction: Direction::Backward, policy: Policy::Strict };
     assert!(deep.compare(&deep, comparison, &mut Budget::for_comparisons()).is_err());
 }
 

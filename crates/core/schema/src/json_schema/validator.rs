@@ -24,7 +24,8 @@ impl Validator {
         // budget here, because `cost::charge` has already run the same search to completion and charged for it.
         let mut options = linear_options(MAX_PROGRAM_BYTES).should_validate_formats(true);
         for pattern in model.nodes.iter().filter_map(|node| node.pattern.as_ref()).filter(|it| it.backtracks()) {
-            let (name, pattern) = (pattern.source.clone(), Arc::clone(pattern));
+            let name = pattern.source.clone();
+            let pattern = Arc::clone(pattern);
             options = options.with_format(name, move |text: &str| pattern.search(text, |_| Ok(())) == Ok(Some(true)));
         }
         let compiled = lower(model)

@@ -96,7 +96,8 @@ impl Decimal {
 
     /// Writes Avro's `big-decimal`.
     pub(super) fn to_avro(&self) -> Option<Vec<u8>> {
-        let (unscaled, mut bytes) = (self.to_bytes(None)?, Vec::new());
+        let unscaled = self.to_bytes(None)?;
+        let mut bytes = Vec::new();
         encode_varint((unscaled.len() as u64) << 1, &mut bytes);
         bytes.extend(unscaled);
         encode_varint(((self.scale << 1) ^ (self.scale >> 31)).cast_unsigned().into(), &mut bytes);

@@ -64,7 +64,8 @@ fn avro_cases() -> Vec<(String, &'static str, &'static [u8])> {
 #[test]
 fn avro_values_have_one_shape_in_both_directions() {
     for (field, value, payload) in avro_cases() {
-        let (schema, text) = (avro_field(&field), json(&format!("{{'f':{value}}}")));
+        let schema = avro_field(&field);
+        let text = json(&format!("{{'f':{value}}}"));
         assert_eq!(schema.decode(&[], payload).as_ref(), Ok(&text), "{field}");
         assert_eq!(schema.encode(&[], &text).as_deref(), Ok(payload), "{field}");
         assert!(schema.encode(&[], &schema.template(&[]).unwrap()).is_ok(), "{field}");
@@ -138,7 +139,8 @@ fn protobuf_types_are_converted_wherever_they_are_nested() {
 
 #[test]
 fn json_of_connect_is_converted_with_either_kind_of_schema() {
-    let (stored, shown) = (json("{'at':[1,null],'sum':'ODE='}"), json("{'at':['1970-01-02',null],'sum':143.85}"));
+    let stored = json("{'at':[1,null],'sum':'ODE='}");
+    let shown = json("{'at':['1970-01-02',null],'sum':143.85}");
     let decimal = "'org.apache.kafka.connect.data.Decimal'";
     let schema = |sum: &str| {
         let date = "{'oneOf':[{'type':'null'},{'type':'integer','title':'io.debezium.time.Date'}]}";

@@ -38,8 +38,10 @@ impl Unit {
     }
 
     pub(super) fn format_elapsed(self, count: i64) -> String {
-        let (sign, per_second) = (if count < 0 { "-" } else { "" }, 10_u64.pow(self as u32));
-        let (seconds, fraction) = (count.unsigned_abs() / per_second, count.unsigned_abs() % per_second);
+        let sign = if count < 0 { "-" } else { "" };
+        let per_second = 10_u64.pow(self as u32);
+        let seconds = count.unsigned_abs() / per_second;
+        let fraction = count.unsigned_abs() % per_second;
         format!("{sign}{seconds}.{fraction:0width$}s", width = self as usize)
     }
 

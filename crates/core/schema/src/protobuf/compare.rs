@@ -71,7 +71,8 @@ struct Import<'a> {
 
 impl<'a> Comparer<'a> {
     fn files(&mut self) -> Result<(), TooComplex> {
-        let (reader, writer) = (self.reader, self.writer);
+        let reader = self.reader;
+        let writer = self.writer;
         self.budget.spend(1 + reader.package.len() / 64)?;
         if reader.package != writer.package {
             let describe = |it: &Model| (!it.package.is_empty()).then(|| format!("package {}", excerpt(&it.package)));
@@ -125,7 +126,8 @@ impl<'a> Comparer<'a> {
         }
         let oneofs: BTreeSet<_> = reader.oneofs.iter().map(String::as_str).collect();
         for field in &writer.fields {
-            let (site, oneof) = (Site::new(messages, field.number), writer.oneof_of(field));
+            let site = Site::new(messages, field.number);
+            let oneof = writer.oneof_of(field);
             if field.is_required() && site.fields.reader.is_none() {
                 self.report_field(Rule::RequiredFieldRemoved, site);
             } else if oneof.is_some_and(|name| oneofs.contains(name))
@@ -187,7 +189,8 @@ impl<'a> Comparer<'a> {
             (None, None) => self.report_field(Rule::ScalarKindChanged, site),
             (Some(reader_id), Some(writer_id)) if is_same_encoding => {
                 let models = (self.reader, self.writer);
-                let (reader, writer) = (&models.0.messages[reader_id], &models.1.messages[writer_id]);
+                let reader = &models.0.messages[reader_id];
+                let writer = &models.1.messages[writer_id];
                 if reader.local_name() != writer.local_name() {
                     self.report_field(Rule::NamedTypeChanged, site);
                 } else if (reader.is_imported || writer.is_imported) && self.visited.insert((reader_id, writer_id)) {
@@ -213,7 +216,8 @@ impl<'a> Comparer<'a> {
     fn report(&mut self, rule: Rule, path: String, read: Option<String>, written: Option<String>) {
         if self.found.len() < MAX_INCOMPATIBILITIES {
             let (new, old) = self.direction.orient(read, written);
-            let (description, fix) = (rule.description().to_owned(), rule.fix(new.as_deref(), old.as_deref()));
+            let description = rule.description().to_owned();
+            let fix = rule.fix(new.as_deref(), old.as_deref());
             self.found.push(Incompatibility { rule: rule.name(), path, description, old, new, fix });
         }
     }

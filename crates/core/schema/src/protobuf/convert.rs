@@ -70,7 +70,8 @@ pub(super) fn encode(message: MessageDescriptor, json: &str) -> Result<Vec<u8>, 
 /// Charges `budget` for the work of printing a message. The payload's size does not bound that work, because the
 /// serializer also prints absent fields, and resets its recursion limit for each `Any` that it unpacks.
 fn charge_message(message: &DynamicMessage, depth: usize, budget: &mut Budget) -> Result<(), PayloadError> {
-    let (depth, descriptor) = (descend(depth)?, message.descriptor());
+    let depth = descend(depth)?;
+    let descriptor = message.descriptor();
     budget.spend(descriptor.fields().map(|field| 1 + field.name().len() / 8).sum())?;
     if descriptor.full_name() == "google.protobuf.Any" {
         let any: Any = message.transcode_to().map_err(error)?;

@@ -101,7 +101,8 @@ impl Linker {
         scope: &str,
         origin: Origin,
     ) -> Result<MessageId, SchemaError> {
-        let (id, name) = (self.model.messages.len(), self.full_name(scope, message.name())?);
+        let id = self.model.messages.len();
+        let name = self.full_name(scope, message.name())?;
         if self.declare(&name, origin)? {
             self.model.ids.insert(name.clone(), id);
         }

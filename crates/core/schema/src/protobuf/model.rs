@@ -88,7 +88,8 @@ impl Model {
     /// Returns the indexes of a message in the schema's own file. The name may omit the package.
     pub(super) fn indexes_of(&self, name: &str) -> Option<Vec<u32>> {
         let target = self.own(name.strip_prefix('.').unwrap_or(name)).or_else(|| self.own_by_local_name(name))?;
-        let (mut children, mut indexes) = (&self.top_level, Vec::new());
+        let mut children = &self.top_level;
+        let mut indexes = Vec::new();
         for part in target.local_name().split('.') {
             let mut siblings = (0_u32..).zip(children.explicit.iter().map(|id| &self.messages[*id]));
             let (index, message) = siblings.find(|(_, message)| syntax::simple_name(&message.name) == part)?;

@@ -91,7 +91,8 @@ impl Printer {
         self.fields(message, &mut scope)?;
         self.starts_section = true;
         for range in self.ordered(&message.extension_range, |range| range.start()) {
-            let (start, end) = (range.start(), range.end().saturating_sub(1));
+            let start = range.start();
+            let end = range.end().saturating_sub(1);
             let options = self.option_list(options_of!(range), Vec::new())?;
             // Print `N to N` if there are options, because the parser does not accept options after a single number.
             let suffix = if start == end && !options.is_empty() { format!(" to {end}") } else { String::new() };
@@ -125,7 +126,9 @@ impl Printer {
 
     fn field(&mut self, field: &FieldDescriptorProto, scope: &mut Declarations<'_>) -> Printed {
         let label = syntax::label_prefix(syntax::written_label(field, self.is_proto3));
-        let (name, number, options) = (field.name(), field.number(), self.field_options(field)?);
+        let name = field.name();
+        let number = field.number();
+        let options = self.field_options(field)?;
         // Remove each implicit message from the scope when it is printed. Otherwise, many fields that share one message
         // would each print a copy of it.
         if field.r#type() == Type::Group {

@@ -53,7 +53,8 @@ pub(super) fn with_imports(
 ) -> Result<Vec<FileDescriptorProto>, SchemaError> {
     let texts: BTreeMap<_, _> = references.iter().map(|reference| (reference.name, reference.text)).collect();
     let mut pending = [unimported, &root.dependency].concat();
-    let (mut files, mut seen) = (vec![root], BTreeSet::new());
+    let mut files = vec![root];
+    let mut seen = BTreeSet::new();
     while let Some(name) = pending.pop() {
         if !seen.insert(name.clone()) {
             continue;
@@ -130,7 +131,9 @@ fn check_copies(text: &str) -> Result<(), TooComplex> {
 
 /// Consumes the rest of an `extensions` statement, and returns the size of the additional copies of its options.
 fn copied_option_bytes<'a>(tokens: &mut impl Iterator<Item = &'a str>) -> usize {
-    let (mut copies, mut option_bytes, mut depth) = (0_usize, 0_usize, 0_usize);
+    let mut copies = 0_usize;
+    let mut option_bytes = 0_usize;
+    let mut depth = 0_usize;
     for token in tokens {
         match token {
             ";" | "}" if depth == 0 => break,

@@ -102,7 +102,8 @@ fn every_embedded_file_can_be_imported() {
 
 #[test]
 fn reference_takes_precedence_over_a_built_in_file() {
-    let (text, own) = (proto3("import \"google/type/date.proto\"; message A { Day d = 1; }"), proto3("message Day {}"));
+    let text = proto3("import \"google/type/date.proto\"; message A { Day d = 1; }");
+    let own = proto3("message Day {}");
     let references = [Reference { name: "google/type/date.proto", text: &own }];
     assert!(ProtobufSchema::parse(&text, &references, Strictness::New).is_ok());
     assert!(ProtobufSchema::parse(&text, &[], Strictness::New).is_err());
@@ -153,9 +154,13 @@ fn long_tokens_do_not_overflow_the_stack() {
 
 #[test]
 fn each_rule_applies_in_its_direction() {
-    let (kind, scalar, named) = ("FIELD_KIND_CHANGED", "FIELD_SCALAR_KIND_CHANGED", "FIELD_NAMED_TYPE_CHANGED");
-    let (label, left) = ("FIELD_NUMERIC_LABEL_CHANGED", "ONEOF_FIELD_REMOVED");
-    let (one, both) = ("oneof o { bool a = 1; }", "oneof o { bool a = 1; bool b = 2; }");
+    let kind = "FIELD_KIND_CHANGED";
+    let scalar = "FIELD_SCALAR_KIND_CHANGED";
+    let named = "FIELD_NAMED_TYPE_CHANGED";
+    let label = "FIELD_NUMERIC_LABEL_CHANGED";
+    let left = "ONEOF_FIELD_REMOVED";
+    let one = "oneof o { bool a = 1; }";
+    let both = "oneof o { bool a = 1; bool b = 2; }";
     let cases = [
         ("optional int32 a = 1;", "optional bool b = 1;", "", ""),
         ("optional int32 a = 1;", "optional sint32 a = 1;", scalar, scalar),

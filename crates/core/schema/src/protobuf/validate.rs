@@ -37,7 +37,8 @@ impl Validator<'_> {
         group: Option<u32>,
         depth: usize,
     ) -> Result<(), PayloadError> {
-        let (start, depth) = (*bytes, descend(depth)?);
+        let start = *bytes;
+        let depth = descend(depth)?;
         let mut present = Vec::new();
         while let Some(key) = next_key(bytes, group)? {
             self.budget.spend(1)?;
@@ -64,7 +65,8 @@ impl Validator<'_> {
         bytes: &mut &[u8],
         depth: usize,
     ) -> Result<(), PayloadError> {
-        let (model, expected) = (self.model, wire_type(field.kind));
+        let model = self.model;
+        let expected = wire_type(field.kind);
         if found == WireType::LengthDelimited && is_packable(field) {
             let mut values = delimited(bytes)?;
             while !values.is_empty() {
@@ -73,7 +75,8 @@ impl Validator<'_> {
             return Ok(());
         }
         if found != expected {
-            let (name, found) = (field.type_text(), describe(found));
+            let name = field.type_text();
+            let found = describe(found);
             return Err(PayloadError::new(format!(
                 "expected {name}, which is {}, but found {found}",
                 describe(expected)

@@ -166,7 +166,8 @@ impl Admin {
             let config_operation = if value.is_some() { SET } else { DELETE };
             AlterableConfig { name, config_operation, value, ..Default::default() }
         });
-        let ((resource_type, resource_name), configs) = (resource.to_wire(), configs.collect());
+        let (resource_type, resource_name) = resource.to_wire();
+        let configs = configs.collect();
         let resources = vec![AlterConfigsResource { resource_type, resource_name, configs, ..Default::default() }];
         let request = &IncrementalAlterConfigsRequest { resources, validate_only, ..Default::default() };
         let operation = self.operation("changing configs");

@@ -39,7 +39,8 @@ impl Admin {
         group_id: &str,
         offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
     ) -> Results<TopicPartition, ()> {
-        let (operation, offsets) = (self.operation("committing offsets"), BTreeMap::from_iter(offsets));
+        let operation = self.operation("committing offsets");
+        let offsets = BTreeMap::from_iter(offsets);
         let partitions: Vec<_> = offsets.keys().cloned().collect();
         let partition = |it: &TopicPartition| OffsetCommitRequestPartition {
             partition_index: it.partition.get(),

@@ -20,7 +20,8 @@ impl Admin {
         partitions: impl IntoIterator<Item = (TopicPartition, OffsetSpec)>,
         isolation_level: IsolationLevel,
     ) -> Results<TopicPartition, Option<Offset>> {
-        let (operation, specs) = (self.operation("listing offsets"), &BTreeMap::from_iter(partitions));
+        let operation = self.operation("listing offsets");
+        let specs = &BTreeMap::from_iter(partitions);
         let send = |target, partitions: Vec<TopicPartition>| async move {
             let request = requests::list_offsets(partitions.iter().map(|it| (it, None, specs[it])), isolation_level);
             let request = ListOffsetsRequest { timeout_ms: operation.timeout_ms(), ..request };
@@ -38,7 +39,8 @@ impl Admin {
         &self,
         partitions: impl IntoIterator<Item = (TopicPartition, Offset)>,
     ) -> Results<TopicPartition, Offset> {
-        let (operation, offsets) = (self.operation("deleting records"), &BTreeMap::from_iter(partitions));
+        let operation = self.operation("deleting records");
+        let offsets = &BTreeMap::from_iter(partitions);
         let send = |target, partitions: Vec<TopicPartition>| async move {
             let partition = |it: &TopicPartition| DeleteRecordsPartition {
                 partition_index: it.partition.get(),
@@ -46,7 +48,8 @@ impl Admin {
                 ..Default::default()
             };
             let topic = |name, partitions| DeleteRecordsTopic { name, partitions, ..Default::default() };
-            let (topics, timeout_ms) = (nest(&partitions, partition, topic), operation.timeout_ms());
+            let topics = nest(&partitions, partition, topic);
+            let timeout_ms = operation.timeout_ms();
             let response = operation.call(target, DeleteRecordsRequest { topics, timeout_ms, ..Default::default() });
             Ok(flatten(response.await?.topics.into_iter().map(|it| (it.name, it.partitions)), |it| {
                 (it.partition_index, Error::check(it.error_code, None).map(|()| Offset::new(it.low_watermark)))

@@ -162,7 +162,8 @@ impl Operation<'_> {
     /// change on any broker. `is_applied` receives one broker's description of the topic, or `None` if that broker does
     /// not know the topic.
     pub(super) async fn await_propagation(self, name: &str, is_applied: impl Fn(Option<&TopicDescription>) -> bool) {
-        let (operation, is_applied) = (self.limited_to(PROPAGATION_LIMIT), &is_applied);
+        let operation = self.limited_to(PROPAGATION_LIMIT);
+        let is_applied = &is_applied;
         // The change is committed, so an error here must not fail the call.
         let Ok(cluster) = operation.cluster().await else { return };
         let mut polls = Vec::new();

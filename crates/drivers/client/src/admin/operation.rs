@@ -84,7 +84,8 @@ impl Operation<'_> {
     /// Repeats `attempt` while it fails with a transient error, until the deadline passes. `attempt` receives the
     /// number of failed attempts so far.
     pub(super) async fn retry<T, F: Future<Output = Result<T>>>(self, attempt: impl Fn(u32) -> F) -> Result<T> {
-        let (mut result, mut failures) = (attempt(0).await, 0);
+        let mut result = attempt(0).await;
+        let mut failures = 0;
         while result.as_ref().is_err_and(is_transient) && self.back_off(&mut failures).await {
             update(&mut result, attempt(failures).await);
         }
@@ -106,9 +107,11 @@ impl Operation<'_> {
         S: Future<Output = Result<Results<K, V>>>,
     {
         let mut results: Results<K, V> = items.into_iter().map(|item| (item, Err(self.timed_out()))).collect();
-        let (mut pending, mut failures): (Vec<K>, _) = (results.keys().cloned().collect(), 0);
+        let mut pending: Vec<K> = results.keys().cloned().collect();
+        let mut failures = 0;
         while !pending.is_empty() {
-            let (mut by_target, mut outcomes) = (BTreeMap::<_, Vec<K>>::new(), Vec::new());
+            let mut by_target = BTreeMap::<_, Vec<K>>::new();
+            let mut outcomes = Vec::new();
             for (item, target) in complete(pending.clone(), locate(pending.clone(), failures).await) {
                 match target {
                     Ok(Target::Any) => by_target.entry(None).or_default().push(item),

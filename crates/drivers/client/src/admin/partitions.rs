@@ -43,7 +43,8 @@ impl Admin {
         &self,
         targets: impl IntoIterator<Item = (TopicPartition, Option<Vec<NodeId>>)>,
     ) -> Results<TopicPartition, ()> {
-        let (operation, targets) = (self.operation("reassigning partitions"), &BTreeMap::from_iter(targets));
+        let operation = self.operation("reassigning partitions");
+        let targets = &BTreeMap::from_iter(targets);
         let send = |target, partitions: Vec<TopicPartition>| async move {
             let partition = |it: &TopicPartition| ReassignablePartition {
                 partition_index: it.partition.get(),
@@ -51,7 +52,8 @@ impl Admin {
                 ..Default::default()
             };
             let topic = |name, partitions| ReassignableTopic { name, partitions, ..Default::default() };
-            let (topics, timeout_ms) = (nest(&partitions, partition, topic), operation.timeout_ms());
+            let topics = nest(&partitions, partition, topic);
+            let timeout_ms = operation.timeout_ms();
             let request = AlterPartitionReassignmentsRequest { topics, timeout_ms, ..Default::default() };
             let response = operation.call(target, request).await?;
             Error::check(response.error_code, response.error_message.as_deref())?;

@@ -47,14 +47,18 @@ impl Admin {
         let send = |id| Box::pin(async move { (id, admin.operation("probing").cluster_of(Target::Broker(id)).await) });
         let mut responses = FuturesUnordered::from_iter(brokers.iter().map(|broker| send(broker.id)));
         let mut unresponsive = BTreeMap::from_iter(brokers.iter().map(|broker| (broker.id, None)));
-        let (started_at, mut fastest, mut limit_now) = (Instant::now(), None, limit * SLOWDOWN_MAX);
-        let (mut slow, mut prompt) = (BTreeSet::new(), limit / SLOW_DIVISOR);
+        let started_at = Instant::now();
+        let mut fastest = None;
+        let mut limit_now = limit * SLOWDOWN_MAX;
+        let mut slow = BTreeSet::new();
+        let mut prompt = limit / SLOW_DIVISOR;
         while !unresponsive.is_empty()
             && let Ok(Some((id, response))) = timeout_at(started_at + limit_now, responses.next()).await
         {
             match response {
                 Ok(cluster) if fastest.is_none() => {
-                    (fastest, limit_now) = (Some(id), limit_now.min(limit.max(started_at.elapsed() * SLOWDOWN_MAX)));
+                    fastest = Some(id);
+                    limit_now = limit_now.min(limit.max(started_at.elapsed() * SLOWDOWN_MAX));
                     prompt = prompt.max(started_at.elapsed() * SLOWDOWN_MAX);
                     // The cached list is out of date if a broker has joined or has been fenced.
                     let live = BTreeSet::from_iter(cluster.brokers.iter().map(|broker| broker.id));

@@ -112,7 +112,8 @@ impl Operation<'_> {
         repeated: ErrorCode,
         send: impl Fn(Target) -> S,
     ) -> Result<()> {
-        let (send, may_be_done) = (&send, &AtomicBool::new(false));
+        let send = &send;
+        let may_be_done = &AtomicBool::new(false);
         self.on_controller(|target| async move {
             let result = send(target).await;
             match result.as_ref().err().and_then(Error::code) {
@@ -146,11 +147,13 @@ impl Operation<'_> {
         self,
         send: impl Fn(Target) -> S,
     ) -> Result<Results<NodeId, V>> {
-        let (mut brokers, mut failures) = (self.retry(|_| self.cluster()).await?.brokers, 0);
+        let mut brokers = self.retry(|_| self.cluster()).await?.brokers;
+        let mut failures = 0;
         loop {
             let mut requests = Vec::new();
             for broker in &brokers {
-                let (id, response) = (broker.id, send(Target::Broker(broker.id)));
+                let id = broker.id;
+                let response = send(Target::Broker(broker.id));
                 requests.push(async move { (id, response.await) });
             }
             let results = Results::from_iter(concurrently(requests).await);
@@ -178,7 +181,8 @@ impl Operation<'_> {
 
     /// Locates all keys, or only the first if the broker predates KIP-699.
     async fn find_coordinators(self, coordinator: Coordinator, keys: Vec<String>) -> Result<Results<String, Target>> {
-        let (first, requested) = (keys.first().cloned().unwrap_or_default(), keys.clone());
+        let first = keys.first().cloned().unwrap_or_default();
+        let requested = keys.clone();
         let key = first.clone();
         let build = move |version| {
             let request = FindCoordinatorRequest { key_type: coordinator as i8, ..Default::default() };

@@ -40,7 +40,8 @@ impl Admin {
         group_id: &str,
         offsets: impl IntoIterator<Item = (TopicPartition, Offset)>,
     ) -> Results<TopicPartition, ()> {
-        let (operation, offsets) = (self.operation("setting start offsets"), BTreeMap::from_iter(offsets));
+        let operation = self.operation("setting start offsets");
+        let offsets = BTreeMap::from_iter(offsets);
         let partitions: Vec<_> = offsets.keys().cloned().collect();
         let partition = |it: &TopicPartition| AlterShareGroupOffsetsRequestPartition {
             partition_index: it.partition.get(),
@@ -70,7 +71,8 @@ impl Admin {
         group_id: &str,
         topics: impl IntoIterator<Item = String>,
     ) -> Results<String, ()> {
-        let (operation, names) = (self.operation("deleting start offsets"), Vec::from_iter(topics));
+        let operation = self.operation("deleting start offsets");
+        let names = Vec::from_iter(topics);
         let topic = |topic_name| DeleteShareGroupOffsetsRequestTopic { topic_name, ..Default::default() };
         let topics = names.iter().cloned().map(topic).collect();
         let request = &DeleteShareGroupOffsetsRequest { group_id: group_id.into(), topics, ..Default::default() };

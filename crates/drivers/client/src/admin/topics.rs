@@ -91,7 +91,8 @@ impl Admin {
     pub async fn delete_topic(&self, name: &str) -> Result<()> {
         let operation = self.operation("deleting the topic");
         let send = |target| async move {
-            let (name, timeout_ms) = (name.to_owned(), operation.timeout_ms());
+            let name = name.to_owned();
+            let timeout_ms = operation.timeout_ms();
             let build = move |version| {
                 let mut request = DeleteTopicsRequest { timeout_ms, ..Default::default() };
                 if version >= FIRST_DELETE_VERSION_WITH_IDS {
@@ -138,7 +139,8 @@ impl Admin {
 impl Operation<'_> {
     async fn create_topic(self, topic: &NewTopic, validate_only: bool) -> Result<CreatedTopic> {
         self.on_controller(|target| async move {
-            let (topics, timeout_ms) = (vec![topic.0.clone()], self.timeout_ms());
+            let topics = vec![topic.0.clone()];
+            let timeout_ms = self.timeout_ms();
             let request = CreateTopicsRequest { topics, timeout_ms, validate_only, ..Default::default() };
             let result = self.call(target, request).await?.topics.pop().ok_or_else(omitted)?;
             Error::check(result.error_code, result.error_message.as_deref())?;

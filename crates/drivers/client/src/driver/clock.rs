@@ -27,7 +27,8 @@ impl Clock {
     pub(super) fn now(&mut self) -> Now {
         let mono_us = to_us(self.origin.elapsed());
         if mono_us.abs_diff(self.wall_read_us) > WALL_CLOCK_MAX_AGE_US {
-            (self.wall_us, self.wall_read_us) = (read_wall_us(), mono_us);
+            self.wall_us = read_wall_us();
+            self.wall_read_us = mono_us;
         }
         let wall_ms = self.wall_us.saturating_add(mono_us.saturating_sub(self.wall_read_us)) / 1000;
         Now { mono_us, wall: Timestamp::new(wall_ms.cast_signed()) }

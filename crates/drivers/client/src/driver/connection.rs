@@ -47,7 +47,8 @@ pub(super) struct Connection {
 
 impl Connection {
     pub(super) fn open(connector: Connector, address: Address, write_timeout: Duration) -> Self {
-        let (opener, target) = (connector.clone(), address.clone());
+        let opener = connector.clone();
+        let target = address.clone();
         Self {
             address,
             connector,
@@ -163,7 +164,8 @@ impl Connection {
             return Ok(());
         };
         if let Some(session) = reauthentication.handle_response(response)? {
-            (stream.session, self.reauthentication) = (Some(Box::new(session)), None);
+            stream.session = Some(Box::new(session));
+            self.reauthentication = None;
             mem::take(&mut self.held).into_iter().for_each(|frame| self.queue(frame));
         }
         Ok(())

@@ -68,7 +68,9 @@ mod tests {
         let prefixed = |frame: &Vec<u8>| [&u32::try_from(frame.len()).unwrap().to_be_bytes(), &frame[..]].concat();
         let stream: Vec<u8> = frames.iter().flat_map(prefixed).collect();
         for read_bytes in [1, 5, READ_BYTES, usize::MAX] {
-            let (mut reader, mut rest, mut received) = (FrameReader::default(), &stream[..], Vec::new());
+            let mut reader = FrameReader::default();
+            let mut rest = &stream[..];
+            let mut received = Vec::new();
             while !rest.is_empty() {
                 let buffer = reader.buffer();
                 let count = (buffer.capacity() - buffer.len()).min(read_bytes).min(rest.len());

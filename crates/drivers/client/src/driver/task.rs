@@ -177,7 +177,8 @@ impl<M: Machine> Task<M> {
 impl<M: Machine> Drop for Task<M> {
     fn drop(&mut self) {
         let mut state = self.state.lock();
-        (state.is_stopped, state.task) = (true, None);
+        state.is_stopped = true;
+        state.task = None;
         state.machine.abandon();
         state.wake_waiters();
     }

@@ -91,7 +91,8 @@ impl Login {
         if let Some(cached) = cache.as_ref().filter(is_fresh) {
             return Ok(cached.token.clone());
         }
-        let (result, now_ms) = (request.await, now_ms());
+        let result = request.await;
+        let now_ms = now_ms();
         let left_ms = |token: &AccessToken| token.expires_at_ms.map(|at_ms| at_ms.saturating_sub(now_ms));
         let (reuse_ms, token) = match result {
             Ok(token) => (left_ms(&token).map_or(UNKNOWN_EXPIRY_REFRESH_MS, |ms| ms / 100 * REFRESH_PERCENT), token),

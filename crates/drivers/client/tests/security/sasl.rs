@@ -40,7 +40,8 @@ async fn wrong_password_is_not_retriable() {
     let script = async {
         let mut peer = broker.accept().await;
         peer.handshake(ErrorCode::None).await;
-        let (error_code, error_message) = (ErrorCode::SaslAuthenticationFailed.code(), Some("Go away".into()));
+        let error_code = ErrorCode::SaslAuthenticationFailed.code();
+        let error_message = Some("Go away".into());
         let response = SaslAuthenticateResponse { error_code, error_message, ..Default::default() };
         peer.serve(ApiKey::SaslAuthenticate, response).await;
     };
@@ -54,7 +55,8 @@ async fn refused_handshake_names_the_property_to_change() {
         (ErrorCode::UnsupportedSaslMechanism, "sasl.mechanism to one of: SCRAM-SHA-256, OAUTHBEARER"),
         (ErrorCode::IllegalSaslState, "security.protocol"),
     ] {
-        let (broker, phrases) = (Broker::bind().await, [phrase]);
+        let broker = Broker::bind().await;
+        let phrases = [phrase];
         let script = async { broker.accept().await.handshake(code).await };
         join!(assert_fails(plain(&broker), ConnectionFailure::Authentication, &phrases), script);
     }
@@ -112,7 +114,8 @@ async fn reauthentication_starts_with_a_request_in_flight_and_delays_the_next_re
 
 #[tokio::test]
 async fn reauthentication_gets_a_new_token() {
-    let (broker, endpoint) = (Broker::bind().await, Broker::bind().await);
+    let broker = Broker::bind().await;
+    let endpoint = Broker::bind().await;
     let builder = Admin::builder(broker.address()).set_all([
         ("security.protocol", "SASL_PLAINTEXT"),
         ("sasl.mechanism", "OAUTHBEARER"),
@@ -135,7 +138,8 @@ async fn reauthentication_gets_a_new_token() {
 }
 
 async fn issue_token(endpoint: &Broker, token: &str) {
-    let (mut socket, mut request) = (endpoint.accept().await.0, String::new());
+    let mut socket = endpoint.accept().await.0;
+    let mut request = String::new();
     while !request.ends_with("\r\n\r\ngrant_type=client_credentials&scope=a%20b") {
         request.push(socket.read_u8().await.unwrap().into());
     }

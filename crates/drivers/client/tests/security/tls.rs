@@ -27,7 +27,8 @@ fn trusting(authority: &Authority) -> BTreeMap<String, String> {
 }
 
 fn acceptor(authority: &Authority, host: &str, client_auth: &str) -> TlsAcceptor {
-    let (now, day) = (SystemTime::now(), Duration::from_secs(86_400));
+    let now = SystemTime::now();
+    let day = Duration::from_secs(86_400);
     let issued = authority.issue("broker", &[host.into()], now - day..now + day).unwrap();
     let mut settings = trusting(authority);
     settings.extend(properties(&[
@@ -51,7 +52,8 @@ fn client(broker: &Broker, authority: &Authority) -> AdminBuilder {
 
 #[tokio::test]
 async fn stream_reauthenticates_over_tls_and_ends_without_close_notify() {
-    let (broker, authority) = (Broker::bind().await, Authority::new("ca").unwrap());
+    let broker = Broker::bind().await;
+    let authority = Authority::new("ca").unwrap();
     let mut settings = trusting(&authority);
     settings.extend(properties(&[
         ("security.protocol", "SASL_SSL"),
@@ -77,7 +79,8 @@ async fn stream_reauthenticates_over_tls_and_ends_without_close_notify() {
 
 #[tokio::test]
 async fn client_connects_over_tls() {
-    let (broker, authority) = (Broker::bind().await, Authority::new("ca").unwrap());
+    let broker = Broker::bind().await;
+    let authority = Authority::new("ca").unwrap();
     let script = async {
         let mut peer = accept(&broker, acceptor(&authority, HOST, "none")).await.unwrap();
         peer.offer(&[ApiKey::ListGroups]).await;
@@ -88,13 +91,15 @@ async fn client_connects_over_tls() {
 
 #[tokio::test]
 async fn certificate_failures_name_the_property_to_check() {
-    let (authority, stranger) = (Authority::new("ca").unwrap(), Authority::new("stranger").unwrap());
+    let authority = Authority::new("ca").unwrap();
+    let stranger = Authority::new("stranger").unwrap();
     for (acceptor, property) in [
         (acceptor(&stranger, HOST, "none"), "ssl.truststore.location"),
         (acceptor(&authority, "elsewhere.example", "none"), "ssl.endpoint.identification.algorithm"),
         (acceptor(&authority, HOST, "required"), "ssl.keystore.location"),
     ] {
-        let (broker, phrases) = (Broker::bind().await, [property]);
+        let broker = Broker::bind().await;
+        let phrases = [property];
         let failure = assert_fails(client(&broker, &authority), ConnectionFailure::Tls, &phrases);
         assert!(!join!(failure, Box::pin(accept(&broker, acceptor))).0.is_retriable());
     }
@@ -102,7 +107,8 @@ async fn certificate_failures_name_the_property_to_check() {
 
 #[tokio::test]
 async fn protocol_mismatch_names_the_security_protocol() {
-    let (broker, authority) = (Broker::bind().await, Authority::new("ca").unwrap());
+    let broker = Broker::bind().await;
+    let authority = Authority::new("ca").unwrap();
     let plaintext_listener = async { broker.accept().await.0.read_i32().await.unwrap() };
     join!(
         assert_fails(client(&broker, &authority), ConnectionFailure::Tls, &["security.protocol"]),

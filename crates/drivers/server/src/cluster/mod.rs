@@ -98,7 +98,8 @@ impl Cluster {
             }
             (config.node_id.get(), config.clone())
         });
-        let (configs, routes) = (configs.collect(), Arc::new(routes));
+        let configs = configs.collect();
+        let routes = Arc::new(routes);
         let mut cluster = Self { running: BTreeMap::new(), configs, routes, faults, data: None };
         for node in prepared {
             cluster.run(node).await?;
@@ -107,7 +108,8 @@ impl Cluster {
     }
 
     async fn run(&mut self, mut node: PreparedNode) -> Result<&mut RunningNode, NodeError> {
-        let (id, routes) = (node.config().node_id.get(), Arc::clone(&self.routes));
+        let id = node.config().node_id.get();
+        let routes = Arc::clone(&self.routes);
         let starting = node.start(self.configs.len(), Some(self.faults.clone()), move |view| routes(view));
         let node = starting.instrument(tracing::error_span!("node", id)).await?;
         self.configs.entry(id).and_modify(|config| config.cluster_id.clone_from(&node.addresses().cluster_id));

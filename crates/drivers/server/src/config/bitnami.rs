@@ -126,7 +126,8 @@ impl Image<'_> {
             return Ok(());
         }
         self.default(MECHANISMS, "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512".to_owned());
-        let (enabled, clients) = (self.mechanisms(MECHANISMS), self.clients()?);
+        let enabled = self.mechanisms(MECHANISMS);
+        let clients = self.clients()?;
         let jaas_file = self.config_file(JAAS_FILE);
         // Older images copy or generate the file that `KAFKA_OPTS` names.
         if self.property(FILE_KEY).is_none_or(|path| Path::new(&path) == Path::new(CONFIG_DIR).join(JAAS_FILE)) {
@@ -139,13 +140,15 @@ impl Image<'_> {
             scram_users.insert((*mechanism, user.clone()), password.clone());
         }
         for name in listeners {
-            let (mut mechanisms, mut users) = (enabled.clone(), clients.clone());
+            let mut mechanisms = enabled.clone();
+            let mut users = clients.clone();
             let mut own = None;
             if self.is_inter_broker(&name) {
                 own = Some(("KAFKA_INTER_BROKER", "user", INTER_BROKER_MECHANISM));
             } else if self.is_controller(&name) {
                 own = Some(("KAFKA_CONTROLLER", "controller_user", CONTROLLER_MECHANISM));
-                (mechanisms, users) = (self.mechanisms(CONTROLLER_MECHANISM), Vec::new());
+                mechanisms = self.mechanisms(CONTROLLER_MECHANISM);
+                users = Vec::new();
                 self.default(&prefixed(&name, MECHANISMS), self.property(CONTROLLER_MECHANISM).unwrap_or_default());
             }
             let mut login = None;
@@ -178,7 +181,8 @@ impl Image<'_> {
 
     fn clients(&self) -> Result<Vec<Login>, String> {
         let list = |name| Vec::from_iter(self.variable(name).iter().flat_map(|list| split(list, ",; \t\n")));
-        let (mut users, passwords) = (list(CLIENT_USERS), list(CLIENT_PASSWORDS));
+        let mut users = list(CLIENT_USERS);
+        let passwords = list(CLIENT_PASSWORDS);
         if users.is_empty() && !passwords.is_empty() {
             users.push("user".to_owned());
         }

@@ -21,7 +21,8 @@ pub struct Settings {
 /// One message per invalid value, including where it was set.
 pub fn resolve(sources: &Sources) -> Result<Settings, Vec<String>> {
     let raw: Properties = sources.iter().map(|(key, entry)| (key.to_owned(), entry.value.clone())).collect();
-    let (mut properties, mut errors) = (Properties::new(), sources.errors.clone());
+    let mut properties = Properties::new();
+    let mut errors = sources.errors.clone();
     for (key, value) in &raw {
         match providers::resolve(key, value, &raw) {
             Ok(value) => drop(properties.insert(key.clone(), value)),

@@ -39,7 +39,8 @@ impl Shares {
     fn from_total(total: usize) -> Self {
         let part = |divisor: usize| (total / divisor).max(1);
         let files = FileLimits { cached: part(4).min(MAX_LOG_FILES), retained: part(16).min(MAX_LOG_FILES) };
-        let (http_connections, node_connections) = (part(32).min(MAX_HTTP_CONNECTIONS), part(32));
+        let http_connections = part(32).min(MAX_HTTP_CONNECTIONS);
+        let node_connections = part(32);
         let registry_connections = http_connections;
         let reserve = part(4).min(MAX_RESERVE);
         let others =

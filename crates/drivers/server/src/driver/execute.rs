@@ -37,7 +37,8 @@ impl Driver {
         }
         for (ticket, job) in work.remote_jobs.drain(..) {
             let remote = self.remote.get().expect("the core issues remote jobs only if the node has a store");
-            let (driver, storage) = (Arc::clone(self), Arc::clone(&remote.storage));
+            let driver = Arc::clone(self);
+            let storage = Arc::clone(&remote.storage);
             remote.runtime.spawn(async move {
                 let result = storage.execute(job.clone()).await;
                 driver.step_bounded([Input::Remote(Box::new(RemoteReport { ticket, job, result }))]);

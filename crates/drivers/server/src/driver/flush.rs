@@ -32,7 +32,8 @@ impl Flusher {
     /// Flushes the group until it has no pending requests. Yields the thread between flushes if other groups are
     /// queued.
     fn start(driver: &Arc<Driver>, group: FlushGroup) {
-        let (own_pool, driver) = (pool(group, driver), Arc::clone(driver));
+        let own_pool = pool(group, driver);
+        let driver = Arc::clone(driver);
         own_pool.run(move || {
             while let Some(requests) = driver.flusher.next(group) {
                 let started = Instant::now();

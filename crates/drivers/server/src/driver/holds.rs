@@ -24,7 +24,8 @@ impl Holds {
         let window = ended.as_micros() / WINDOW_US;
         if window != self.window {
             self.previous_longest_us = if window == self.window + 1 { self.longest_us } else { 0 };
-            (self.window, self.longest_us) = (window, 0);
+            self.window = window;
+            self.longest_us = 0;
         }
         let held_us = ended.since_us(started);
         self.total_us += held_us;

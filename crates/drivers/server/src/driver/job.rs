@@ -113,7 +113,8 @@ mod tests {
     use super::*;
 
     fn append(value_bytes: usize) -> DiskJob {
-        let (mut builder, now) = (BatchBuilder::new(), Timestamp::new(1));
+        let mut builder = BatchBuilder::new();
+        let now = Timestamp::new(1);
         builder.push(&NewRecord { timestamp: now, key: None, value: Some(&vec![0; value_bytes]), headers: &[] });
         let bytes = builder.build();
         let summary = BatchView::parse(&bytes).unwrap().to_summary().unwrap();
@@ -123,7 +124,8 @@ mod tests {
 
     #[test]
     fn appends_run_inline_only_within_the_budget_and_on_a_fast_disk() {
-        let (append, flush) = (append(200 * 1024), DiskJob::Flush(LogId::METADATA, Offset::ZERO));
+        let append = append(200 * 1024);
+        let flush = DiskJob::Flush(LogId::METADATA, Offset::ZERO);
         let mut budget = InlineBudget::default();
         assert!(!budget.admit([&flush, &append], DiskState::Congested));
         assert!(budget.admit([&flush], DiskState::Congested));
@@ -133,7 +135,8 @@ mod tests {
 
     #[test]
     fn a_slow_append_marks_the_disk_as_congested_for_a_while() {
-        let (congestion, at_ms) = (Congestion::default(), |ms| Mono::from_micros(0).plus_ms(ms));
+        let congestion = Congestion::default();
+        let at_ms = |ms| Mono::from_micros(0).plus_ms(ms);
         congestion.on_append(at_ms(0), at_ms(99));
         assert_eq!(congestion.state(at_ms(99)), DiskState::Fast);
         congestion.on_append(at_ms(100), at_ms(200));

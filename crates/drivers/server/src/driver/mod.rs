@@ -524,7 +524,8 @@ fn route_effect(
         Effect::CheckRecords(ticket, jobs) => return work.checks.push((ticket, jobs)),
         Effect::Remote(ticket, job) => return work.remote_jobs.push((ticket, *job)),
         Effect::Call(call) => {
-            let (caller, id) = (Arc::clone(driver), call.id);
+            let caller = Arc::clone(driver);
+            let id = call.id;
             let on_response = move |response: Result<_, PeerError>| {
                 caller.step([match response {
                     Ok(body) => Input::peer_response(id, body),

@@ -40,7 +40,9 @@ impl State {
     }
 
     fn set_running(&mut self, running: usize, now: Instant) {
-        (self.busy, self.changed_at, self.running) = (self.busy_at(now), Some(now), running);
+        self.busy = self.busy_at(now);
+        self.changed_at = Some(now);
+        self.running = running;
     }
 }
 
@@ -127,7 +129,8 @@ mod tests {
 
     #[test]
     fn busy_time_includes_running_tasks() {
-        let (mut state, started) = (State::default(), Instant::now());
+        let mut state = State::default();
+        let started = Instant::now();
         let at = |seconds| started + Duration::from_secs(seconds);
         state.set_running(1, at(0));
         state.set_running(2, at(1));
@@ -139,10 +142,13 @@ mod tests {
     #[tokio::test]
     async fn pool_runs_all_tasks_within_its_concurrency_limit() {
         let pool = Pool::new("test", 3, Handle::current());
-        let (running, peak) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
+        let running = Arc::new(AtomicUsize::new(0));
+        let peak = Arc::new(AtomicUsize::new(0));
         let (done, all_done) = mpsc::channel();
         for i in 0..50 {
-            let (running, peak, done) = (Arc::clone(&running), Arc::clone(&peak), done.clone());
+            let running = Arc::clone(&running);
+            let peak = Arc::clone(&peak);
+            let done = done.clone();
             pool.run(move || {
                 peak.fetch_max(running.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
                 std::thread::yield_now();

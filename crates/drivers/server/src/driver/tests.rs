@@ -119,7 +119,9 @@ async fn log_jobs_complete_in_order_and_flush_covers_earlier_appends() {
         _ => {}
     });
     driver.step([Input::Start(StartupScan::default().into())]);
-    let (mut opened, mut appended, mut flushed) = (false, 0, 0);
+    let mut opened = false;
+    let mut appended = 0;
+    let mut flushed = 0;
     // A flush may be reported before the appends that it covers, because it runs on another thread.
     while flushed < 100 || appended < 100 {
         let (input, rest) = next(inputs).await;

@@ -95,7 +95,9 @@ mod tests {
 
     #[tokio::test]
     async fn a_flood_from_one_owner_does_not_starve_the_others() {
-        let (semaphore, flooder, other) = (FairSemaphore::new(1, 1), owner(1), owner(2));
+        let semaphore = FairSemaphore::new(1, 1);
+        let flooder = owner(1);
+        let other = owner(2);
         let running = semaphore.acquire(Some(&flooder)).await;
         let [mut flood, mut other] = [&flooder, &other].map(|owner| Box::pin(semaphore.acquire(Some(owner))));
         assert!(flood.as_mut().now_or_never().is_none() && other.as_mut().now_or_never().is_none());
@@ -107,10 +109,12 @@ mod tests {
 
     #[tokio::test]
     async fn an_owner_with_many_busy_tasks_does_not_delay_another_one() {
-        let (semaphore, finished) = (Arc::new(FairSemaphore::new(100, 2)), Arc::new(Mutex::new(Vec::new())));
+        let semaphore = Arc::new(FairSemaphore::new(100, 2));
+        let finished = Arc::new(Mutex::new(Vec::new()));
         let mut tasks = tokio::task::JoinSet::new();
         for host in [1; 50].into_iter().chain([2]) {
-            let (semaphore, finished) = (Arc::clone(&semaphore), Arc::clone(&finished));
+            let semaphore = Arc::clone(&semaphore);
+            let finished = Arc::clone(&finished);
             tasks
                 .spawn(async move { semaphore.run_in_turns(&owner(host), async { finished.lock().push(host) }).await });
         }

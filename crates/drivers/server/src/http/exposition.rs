@@ -19,7 +19,8 @@ const OPEN_METRICS_VERSIONS: [&str; 2] = ["1.0.0", "0.0.1"];
 impl Format {
     /// Selects the format from the `Accept` header values (RFC 9110, 12.5.1).
     pub(super) fn accepted_by<'a>(accept: impl Iterator<Item = &'a str>) -> Self {
-        let (mut open_metrics, mut text) = (0.0, 0.0);
+        let mut open_metrics = 0.0;
+        let mut text = 0.0;
         for range in accept.flat_map(|value| value.split(',')) {
             let mut parts = range.split(';').map(str::trim);
             let media_type = parts.next().unwrap_or_default().to_ascii_lowercase();

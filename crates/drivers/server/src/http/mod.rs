@@ -64,7 +64,8 @@ impl HttpState {
         security: Arc<Security>,
     ) -> Self {
         let max_connections = descriptors.shares.http_connections;
-        let (driver, lag) = (Arc::clone(&node.driver), Arc::clone(&node.lag));
+        let driver = Arc::clone(&node.driver);
+        let lag = Arc::clone(&node.lag);
         let hides_reasons = security.http.as_ref().is_some_and(|port| port.is_node_secured());
         let metrics = Exporter::new(Sources {
             config: node.config.clone(),

@@ -78,7 +78,8 @@ impl Connections {
 
     /// Adds a connection, and closes another one if the port is full.
     pub(super) fn add(self: &Arc<Self>, stream: TcpStream, owner: Owner) -> Socket {
-        let (mut table, max) = (self.table.lock(), self.limits.max_connections);
+        let mut table = self.table.lock();
+        let max = self.limits.max_connections;
         if table.slots.len() >= max {
             let holdings = if table.anonymous.len() > max / 4 { &table.anonymous } else { &table.users };
             let (victim, _) = holdings.oldest_of_largest().expect("the port is full");
@@ -167,7 +168,9 @@ impl Drop for Socket {
         let mut slot = self.handle.slot.lock();
         table.remove(slot.last_use);
         // The task and its waker refer back to this slot.
-        (slot.stream, slot.task, slot.waker) = (None, None, Waker::noop().clone());
+        slot.stream = None;
+        slot.task = None;
+        slot.waker = Waker::noop().clone();
     }
 }
 

@@ -81,7 +81,8 @@ impl Server {
     }
 
     async fn handshake(self: Arc<Self>, socket: Socket, address: IpAddr) {
-        let (deadline, handle) = (Instant::now() + self.security.authentication_timeout(), socket.handle.clone());
+        let deadline = Instant::now() + self.security.authentication_timeout();
+        let handle = socket.handle.clone();
         let peer = |principal| Peer::new(Arc::clone(&self.security), address, principal, Box::new(handle.clone()));
         let listener = self.security.listener();
         let Some(tls) = listener.tls() else {
@@ -98,7 +99,9 @@ impl Server {
     where
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let (router, sender, used) = (TowerToHyperService::new(self.router.clone()), Arc::clone(&peer), handle.clone());
+        let router = TowerToHyperService::new(self.router.clone());
+        let sender = Arc::clone(&peer);
+        let used = handle.clone();
         let service = service_fn(move |mut request: Request<Incoming>| {
             used.touch(None);
             request.extensions_mut().insert(Arc::clone(&sender));

@@ -149,7 +149,8 @@ async fn unavailable_node_is_retried() {
 #[tokio::test]
 async fn connector_with_invalid_security_settings_never_connects() {
     let error = ottla_client::transport::SecurityConfigError { key: "ssl.x".into(), message: "wrong".into() };
-    let (brokers, at) = (Connector::unusable(error), start(FakeNode::Controller));
+    let brokers = Connector::unusable(error);
+    let at = start(FakeNode::Controller);
     let error = Connection::open(&brokers, &at, "test".into()).await.unwrap_err();
     assert!(error.is_rejection() && error.to_string().contains("ssl.x"), "{error}");
     assert!(find_cluster(&Connectors { brokers, controllers: Connector::default() }, &[at], "").await.is_ok());

@@ -67,7 +67,8 @@ impl AcceptRate {
 
 /// Accepts connections until the node stops.
 pub(super) async fn accept(net: Arc<Net>, listener_type: ListenerType, listener: Arc<str>, socket: TcpListener) {
-    let (mut warned_at, mut accepted) = (None::<Instant>, 0_u64);
+    let mut warned_at = None::<Instant>;
+    let mut accepted = 0_u64;
     loop {
         let closed = net.connections.closed.notified();
         if net.connections.open() >= net.max_connections()
@@ -142,7 +143,8 @@ fn spawn_connection(
         address: address.ip(),
         principal: Principal::anonymous(),
     };
-    let (ip, limits) = (address.ip().to_canonical(), &settings.config.connection_limits);
+    let ip = address.ip().to_canonical();
+    let limits = &settings.config.connection_limits;
     let max_per_ip = settings.max_per_ip.get(&ip).copied().unwrap_or(limits.max_per_ip);
     let registration = match net.connections.accept((ip, max_per_ip), listener_type, limits, origin) {
         Ok(registration) => registration,

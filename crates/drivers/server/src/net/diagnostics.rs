@@ -35,7 +35,9 @@ fn read(net: &Net, origin: &Origin, report: Diagnostic<'_>) -> Result<Value, Err
     if *net.driver.state().borrow() != NodeState::Ready {
         return Err(ErrorCode::BrokerNotAvailable);
     }
-    let (principal, host, operation) = (&origin.principal, origin.address, Operation::Describe);
+    let principal = &origin.principal;
+    let host = origin.address;
+    let operation = Operation::Describe;
     let authorize = |resource_type, resource_name, error| {
         let action = Action { principal, host, operation, resource_type, resource_name };
         if net.security.authorize(ApiKey::DescribeCluster.name(), &action) { Ok(()) } else { Err(error) }

@@ -76,8 +76,11 @@ mod tests {
     /// Takes each connection's user, its share of 100 bytes, and its state. Returns which connections are aborted.
     fn aborted(connections: &[(&str, u64, &str)], elapsed_ms: i64) -> Vec<usize> {
         let peer = |&(user, bytes, state): &(&str, u64, &str)| {
-            let (listener, peer, address) = (Arc::from("A"), Arc::from("peer"), [10, 0, 0, 1].into());
-            let (dialled, principal) = (("localhost".into(), 1), Principal::anonymous());
+            let listener = Arc::from("A");
+            let peer = Arc::from("peer");
+            let address = [10, 0, 0, 1].into();
+            let dialled = ("localhost".into(), 1);
+            let principal = Principal::anonymous();
             let origin = Origin { connection: ConnectionId(0), listener, dialled, peer, address, principal };
             let peer = Peer::new(origin, ListenerType::Broker);
             if !user.is_empty() {

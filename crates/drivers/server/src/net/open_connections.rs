@@ -113,7 +113,9 @@ impl OpenConnections {
     /// Decides whether a connection that [is not admitted](Peer::is_admitted) may send a request. `is_node` is set for
     /// a node's request, and `owner` is accountable for any other.
     pub(super) fn admit(&self, peer: &Peer, owner: Owner, is_node: bool, limits: &ConnectionLimits) -> bool {
-        let (mut guard, id, listener) = (self.state.lock(), peer.origin.connection.0, &peer.origin.listener);
+        let mut guard = self.state.lock();
+        let id = peer.origin.connection.0;
+        let listener = &peer.origin.listener;
         let state = &mut *guard;
         // An expensive request is decoded on another thread, so its connection may already be gone.
         if peer.must_abort().is_some() || !state.peers.contains_key(&id) {
@@ -286,7 +288,8 @@ mod tests {
 
     #[test]
     fn at_the_limit_a_client_replaces_only_an_owner_with_more_connections() {
-        let (fixture, mut connections) = (Fixture::new(), Vec::new());
+        let fixture = Fixture::new();
+        let mut connections = Vec::new();
         for (user, expected) in [
             ("node", "o"),
             ("a", "oo"),
@@ -317,7 +320,8 @@ mod tests {
 
     #[test]
     fn silent_connections_make_room_only_at_the_expense_of_the_busiest_address() {
-        let (fixture, mut connections) = (Fixture::new(), Vec::new());
+        let fixture = Fixture::new();
+        let mut connections = Vec::new();
         for (listener, host) in [("A", 2), ("CONTROLLER", 1)].into_iter().chain([("A", 1); 7]) {
             connections.push(fixture.accept(listener, host).ok());
             close_displaced(&mut connections);

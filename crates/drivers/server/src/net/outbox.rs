@@ -92,7 +92,8 @@ impl Outbox {
         if mem::take(&mut state.is_notified) || state.pipeline.due().next().is_some() {
             return Poll::Ready(());
         }
-        (state.waker, state.may_send) = (Some(cx.waker().clone()), may_send);
+        state.waker = Some(cx.waker().clone());
+        state.may_send = may_send;
         Poll::Pending
     }
 
@@ -142,7 +143,8 @@ struct Waiting<'a>(&'a Outbox);
 impl Drop for Waiting<'_> {
     fn drop(&mut self) {
         let mut state = self.0.state.lock();
-        (state.waker, state.may_send) = (None, false);
+        state.waker = None;
+        state.may_send = false;
     }
 }
 

@@ -65,9 +65,12 @@ pub(super) fn decode(
         }
         Decoded::Expensive => return Ok(Incoming::Expensive(Frame { is_expensive: true, ..frame })),
     };
-    let (request, extra_bytes) = (&received.request, received.extra_bytes);
+    let request = &received.request;
+    let extra_bytes = received.extra_bytes;
     if extra_bytes > 0 && peer.record_extra_bytes() {
-        let (peer, client_id, api) = (&*peer.origin.peer, request.client_id.as_deref(), request.body.api_key().name());
+        let peer = &*peer.origin.peer;
+        let client_id = request.client_id.as_deref();
+        let api = request.body.api_key().name();
         let version = request.version;
         tracing::debug!(peer, client_id, api, version, extra_bytes, "ignoring trailing bytes after a request body");
     }
@@ -91,7 +94,8 @@ pub(super) fn decode(
     Ok(match start {
         Start::Now => prepare(net, peer, number, split, responder),
         Start::After(faults, wait) => {
-            let (net, peer) = (Arc::clone(net), Arc::clone(peer));
+            let net = Arc::clone(net);
+            let peer = Arc::clone(peer);
             Incoming::Task(Box::pin(async move {
                 faults.wait(wait).await;
                 prepare(&net, &peer, number, split, responder).start(&net);
@@ -140,10 +144,12 @@ fn admit(net: &Net, peer: &Peer, request: &Request) -> bool {
     if request.body.api_key() == ApiKey::ApiVersions {
         return true;
     }
-    let (settings, Origin { principal, address, listener, .. }) = (net.security.settings(), &*request.origin);
+    let settings = net.security.settings();
+    let Origin { principal, address, listener, .. } = &*request.origin;
     let is_for_nodes = peer.listener_type == ListenerType::Controller
         || (**listener == *settings.config.replication.listener && is_node_request(request));
-    let (operation, resource_type) = (Operation::ClusterAction, ResourceType::Cluster);
+    let operation = Operation::ClusterAction;
+    let resource_type = ResourceType::Cluster;
     let action = Action { principal, host: *address, operation, resource_type, resource_name: CLUSTER_NAME };
     let is_node = is_for_nodes && (peer.is_node.load(Ordering::Relaxed) || net.security.allows(&action));
     net.connections.admit(peer, Owner::of(principal, *address), is_node, &settings.config.connection_limits)

@@ -83,7 +83,8 @@ impl Writer {
                     if slice.len_bytes <= SMALL_FILE_BYTES {
                         self.push_memory(slice.read_into_memory()?);
                     } else {
-                        let (position, end) = (slice.position, slice.position + u64::from(slice.len_bytes));
+                        let position = slice.position;
+                        let end = slice.position + u64::from(slice.len_bytes);
                         self.parts.push_back(Part::File { file: Arc::clone(&slice.file), position, end });
                     }
                 }

@@ -101,7 +101,8 @@ impl Loggers for LogLevels {
                 Some(level) => self.0.levels.write().insert(logger.to_owned(), level),
                 None => self.0.levels.write().remove(logger),
             };
-            let (log_level, is_inherited) = (self.level(logger).name(), level.is_none());
+            let log_level = self.level(logger).name();
+            let is_inherited = level.is_none();
             tracing::warn!(target: CHANGE_TARGET, logger, log_level, is_inherited, cause, "log level changed");
         }
         tracing::callsite::rebuild_interest_cache();

@@ -160,7 +160,8 @@ fn add(counter: &AtomicU64, amount: u64) {
 
 /// Logs an event. Trace events occur on every append and fetch, and are formatted only if that level is enabled.
 fn log_event(event: &Event) {
-    let (seq, kind) = (event.seq, &event.kind);
+    let seq = event.seq;
+    let kind = &event.kind;
     // `tracing` needs the target and the level as constants.
     macro_rules! log_to {
         ($target:expr) => {
@@ -193,7 +194,8 @@ mod tests {
 
     #[test]
     fn each_transaction_outcome_is_counted_once() {
-        let (counters, producer) = (Counters::default(), ProducerIdAndEpoch::new(7, 0));
+        let counters = Counters::default();
+        let producer = ProducerIdAndEpoch::new(7, 0);
         for state in TransactionState::ALL {
             counters.count_transaction(&TransactionChange::State { state, producer });
         }

@@ -128,7 +128,8 @@ impl Channel {
 
     /// Logs when a node stops or resumes responding, rather than warning about every failed call.
     fn log_transition(&mut self, response: &Result<ResponseBody, PeerError>) {
-        let (node, link) = (self.to.to_string(), self.link);
+        let node = self.to.to_string();
+        let link = self.link;
         match response {
             Ok(body) if is_inter_node_denial(body) => {
                 if !std::mem::replace(&mut self.is_logged_as_denied, true) {
@@ -143,7 +144,8 @@ impl Channel {
             }
             Ok(_) if self.is_logged_as_down || self.is_logged_as_denied => {
                 self.is_logged_as_denied = false;
-                (self.is_logged_as_down, self.is_logged_as_rejected) = (false, false);
+                self.is_logged_as_down = false;
+                self.is_logged_as_rejected = false;
                 tracing::info!(node, ?link, "peer is responding again");
             }
             Ok(_) => {}
@@ -154,7 +156,8 @@ impl Channel {
                 }
             }
             Err(error) if error.is_rejection() && !self.is_logged_as_rejected => {
-                (self.is_logged_as_down, self.is_logged_as_rejected) = (true, true);
+                self.is_logged_as_down = true;
+                self.is_logged_as_rejected = true;
                 tracing::warn!(node, ?link, %error, "TLS or SASL setup with peer was rejected");
             }
             Err(error) if !self.is_logged_as_down => {

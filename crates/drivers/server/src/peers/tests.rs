@@ -42,7 +42,8 @@ impl Requester {
     }
 
     fn call(&self, number: u64, timeout_ms: i64, body: RequestBody) {
-        let (id, sender) = (CallId { link: Link::Replicas(0), number }, self.sender.clone());
+        let id = CallId { link: Link::Replicas(0), number };
+        let sender = self.sender.clone();
         let call = Call { id, to: self.to.clone(), timeout_ms, body };
         let done = move |response: Result<Box<ResponseBody>, PeerError>| {
             sender.send((number, response.ok().map(|body| *body))).unwrap();

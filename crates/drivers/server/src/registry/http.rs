@@ -106,7 +106,9 @@ impl Port {
         owner: &Owner,
         deadline: Instant,
     ) -> Result<(Vec<u8>, Option<FairPermit>), Response> {
-        let (mut chunks, mut bytes, mut permit) = (body.into_data_stream(), Vec::new(), None);
+        let mut chunks = body.into_data_stream();
+        let mut bytes = Vec::new();
+        let mut permit = None;
         let timed_out = |_| Response::error(408, "The request body did not arrive in time");
         while let Some(chunk) = timeout_at(deadline, chunks.next()).await.map_err(timed_out)? {
             let chunk =
@@ -132,7 +134,8 @@ impl Registry {
         client: Client,
         request: AxumRequest<Bytes>,
     ) -> Result<Response, Response> {
-        let ((parts, body), deadline) = (request.into_parts(), Instant::now() + REQUEST_TIMEOUT);
+        let (parts, body) = request.into_parts();
+        let deadline = Instant::now() + REQUEST_TIMEOUT;
         if body.len() > MAX_BODY_BYTES {
             return Err(too_large());
         }

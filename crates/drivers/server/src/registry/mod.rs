@@ -69,7 +69,8 @@ impl Registry {
         endpoints: Endpoints,
         cores: usize,
     ) -> Arc<Self> {
-        let ((messages, received), (replica, next_id, counters)) = (mpsc::unbounded_channel(), Default::default());
+        let (messages, received) = mpsc::unbounded_channel();
+        let (replica, next_id, counters) = Default::default();
         let threads = (cores / 2).max(2);
         let threads = FairSemaphore::new(threads, threads / 2);
         let settings = NodeSettings::new(config.cluster_id.clone(), &config.registry.compatibility_level);
@@ -98,7 +99,8 @@ impl Registry {
         let deadline = self.clock.mono().plus_ms(remaining_ms.try_into().unwrap_or(i64::MAX));
         let settings = Arc::clone(&self.settings);
         let handler = Arc::new(move |state: &State| request.handle_as(state, &settings, access(&client)));
-        let (id, (responder, response)) = (self.next_id.fetch_add(1, Ordering::Relaxed), oneshot::channel());
+        let id = self.next_id.fetch_add(1, Ordering::Relaxed);
+        let (responder, response) = oneshot::channel();
         self.send(Message::Handle(id, handler, deadline, responder));
         let mut pending = CancelOnDrop(Some((self, id)));
         let response = response.await;

@@ -134,7 +134,8 @@ impl Task {
         tokio::spawn(async move {
             let result = match endpoint {
                 Some(to) => {
-                    let (api, limit) = (body.api_key().name(), Duration::from_millis(CALL_TIMEOUT_MS.into()));
+                    let api = body.api_key().name();
+                    let limit = Duration::from_millis(CALL_TIMEOUT_MS.into());
                     let response = connection.send(&to, &body.into(), limit).await;
                     response.map_err(|error| format!("{api} to {to} failed: {error}"))
                 }

@@ -176,7 +176,9 @@ impl ObjectBucket {
 
     async fn upload(&self, key: &str, mut content: BoxStream<'_, Outcome<Bytes>>) -> Outcome<()> {
         let write = Operation(self, "write", key);
-        let (path, mut head, mut size_bytes) = (write.path().await?, Vec::new(), 0);
+        let path = write.path().await?;
+        let mut head = Vec::new();
+        let mut size_bytes = 0;
         while size_bytes <= PART_BYTES {
             let Some(bytes) = content.try_next().await? else {
                 return write.request(self.objects.put(&path, head.into_iter().collect())).await.map(drop);
@@ -349,7 +351,8 @@ mod tests {
     #[tokio::test]
     async fn a_directory_that_has_been_replaced_is_not_used() {
         let dir = TempDir::create().unwrap();
-        let (root, moved) = (dir.path.join("root"), dir.path.join("moved"));
+        let root = dir.path.join("root");
+        let moved = dir.path.join("moved");
         std::fs::create_dir(&root).unwrap();
         let bucket =
             open(&Store { root: root.display().to_string(), key_prefix: String::new(), options: Vec::new() }).unwrap();

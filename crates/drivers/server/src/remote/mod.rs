@@ -38,7 +38,8 @@ impl Remote {
         let threads = cores.div_ceil(2).min(MAX_THREADS);
         let own =
             Builder::new_multi_thread().worker_threads(threads).thread_name("ottla-remote").enable_all().build()?;
-        let (runtime, (running, ended)) = (own.handle().clone(), oneshot::channel::<()>());
+        let runtime = own.handle().clone();
+        let (running, ended) = oneshot::channel::<()>();
         tokio::task::spawn_blocking(move || own.block_on(ended));
         tokio::spawn(async move {
             let _running = running;

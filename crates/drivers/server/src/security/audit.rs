@@ -72,7 +72,8 @@ impl Audit {
         self.denials.fetch_add(1, Ordering::Relaxed);
         self.recent_denials.lock().record(api, action, rule, wall().get());
         let Action { host, operation, resource_type, .. } = *action;
-        let (principal, resource) = (truncated(action.principal.as_str()), truncated(action.resource_name));
+        let principal = truncated(action.principal.as_str());
+        let resource = truncated(action.resource_name);
         let line = (principal, host, api, operation, resource_type, resource);
         let Some(suppressed) = self.denial_lines.lock().admit(line, self.clock.mono()) else { return };
         let rule = truncated(rule);
@@ -85,7 +86,8 @@ impl Audit {
     /// Records a failed handshake or login. `user` is the name that the client claimed.
     pub(crate) fn authentication_failed(&self, listener: &str, peer: IpAddr, user: Option<&str>, reason: &str) {
         self.authentications.lock().entry(listener.to_owned()).or_default().failures += 1;
-        let (user, reason) = (user.map(truncated), truncated(reason));
+        let user = user.map(truncated);
+        let reason = truncated(reason);
         let line = (listener, peer, user, reason);
         let Some(suppressed) = self.failure_lines.lock().admit(line, self.clock.mono()) else { return };
         tracing::warn!(target: AUDIT, listener, host = %peer, user, reason, suppressed, "authentication failed");

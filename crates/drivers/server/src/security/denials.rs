@@ -54,7 +54,8 @@ pub(crate) struct RecentDenials(VecDeque<RecentDenial>);
 impl RecentDenials {
     pub(super) fn record(&mut self, api: &str, action: &Action<'_>, reason: &str, now_ms: i64) {
         let Action { host, operation, resource_type, .. } = *action;
-        let (principal, name) = (truncated(action.principal.as_str()), truncated(action.resource_name));
+        let principal = truncated(action.principal.as_str());
+        let name = truncated(action.resource_name);
         let key = (host, operation, resource_type, name, principal);
         let is_same =
             |it: &RecentDenial| (it.host, it.operation, it.resource_type, &*it.resource_name, &*it.principal) == key;
@@ -98,8 +99,11 @@ mod tests {
 
     #[test]
     fn repetitions_are_counted_and_the_oldest_denial_is_dropped() {
-        let (mut denials, principal) = (RecentDenials::default(), &Principal::user("a"));
-        let (host, operation, resource_type) = ([10, 0, 0, 1].into(), Operation::Read, ResourceType::Topic);
+        let mut denials = RecentDenials::default();
+        let principal = &Principal::user("a");
+        let host = [10, 0, 0, 1].into();
+        let operation = Operation::Read;
+        let resource_type = ResourceType::Topic;
         for topic in (0..=MAX_DENIALS).chain([7, 7]) {
             let resource_name = &topic.to_string();
             denials.record("Fetch", &Action { principal, host, operation, resource_type, resource_name }, "", 0);

@@ -53,7 +53,8 @@ impl Failures {
 
     /// Takes back one [charge](Self::charge).
     pub(super) fn refund(&self, peer: IpAddr, user: &str, now: Mono) {
-        let (key, mut accounts) = (self.key(peer, user), self.accounts.lock());
+        let key = self.key(peer, user);
+        let mut accounts = self.accounts.lock();
         let Some(account) = accounts.get_mut(&key) else { return };
         account.bucket.take(-1.0, FAILURES_PER_SECOND, BURST_SECONDS, now.as_micros());
         account.refunds.send_replace(());
@@ -65,7 +66,8 @@ impl Failures {
     /// Charges one failure if the limit allows it. Otherwise returns the time to wait, and a receiver that signals
     /// refunds, which can shorten the wait.
     fn try_charge(&self, peer: IpAddr, user: &str, now: Mono) -> Result<(), (Duration, watch::Receiver<()>)> {
-        let (key, mut accounts) = (self.key(peer, user), self.accounts.lock());
+        let key = self.key(peer, user);
+        let mut accounts = self.accounts.lock();
         if accounts.len() >= MAX_ENTRIES {
             // Keep the entries that cause a delay, so that failing under many other names does not reset them.
             accounts.retain(|_, account| delay(account.bucket, now).is_some());
@@ -99,7 +101,9 @@ mod tests {
 
     #[test]
     fn only_the_failing_user_at_the_failing_address_waits() {
-        let (failures, peer, now) = (Failures::default(), IpAddr::from([10, 0, 0, 1]), Mono::from_micros(0));
+        let failures = Failures::default();
+        let peer = IpAddr::from([10, 0, 0, 1]);
+        let now = Mono::from_micros(0);
         let delay = |peer, user: &str, now| failures.try_charge(peer, user, now).err().map(|(delay, _)| delay);
         for _ in 0..10 {
             assert_eq!(delay(peer, "alice", now), None);
@@ -116,7 +120,9 @@ mod tests {
 
     #[test]
     fn each_refund_admits_a_waiting_attempt_at_once() {
-        let (failures, peer, now) = (Failures::default(), IpAddr::from([10, 0, 0, 1]), Mono::from_micros(0));
+        let failures = Failures::default();
+        let peer = IpAddr::from([10, 0, 0, 1]);
+        let now = Mono::from_micros(0);
         while failures.try_charge(peer, "alice", now).is_ok() {}
         for _ in 0..200 {
             let (_, refunds) = failures.try_charge(peer, "alice", now).unwrap_err();

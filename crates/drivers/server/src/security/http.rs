@@ -169,7 +169,8 @@ impl Peer {
     /// # Errors
     /// [`Rejection`].
     pub(crate) async fn authenticate(self: Arc<Self>, headers: &HeaderMap) -> Result<Client, Rejection> {
-        let (port, listener) = (&self.port, self.port.listener());
+        let port = &self.port;
+        let listener = self.port.listener();
         if (listener.requires_authentication() || port.shared.config.authorizer.is_some()) && !port.is_metadata_loaded()
         {
             return Err(Rejection::NotReady);
@@ -190,7 +191,8 @@ impl Peer {
     async fn log_in(&self, logins: &Arc<Logins>, headers: &HeaderMap) -> Result<Principal, Rejection> {
         // A missing header is not audited, because browsers send credentials only after a challenge.
         let value = headers.get(header::AUTHORIZATION).ok_or(Rejection::NoLogin)?.as_bytes();
-        let (digest, now_ms) = (ScramMechanism::Sha256.hash(value), wall().get());
+        let digest = ScramMechanism::Sha256.hash(value);
+        let now_ms = wall().get();
         if let Some(principal) = self.reuse_login(&digest, now_ms) {
             return Ok(principal);
         }
@@ -282,7 +284,8 @@ impl Client {
     /// Like [`Self::may`], but audits a denial.
     #[must_use]
     pub fn authorize(&self, operation: Operation, resource_type: ResourceType, resource_name: &str) -> bool {
-        let (action, port) = (self.action(operation, resource_type, resource_name), &self.peer.port);
+        let action = self.action(operation, resource_type, resource_name);
+        let port = &self.peer.port;
         let Some(rule) = self.denying_rule(&action) else { return true };
         port.shared.audit.action_denied(port.listener().name(), &action, &rule);
         false

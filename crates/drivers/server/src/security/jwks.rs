@@ -37,7 +37,8 @@ struct Fetcher {
 
 impl Jwks {
     pub(super) fn start(listener: &Arc<str>, source: &JwksSource, shared: &Arc<Shared>) -> Self {
-        let (listener, source) = (Arc::clone(listener), source.clone());
+        let listener = Arc::clone(listener);
+        let source = source.clone();
         let fetcher = Arc::new(Fetcher { listener, source, keys: watch::Sender::default(), is_wanted: Notify::new() });
         let mut task = JoinSet::new();
         task.spawn_on(Arc::clone(&fetcher).run(Arc::clone(shared)).instrument(shared.span.clone()), &shared.runtime);
@@ -65,7 +66,9 @@ impl Jwks {
 impl Fetcher {
     /// Fetches the keys at once, then periodically and on request.
     async fn run(self: Arc<Self>, shared: Arc<Shared>) {
-        let (listener, mut backoff, mut last_error) = (&*self.listener, MIN_INTERVAL, None);
+        let listener = &*self.listener;
+        let mut backoff = MIN_INTERVAL;
+        let mut last_error = None;
         loop {
             let wait = match Box::pin(self.fetch()).await {
                 Ok(keys) => {

@@ -44,7 +44,9 @@ impl ListenerSecurity {
         previous: Option<&Self>,
         shared: &Arc<Shared>,
     ) -> Result<Self, SecurityError> {
-        let (name, protocol, mut properties) = (&spec.name, spec.protocol, spec.properties.clone());
+        let name = &spec.name;
+        let protocol = spec.protocol;
+        let mut properties = spec.properties.clone();
         let failed = |key, message| SecurityError { what: format!("listener {name}"), key, message };
         if spec.is_http && spec.requires_certificate() {
             // Health probes have no client certificate, so make it optional in the handshake and enforce it per
@@ -64,7 +66,8 @@ impl ListenerSecurity {
                 let known = previous.and_then(|it| it.logins.as_ref()?.jwks.clone()).filter(|it| it.source() == source);
                 known.unwrap_or_else(|| Arc::new(Jwks::start(name, source, shared)))
             });
-            let (listener, own_login) = (Arc::clone(name), spec.own_login.clone().map(OwnLogin::new));
+            let listener = Arc::clone(name);
+            let own_login = spec.own_login.clone().map(OwnLogin::new);
             logins = Some(Arc::new(Logins { listener, config, jwks, own_login, shared: Arc::clone(shared) }));
         }
         Ok(Self { spec, tls, logins })

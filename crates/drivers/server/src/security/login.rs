@@ -109,7 +109,9 @@ impl Logins {
             |reason: &str| (None, Step::Unverified(AuthError { user: user.clone(), reason: reason.into() }));
         let admitted = timeout(limit, self.admit(&attempt, peer, user.as_deref(), needs_credentials)).await;
         let Ok((users, permit)) = admitted else { return unverified(UNVERIFIED) };
-        let (logins, name, snapshot) = (Arc::clone(self), user.clone(), users.clone());
+        let logins = Arc::clone(self);
+        let name = user.clone();
+        let snapshot = users.clone();
         let verify = move || logins.verify(attempt, &snapshot, peer, name.as_deref());
         let (attempt, mut step) = match permit {
             None => verify(),
@@ -137,7 +139,8 @@ impl Logins {
         if config.mechanism == Mechanism::OAuthBearer {
             return true;
         }
-        let ((mut client, mut message), users) = (ClientSession::start(config, None), self.shared.users());
+        let (mut client, mut message) = ClientSession::start(config, None);
+        let users = self.shared.users();
         let mut server = ServerSession::new(config.mechanism);
         loop {
             match self.with_environment(&users, |environment| server.step(&message, environment)) {
@@ -178,7 +181,8 @@ impl Logins {
     /// Shortens the session unless its credential is the one in the metadata log. It may instead be a bootstrap
     /// credential or this node's own, or it may have changed since `users` was read.
     fn limit_if_provisional(&self, identity: &mut Identity, users: &Users) {
-        let (user, current) = (identity.principal.name(), self.shared.users().unwrap_or_default());
+        let user = identity.principal.name();
+        let current = self.shared.users().unwrap_or_default();
         if self.credentials(users, user) != current.credentials(user) {
             let limit_ms = wall().get().saturating_add(PROVISIONAL_SESSION_MS);
             identity.expires_at_ms = Some(identity.expires_at_ms.unwrap_or(limit_ms).min(limit_ms));

@@ -74,7 +74,8 @@ impl DynamicSettings {
     pub(super) fn apply(&self) -> Result<bool, SecurityError> {
         let _applying = self.applying.lock();
         let Some(committed) = self.committed.lock().clone() else { return Ok(false) };
-        let (config, current) = (overrides::apply(&self.base, &committed.0)?, self.current());
+        let config = overrides::apply(&self.base, &committed.0)?;
+        let current = self.current();
         let is_changed = config.properties != current.config.properties;
         if is_changed {
             let settings = Settings::load(config, Some(&current), &ConfigMap::new(), &self.shared)?;

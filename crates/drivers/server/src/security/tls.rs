@@ -54,7 +54,8 @@ impl ListenerTls {
             audit.authentication_failed(&self.listener, peer, None, &reason);
             reason
         };
-        let (owner, handshake) = (Owner::at(peer), Box::pin(TlsAcceptor::from(self.server.config()).accept(socket)));
+        let owner = Owner::at(peer);
+        let handshake = Box::pin(TlsAcceptor::from(self.server.config()).accept(socket));
         let stream = self.shared.turns.run_in_turns(&owner, handshake).await.map_err(|error| {
             let reason = format!("the TLS handshake failed: {}", ottla_tls::explain(&error));
             // Do not audit disconnects, because TCP health checks cause them constantly.

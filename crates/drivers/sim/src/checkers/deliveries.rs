@@ -57,7 +57,8 @@ impl<'a> Deliveries<'a> {
                 ShareOp::Acquire { member, tp, leader_epoch, ranges } => {
                     let records = all.partitions.entry(tp).or_default();
                     for (offset, count) in ranges.iter().flat_map(|(range, it)| range.clone().map(|at| (at, *it))) {
-                        let (leader_epoch, acknowledgements) = (*leader_epoch, Vec::new());
+                        let leader_epoch = *leader_epoch;
+                        let acknowledgements = Vec::new();
                         records.entry(offset).or_default().push(Delivery {
                             op,
                             member,

@@ -21,7 +21,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 }
             };
             if !(lowest..=highest.min(rules.delivery_limit)).contains(&delivery.count) {
-                let (counts, limit) = (Vec::from_iter(earlier.iter().map(|it| it.count)), rules.delivery_limit);
+                let counts = Vec::from_iter(earlier.iter().map(|it| it.count));
+                let limit = rules.delivery_limit;
                 let detail =
                     format!("{tp}@{offset} had {delivery}, after the counts {counts:?} with the limit {limit}");
                 found.push(Anomaly { code: "A41", name: "delivery-count", detail });

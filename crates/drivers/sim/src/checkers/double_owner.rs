@@ -51,7 +51,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
 /// Returns whether the coordinator that made the assignment in `one`, or that member's last coordinator, was isolated
 /// while the two ownership periods overlapped.
 fn is_excused(history: &History, one: &Operation, other: &Operation) -> bool {
-    let (invoked, completed) = (one.invoked.max(other.invoked), one.completed.min(other.completed));
+    let invoked = one.invoked.max(other.invoked);
+    let completed = one.completed.min(other.completed);
     let assigned_by = if let OpKind::Own { assigned_by, .. } = one.kind { assigned_by } else { None };
     let was_isolated = |server| history.may_be_stale(&Operation { invoked, completed, server, ..one.clone() });
     was_isolated(one.server) || was_isolated(assigned_by)

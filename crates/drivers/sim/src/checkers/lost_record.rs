@@ -29,7 +29,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let outcome = delivery.acknowledgements.iter().find(|(_, it)| matches!(it, Verdict::Accept | Verdict::Reject));
         if is_last { Some(delivery.op.completed) } else { outcome.map(|(op, _)| op.invoked) }
     };
-    let (deliveries, mut found) = (Deliveries::of(history), Vec::new());
+    let deliveries = Deliveries::of(history);
+    let mut found = Vec::new();
     for (tp, offsets) in retained_offsets(history, rules.is_read_committed) {
         let mut bounds = bounds.get(tp).into_iter().flatten().peekable();
         for offset in offsets {

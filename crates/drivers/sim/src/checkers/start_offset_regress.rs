@@ -10,7 +10,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let may_be_stale = |op: &Operation| {
         history.fault_windows.iter().any(|it| it.kind == MachineFault::DeposedShareCoordinator && it.overlaps(op))
     };
-    let (mut seen, mut found) = (OrdMap::<_, Vec<(u64, i64)>>::new(), Vec::new());
+    let mut seen = OrdMap::<_, Vec<(u64, i64)>>::new();
+    let mut found = Vec::new();
     for (op, kind) in history.share_operations() {
         let ShareOp::Describe { tp, start_offset, .. } = kind else { continue };
         let seen = seen.entry(tp).or_default();

@@ -138,7 +138,8 @@ fn a3_a4_acknowledged_value_is_lost() {
 #[test]
 fn a28_latest_record_of_key_is_lost() {
     // Both values map to the same key.
-    let (older, newer) = (1, 17);
+    let older = 1;
+    let newer = 17;
     let ops = vec![
         send(0, Outcome::Ok, &[older], Some(0)),
         send(0, Outcome::Ok, &[newer], Some(1)),
@@ -509,7 +510,8 @@ fn dropped_fsync_excuses_a_hole_that_recovery_kept() {
     // With the hole at its front, the log appears to start at the first readable batch.
     let mut shortened = lost;
     let final_log = &mut shortened.final_logs[0].1;
-    (final_log.log_start_offset, final_log.records) = (2, vec![record(2, 3)]);
+    final_log.log_start_offset = 2;
+    final_log.records = vec![record(2, 3)];
     assert_eq!(check(shortened.clone(), 0, 2), [""; 0]);
     assert_eq!(check(shortened, 0, 0), ["A29"]);
 }

@@ -55,7 +55,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 .filter(|loss| last.completed <= loss.observed_until && op.completed > loss.observed_until);
             *top = lost.map(|loss| loss.from).fold(*top, i64::min);
             if value < *top {
-                let (name, process) = (field.0, op.process);
+                let name = field.0;
+                let process = op.process;
                 let detail = format!("process {process} saw the {name} of {tp} decrease from {top} to {value}");
                 found.push(Anomaly { code: "A18", name: "watermark-regress", detail });
             }

@@ -13,14 +13,17 @@ const EXHAUSTED: &str = "Offset delivery count exceeded the threshold.";
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let Some(rules) = history.share_rules.filter(|rules| rules.has_dead_letters) else { return Vec::new() };
-    let (deliveries, retained) = (Deliveries::of(history), retained_offsets(history, false));
+    let deliveries = Deliveries::of(history);
+    let retained = retained_offsets(history, false);
     let is_retained = |tp: &Tp, offset| {
         retained.get(tp).is_some_and(|offsets| offsets.contains(&offset))
             && !was_briefly_deleted(history, tp, offset, u64::MAX)
     };
-    let (mut details, mut covered) = (Vec::new(), OrdSet::new());
+    let mut details = Vec::new();
+    let mut covered = OrdSet::new();
     for letter in &history.dead_letters {
-        let (partition, offset) = (letter.header("partition").parse(), letter.header("offset").parse().unwrap_or(-1));
+        let partition = letter.header("partition").parse();
+        let offset = letter.header("offset").parse().unwrap_or(-1);
         // A dead letter has only the name of its topic, which may have been re-created.
         let named = Tp { topic: letter.header("topic").into(), partition: partition.unwrap_or(-1), id: None };
         let sources = history.incarnations_of(&named).map(|it| Tp { id: Some(it.id), ..named.clone() });

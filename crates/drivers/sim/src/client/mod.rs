@@ -128,7 +128,8 @@ impl ClientIo<'_> {
     /// Returns a random supported version no lower than `at_least`.
     pub(crate) fn version(&mut self, api: ApiKey, at_least: i16) -> i16 {
         let served = api.stable_versions();
-        let (from, to) = (at_least.max(*served.start()), *served.end());
+        let from = at_least.max(*served.start());
+        let to = *served.end();
         from + i16::try_from(self.random.below(u64::from((to - from + 1).unsigned_abs()))).unwrap_or(0)
     }
 
@@ -186,7 +187,8 @@ impl ClientIo<'_> {
         error: Option<&'static str>,
         kind: OpKind,
     ) {
-        let (completed, server) = (self.now, self.server);
+        let completed = self.now;
+        let server = self.server;
         self.operations.push(Operation { process, invoked, completed, outcome, error, server, kind });
     }
 }

@@ -55,7 +55,8 @@ impl Producer {
         if self.sends.pending() >= PENDING_MAX {
             return;
         }
-        let (tp, padding) = (io.random_partition(), usize::try_from(io.random.below(1500)).unwrap_or(0));
+        let tp = io.random_partition();
+        let padding = usize::try_from(io.random.below(1500)).unwrap_or(0);
         for _ in 0..=io.random.below(6) {
             self.sends.send(client, &tp, padding, io);
         }

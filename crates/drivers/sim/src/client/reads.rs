@@ -48,7 +48,9 @@ impl ReadRecorder {
         link: &Link,
         io: &mut ClientIo<'_>,
     ) {
-        let (process, invoked, group) = (self.process, sent.invoked, || Arc::clone(&self.group));
+        let process = self.process;
+        let invoked = sent.invoked;
+        let group = || Arc::clone(&self.group);
         match (&sent.body, response) {
             (RequestBody::Fetch(request), Some(ResponseBody::Fetch(response))) => {
                 positions(request, link).for_each(|(tp, from)| self.on_fetch_response(sent, tp, from, response, io));

@@ -76,7 +76,8 @@ pub(crate) struct Recreator {
 
 impl Recreator {
     pub(crate) fn new(process: u32, planned: Vec<PlannedTopic>) -> Self {
-        let (state, unconfirmed_creations) = (State::Exists, OrdMap::new());
+        let state = State::Exists;
+        let unconfirmed_creations = OrdMap::new();
         Self {
             process,
             planned,
@@ -238,7 +239,8 @@ impl Recreator {
         if io.incarnations.iter().any(|incarnation| incarnation.id == id) {
             return;
         }
-        let (name, now) = (self.name(), io.now);
+        let name = self.name();
+        let now = io.now;
         let create_requested_at = self.create_requested_at.take().unwrap_or(0);
         let create_requested_at = self
             .unconfirmed_creations

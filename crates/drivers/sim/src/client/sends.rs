@@ -49,7 +49,8 @@ impl SendRecorder {
     /// Sends a new value and returns its id.
     pub(super) fn send(&mut self, producer: &mut Producer, tp: &Tp, padding: usize, io: &mut ClientIo<'_>) -> u64 {
         *io.next_value += 1;
-        let (id, timestamp) = (*io.next_value, io.wall - io.random.below(50).cast_signed());
+        let id = *io.next_value;
+        let timestamp = io.wall - io.random.below(50).cast_signed();
         self.timestamps.insert(id, timestamp);
         let record = ProducerRecord {
             partition: Some(PartitionId::new(tp.partition)),

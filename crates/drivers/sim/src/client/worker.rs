@@ -77,7 +77,8 @@ impl Client for Worker {
         io.wake_at = jobs.chain(deadline).chain([self.next_action_at]).min();
         if process.activity == Activity::Crashed || process.consumer.is_closed() {
             process.link.close(io);
-            (self.process, self.number) = (None, self.number + PROCESS_ID_STEP);
+            self.process = None;
+            self.number = self.number + PROCESS_ID_STEP;
         }
     }
 
@@ -149,7 +150,8 @@ impl Process {
     fn work_on(&mut self, record: ShareRecord, io: &mut ClientIo<'_>) {
         let content = read(&record);
         let id = content.value.as_ref().map_or(1, |value| value.id);
-        let (member, tp) = (self.consumer.member_id().into(), tp(&record.partition, Some(record.topic_id)));
+        let member = self.consumer.member_id().into();
+        let tp = tp(&record.partition, Some(record.topic_id));
         self.record(
             ShareOp::Receive { member, tp, record: content, delivery_count: record.delivery_count.cast_signed() },
             io,
@@ -187,7 +189,8 @@ impl Process {
         while let Some(event) = self.consumer.poll_event() {
             if let ShareEvent::Acknowledged { partition, records, result: Ok(()) } = event {
                 let offsets = records.iter().map(|(offset, kind)| (offset.get(), Verdict::from_wire(*kind as i8)));
-                let (member, tp) = (self.consumer.member_id().into(), tp(&partition, None));
+                let member = self.consumer.member_id().into();
+                let tp = tp(&partition, None);
                 self.record(ShareOp::Confirm { member, tp, offsets: offsets.collect() }, io);
             }
         }

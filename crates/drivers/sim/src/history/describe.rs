@@ -144,7 +144,8 @@ mod tests {
         );
         operation.kind =
             OpKind::Send { tp, values: vec![(5, 1), (6, 1)], acks: -1, is_exactly_once: true, base_offset: None };
-        (operation.outcome, operation.error) = (Outcome::Fail, Some("KAFKA_STORAGE_ERROR"));
+        operation.outcome = Outcome::Fail;
+        operation.error = Some("KAFKA_STORAGE_ERROR");
         assert_eq!(
             operation.to_string(),
             "client 3, 1200 to 1950 us: send values 5, 6 to orders-0 with acks=-1: failed (KAFKA_STORAGE_ERROR)"

@@ -126,7 +126,8 @@ impl Store {
     /// Accepts a request. Returns the latency of each direction, and whether the request succeeds.
     fn accept(&mut self, machine: usize, write: Option<Write>) -> ([u64; 2], bool) {
         self.requests += 1;
-        let (fault, random) = (self.fault_of(machine), &mut self.random);
+        let fault = self.fault_of(machine);
+        let random = &mut self.random;
         let max_us = if fault == Some(StoreFault::Slow) { 700_000 } else { *random.pick(&[2_000, 2_000, 20_000]) };
         let latency = [random.between(100, max_us), random.between(100, max_us)];
         let is_deletion = matches!(write, Some(Write { content: None, .. }));
@@ -156,7 +157,8 @@ impl Store {
             return Some(bytes);
         }
         self.has_corrupted = true;
-        let (at, mut bytes) = (position(self.random.below(bytes.len() as u64)), bytes.to_vec());
+        let at = position(self.random.below(bytes.len() as u64));
+        let mut bytes = bytes.to_vec();
         if self.random.chance(1, 3) {
             bytes.truncate(at);
         } else {

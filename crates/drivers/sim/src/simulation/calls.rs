@@ -96,7 +96,8 @@ impl Simulation {
 
     /// Handles a request that has arrived from another node.
     pub(super) fn on_node_request(&mut self, received: Received) {
-        let (id, body) = (received.request.origin.connection, &received.request.body);
+        let id = received.request.origin.connection;
+        let body = &received.request.body;
         let Some(&mut Connection { machine, incarnation, caller, .. }) = self.connections.get_mut(id) else { return };
         self.observe_request(machine, caller.into(), body);
         self.record_late_markers(id, body);

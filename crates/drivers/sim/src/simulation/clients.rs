@@ -280,7 +280,9 @@ impl Simulation {
             return;
         }
         let connections = std::mem::take(&mut entry.connections);
-        (entry.home, entry.lookup_id, entry.routes) = (None, None, Routes::default());
+        entry.home = None;
+        entry.lookup_id = None;
+        entry.routes = Routes::default();
         entry.awaiting_route.clear();
         for other in connections.into_values().filter(|other| *other != id) {
             self.send_soon(other, Packet::Close);

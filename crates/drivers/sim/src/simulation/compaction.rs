@@ -35,7 +35,8 @@ pub(super) fn compare(
     let outcomes = |bytes| -> OrdSet<_> {
         data_batches(bytes).iter().map(|(view, is_committed)| (view.header().base_offset, *is_committed)).collect()
     };
-    let (outcomes_before, outcomes_after) = (outcomes(before), outcomes(after));
+    let outcomes_before = outcomes(before);
+    let outcomes_after = outcomes(after);
     let open_and_removed =
         outcomes_before.difference(&outcomes_after).filter(|(_, is_committed)| is_committed.is_none());
     if let Some((offset, _)) = outcomes_after.difference(&outcomes_before).chain(open_and_removed).next() {
@@ -69,7 +70,8 @@ pub(super) fn latest_by_key(bytes: &Bytes) -> OrdMap<Vec<u8>, (Offset, Option<Ve
 /// still open.
 fn data_batches(bytes: &Bytes) -> Vec<(BatchView<'_>, Option<bool>)> {
     let views: Vec<_> = batches(bytes).map_while(Result::ok).collect();
-    let (mut next_markers, mut found) = (OrdMap::new(), Vec::new());
+    let mut next_markers = OrdMap::new();
+    let mut found = Vec::new();
     for view in views.into_iter().rev().filter(|view| view.header().record_count > 0) {
         let BatchHeader { producer_id, attributes, .. } = *view.header();
         if attributes.is_control() {

@@ -155,7 +155,8 @@ pub(super) fn origin(
     machine: usize,
     listener: Listener,
 ) -> Arc<Origin> {
-    let (listener, dialled) = (Arc::from(listener.name), (Arc::from(host(machine)), listener.port));
+    let dialled = (Arc::from(host(machine)), listener.port);
+    let listener = Arc::from(listener.name);
     Arc::new(Origin { connection, listener, dialled, peer, address: [127, 0, 0, 1].into(), principal })
 }
 
@@ -255,7 +256,8 @@ impl Simulation {
     /// Closes a connection from the caller's side.
     pub(super) fn disconnect(&mut self, id: ConnectionId) {
         let Some(connection) = self.connections.get_mut(id) else { return };
-        let (caller, in_flight) = (connection.caller, std::mem::take(&mut connection.in_flight));
+        let caller = connection.caller;
+        let in_flight = std::mem::take(&mut connection.in_flight);
         self.send_soon(id, Packet::Close);
         self.notify_disconnected(id, caller, in_flight);
     }

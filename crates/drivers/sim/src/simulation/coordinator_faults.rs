@@ -56,7 +56,8 @@ impl Simulation {
                 Some(us)
             }
             CoordinatorFault::Partition(us) => {
-                let (here, others) = (Host::Machine(at), (0..self.machines.len()).filter(|other| *other != at));
+                let here = Host::Machine(at);
+                let others = (0..self.machines.len()).filter(|other| *other != at);
                 let links: Vec<_> =
                     others.map(Host::Machine).flat_map(|there| [(here, there), (there, here)]).collect();
                 self.apply_network_fault(at, &links, Fault::Blocked, self.now + us);

@@ -90,7 +90,8 @@ impl Simulation {
     /// Damages a batch below `below` in one replica, or a file that is derived from such batches.
     fn damage_replica(&mut self, at: usize, log: LogId, below: Offset) {
         let is_replicated = self.machines.iter().all(|machine| machine.end_of(log).is_some_and(|end| end >= below));
-        let (machine, random) = (&self.machines[at], &mut self.damage.random);
+        let machine = &self.machines[at];
+        let random = &mut self.damage.random;
         let has_aged = machine.started_at().is_none_or(|at| at + AGE_CHECKS as u64 * CHECK_INTERVAL_US <= self.now);
         let Some((disk, dir)) = machine.files_of(log).filter(|_| is_replicated && has_aged) else { return };
         let outstanding: Vec<_> = self.damage.injections.iter().filter(|it| it.log == log && !it.is_repaired).collect();
@@ -119,7 +120,8 @@ impl Simulation {
         if outstanding.iter().any(overlaps) || reaches_recent || harm.apply(disk, batch, random).is_err() {
             return;
         }
-        let (header, file) = (batch.header, batch.file.display().to_string());
+        let header = batch.header;
+        let file = batch.file.display().to_string();
         self.machines[at].log_fault(self.now, format_args!("{harm:?} at offset {} in {file}", header.base_offset));
         self.machines[at].on_damaged(log, offsets.start);
         self.open_fault_window(at, MachineFault::Damaged);
@@ -139,7 +141,8 @@ impl Simulation {
     fn check_damage_reports(&mut self) {
         for injection in self.damage.injections.iter_mut().filter(|injection| !injection.is_repaired) {
             let Injection { log, header, .. } = *injection;
-            let (machine, offset) = (&self.machines[injection.machine], header.base_offset);
+            let machine = &self.machines[injection.machine];
+            let offset = header.base_offset;
             let is_up = machine.is_serving() && !self.pauses.is_paused(injection.machine) && !machine.has_disk_fault();
             let is_stored = |(disk, dir)| raw::stored(disk, dir).iter().any(|batch| batch.header == header);
             let is_deleted =
@@ -170,7 +173,8 @@ impl Simulation {
     /// A35: returns a damaged batch that is not back on its replica, or that the replica still reports.
     pub(super) fn find_unrepaired(&self) -> Option<Anomaly> {
         self.damage.injections.iter().find_map(|&Injection { machine, log, header, .. }| {
-            let (machine, offset) = (&self.machines[machine], header.base_offset);
+            let machine = &self.machines[machine];
+            let offset = header.base_offset;
             let others = self.machines.iter().filter(|other| other.node_id() != machine.node_id());
             let (_, topic, _) = self.metadata.partitions().find(|(other, ..)| *other == log)?;
             let is_compacted = self.plan.is_compacted(topic);

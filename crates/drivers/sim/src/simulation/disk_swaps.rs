@@ -138,7 +138,8 @@ impl Simulation {
     fn damage_metadata(&mut self, at: usize) {
         let random = &mut self.disk_swaps.random;
         let files = self.machines[at].metadata_files();
-        let (file, damage) = (random.pick(&files), *random.pick(&FileDamage::ALL));
+        let file = random.pick(&files);
+        let damage = *random.pick(&FileDamage::ALL);
         self.machines[at].damage_metadata(self.now, file, damage, random.next());
         self.disk_swaps.last_damage = Some((at, self.now));
         match random.below(3) {

@@ -134,7 +134,8 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
     for header in headers {
         if let Some(producer_id) = header.producer_id.filter(|_| header.attributes.is_control()) {
             // The coordinator epoch is not in the header, and is not compared.
-            let (producer_epoch, timestamp) = (header.producer_epoch, header.max_timestamp);
+            let producer_epoch = header.producer_epoch;
+            let timestamp = header.max_timestamp;
             let marker = EndTxn { producer_id, producer_epoch, coordinator_epoch: 0, timestamp };
             producers.apply_marker(&marker, header.base_offset);
         } else if let Ok(summary) = header.to_summary() {
@@ -145,7 +146,8 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
         }
     }
     let known = |all: EpochCache| if start == Offset::ZERO { all } else { all.slice(&(start..state.log_end_offset)) };
-    let (epochs, recovered) = (known(epochs), known(state.derived.epochs()));
+    let epochs = known(epochs);
+    let recovered = known(state.derived.epochs());
     if epochs != recovered && (start == Offset::ZERO || start < state.log_end_offset) {
         let detail = format!(
             "{log}: recovered leader epochs {:?}, but a scan gives {:?}",

@@ -68,7 +68,8 @@ impl<T: 'static> Futures<T> {
     /// Polls until all futures wait. Returns the results, and the wakers that the caller must wake at a given time.
     pub(super) fn run(&mut self, now: u64) -> (Vec<T>, Vec<(u64, Waker)>) {
         self.scheduler.lock().now = now;
-        let (woken, mut results) = (Arc::new(Woken(AtomicBool::new(false))), Vec::new());
+        let woken = Arc::new(Woken(AtomicBool::new(false)));
+        let mut results = Vec::new();
         let waker = Waker::from(Arc::clone(&woken));
         loop {
             while let Poll::Ready(Some(result)) = self.running.poll_next_unpin(&mut Context::from_waker(&waker)) {
@@ -85,7 +86,9 @@ impl<T: 'static> Futures<T> {
 
 impl Scheduler {
     pub(super) fn sleep(&self, us: u64) -> impl Future<Output = ()> + use<> {
-        let (scheduler, until, mut registered) = (self.clone(), self.lock().now + us, None::<Waker>);
+        let scheduler = self.clone();
+        let until = self.lock().now + us;
+        let mut registered = None::<Waker>;
         poll_fn(move |cx| {
             let mut requests = scheduler.lock();
             if requests.now >= until {

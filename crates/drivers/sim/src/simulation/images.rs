@@ -78,7 +78,8 @@ impl Simulation {
                     && *since <= image.end_offset
                     && let Some(problem) = self.plan.topic(&topic.topic).and_then(|it| missing(image, topic.id, it))
                 {
-                    let (node, end) = (host(at), image.end_offset);
+                    let node = host(at);
+                    let end = image.end_offset;
                     let detail = format!("{node} lacks {problem} of {} at metadata offset {end}", topic.topic);
                     self.anomalies.push(Anomaly { code: "A26", name: "metadata-regress", detail });
                 }

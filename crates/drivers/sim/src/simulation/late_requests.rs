@@ -53,12 +53,14 @@ impl Simulation {
         let Some(planned) = self.plan.transactions.filter(|_| !self.is_draining) else { return false };
         let Some(producer) = producer_of(&request.body) else { return false };
         self.release_waiting_requests(machine, producer, &request.body);
-        let (api, late) = (request.body.api_key(), &mut self.late_requests);
+        let api = request.body.api_key();
+        let late = &mut self.late_requests;
         if !planned.late_apis.contains(&api) || !late.random.chance(1, planned.late_one_in) {
             return false;
         }
         let is_duplicate = matches!(api, ApiKey::Produce | ApiKey::EndTxn) && late.random.chance(2, 3);
-        let (version, body) = (request.version, request.body.clone());
+        let version = request.version;
+        let body = request.body.clone();
         let delayed =
             DelayedRequest { machine, version, body, producer, duplicate_of: is_duplicate.then_some(self.now) };
         if late.random.chance(3, 4) {

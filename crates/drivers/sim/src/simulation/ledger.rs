@@ -125,7 +125,8 @@ mod tests {
     /// Builds a ledger with one batch per entry, all from the same producer id. An entry gives the producer epoch and,
     /// for a marker, the marker type. Every batch is reported twice, as if by two replicas.
     fn ledger(entries: &[(i16, Option<ControlType>)]) -> (Ledger, Vec<&'static str>) {
-        let (mut ledger, mut codes) = (Ledger::default(), Vec::new());
+        let mut ledger = Ledger::default();
+        let mut codes = Vec::new();
         for (offset, (epoch, marker)) in (0..).zip(entries) {
             let producer =
                 ProducerBatch { id: ProducerId::new(7), epoch: ProducerEpoch::new(*epoch), base_sequence: None };

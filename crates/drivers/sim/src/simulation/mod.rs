@@ -240,7 +240,8 @@ impl Simulation {
         if plan.has_faults && plan.damages_logs {
             queue.push(0, ScheduledEvent::Damage);
         }
-        let (is_cluster, is_replicated) = (plan.machines > 1, plan.replication_factor() > 1);
+        let is_cluster = plan.machines > 1;
+        let is_replicated = plan.replication_factor() > 1;
         let share_rules = plan.share_group.map(|planned| planned.rules);
         let history = History { is_cluster, is_replicated, share_rules, ..History::default() };
         let tiering = Tiering::new(seed);
@@ -471,8 +472,10 @@ impl Simulation {
         for (time, task) in machine.take_tasks() {
             self.queue.push(time.max(self.now), ScheduledEvent::Machine { machine: at, incarnation, task });
         }
-        let (mut calls, responses) = (machine.take_calls(), machine.take_responses());
-        let (is_ready, has_stopped) = (machine.take_ready(), machine.take_stopped());
+        let mut calls = machine.take_calls();
+        let responses = machine.take_responses();
+        let is_ready = machine.take_ready();
+        let has_stopped = machine.take_stopped();
         let registered = machine.take_registry_responses();
         for connection in machine.take_unblocked() {
             if self.connections.get_mut(connection).is_some_and(|it| !it.backlog.is_empty()) {

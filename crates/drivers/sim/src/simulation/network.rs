@@ -92,7 +92,8 @@ impl Network {
 impl Connection {
     /// Returns the directed link that a packet travels on.
     pub(super) fn link_of(&self, packet: &Packet) -> (Host, Host) {
-        let (caller, machine) = (self.caller.into(), Host::Machine(self.machine));
+        let caller = self.caller.into();
+        let machine = Host::Machine(self.machine);
         match packet {
             Packet::Request(_) | Packet::Close => (caller, machine),
             Packet::Response { .. } | Packet::Reset => (machine, caller),

@@ -82,7 +82,8 @@ pub(super) fn first_lost(disk: &MemDisk, segments: &[(Offset, PathBuf)], batches
         // If the power loss has undone the last rename of a compaction, recovery installs this file again.
         let swap = file.with_extension("log.swap");
         let lost = disk.lost_by_lying_syncs(&swap).or_else(|_| disk.lost_by_lying_syncs(file)).ok()?;
-        let (position, mut end) = (lost.first()?.start, *base);
+        let position = lost.first()?.start;
+        let mut end = *base;
         for batch in batches.iter().filter(|batch| batch.file == *file) {
             if position < batch.bytes.end {
                 return Some(batch.header.base_offset);
@@ -104,14 +105,16 @@ mod tests {
 
     #[test]
     fn loss_is_found_in_a_segment_whose_first_batch_is_corrupt() {
-        let (disk, dir) = (MemDisk::new(1), Path::new("/topic-0"));
+        let disk = MemDisk::new(1);
+        let dir = Path::new("/topic-0");
         disk.create_dir_all(dir).unwrap();
         let file = disk.open(&dir.join("00000000000000000007.log"), FileMode::CreateEmpty).unwrap();
         [Path::new("/"), dir].into_iter().for_each(|dir| disk.sync_dir(dir).unwrap());
         disk.set_faults(FaultPlan { lying_syncs_ppm: 1_000_000, ..FaultPlan::default() });
         file.write_at(0, &[IoSlice::new(&[0xff; 50_000])]).unwrap();
         file.sync_data().unwrap();
-        let (segments, batches) = (segments(&disk, dir), stored(&disk, dir));
+        let segments = segments(&disk, dir);
+        let batches = stored(&disk, dir);
         assert_eq!(first_lost(&disk, &segments, &batches), None);
         let disk = disk.crash(CrashKind::Power { reorders_dir_entries: false });
         assert_eq!(first_lost(&disk, &segments, &batches), Some(Offset::new(7)));
@@ -119,7 +122,8 @@ mod tests {
 
     #[test]
     fn segment_ends_at_the_next_base_offset() {
-        let (disk, dir) = (MemDisk::new(1), Path::new("/topic-0"));
+        let disk = MemDisk::new(1);
+        let dir = Path::new("/topic-0");
         disk.create_dir_all(dir).unwrap();
         let path = |base: i64| dir.join(format!("{base:020}.log"));
         let batch = |base| BatchBuilder::new().base_offset(Offset::new(base)).last_offset_delta(1).build();

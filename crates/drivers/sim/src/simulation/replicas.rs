@@ -94,7 +94,9 @@ impl Simulation {
             return None;
         }
         if let Some(follower) = replicas().find(|replica| replica.start_of(log) < leader.start_of(log)) {
-            let (node, own, leaders) = (follower.node_id(), follower.start_of(log), leader.start_of(log));
+            let node = follower.node_id();
+            let own = follower.start_of(log);
+            let leaders = leader.start_of(log);
             let detail = format!("{log}: the log start offset of {node} is {own:?}, but the leader's is {leaders:?}");
             return Some(Anomaly { code: "A27", name: "resurrected", detail });
         }
@@ -105,7 +107,8 @@ impl Simulation {
             let contents = follower.dump(log.topic_id, log.partition.get());
             let difference =
                 if is_compacted { compare_latest(&own, &contents) } else { compare_bytes(&own, &contents, start..end) };
-            let (one, other) = (leader.node_id(), follower.node_id());
+            let one = leader.node_id();
+            let other = follower.node_id();
             let detail = format!("{log}: the logs of {one} and {other} differ {}", difference?);
             Some(Anomaly { code: "A24", name: "divergence", detail })
         })
@@ -120,9 +123,11 @@ fn compare_bytes(one: &Bytes, other: &Bytes, range: Range<Offset>) -> Option<Str
         let is_within = move |view: &BatchView<'_>| view.header().next_offset() <= end;
         views.skip_while(move |view| view.header().next_offset() <= start).take_while(is_within)
     };
-    let (mut one, mut other) = (contents(one), contents(other));
+    let mut one = contents(one);
+    let mut other = contents(other);
     loop {
-        let (one, other) = (one.next(), other.next());
+        let one = one.next();
+        let other = other.next();
         if one.as_ref().map(|view| view.bytes()) != other.as_ref().map(|view| view.bytes()) {
             let offset = |view: &Option<BatchView<'_>>| view.as_ref().map(|view| view.header().base_offset);
             return Some(format!("at the batches with offsets {:?} and {:?}", offset(&one), offset(&other)));
@@ -139,7 +144,8 @@ fn compare_latest(one: &Bytes, other: &Bytes) -> Option<String> {
         newest.retain(|_, (_, value)| value.is_some());
         newest
     };
-    let (one, other) = (newest(one), newest(other));
+    let one = newest(one);
+    let other = newest(other);
     let key = one.keys().chain(other.keys()).find(|key| one.get(*key) != other.get(*key))?;
     Some(format!("in the latest record of key {key:?}"))
 }

@@ -24,7 +24,8 @@ const APIS: [ApiKey; 8] = [
 
 /// Returns three rules for a quarter of the runs with faults.
 pub(super) fn rules_of(seed: u64, plan: &Plan) -> Rules {
-    let (mut rules, mut random) = (Rules::default(), Random::stream(seed, "fault rules"));
+    let mut rules = Rules::default();
+    let mut random = Random::stream(seed, "fault rules");
     if plan.has_workload() && plan.has_faults && random.chance(1, 4) {
         for _ in 0..3 {
             let rule = Rule {
@@ -45,7 +46,8 @@ pub(super) fn rules_of(seed: u64, plan: &Plan) -> Rules {
 impl Simulation {
     /// Applies the rules to a client's request that has reached a machine. Returns true if the node does not get it.
     pub(super) fn maybe_intercept(&mut self, machine: usize, received: &mut Received) -> bool {
-        let (node, id) = (self.plan.node_id(machine), received.request.origin.connection);
+        let node = self.plan.node_id(machine);
+        let id = received.request.origin.connection;
         let Some(connection) = self.connections.get_mut(id).filter(|_| !self.is_draining) else { return false };
         match self.rules.intercept(node, &mut received.request, &|_| None) {
             None => return false,

@@ -46,8 +46,8 @@ impl Simulation {
             let number = if is_new { self.schemas.last } else { self.probe_random.between(1, self.schemas.last) };
             let field = json!({ "name": format!("field{number}"), "type": "int", "default": 0 });
             let schema = json!({ "type": "record", "name": "Value", "fields": [field] });
-            let (path, body) =
-                (format!("/subjects/{TOPIC}-value/versions"), json!({ "schema": schema.to_string() }).to_string());
+            let path = format!("/subjects/{TOPIC}-value/versions");
+            let body = json!({ "schema": schema.to_string() }).to_string();
             let http = HttpRequest {
                 method: "POST",
                 path: &path,

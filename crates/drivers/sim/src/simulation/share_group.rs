@@ -88,7 +88,9 @@ impl Simulation {
                 };
                 let kind =
                     OpKind::Share(Box::new(ShareOp::Describe { tp, start_offset: it.start_offset, lag: it.lag }));
-                let (invoked, completed, outcome) = (sent_at, self.now, Outcome::Ok);
+                let invoked = sent_at;
+                let completed = self.now;
+                let outcome = Outcome::Ok;
                 self.history.operations.push(Operation {
                     process: 0,
                     invoked,

@@ -72,7 +72,8 @@ impl Simulation {
     pub(super) fn record_share_response(&mut self, id: ConnectionId, body: &ResponseBody) {
         let is_share = matches!(body, ResponseBody::ShareFetch(_) | ResponseBody::ShareAcknowledge(_));
         let Some(mut sender) = is_share.then(|| self.share_requests.connections.remove(&id)).flatten() else { return };
-        let (mut codes, mut fetched) = (OrdMap::new(), Vec::new());
+        let mut codes = OrdMap::new();
+        let mut fetched = Vec::new();
         let code =
             match body {
                 ResponseBody::ShareFetch(response) => {
@@ -101,7 +102,8 @@ impl Simulation {
             self.share_requests.names.extend(topic.map(|topic| (topic.id, Arc::clone(&topic.name))));
             let ranges =
                 data.acquired_records.iter().map(|it| (it.first_offset..it.last_offset + 1, it.delivery_count));
-            let (member, tp) = (Arc::clone(&sender.member), self.share_requests.tp(key));
+            let member = Arc::clone(&sender.member);
+            let tp = self.share_requests.tp(key);
             let op = ShareOp::Acquire { member, tp, leader_epoch, ranges: ranges.collect() };
             self.record_share_op(&sender, Some(data.error_code), op);
         }

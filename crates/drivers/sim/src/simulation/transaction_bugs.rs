@@ -22,7 +22,8 @@ impl InjectedBug {
             (Self::LastStableOffsetIsHighWatermark, RequestBody::Fetch(request)) => request.isolation_level = 0,
             (Self::PendingOffsetsAreIgnored, RequestBody::OffsetFetch(request)) => request.require_stable = false,
             (Self::ZombieOffsetsAreAccepted, RequestBody::TxnOffsetCommit(request)) => {
-                (request.generation_id_or_member_epoch, request.member_id) = (-1, String::new());
+                request.generation_id_or_member_epoch = -1;
+                request.member_id = String::new();
             }
             _ => {}
         }
@@ -75,7 +76,8 @@ impl InjectedBug {
                 ..Default::default()
             };
             late.body = WriteTxnMarkersRequest { markers: vec![marker], ..Default::default() }.into();
-            (late.machine, late.version) = (machine, 1);
+            late.machine = machine;
+            late.version = 1;
         }
     }
 

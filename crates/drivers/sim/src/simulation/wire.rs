@@ -17,7 +17,8 @@ impl Simulation {
     /// Handles a request that has arrived from a client.
     pub(super) fn on_client_request(&mut self, client: usize, mut received: Received) {
         let Some(connection) = self.connections.get_mut(received.request.origin.connection) else { return };
-        let (machine, incarnation) = (connection.machine, connection.incarnation);
+        let machine = connection.machine;
+        let incarnation = connection.incarnation;
         if let RequestBody::Produce(body) = &received.request.body
             && body.acks == -1
         {
@@ -32,7 +33,8 @@ impl Simulation {
         if self.maybe_intercept(machine, &mut received) || self.maybe_delay(machine, &received.request) {
             return;
         }
-        let (id, server) = (received.request.origin.connection, Server { machine, incarnation });
+        let id = received.request.origin.connection;
+        let server = Server { machine, incarnation };
         self.record_share_request(client, id, server, &received.request.body);
         self.plan.bug.tamper_with_request(&mut received.request.body, &mut self.faults);
         if let Some(body) = self.plan.bug.early_response(&received.request.body) {
@@ -66,8 +68,8 @@ impl Simulation {
             self.record_share_response(id, &body);
         }
         let Some(connection) = self.connections.get_mut(id) else { return };
-        let (is_client, has_exited) =
-            (!matches!(connection.caller, Caller::Node(_)), connection.incarnation != incarnation);
+        let is_client = !matches!(connection.caller, Caller::Node(_));
+        let has_exited = connection.incarnation != incarnation;
         let machine = connection.machine;
         let acks_all = connection.acks_all_requests.remove(&correlation_id).unwrap_or_default();
         if is_client && self.plan.has_workload() {
@@ -105,7 +107,8 @@ impl Simulation {
                 if let Some(entry) = self.clients.get_mut(client) {
                     entry.server = server;
                     if let Some(&connection) = entry.opened.get(&id) {
-                        let (correlation, body) = (correlation_id, Box::new(body));
+                        let correlation = correlation_id;
+                        let body = Box::new(body);
                         return self.deliver(client, ClientEvent::Frame { connection, frame, correlation, body });
                     }
                 }
@@ -132,7 +135,9 @@ impl Simulation {
     }
 
     pub(super) fn with_client(&mut self, client: usize, action: impl FnOnce(&mut dyn Client, &mut ClientIo<'_>)) {
-        let (now, wall, is_writing_done) = (self.now, self.wall(), self.is_writing_done());
+        let now = self.now;
+        let wall = self.wall();
+        let is_writing_done = self.is_writing_done();
         let Some(entry) = self.clients.get_mut(client) else { return };
         let mut io = ClientIo {
             now,
@@ -151,7 +156,9 @@ impl Simulation {
             operations: &mut self.history.operations,
         };
         action(entry.client.as_mut(), &mut io);
-        let (sends, effects, wake_at) = (io.sends, io.effects, io.wake_at);
+        let sends = io.sends;
+        let effects = io.effects;
+        let wake_at = io.wake_at;
         if let Some(at) = wake_at.filter(|at| *at != entry.wake) {
             entry.wake = at;
             self.queue.push(at, ScheduledEvent::Wake { client, set: at });

@@ -145,7 +145,8 @@ fn pending_commits_survive_coordinator_restart() {
 #[test]
 fn no_extreme_setting_makes_a_client_overflow_or_spin() {
     for seed in 0..30 {
-        let (mut it, mut random) = (Cluster::new(2), Random::stream(seed, "settings"));
+        let mut it = Cluster::new(2);
+        let mut random = Random::stream(seed, "settings");
         let mut producer = ProducerConfig { client: it.config.clone(), ..Default::default() };
         let mut consumer = ConsumerConfig { client: it.config.clone(), group_id: "g".into(), ..Default::default() };
         for key in producer.entries().into_keys().chain(consumer.entries().into_keys()) {

@@ -91,7 +91,8 @@ fn latest_committed(it: &mut Cluster, broker: i32, replica_id: i32) -> (i16, i64
 
 #[test]
 fn read_committed_on_a_follower_skips_aborted_records_and_stops_at_the_last_stable_offset() {
-    let (leader, follower) = (1, 2);
+    let leader = 1;
+    let follower = 2;
     let mut it = Cluster::with_producer(1, "transactional.id=writer");
     it.join("client.rack=2 isolation.level=read_committed");
     it.join("client.rack=2 isolation.level=read_uncommitted group.id=other");
@@ -117,7 +118,8 @@ fn read_committed_on_a_follower_skips_aborted_records_and_stops_at_the_last_stab
 
     // As in Apache Kafka, only the leader lists offsets for a consumer. A debugging tool may ask a follower, and gets
     // the log end offset at either isolation level.
-    let (consumer, debugging_tool) = (-1, -2);
+    let consumer = -1;
+    let debugging_tool = -2;
     assert_eq!(latest_committed(&mut it, leader, consumer), (0, 9));
     assert_eq!(latest_committed(&mut it, follower, consumer), (ErrorCode::NotLeaderOrFollower.code(), -1));
     assert_eq!(latest_committed(&mut it, follower, debugging_tool), (0, 11));

@@ -37,7 +37,8 @@ impl Change for DeleteGroup {
     }
 
     async fn run(self, user: &User, mode: Mode) -> Result<Self::Output> {
-        let (admin, id) = (user.admin(), &self.group);
+        let admin = user.admin();
+        let id = &self.group;
         let group = groups::describe(admin, id).await?;
         groups::require_empty(id, &group)?;
         let offsets = groups::offsets(admin, id, group.group_type).await?;

@@ -50,7 +50,8 @@ impl GroupMonitor {
 
     /// Measures the groups and topics that `user` may describe, or only one of those groups.
     pub(super) async fn measure(self: &Arc<Self>, user: &User, only: Option<String>) -> Result<Listing<GroupLag>> {
-        let (this, sender) = (Arc::clone(self), user.clone());
+        let this = Arc::clone(self);
+        let sender = user.clone();
         // Measure in a separate task. Otherwise a client could bypass the rate limit by disconnecting, which would
         // cancel the measurement.
         let task = self.runtime.spawn(async move {

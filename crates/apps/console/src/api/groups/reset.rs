@@ -106,7 +106,8 @@ impl Change for ResetOffsets {
     }
 
     async fn run(self, user: &User, mode: Mode) -> Result<ResetPlan> {
-        let (admin, id) = (user.admin(), &self.group);
+        let admin = user.admin();
+        let id = &self.group;
         let group = describe(admin, id).await?;
         // A dry run works on an active group, so that users can preview the reset before they stop the consumers.
         if mode == Mode::Apply {
@@ -139,7 +140,8 @@ impl Change for ResetOffsets {
 
 impl ResetOffsets {
     async fn targets(&self, user: &User, offsets: &Offsets) -> Result<BTreeMap<TopicPartition, Located>> {
-        let (admin, position) = (user.admin(), self.to.position()?);
+        let admin = user.admin();
+        let position = self.to.position()?;
         let exact = if let ResetTarget::Offsets(offsets) = &self.to { Some(by_partition(offsets)) } else { None };
         let partitions: Vec<_> = match (&exact, &self.topic, self.partition) {
             (Some(exact), None, None) => exact.keys().cloned().collect(),
@@ -177,7 +179,8 @@ impl ResetTarget {
 impl From<Seek> for PartitionReset {
     fn from(seek: Seek) -> Self {
         let Seek { topic, partition, replayed_records, skipped_records, is_clamped, .. } = seek;
-        let (committed_offset, new_offset) = (seek.committed_offset.map(Int64), Int64(seek.new_offset));
+        let committed_offset = seek.committed_offset.map(Int64);
+        let new_offset = Int64(seek.new_offset);
         Self { topic, partition, committed_offset, new_offset, replayed_records, skipped_records, is_clamped }
     }
 }

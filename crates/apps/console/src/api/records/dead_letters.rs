@@ -136,7 +136,8 @@ async fn read(user: &User, group: String, all: bool, limit: usize) -> Result<Dea
 
 impl From<DeadLetter> for DeadLetterRow {
     fn from(letter: DeadLetter) -> Self {
-        let (key_text, value_text) = (letter.key_text(), letter.value_text());
+        let key_text = letter.key_text();
+        let value_text = letter.value_text();
         let DeadLetter { partition, offset, timestamp_ms, source, delivery_count, message, status, is_handled, .. } =
             letter;
         let source = source.map(|it| DeadLetterSource {

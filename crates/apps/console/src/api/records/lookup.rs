@@ -33,7 +33,8 @@ pub(super) async fn describe(user: User, query: RecordQuery) -> Result<RecordVie
 }
 
 pub(super) async fn download(user: User, query: RecordQuery) -> Result<Response> {
-    let (end, work) = (query.offset.0.saturating_add(1), async |mut scan| first(&mut scan).await);
+    let end = query.offset.0.saturating_add(1);
+    let work = async |mut scan| first(&mut scan).await;
     let found = user.api.scans.spawn(&user, query.up_to(end), work).await?.join().await?;
     let value = found.record.value.ok_or_else(|| ApiError::new(Code::NotFound, "the record is a tombstone"))?;
     // Serve the value as a download, so that a browser never renders it as a page of this origin.

@@ -103,14 +103,16 @@ impl Change for ProduceRecord {
         if self.key.is_none() && self.value.is_none() {
             return Err(ApiError::invalid("a tombstone needs a key"));
         }
-        let (topic, partition) = (topics::find(user, &self.topic).await?, self.partition.map(PartitionId::new));
+        let topic = topics::find(user, &self.topic).await?;
+        let partition = self.partition.map(PartitionId::new);
         if let Some(unknown) = partition.filter(|id| topic.partition(*id).is_none()) {
             return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.topic)));
         }
         let formats = self.header_formats.clone().unwrap_or_default();
         let headers = self.headers.iter().map(|text| formats.encode(text).map_err(ApiError::invalid));
         let headers = headers.collect::<Result<Vec<_>>>()?;
-        let (key, value) = (self.encode(user, Field::Key).await?, self.encode(user, Field::Value).await?);
+        let key = self.encode(user, Field::Key).await?;
+        let value = self.encode(user, Field::Value).await?;
         if mode == Mode::DryRun {
             return Ok(Produced::default());
         }
@@ -129,7 +131,9 @@ impl ProduceRecord {
             Field::Key => (&self.key, &self.key_format, self.encode_key, &self.key_schema, &self.key_message),
             Field::Value => (&self.value, &self.value_format, self.encode_value, &self.schema, &self.message),
         };
-        let (text, schema, message) = (text.as_deref(), schema.as_deref(), message.as_deref());
+        let text = text.as_deref();
+        let schema = schema.as_deref();
+        let message = message.as_deref();
         Input { text, format: format.as_ref(), has_schema, schema, message }
     }
 
@@ -149,7 +153,8 @@ impl ProduceRecord {
     }
 
     async fn encode(&self, user: &User, field: Field) -> Result<Option<Vec<u8>>> {
-        let (Input { text, format, has_schema, schema, message }, name) = (self.input(field), field.name());
+        let Input { text, format, has_schema, schema, message } = self.input(field);
+        let name = field.name();
         let has_conflict = if has_schema { format.is_some() } else { schema.or(message).is_some() };
         if has_conflict {
             let message = format!("the {name} needs either a format, or encode_{name} with its schema and message");

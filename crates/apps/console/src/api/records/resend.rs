@@ -114,7 +114,9 @@ impl ResendRecords {
 
     /// Waits for the outcome of every record that the producer has accepted, so that an error can count them.
     async fn send(&self, producer: &Producer, records: &[ConsumerRecord]) -> Result<()> {
-        let (mut deliveries, mut failure, mut sent) = (Vec::new(), None, 0);
+        let mut deliveries = Vec::new();
+        let mut failure = None;
+        let mut sent = 0;
         for stored in records {
             let record = Record {
                 partition: self.keep_partitions.then_some(stored.partition.partition),
@@ -170,7 +172,8 @@ impl ResendRecords {
 
 /// Returns all matches. Fails unless the scan covers all its offsets within the limits.
 async fn collect(mut scan: Scan) -> Result<(Vec<ConsumerRecord>, Doubts)> {
-    let (mut records, mut size_bytes) = (Vec::new(), 0);
+    let mut records = Vec::new();
+    let mut size_bytes = 0;
     let search = async {
         while !scan.is_finished() {
             let Step::Match(found) = scan.step().await? else { continue };

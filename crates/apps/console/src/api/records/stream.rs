@@ -83,7 +83,9 @@ enum ScanEnd {
 }
 
 pub(super) async fn scan(user: User, request: ScanRequest) -> Result<Response> {
-    let (mode, limit, columns) = (request.mode, request.limit()?, request.columns()?);
+    let mode = request.mode;
+    let limit = request.limit()?;
+    let columns = request.columns()?;
     let (sender, mut receiver) = mpsc::channel(1);
     let reader = user.clone();
     let work = move |scan| Streamer::new(reader, scan, mode, limit, columns, sender).run();
@@ -166,7 +168,8 @@ impl Streamer {
             self.send(None).await?;
             sleep_until(started + TAIL_INTERVAL).await;
             self.scan.follow().await?;
-            (self.round, self.sent_at) = (self.round + 1, Instant::now());
+            self.round = self.round + 1;
+            self.sent_at = Instant::now();
         }
         Ok(ScanEnd::TimeLimit)
     }
@@ -215,12 +218,14 @@ impl Streamer {
         };
         if let Err(error) = self.user.check_again() {
             // Withhold the records. The last update still reports the error.
-            (self.records, self.lines) = (Vec::new(), Vec::new());
+            self.records = Vec::new();
+            self.lines = Vec::new();
             if self.error.is_none() {
                 return Err(error);
             }
         }
-        let (coverage, doubts) = (self.scan.coverage(), self.scan.doubts());
+        let coverage = self.scan.coverage();
+        let doubts = self.scan.doubts();
         let failure =
             |it: &Coverage| Some(PartitionFailure { partition: it.partition, reason: it.error.as_ref()?.to_string() });
         let unfinished = coverage.iter().filter(|it| !it.remaining.is_empty());
@@ -245,7 +250,8 @@ impl Streamer {
         };
         let mut line = serde_json::to_vec(&update).expect("all keys are strings");
         line.push(b'\n');
-        (self.sent_at, self.sent_bytes) = (Instant::now(), self.sent_bytes + line.len());
+        self.sent_at = Instant::now();
+        self.sent_bytes = self.sent_bytes + line.len();
         slot.send(line);
         Ok(())
     }

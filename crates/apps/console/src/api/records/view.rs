@@ -69,7 +69,8 @@ struct Payload {
 
 impl RecordView {
     pub(super) async fn new(Match { record, transaction }: &Match, scan: &mut Scan, detail: Detail<'_>) -> Self {
-        let (decoded, formats) = (scan.decode(record).await, &scan.formats().headers);
+        let decoded = scan.decode(record).await;
+        let formats = &scan.formats().headers;
         let (limit_bytes, header_count, columns) = match detail {
             Detail::Preview(columns) => (PREVIEW_BYTES, 0, columns),
             Detail::Full => (FULL_BYTES, HEADERS_MAX, &[][..]),
@@ -112,7 +113,8 @@ impl Payload {
         // The hex dump that the page makes of hexadecimal text is about twice as long.
         let limit_bytes = if syntax == Syntax::Hex { limit_bytes / 2 } else { limit_bytes };
         let shown = (0..=limit_bytes.min(text.len())).rev().find_map(|end| text.get(..end)).unwrap_or_default();
-        let (is_truncated, format) = (shown.len() < text.len(), label.into_owned());
+        let is_truncated = shown.len() < text.len();
+        let format = label.into_owned();
         Self { size_bytes, text: shown.to_owned(), syntax, format, is_guess, is_truncated, decode_error: None }
     }
 }

@@ -6,7 +6,8 @@ use crate::recording::Recording;
 
 impl Recording {
     pub(super) fn transaction_cause(&self, event: &Event) -> Option<Seq> {
-        let (subject, node) = (event.subject(), &event.node);
+        let subject = event.subject();
+        let node = &event.node;
         let owner = |id: &str| self.state.transaction(id).map(|it| &it.owner);
         let terminated = |id| self.latest_command(id, |it| matches!(it, Command::Abort { .. }));
         match &event.detail {
@@ -40,7 +41,8 @@ impl Recording {
     }
 
     pub(super) fn schema_cause(&self, event: &Event) -> Option<Seq> {
-        let (registry, node) = (&Id::Registry, &event.node);
+        let registry = &Id::Registry;
+        let node = &event.node;
         match &event.detail {
             RegistryLeaderMoved { to } => self.leader_change_cause(self.state.registry.as_ref()?.leader, *to),
             RegistryReloaded {} => self.latest(registry, is!(RegistryLeaderMoved)),

@@ -12,7 +12,8 @@ use crate::simulation::context::Context;
 impl ConsumerApp {
     pub(super) fn receive(&mut self, records: &[ConsumerRecord], cx: &mut Context<'_>) {
         let Some(first) = records.first() else { return };
-        let (recs, part) = (self.member.record_poll(records, cx), part_of(&first.partition));
+        let recs = self.member.record_poll(records, cx);
+        let part = part_of(&first.partition);
         self.unprocessed.extend(records.iter().zip(&recs).map(|(record, rec)| Polled {
             part: part.clone(),
             offset: record.offset.get(),
@@ -92,7 +93,8 @@ impl ConsumerApp {
     pub(super) fn record_advances(&self, cx: &mut Context<'_>) -> bool {
         let mut has_advanced = false;
         for position in self.consumer.positions() {
-            let (part, next) = (part_of(&position.partition), position.offset.get());
+            let part = part_of(&position.partition);
+            let next = position.offset.get();
             let known = cx.recording.state().group(&self.member.group).and_then(|it| it.offset(part.partition));
             if known.is_some_and(|at| {
                 at.owner.as_ref() == Some(&self.member.name) && at.position.is_some_and(|at| at < next)

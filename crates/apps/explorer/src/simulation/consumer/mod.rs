@@ -137,7 +137,8 @@ impl ConsumerApp {
     }
 
     pub(super) fn commit(&mut self, cx: &mut Context<'_>) {
-        (self.must_commit, self.commit_due_us) = (false, None);
+        self.must_commit = false;
+        self.commit_due_us = None;
         if self.transaction_state().is_some() {
             self.commit_transaction(cx);
         } else if self.has_failed {
@@ -215,7 +216,8 @@ impl ConsumerApp {
         } else if self.member.after_stop.is_some() {
             self.close(cx.now);
         } else {
-            let (capacity, wants) = (self.capacity(now), self.consumer.wants_poll());
+            let capacity = self.capacity(now);
+            let wants = self.consumer.wants_poll();
             if self.is_polling && !wants.rebalance && !(wants.records && capacity > 0) {
                 // The poll is still blocked, but check whether a commit is needed: a fetch that returns only
                 // transaction markers moves the position without ending the poll.

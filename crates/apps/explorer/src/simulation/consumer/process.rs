@@ -17,7 +17,8 @@ impl ConsumerApp {
     /// Deserializes the first unprocessed record. Returns whether the record is ready to be processed. The result is
     /// false while the deserializer waits for the registry.
     pub(super) fn deserialize(&mut self, cx: &mut Context<'_>) -> bool {
-        let (node, now) = (self.id(), cx.now.mono_us);
+        let node = self.id();
+        let now = cx.now.mono_us;
         let Some((record, reader)) = self.unprocessed.front_mut().zip(self.schema) else { return true };
         let Some(value) = &record.value else { return true };
         if record.deserialized.is_none() && now >= self.registry_retry_us {
@@ -56,7 +57,9 @@ impl ConsumerApp {
     fn reject(&mut self, record: Polled, error: &SerdeError, cx: &mut Context<'_>) {
         let settings = cx.recording.state().group(&self.member.group).map(|it| (it.on_error, it.dead_letters.clone()));
         let (policy, dead_letters) = settings.unwrap_or_default();
-        let ((group, member), part, rec) = (self.member.names(), record.part.clone(), record.rec);
+        let (group, member) = self.member.names();
+        let part = record.part.clone();
+        let rec = record.rec;
         let detail = Detail::Poisoned { group, member, part, offset: record.offset, reason: error.to_string(), policy };
         cx.recording.record_about(self.id(), &[rec], detail);
         match (policy, dead_letters) {
@@ -80,7 +83,8 @@ impl ConsumerApp {
     }
 
     fn write(&mut self, input: Rec, record: Outgoing, cx: &mut Context<'_>) {
-        let (key, provenance) = (cx.recording.key_of(input), Provenance::Input(input));
+        let key = cx.recording.key_of(input);
+        let provenance = Provenance::Input(input);
         if let Some(writer) = &mut self.writer {
             writer.send(Outgoing { key, provenance, ..record }, &mut self.registry, cx);
         }

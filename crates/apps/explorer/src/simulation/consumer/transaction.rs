@@ -74,7 +74,9 @@ impl ConsumerApp {
                 }
                 TransactionEvent::Aborted => self.rewind(cx.now),
                 TransactionEvent::AbortRequired(error) | TransactionEvent::Fatal(error) => {
-                    let (group, member, code) = (self.member.group.clone(), self.member.name.clone(), error.name());
+                    let group = self.member.group.clone();
+                    let member = self.member.name.clone();
+                    let code = error.name();
                     let is_fatal = matches!(event, TransactionEvent::Fatal(_));
                     cx.recording.record(self.id(), Detail::TxnFailed { group, member, code, is_fatal });
                     if is_fatal { self.fail() } else { self.abort(cx.now) }
@@ -92,7 +94,8 @@ impl ConsumerApp {
 
     fn rewind(&mut self, now: Now) {
         self.unprocessed.clear();
-        (self.must_commit, self.commit_due_us) = (false, None);
+        self.must_commit = false;
+        self.commit_due_us = None;
         // Clear the writer's failure. An abort fails all buffered records, so the failure is expected.
         self.writer.iter_mut().for_each(|writer| _ = writer.take_failure());
         for (partition, offset) in &self.uncommitted_from {

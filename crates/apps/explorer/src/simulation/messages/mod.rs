@@ -174,7 +174,8 @@ impl Simulation {
     }
 
     fn break_connection(&mut self, message: Message, connection: ConnectionId, by: Author) {
-        let (Message { from, to, api, is_response, recs, .. }, now) = (message, self.now());
+        let Message { from, to, api, is_response, recs, .. } = message;
+        let now = self.now();
         self.recording.record_about(from.clone(), &recs, Detail::MessageDropped { from, to, api, is_response, by });
         self.sim.break_connection(connection);
         for lost in self.messages.entries.iter_mut().filter(|it| it.connection == connection && it.is_in_flight(now)) {

@@ -87,7 +87,8 @@ impl RegistryClient {
                 Call::Configure(_) => unreachable!("only the admin client configures the registry"),
             };
             cx.recording.record(node.clone(), Detail::SchemaRequested { subject, schema, id });
-            (self.call, self.is_sent) = (Some(wanted), false);
+            self.call = Some(wanted);
+            self.is_sent = false;
         }
         Poll::Pending
     }

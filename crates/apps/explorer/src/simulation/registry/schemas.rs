@@ -90,7 +90,8 @@ impl OrderSchema {
     }
 
     fn fields(self) -> Value {
-        let (id, amount) = (json!({ "name": "id", "type": "string" }), json!({ "name": "amount", "type": "int" }));
+        let id = json!({ "name": "id", "type": "string" });
+        let amount = json!({ "name": "amount", "type": "int" });
         match self {
             Self::Base => json!([id, amount]),
             Self::OptionalField => {

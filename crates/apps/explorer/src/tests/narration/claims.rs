@@ -41,7 +41,8 @@ const CLAIMS: &[(&str, Check)] = &[
 pub(super) fn check(text: &str, state: &State) -> Vec<(&'static str, bool)> {
     let (shape, numbers) = normalize(text);
     let occurrences = CLAIMS.iter().flat_map(|&(pattern, holds)| {
-        let (shape, numbers) = (&shape, &numbers);
+        let shape = &shape;
+        let numbers = &numbers;
         shape
             .match_indices(pattern)
             .map(move |(at, _)| (pattern, holds(state, &numbers[shape[..at].matches('#').count()..])))
@@ -52,7 +53,8 @@ pub(super) fn check(text: &str, state: &State) -> Vec<(&'static str, bool)> {
 /// Converts text to lower case and replaces each number, in digits or spelled out, with `#`.
 fn normalize(text: &str) -> (String, Vec<i64>) {
     const SPELLED: [&str; 7] = ["zero", "one", "two", "three", "four", "five", "six"];
-    let (text, mut numbers) = (text.to_lowercase(), Vec::new());
+    let text = text.to_lowercase();
+    let mut numbers = Vec::new();
     let characters: Vec<char> = text.chars().collect();
     let tokens = characters
         .chunk_by(|a, b| (a.is_ascii_digit() && b.is_ascii_digit()) || (a.is_alphabetic() && b.is_alphabetic()));

@@ -174,7 +174,9 @@ mod tests {
 
     #[test]
     fn only_listed_partitions_have_a_throttle() {
-        let (lists, listed, other) = (lists("0:1", "0:2"), moved(0, &[1], &[2]), moved(1, &[1], &[2]));
+        let lists = lists("0:1", "0:2");
+        let listed = moved(0, &[1], &[2]);
+        let other = moved(1, &[1], &[2]);
         assert_eq!(lists.throttled_brokers(&listed), [(Side::Leader, 1), (Side::Follower, 2)]);
         assert!(lists.throttled_brokers(&other).is_empty());
         assert!(lists.has_temporary_throttle(&listed) && !lists.has_temporary_throttle(&other));

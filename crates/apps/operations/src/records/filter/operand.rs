@@ -13,7 +13,8 @@ pub(super) fn number(text: &str) -> Option<f64> {
 
 /// Compares two numbers exactly. Adjacent 64-bit ids, and long decimals, can round to the same double.
 pub(super) fn compare_numbers(left: &str, right: &str) -> Option<Ordering> {
-    let (first, second) = (number(left)?, number(right)?);
+    let first = number(left)?;
+    let second = number(right)?;
     Some(first.partial_cmp(&second)?.then_with(|| {
         let order = magnitude(left).cmp(&magnitude(right));
         if first < 0.0 { order.reverse() } else { order }

@@ -164,7 +164,8 @@ impl<'a> Parser<'a> {
     }
 
     fn subject(&mut self) -> Result<Subject, String> {
-        let (root, mut path) = (self.word(ends_name), Vec::new());
+        let root = self.word(ends_name);
+        let mut path = Vec::new();
         while ROOTS.contains(&root) && self.accept(".") {
             path.push(match self.string()? {
                 Some(name) => name,

@@ -52,7 +52,9 @@ impl<'de> Visitor<'de> for Child<'_> {
     }
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut elements: A) -> Result<Self::Value, A::Error> {
-        let (wanted, mut index, mut found) = (self.0.parse(), 0_usize, None);
+        let wanted = self.0.parse();
+        let mut index = 0_usize;
+        let mut found = None;
         while let Some(element) = elements.next_element()? {
             if wanted == Ok(index) {
                 found = Some(element);

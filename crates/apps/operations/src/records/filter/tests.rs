@@ -80,7 +80,8 @@ fn case_can_be_ignored_in_text_but_not_in_names() {
 
 #[test]
 fn a_filter_that_cannot_be_decided_or_names_an_absent_field_raises_doubts() {
-    let (order, failed) = (ORDER.as_bytes(), Decoded { key: Ok(None), value: Err(unexpected_response()) });
+    let order = ORDER.as_bytes();
+    let failed = Decoded { key: Ok(None), value: Err(unexpected_response()) };
     let cases: [(_, &[u8], _, _, _, &[&str]); 13] = [
         ("value.total > 1", order, &Decoded::default(), true, 0, &[]),
         ("key = a and value.totl > 1", order, &Decoded::default(), false, 0, &["value.totl"]),

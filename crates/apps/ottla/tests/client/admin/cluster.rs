@@ -19,7 +19,8 @@ fn wait_for_findings(cluster: &Cluster, expected: &[&str], code: i32) {
 #[test]
 fn info_and_quorum_agree_on_the_controller() {
     let cluster = Cluster::with_three_brokers();
-    let (info, quorum) = (cluster.items("cluster info")[0].take(), cluster.items("cluster quorum")[0].take());
+    let info = cluster.items("cluster info")[0].take();
+    let quorum = cluster.items("cluster quorum")[0].take();
     assert_eq!(info["brokers"], column(&cluster.items("broker list"), "id"));
     assert!(info["features"]["metadata.version"].is_number(), "{info}");
     let leader = quorum["replicas"].as_array().unwrap().iter().find(|it| it["role"] == "leader").unwrap();
@@ -29,8 +30,8 @@ fn info_and_quorum_agree_on_the_controller() {
 #[tokio::test]
 async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     let cluster = Cluster::exclusive();
-    let (single, replicated) =
-        (cluster.topic_with("-p 3 -r 1"), cluster.topic_with("-p 3 -r 3 -c min.insync.replicas=3"));
+    let single = cluster.topic_with("-p 3 -r 1");
+    let replicated = cluster.topic_with("-p 3 -r 3 -c min.insync.replicas=3");
     cluster.run(&format!("group seek billing --to 0 -t {single} --create --yes")).success();
     wait_for_findings(&cluster, &[], 0);
     let leaders = cluster.partitions(&replicated, "leader");

@@ -46,7 +46,9 @@ fn a_config_is_set_explained_and_restored() {
 
 #[test]
 fn destructive_changes_show_their_impact_and_ask() {
-    let (cluster, behind, current) = (Cluster::start(), unique("behind"), unique("current"));
+    let cluster = Cluster::start();
+    let behind = unique("behind");
+    let current = unique("current");
     let topic = cluster.create_topic(1);
     let old = format!("{{\"value\": \"a\", \"timestamp\": {}}}\n", ottla_operations::now_ms() - 7_200_000);
     cluster.ottla_with_input(&["produce", &topic, "--json"], old.repeat(3)).success();

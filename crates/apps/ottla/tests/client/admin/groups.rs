@@ -15,7 +15,8 @@ fn describe(cluster: &Cluster, group: &str) -> Value {
 
 #[tokio::test]
 async fn seek_moves_the_offsets_and_lag_follows() {
-    let (cluster, group) = (Cluster::with_three_brokers(), unique("billing"));
+    let cluster = Cluster::with_three_brokers();
+    let group = unique("billing");
     let topic = cluster.topic_with("-p 2 -r 3 -c retention.ms=-1");
     cluster.append(&topic, 0, [1000, 2000, 3000]).await;
     cluster.append(&topic, 1, [1000]).await;
@@ -80,7 +81,8 @@ async fn active_group_of_either_protocol_can_be_described_but_not_reset_or_delet
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn the_member_with_the_active_task_owns_a_partition_of_a_streams_group() {
-    let (cluster, group) = (Cluster::start(), unique("streams"));
+    let cluster = Cluster::start();
+    let group = unique("streams");
     let topic = cluster.topic_with("-p 1 -c retention.ms=-1");
     cluster.append(&topic, 0, [1000]).await;
     cluster.run(&format!("config set --group {group} streams.initial.rebalance.delay.ms=0")).success();
@@ -112,7 +114,8 @@ async fn the_member_with_the_active_task_owns_a_partition_of_a_streams_group() {
 
 #[tokio::test]
 async fn watched_lag_follows_new_records() {
-    let (cluster, group) = (Cluster::start(), unique("billing"));
+    let cluster = Cluster::start();
+    let group = unique("billing");
     let topic = cluster.topic_with("-p 1 -c retention.ms=-1");
     cluster.run(&format!("group seek {group} --to 0 -t {topic} --create --yes")).success();
     let mut watch = cluster.spawn(&["group", "lag", &group, "--watch=50ms", "-o", "ndjson"]);

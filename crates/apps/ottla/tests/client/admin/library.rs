@@ -37,7 +37,8 @@ async fn calls_have_the_same_results_in_old_and_new_versions() {
 }
 
 async fn exercise(admin: Admin) {
-    let (topic, groups) = (unique("topic"), ["a", "b", "missing"].map(unique));
+    let topic = unique("topic");
+    let groups = ["a", "b", "missing"].map(unique);
     let code = |error: &ottla_client::Error| error.code().unwrap();
     assert_eq!(code(&admin.describe_topic(&topic).await.unwrap_err()), ErrorCode::UnknownTopicOrPartition);
     // This would fail if describing the topic had created it.

@@ -65,7 +65,8 @@ fn mutate(body: &mut [u8], mut seed: u64) {
         let at = below(body.len());
         body[at] ^= 1_u8 << below(8);
     } else {
-        let (at, value) = (starts[below(starts.len())], [-1, 0, i64::MIN, i64::MAX][below(4)]);
+        let at = starts[below(starts.len())];
+        let value = [-1, 0, i64::MIN, i64::MAX][below(4)];
         // Truncating an extreme value to its first `width` bytes gives the same extreme of the narrower integer type.
         body[at..at + width].copy_from_slice(&value.to_be_bytes()[..width]);
     }

@@ -17,10 +17,11 @@ fn sorted(values: &Value) -> Vec<i64> {
 #[tokio::test]
 async fn partitions_are_moved_and_balanced_with_their_records() {
     let cluster = Cluster::with_three_brokers();
-    let (topic, brokers) =
-        (cluster.topic_with("-p 3 -r 1 -c retention.ms=-1"), sorted(&column(&cluster.items("broker list"), "id")));
+    let topic = cluster.topic_with("-p 3 -r 1 -c retention.ms=-1");
+    let brokers = sorted(&column(&cluster.items("broker list"), "id"));
     cluster.append(&topic, 0, [1000, 2000]).await;
-    let (a, b) = (brokers[0], brokers[1]);
+    let a = brokers[0];
+    let b = brokers[1];
     cluster.run(&format!("partition move {topic} -p 0 --to {a},99 --yes")).failure(3);
     cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b}")).failure(11);
     cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b} --yes")).success();
@@ -39,7 +40,8 @@ async fn partitions_are_moved_and_balanced_with_their_records() {
 #[test]
 fn exclusive_dead_broker_is_drained() {
     let cluster = Cluster::exclusive_and_empty();
-    let (topic, full) = (cluster.topic_with("-p 3 -r 2"), cluster.topic_with("-p 1 -r 3"));
+    let topic = cluster.topic_with("-p 3 -r 2");
+    let full = cluster.topic_with("-p 1 -r 3");
     assert!(cluster.run("broker drain 3 --yes").failure(8).contains(&full));
     cluster.run(&format!("topic delete {full} --yes")).success();
     cluster.kill(3);
@@ -111,7 +113,9 @@ async fn throttles(cluster: &Cluster, admin: &Admin, resource: ConfigResource) -
 #[tokio::test]
 async fn throttled_move_is_held_back_until_its_rate_is_raised() {
     let cluster = Cluster::own(3);
-    let (slow, other, admin) = (large_topic(&cluster).await, large_topic(&cluster).await, cluster.admin_client().await);
+    let slow = large_topic(&cluster).await;
+    let other = large_topic(&cluster).await;
+    let admin = cluster.admin_client().await;
     let of_topic = async |topic: &str| throttles(&cluster, &admin, ConfigResource::Topic(topic.to_owned())).await;
     let of_broker = async |id| throttles(&cluster, &admin, ConfigResource::Broker(NodeId::new(id))).await;
     let plan = &cluster.items(&format!("partition move {slow} -p 0 --to 2 --throttle 100 --no-wait --yes"))[0];

@@ -18,7 +18,9 @@ struct Queue {
 impl Queue {
     /// Creates a queue of jobs that each have the header `trace`. Its dead-letter topic does not exist yet.
     fn new(cluster: Cluster, jobs: &str) -> Self {
-        let (group, topic, dead_letters) = (unique("workers"), cluster.topic_with("-p 1"), unique("dlq.jobs"));
+        let group = unique("workers");
+        let topic = cluster.topic_with("-p 1");
+        let dead_letters = unique("dlq.jobs");
         cluster.run(&format!("config set --group {group} errors.deadletterqueue.topic.name={dead_letters}")).success();
         cluster.run(&format!("produce {topic} -H trace=7 {jobs}")).success();
         cluster.run(&format!("group seek {group} --create --share --to @earliest -t {topic} --yes")).success();
@@ -79,7 +81,8 @@ async fn finish_next(worker: &mut ShareConsumer, outcome: AcknowledgeType) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn backlog_follows_acknowledgements_and_seeks() {
     let queue = Queue::new(Cluster::start(), "a b c");
-    let (cluster, group) = (&queue.cluster, &queue.group);
+    let cluster = &queue.cluster;
+    let group = &queue.group;
     assert_eq!(queue.await_verdict("no_members")["lag_records"], 3);
     let mut worker = queue.worker().await;
     let _held = worker.recv().await.unwrap();
@@ -132,7 +135,9 @@ async fn a_poison_record_is_diagnosed_and_comes_back_once_with_its_headers() {
 #[tokio::test]
 async fn a_redrive_skips_duplicate_foreign_and_lost_dead_letters() {
     let queue = Queue::new(Cluster::start(), "a b c d");
-    let (cluster, group, topic) = (&queue.cluster, &*queue.group, &*queue.topic);
+    let cluster = &queue.cluster;
+    let group = &*queue.group;
+    let topic = &*queue.topic;
     let foreign = cluster.topic_with("-p 1");
     queue.create_dead_letter_topic();
     cluster.run(&format!("topic trim {topic} --before 2 --yes")).success();
@@ -166,7 +171,9 @@ async fn a_redrive_skips_duplicate_foreign_and_lost_dead_letters() {
 #[tokio::test]
 async fn a_redrive_stops_at_a_record_that_it_cannot_send() {
     let queue = Queue::new(Cluster::start(), "a");
-    let (cluster, group, topic) = (&queue.cluster, &*queue.group, &*queue.topic);
+    let cluster = &queue.cluster;
+    let group = &*queue.group;
+    let topic = &*queue.topic;
     queue.create_dead_letter_topic();
     cluster.run(&format!("produce {topic} {} c", "b".repeat(20_000))).success();
     for offset in ["0", "1", "2"] {
@@ -186,7 +193,9 @@ async fn a_redrive_stops_at_a_record_that_it_cannot_send() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_redrive_tells_the_records_of_a_re_created_topic_apart() {
     let queue = Queue::new(Cluster::own(1), "old");
-    let (cluster, group, topic) = (&queue.cluster, &queue.group, &queue.topic);
+    let cluster = &queue.cluster;
+    let group = &queue.group;
+    let topic = &queue.topic;
     queue.create_dead_letter_topic();
     let reject_next = async || {
         let mut worker = queue.worker().await;

@@ -7,7 +7,8 @@ use crate::testkit::Cluster;
 
 #[test]
 fn a_topic_is_created_grown_and_deleted() {
-    let (cluster, topic) = (Cluster::with_three_brokers(), unique("orders"));
+    let cluster = Cluster::with_three_brokers();
+    let topic = unique("orders");
     let exists = || cluster.run("topic list -o name").success().lines().any(|name| name == topic);
     let create = format!("topic create {topic} -p 2 -r 3 -c retention.ms=2h");
     cluster.run(&format!("{create} --dry-run")).success();

@@ -12,7 +12,9 @@ use crate::testkit::{Cluster, eventually, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
-    let (cluster, id, group) = (Cluster::with_three_brokers(), unique("checkout"), unique("billing"));
+    let cluster = Cluster::with_three_brokers();
+    let id = unique("checkout");
+    let group = unique("billing");
     let topic = cluster.topic_with("-p 1 -r 3");
     cluster.run(&format!("group seek {group} --to 0 -t {topic} --create --yes")).success();
     let producer = Producer::builder(cluster.bootstrap()).transactional_id(&id).connect().await.unwrap();

@@ -173,7 +173,8 @@ fn create_resources(admin: &mut Client, name: &str, cluster_id: &str, dir: &Temp
         panic!("no Metadata response")
     };
     let topic_id = metadata.topics.iter().find(|topic| topic.name.as_deref() == Some(name)).unwrap().topic_id;
-    let (topic, group) = (name.to_owned(), name.to_owned());
+    let topic = name.to_owned();
+    let group = name.to_owned();
     Resources { cluster_id: cluster_id.to_owned(), topic, topic_id, group, log_dir: dir.join("1"), producer: None }
 }
 

@@ -77,7 +77,8 @@ impl Sample {
     }
 
     fn write_value(&self, w: &mut Writer, message: &MessageSchema, at: (usize, &FieldSchema), kind: &FieldType) {
-        let (parent, field) = (message.structs[at.0].name, at.1);
+        let parent = message.structs[at.0].name;
+        let field = at.1;
         let flexible = self.has(message.flexible) && !field.is_never_flexible;
         let is_null = self.has(field.nullable) && (self.names == Names::Empty || self.is_omitted(field.name));
         let number = self.number(field.name);

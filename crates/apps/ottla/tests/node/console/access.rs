@@ -75,7 +75,8 @@ fn oversized_body_is_not_parsed() {
 #[test]
 fn changes_are_confirmed_and_audited() {
     let node = Node::start_empty(&[]);
-    let (console, topic) = (Console(node.http), json!({ "name": "a" }));
+    let console = Console(node.http);
+    let topic = json!({ "name": "a" });
     console.post("topics/create?dry_run=true", &topic);
     assert_eq!(console.rejection("topics/create?dryrun=true", &topic), "invalid");
     console.post("topics/create", &topic);

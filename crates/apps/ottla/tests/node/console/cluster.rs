@@ -34,7 +34,8 @@ fn assert_waits(node: &Node, line: &str, cause: &str) {
 fn killed_broker_and_its_partitions_are_named() {
     let dir = TempDir::new("console");
     let first = start_first_node(&dir);
-    let (second, console) = (join(&first, &dir, "2"), Console(first.http));
+    let second = join(&first, &dir, "2");
+    let console = Console(first.http);
     create_topic(&mut Client::connect(first.kafka), "shared", &[1, 2]);
     create_topic(&mut Client::connect(first.kafka), "single", &[2]);
     Console(second.http).until("overview", |it| it["status"] == "ok" && it["topics"] == 2);
@@ -92,7 +93,8 @@ fn commands_give_up_on_an_offline_coordinator() {
 
 #[test]
 fn slow_broker_is_named_and_groups_show_their_last_measurement() {
-    let (dir, advertised) = (TempDir::new("console"), format!("127.0.0.1:{}", free_port()));
+    let dir = TempDir::new("console");
+    let advertised = format!("127.0.0.1:{}", free_port());
     let first = start_first_node(&dir);
     let second = join_as(&[&format!("--set=advertised.listeners=PLAINTEXT://{advertised}")], &first, &dir, "2");
     proxy::start(&advertised, &second.kafka.to_string(), |_, _| std::thread::sleep(Duration::from_millis(300)));
@@ -108,7 +110,8 @@ fn frozen_broker_is_named_and_does_not_hide_the_others() {
     // The long session keeps the cluster from fencing the broker, so a report that waits for a failover fails.
     let session = ["--set=broker.session.timeout.ms=600000"];
     let first = Node::start_on(&dir.join("1"), &[&session[..], &["--controller-port", "0"]].concat());
-    let (second, console) = (join_as(&session, &first, &dir, "2"), Console(first.http));
+    let second = join_as(&session, &first, &dir, "2");
+    let console = Console(first.http);
     create_topic(&mut Client::connect(first.kafka), "shared", &[2, 1]);
     console.until("overview", |it| it["status"] == "ok" && it["brokers"][1]["state"] == "up" && it["topics"] == 1);
     create_topic(&mut Client::connect(first.kafka), "_schemas", &[2]);
@@ -173,7 +176,8 @@ fn lost_controller_does_not_make_a_live_broker_look_unreachable() {
     let console = Console(second.http);
     console.until("topic?name=shared", |it| it["offsets"] == 0);
     first.kill();
-    let (cause, retention) = ("no active controller responds", "config set --topic shared retention.ms=1 --dry-run");
+    let cause = "no active controller responds";
+    let retention = "config set --topic shared retention.ms=1 --dry-run";
     std::thread::scope(|scope| {
         scope.spawn(|| assert!(assert_gives_up(&second, retention, cause).contains("retention.ms")));
         scope.spawn(|| assert_gives_up(&second, "topic create a --dry-run", cause));
@@ -230,7 +234,8 @@ fn every_process_shows_the_denials_and_rebalances_of_the_others() {
 fn replica_that_is_being_added_does_not_make_a_partition_under_replicated() {
     let dir = TempDir::new("console");
     let first = start_first_node(&dir);
-    let (mut client, console) = (Client::connect(first.kafka), Console(first.http));
+    let mut client = Client::connect(first.kafka);
+    let console = Console(first.http);
     create_topic(&mut client, "moving", &[1]);
     join(&first, &dir, "2").stop();
     let partitions = vec![ReassignablePartition { replicas: Some(vec![2]), ..Default::default() }];

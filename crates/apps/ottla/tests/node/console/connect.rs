@@ -14,7 +14,8 @@ const STATUS: &str = r#"{"a/b": {"status": {"name": "a/b", "type": "sink",
 
 #[test]
 fn connectors_are_listed_and_controlled_through_the_worker() {
-    let (worker, (sender, requests)) = (TcpListener::bind("127.0.0.1:0").unwrap(), mpsc::channel());
+    let worker = TcpListener::bind("127.0.0.1:0").unwrap();
+    let (sender, requests) = mpsc::channel();
     let address = worker.local_addr().unwrap();
     std::thread::spawn(move || {
         for mut stream in worker.incoming().map(Result::unwrap) {

@@ -103,7 +103,8 @@ fn node_survives_random_bodies_for_every_api_and_version() {
     let chunk_len = frames.len().div_ceil(8);
     std::thread::scope(|scope| {
         for chunk in frames.chunks(chunk_len) {
-            let (probe, address) = (&probe, harness.node.kafka);
+            let probe = &probe;
+            let address = harness.node.kafka;
             scope.spawn(move || chunk.iter().for_each(|frame| assert_responds_or_closes(address, frame, probe)));
         }
     });

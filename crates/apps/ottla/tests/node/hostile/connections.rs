@@ -44,7 +44,8 @@ fn node_survives_thousands_of_idle_slow_and_half_closed_connections() {
 #[test]
 fn idle_timeout_and_per_ip_limit_are_enforced() {
     let harness = Harness::start(&["--set", "connections.max.idle.ms=1500", "--set", "max.connections.per.ip=3"]);
-    let (first, second) = (Client::connect(harness.node.kafka), Client::connect(harness.node.kafka));
+    let first = Client::connect(harness.node.kafka);
+    let second = Client::connect(harness.node.kafka);
     // These two connections and the harness's own healthy client use up the limit of three.
     assert_eq!(Client::connect(harness.node.kafka).wait_for_close(), 0);
     assert!(harness.node.lines.find("max.connections.per.ip").is_some());

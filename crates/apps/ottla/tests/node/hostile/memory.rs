@@ -67,8 +67,10 @@ fn slow_large_requests_do_not_starve_small_requests() {
     let (begun, all_begun) = mpsc::channel();
     thread::scope(|scope| {
         for _ in 0..4 {
-            let (mut client, frame, is_done, begun) =
-                (Client::connect(harness.node.kafka), &frame, &is_done, begun.clone());
+            let mut client = Client::connect(harness.node.kafka);
+            let frame = &frame;
+            let is_done = &is_done;
+            let begun = begun.clone();
             scope.spawn(move || {
                 client.stream.set_write_timeout(Some(Duration::from_millis(50))).unwrap();
                 let mut sent = 0;

@@ -43,7 +43,8 @@ fn no_schema_is_lost_and_no_id_is_reused_while_leaders_are_killed() {
         let killer = scope.spawn(|| (0..3).for_each(|_| restart_leader(&cluster, &acknowledged)));
         thread::scope(|writers| {
             for (index, registry) in registries(&cluster).into_iter().enumerate() {
-                let (killer, acknowledged) = (&killer, &acknowledged);
+                let killer = &killer;
+                let acknowledged = &acknowledged;
                 writers.spawn(move || {
                     for number in (0_u32..).take_while(|_| !killer.is_finished()) {
                         try_register(registry, format!("W{index}_{number}"), acknowledged);

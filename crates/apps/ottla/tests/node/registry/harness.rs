@@ -16,7 +16,8 @@ impl Registry {
     /// Sends one request with extra header lines. Returns the status and the body, or `None` if the request may be
     /// retried: the connection failed, or the registry is unavailable.
     pub(super) fn attempt(self, line: &str, headers: &[&str], body: &str) -> Option<(u16, String)> {
-        let (stream, host) = (Client::try_connect(self.0).ok()?.stream, format!("Host: {}", self.0));
+        let stream = Client::try_connect(self.0).ok()?.stream;
+        let host = format!("Host: {}", self.0);
         let (status, _, body) = http::exchange(stream, line, &[&[&host, http::JSON], headers].concat(), body)?;
         (status < 500).then_some((status, body))
     }
@@ -68,7 +69,8 @@ pub(super) fn start_process(dir: &TempDir, args: &[&str]) -> (Node, Option<Regis
 /// Embeds one node. Returns the cluster, a client of the node, and its registry.
 pub(super) fn start() -> (Cluster, Client, Registry) {
     let cluster = Cluster::embed(1, &["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1"]);
-    let (client, registry) = (cluster.connect(0), Registry(cluster.registries[0]));
+    let client = cluster.connect(0);
+    let registry = Registry(cluster.registries[0]);
     (cluster, client, registry)
 }
 

@@ -123,7 +123,8 @@ fn conditional_append_succeeds_only_at_the_log_end_offset() {
 }
 
 fn keyed_batch(mut builder: BatchBuilder, key: &str, value: Option<&str>) -> Bytes {
-    let (key, value) = (Some(key.as_bytes()), value.map(str::as_bytes));
+    let key = Some(key.as_bytes());
+    let value = value.map(str::as_bytes);
     builder.push(&NewRecord { timestamp: Timestamp::new(1_700_000_000_000), key, value, headers: &[] });
     builder.build()
 }

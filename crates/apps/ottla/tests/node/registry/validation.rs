@@ -40,7 +40,8 @@ fn keys_are_validated_separately_and_nulls_pass() {
     client.create_topic("t", &[("confluent.key.schema.validation", "true"), VALIDATE_VALUES]);
     let key = framed(registry.register("t-key", &record("Key")), PAYLOAD);
     let value = framed(registry.register("t-value", &record("Value")), PAYLOAD);
-    let (key, value) = (Some(key.as_slice()), Some(value.as_slice()));
+    let key = Some(key.as_slice());
+    let value = Some(value.as_slice());
     let build = |key, value| single(Compression::None, key, value, &[]);
     assert_eq!(rejected(&mut client, "t", &build(value, value)), [0]);
     assert_eq!(rejected(&mut client, "t", &build(key, key)), [0]);
@@ -89,7 +90,8 @@ fn poison_pill_is_rejected_with_its_index_and_field() {
 #[test]
 fn schema_that_another_node_just_registered_is_accepted() {
     let cluster = Cluster::embed(3, &[]).await_brokers();
-    let (mut clients, registries) = ([0, 1, 2].map(|index| cluster.connect(index)), registries(&cluster));
+    let mut clients = [0, 1, 2].map(|index| cluster.connect(index));
+    let registries = registries(&cluster);
     clients[0].create_topic("t", &[VALIDATE_VALUES]);
     assert_eq!(registries[0].send("PUT /config", r#"{"compatibility":"NONE"}"#).0, 200);
     // The registering node rotates, so it differs from the partition leader in most rounds.

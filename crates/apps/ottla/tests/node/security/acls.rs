@@ -118,7 +118,8 @@ fn acls_users_and_quotas_survive_a_restart_and_a_snapshot() {
     cluster.allow("alice", Operation::Write, "payroll");
 
     restart_and_check(&mut cluster, &["--set=metadata.log.max.record.bytes.between.snapshots=1"]);
-    let (before, mut number) = (newest_snapshot(&cluster), 0);
+    let before = newest_snapshot(&cluster);
+    let mut number = 0;
     eventually(|| {
         number += 1;
         cluster.allow("stranger", Operation::Read, &format!("filler-{number}"));

@@ -30,7 +30,8 @@ impl Secured {
     }
 
     pub(super) fn create_user(&self, name: &str) {
-        let (mechanism, salt) = (ScramMechanism::Sha256, Bytes::from_static(b"a salt for tests"));
+        let mechanism = ScramMechanism::Sha256;
+        let salt = Bytes::from_static(b"a salt for tests");
         let upsertions = vec![ScramCredentialUpsertion {
             name: name.to_owned(),
             mechanism: mechanism.code(),
@@ -43,7 +44,8 @@ impl Secured {
     }
 
     pub(super) fn delete_user(&self, name: &str) {
-        let (name, mechanism) = (name.to_owned(), ScramMechanism::Sha256.code());
+        let name = name.to_owned();
+        let mechanism = ScramMechanism::Sha256.code();
         let deletions = vec![ScramCredentialDeletion { name, mechanism, ..Default::default() }];
         succeed(&mut self.admin(), 0, AlterUserScramCredentialsRequest { deletions, ..Default::default() });
     }
@@ -90,9 +92,11 @@ impl Secured {
 
 /// Sets a quota of an entity, given by its type and name. `None` removes it.
 pub(super) fn set_quota(admin: &mut TlsClient, (entity_type, name): (&str, &str), key: &str, value: Option<f64>) {
-    let (entity_type, entity_name) = (entity_type.to_owned(), Some(name.to_owned()));
+    let entity_type = entity_type.to_owned();
+    let entity_name = Some(name.to_owned());
     let entity = vec![EntityData { entity_type, entity_name, ..Default::default() }];
-    let (remove, value) = (value.is_none(), value.unwrap_or_default());
+    let remove = value.is_none();
+    let value = value.unwrap_or_default();
     let ops = vec![OpData { key: key.to_owned(), value, remove, ..Default::default() }];
     let entries = vec![EntryData { entity, ops, ..Default::default() }];
     succeed(admin, 1, AlterClientQuotasRequest { entries, ..Default::default() });

@@ -54,7 +54,8 @@ impl Secured {
     }
 
     pub(super) fn spawn(extra_args: &[&str]) -> Self {
-        let (dir, authority) = (TempDir::new("security"), Authority::new("Test authority").unwrap());
+        let dir = TempDir::new("security");
+        let authority = Authority::new("Test authority").unwrap();
         fs::write(dir.join("ca.pem"), authority.certificate_pem()).unwrap();
         fs::write(dir.join(KEY_STORE), key_store(&issue(&authority, "node"))).unwrap();
         fs::write(dir.join(KEY_SET), SigningKey::FIRST.key_set()).unwrap();

@@ -238,7 +238,8 @@ fn share_partitions_are_reported_only_with_describe_on_their_group_and_topic() {
         worker.request(1, &fetch.clone().into()).unwrap();
         report(&mut worker) != "[]"
     });
-    let (group, topic) = ((ResourceType::Group, "workers"), (ResourceType::Topic, "jobs"));
+    let group = (ResourceType::Group, "workers");
+    let topic = (ResourceType::Topic, "jobs");
     for (user, first, second) in [("alice", group, topic), ("bob", topic, group)] {
         cluster.create_user(user);
         cluster.create_acl(Permission::Allow, user, Operation::Describe, first);

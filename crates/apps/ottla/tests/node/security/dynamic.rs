@@ -20,7 +20,8 @@ fn alter(cluster: &Secured, name: &str, value: Option<&str>) -> Result<(), Strin
 }
 
 fn alter_through(mut admin: TlsClient, name: &str, value: Option<&str>) -> Result<(), String> {
-    let (config_operation, value) = (value.is_none().into(), value.map(str::to_owned));
+    let config_operation = value.is_none().into();
+    let value = value.map(str::to_owned);
     let configs = vec![AlterableConfig { name: name.to_owned(), config_operation, value, ..Default::default() }];
     let resource = AlterConfigsResource { resource_type: 4, resource_name: "1".into(), configs, ..Default::default() };
     let request = IncrementalAlterConfigsRequest { resources: vec![resource], ..Default::default() };
@@ -36,7 +37,8 @@ fn write(cluster: &Secured, name: &str, content: &str) -> String {
 #[test]
 fn only_a_compatible_keystore_is_accepted_and_it_outlasts_a_restart() {
     let mut cluster = Secured::start(&[]);
-    let (original, renewed) = (cluster.served_certificate(), issue(&cluster.authority, "node"));
+    let original = cluster.served_certificate();
+    let renewed = issue(&cluster.authority, "node");
     let foreign = issue(&Authority::new("Another authority").unwrap(), "node");
     for (name, content, reason) in [
         (CLIENT_STORE, "not a keystore".to_owned(), "ssl.keystore"),

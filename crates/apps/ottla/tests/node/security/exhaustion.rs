@@ -106,7 +106,8 @@ fn assert_served(cluster: &Secured, attack: &str) {
     alice.request(9, &expensive_request()).unwrap();
 
     let padding = " ".repeat(100_000);
-    let (schema, record) = (json!({ "schema": "\"int\"" }), json!({ "topic": "orders", "value": "a" }));
+    let schema = json!({ "schema": "\"int\"" });
+    let record = json!({ "topic": "orders", "value": "a" });
     for (port, line, body) in [("registry", REGISTER, schema), ("http", "POST /api/v1/console/records/produce", record)]
     {
         let (status, _, body) = cluster.https(port, line, &login("alice"), &format!("{body}{padding}"));
@@ -145,7 +146,8 @@ fn unfinished_handshakes(cluster: &Secured) -> Held {
 
 fn password_hashes(cluster: &Secured) -> Held {
     let guess = |number| {
-        let (mut client, auth_bytes) = (cluster.connect_in_clear(CLEAR), format!("\0user-{number}\0guess").into());
+        let mut client = cluster.connect_in_clear(CLEAR);
+        let auth_bytes = format!("\0user-{number}\0guess").into();
         client.sasl_handshake(PLAIN).unwrap();
         client.send(2, &SaslAuthenticateRequest { auth_bytes, ..Default::default() }.into()).unwrap();
         hold(client)
@@ -191,7 +193,8 @@ fn large_waiting_fetches(cluster: &Secured) -> Held {
 fn fetch_sessions(cluster: &Secured) -> Held {
     let RequestBody::Fetch(mut fetch) = fetch_request("orders", 0, 0) else { unreachable!() };
     fetch.session_epoch = 0;
-    let (mut client, fetch) = (mallory(cluster), fetch.into());
+    let mut client = mallory(cluster);
+    let fetch = fetch.into();
     (0..MANY).for_each(|_| drop(client.request(FETCH_VERSION, &fetch).unwrap()));
     vec![hold(client)]
 }

@@ -37,7 +37,8 @@ fn slow_handshakes_and_login_floods_are_cut_off() {
 }
 
 fn oversized_handshakes(cluster: &Secured) {
-    let (record, client_hello) = (b"\x16\x03\x01\xff\xff", b"\x16\x03\x01\x00\x04\x01\xff\xff\xff");
+    let record = b"\x16\x03\x01\xff\xff";
+    let client_hello = b"\x16\x03\x01\x00\x04\x01\xff\xff\xff";
     for announcement in [&record[..], client_hello] {
         let mut client = cluster.connect_in_clear(CLIENT);
         client.stream.write_all(announcement).unwrap();
@@ -63,7 +64,9 @@ fn requests_before_authentication(cluster: &Secured) {
         cluster.wait_for_lines(1, &format!("received {} before SASL authentication", api.name()));
     }
 
-    let (fresh, mut after_handshake, mut after_challenge) = (cluster.connect(), cluster.connect(), cluster.connect());
+    let fresh = cluster.connect();
+    let mut after_handshake = cluster.connect();
+    let mut after_challenge = cluster.connect();
     after_handshake.sasl_handshake(PLAIN).unwrap();
     after_challenge.sasl_handshake(SCRAM).unwrap();
     after_challenge.sasl_message(b"n,,n=admin,r=nonce").unwrap();
@@ -104,8 +107,10 @@ fn invalid_certificates(cluster: &Secured) {
 /// The timeout counts from the start of the connection, so making progress does not extend it.
 fn slow_handshakes(cluster: &Secured) {
     let started_at = Instant::now();
-    let (silent, mut trickling) = (cluster.connect_in_clear(CLIENT), cluster.connect_in_clear(CLIENT));
-    let (mut chatty, mut halfway) = (cluster.connect(), cluster.connect());
+    let silent = cluster.connect_in_clear(CLIENT);
+    let mut trickling = cluster.connect_in_clear(CLIENT);
+    let mut chatty = cluster.connect();
+    let mut halfway = cluster.connect();
     // Starts a TLS record of 16,000 bytes. Any write may fail, because the node may have closed the connection.
     let _ = trickling.stream.write_all(b"\x16\x03\x01\x3e\x80");
     let _ = halfway.sasl_handshake(SCRAM).and_then(|()| halfway.sasl_message(b"n,,n=admin,r=nonce"));

@@ -60,7 +60,8 @@ fn forwarded_requests_have_the_principal_of_their_client(cluster: &Secured) {
 fn replica_fetch_does_not_move_the_high_watermark(cluster: &Secured) {
     cluster.create_topic("stalled", &[1, 2]);
     cluster.allow("mallory", Operation::All, "stalled");
-    let (mut admin, mut mallory) = (cluster.admin(), cluster.log_in(0, "mallory"));
+    let mut admin = cluster.admin();
+    let mut mallory = cluster.log_in(0, "mallory");
     succeed(&mut admin, PRODUCE_VERSION, produce_request("stalled", 1, batch(&["unreplicated"])));
     for version in [FETCH_VERSION, 15] {
         for offset in [0, 1] {
@@ -76,7 +77,8 @@ fn replica_fetch_does_not_move_the_high_watermark(cluster: &Secured) {
 
 fn replica_fetch_does_not_expand_the_isr(cluster: &Secured) {
     cluster.create_topic("growing", &[1]);
-    let (mut admin, mut mallory) = (cluster.admin(), cluster.log_in(0, "mallory"));
+    let mut admin = cluster.admin();
+    let mut mallory = cluster.log_in(0, "mallory");
     let partitions = vec![ReassignablePartition { replicas: Some(vec![1, 2]), ..Default::default() }];
     let topics = vec![ReassignableTopic { name: "growing".to_owned(), partitions, ..Default::default() }];
     succeed(&mut admin, 0, AlterPartitionReassignmentsRequest { topics, ..Default::default() });

@@ -50,7 +50,8 @@ fn connection_rate_is_limited(cluster: &Secured) {
         clients.into_iter().all(|mut client| client.request(0, &ApiVersionsRequest::default().into()).is_ok())
     };
     assert!(is_burst_served());
-    let (mut admin, address) = (cluster.admin(), ("ip", "127.0.0.1"));
+    let mut admin = cluster.admin();
+    let address = ("ip", "127.0.0.1");
     set_quota(&mut admin, address, "connection_creation_rate", Some(1.0));
     wait_until(|| !is_burst_served());
     set_quota(&mut admin, address, "connection_creation_rate", None);

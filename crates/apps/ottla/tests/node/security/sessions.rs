@@ -66,7 +66,8 @@ fn session_ends_with_its_token_unless_renewed(cluster: &Secured) {
     let (mut renewed, mut expiring, expires_at_seconds) = eventually(|| {
         let expires_at_seconds = now_seconds() + 2;
         let token = KEY.token_with("alice", "exp", expires_at_seconds);
-        let (mut renewed, mut expiring) = (cluster.connect(), cluster.connect());
+        let mut renewed = cluster.connect();
+        let mut expiring = cluster.connect();
         let lifetime_ms = renewed.present(&token).and_then(|_| expiring.present(&token)).ok()?;
         assert!((1..=2000).contains(&lifetime_ms), "{lifetime_ms}");
         Some((renewed, expiring, expires_at_seconds))
@@ -79,7 +80,8 @@ fn session_ends_with_its_token_unless_renewed(cluster: &Secured) {
 }
 
 fn session_ends_after_the_configured_time(cluster: &Secured) {
-    let (started_at, mut client) = (Instant::now(), cluster.connect_in_clear(CLEAR));
+    let started_at = Instant::now();
+    let mut client = cluster.connect_in_clear(CLEAR);
     assert_eq!(client.log_in(SCRAM, "healthy", &password("healthy")).unwrap().lifetime_ms, 500);
     eventually(|| client.metadata().err());
     assert!(started_at.elapsed() >= Duration::from_millis(490));
@@ -99,7 +101,8 @@ fn reauthentication_cannot_change_the_user(cluster: &Secured) {
 
 fn deleted_user_is_disconnected(cluster: &Secured) {
     cluster.create_user("leaver");
-    let (with_scram, mut with_plain) = (cluster.log_in(0, "leaver"), cluster.connect());
+    let with_scram = cluster.log_in(0, "leaver");
+    let mut with_plain = cluster.connect();
     with_plain.log_in(PLAIN, "leaver", &password("leaver")).unwrap();
     cluster.delete_user("leaver");
     assert_eq!(with_scram.wait_for_close(), 0);

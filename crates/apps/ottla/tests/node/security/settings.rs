@@ -52,13 +52,15 @@ fn secrets_appear_in_no_output() {
     let mut secrets = use_secrets(&cluster);
     secrets.extend(fs::read_to_string(cluster.dir.join(KEY_STORE)).unwrap().lines().nth(2).map(str::to_owned));
 
-    let (resource_type, resource_name) = (BROKER_RESOURCE, "1".to_owned());
+    let resource_type = BROKER_RESOURCE;
+    let resource_name = "1".to_owned();
     let resources =
         vec![DescribeConfigsResource { resource_type, resource_name, configuration_keys: None, ..Default::default() }];
     let request = DescribeConfigsRequest { resources, include_synonyms: true, ..Default::default() };
     let configs = format!("{:?}", call!(cluster.admin(), DescribeConfigs, 4, request));
     assert!(configs.contains("ssl.key.password"), "{configs}");
-    let (metrics, ready_file) = (cluster.metrics(), fs::read_to_string(cluster.dir.join(READY_FILE)).unwrap());
+    let metrics = cluster.metrics();
+    let ready_file = fs::read_to_string(cluster.dir.join(READY_FILE)).unwrap();
     assert_eq!(cluster.process.stop().code(), Some(0));
     // Wait for the end of the log by searching for a line that does not exist.
     assert_eq!(cluster.process.lines.find("no line contains this"), None);
@@ -74,9 +76,10 @@ fn secrets_appear_in_no_output() {
 
 #[test]
 fn bootstrap_password_is_not_verified_before_the_users_are_loaded() {
-    let (controller, broker_port) = (format!("127.0.0.1:{}", free_port()).parse::<SocketAddr>().unwrap(), free_port());
-    let (module, login) =
-        ("org.apache.kafka.common.security.scram.ScramLoginModule", r#"username="node" password="shared""#);
+    let controller = format!("127.0.0.1:{}", free_port()).parse::<SocketAddr>().unwrap();
+    let broker_port = free_port();
+    let module = "org.apache.kafka.common.security.scram.ScramLoginModule";
+    let login = r#"username="node" password="shared""#;
     let cluster = Secured::spawn(&[
         &format!("--set=listeners=MUTUAL://127.0.0.1:{broker_port},CONTROLLER://{controller}"),
         "--set=listener.security.protocol.map=MUTUAL:SSL,CONTROLLER:SASL_PLAINTEXT",

@@ -31,7 +31,8 @@ fn range_and_round_robin_match_kafka() {
 
 #[test]
 fn newer_generation_claim_wins_and_tied_claims_are_revoked() {
-    let (counts, claim) = (counts(&[1]), Assignment::from([TopicPartition::new("a", 0)]));
+    let counts = counts(&[1]);
+    let claim = Assignment::from([TopicPartition::new("a", 0)]);
     let mut members = members(2, &counts, &[claim.clone(), claim.clone()]);
     assert!(Assignor::CooperativeSticky.assign(&members, &counts).iter().all(Assignment::is_empty));
     members[1].generation = Some(2);

@@ -38,7 +38,8 @@ fn member() -> Harness<Consumer> {
     it.receive(1);
     it.advance(200);
     let join = it.take(ApiKey::JoinGroup).unwrap();
-    let (member_id, leader) = ("me".into(), "other".into());
+    let member_id = "me".into();
+    let leader = "other".into();
     it.respond(&join, JoinGroupResponse { generation_id: 4, member_id, leader, ..Default::default() });
     let sync = it.take(ApiKey::SyncGroup).unwrap();
     let assignment = b"\0\0\0\0\0\x01\0\x01t\0\0\0\x03\0\0\0\0\0\0\0\x01\0\0\0\x02\xff\xff\xff\xff"[..].into();

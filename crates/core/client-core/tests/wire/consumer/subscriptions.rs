@@ -43,7 +43,8 @@ fn leader_rebalances_if_it_has_sent_two_different_assignments_in_one_generation(
             it.topic_error = topic_error;
             it.advance(2_000);
             let join = it.take(ApiKey::JoinGroup).unwrap();
-            let (member_id, metadata) = (String::from("me"), b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff"[..].into());
+            let member_id = String::from("me");
+            let metadata = b"\0\0\0\0\0\x01\0\x01t\xff\xff\xff\xff"[..].into();
             let members =
                 vec![JoinGroupResponseMember { member_id: member_id.clone(), metadata, ..Default::default() }];
             let leader = member_id.clone();

@@ -30,7 +30,8 @@ fn every_codec_round_trips_at_every_size() {
 fn higher_levels_compress_better() {
     let body: Vec<u8> = (0..200_000u32).flat_map(|i| (i.wrapping_mul(2_654_435_761) >> 24).to_le_bytes()).collect();
     for (codec, low, high) in [(Compression::Gzip, 1, 9), (Compression::Zstd, -5, 12)] {
-        let (fast, small) = (compressed(codec, Some(low), &body), compressed(codec, Some(high), &body));
+        let fast = compressed(codec, Some(low), &body);
+        let small = compressed(codec, Some(high), &body);
         assert!(small.len() < fast.len(), "{codec:?}: {} and {}", fast.len(), small.len());
     }
     assert_eq!(compressed(Compression::Gzip, Some(-1), &body), compressed(Compression::Gzip, None, &body));

@@ -51,7 +51,8 @@ impl<'a> Checker<'a> {
 
     fn check_item(&mut self, reader: View<'a>, writer: View<'a>, index: usize) -> Result<(), TooComplex> {
         let item = |array: View<'a>| array.node.prefix_items.get(index).map(|&id| array.child(id));
-        let (read, written) = (item(reader), item(writer));
+        let read = item(reader);
+        let written = item(writer);
         let Some(accepted) = read.or_else(|| rest(reader)).filter(|it| it.shape != Shape::Any) else { return Ok(()) };
         let rule = match written.or_else(|| rest(writer)) {
             None => ITEM_ADDED,

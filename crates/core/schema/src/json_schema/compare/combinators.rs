@@ -34,7 +34,8 @@ const BRANCHES_CHANGED: Rule<'static> = Rule::new(
 impl<'a> Checker<'a> {
     /// Checks a pair of which at least one is a combinator.
     pub(super) fn check_combinators(&mut self, reader: View<'a>, writer: View<'a>) -> Result<(), TooComplex> {
-        let (read, written) = (reader.branches(), writer.branches());
+        let read = reader.branches();
+        let written = writer.branches();
         self.budget.spend(read.len() + written.len())?;
         match (read.as_slice(), written.as_slice()) {
             (&[read], &[written]) => return self.check(read, written).map(drop),
@@ -88,7 +89,8 @@ impl<'a> Checker<'a> {
             self.report(if is_product { PRODUCT_EXTENDED } else { SUM_NARROWED }, Some(reader), Some(writer));
         }
         let mut fits = |branch: usize, partner: usize| {
-            let (branch, partner) = (needy[branch], partners[partner]);
+            let branch = needy[branch];
+            let partner = partners[partner];
             if is_product { self.probe(branch, partner) } else { self.probe(partner, branch) }
         };
         let mut matching = Matching { owners: vec![None; partners.len()], next: 0 };

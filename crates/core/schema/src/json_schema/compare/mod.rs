@@ -135,7 +135,8 @@ impl<'a> Checker<'a> {
         if self.level == MAX_LEVELS {
             return Err(TooComplex);
         }
-        let (violations, assumed) = (self.violations, self.assumed.len());
+        let violations = self.violations;
+        let assumed = self.assumed.len();
         // Assume that a new pair is compatible. Keep an existing negative verdict: such a pair is compared again only
         // to report the reasons.
         let is_known = !*self.verdicts.entry(pair).or_insert(true);

@@ -76,7 +76,8 @@ impl<'a> Checker<'a> {
     /// Checks the reader's property `name`, whose schema is `id`.
     fn check_property(&mut self, reader: View<'a>, writer: View<'a>, name: &str, id: NodeId) -> Result<(), TooComplex> {
         self.budget.spend(1)?;
-        let (read, is_required) = (reader.child(id), reader.node.required.contains(name));
+        let read = reader.child(id);
+        let is_required = reader.node.required.contains(name);
         let is_needed = is_required && !reader.has_default(id);
         if let Some(written) = writer.node.properties.get(name).map(|&id| writer.child(id)) {
             if is_needed && !writer.node.required.contains(name) {
@@ -162,7 +163,8 @@ impl<'a> Checker<'a> {
     /// Returns the schemas that apply to an undeclared property. An unsupported pattern may or may not match, so the
     /// schemas for both outcomes are included.
     fn covers(&mut self, object: View<'a>, name: &str) -> Result<Vec<View<'a>>, TooComplex> {
-        let (mut covers, mut is_matched) = (Vec::new(), false);
+        let mut covers = Vec::new();
+        let mut is_matched = false;
         for (pattern, id) in &object.node.pattern_properties {
             let matches = pattern.matches(name, self.budget)?;
             is_matched |= matches == Some(true);

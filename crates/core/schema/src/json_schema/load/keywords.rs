@@ -59,7 +59,8 @@ pub(super) fn read<'a>(loader: &mut Loader<'a>, json: &'a Json, resource: usize,
     if !matches!(json, Json::Object(_) | Json::Bool(_)) {
         return Err("a schema must be an object or a boolean".to_owned());
     }
-    let (is_false, has_default) = (matches!(json, Json::Bool(false)), json.get("default").is_some());
+    let is_false = matches!(json, Json::Bool(false));
+    let has_default = json.get("default").is_some();
     let logical = Logical::in_connect_json(json.get("title"), json.get("connect.parameters"));
     let node = Node { summary: summary(json), is_false, has_default, logical, ..Node::default() };
     let mut reader = Reader { loader, json, resource, draft, node };

@@ -108,7 +108,8 @@ impl<'a> Loader<'a> {
     }
 
     fn add_document(&mut self, root: &'a Json, name: &str, draft: Draft) -> Result<(), String> {
-        let (name, resource) = (uri::split_fragment(name).0, self.resources.len());
+        let name = uri::split_fragment(name).0;
+        let resource = self.resources.len();
         let base = self.register("", name, resource)?;
         if let Some(schema_base) = self.resources.first().map(|schema| schema.base.clone()) {
             self.register(&schema_base, name, resource)?;
@@ -176,7 +177,8 @@ impl<'a> Loader<'a> {
 
     /// Registers the subschema's `$id`, and returns the resource that its keywords belong to.
     fn read_id(&mut self, id: NodeId, json: &'a Json, outer: usize) -> Result<usize, String> {
-        let (draft, is_root) = (self.resources[outer].draft, std::ptr::eq(self.resources[outer].root, json));
+        let draft = self.resources[outer].draft;
+        let is_root = std::ptr::eq(self.resources[outer].root, json);
         let text = keywords::string(json, if draft == Draft::V4 { "id" } else { "$id" })?;
         let Some(text) = text.filter(|_| is_root || !draft.ignores_siblings_of_ref(json)) else { return Ok(outer) };
         let (location, anchor) = uri::split_fragment(text);
@@ -244,7 +246,8 @@ impl<'a> Loader<'a> {
 /// Points every alias (a subschema that is only a `$ref`) directly at the end of its chain of aliases.
 fn shorten_aliases(nodes: &mut [Node]) -> Result<(), SchemaError> {
     for start in 0..nodes.len() {
-        let (mut chain, mut end) = (Vec::new(), start);
+        let mut chain = Vec::new();
+        let mut end = start;
         while let Some(next) = nodes[end].alias {
             if chain.len() == nodes.len() {
                 return Err(SchemaError::new(format!("{} is part of a cycle of references", nodes[end].summary)));

@@ -81,7 +81,8 @@ impl Exporter {
     /// # Errors
     /// Fails if the runtime is shutting down.
     pub(super) async fn render(&self, format: Format) -> Result<String, JoinError> {
-        let (sources, scraping) = (Arc::clone(&self.sources), Arc::clone(&self.scraping).lock_owned().await);
+        let sources = Arc::clone(&self.sources);
+        let scraping = Arc::clone(&self.scraping).lock_owned().await;
         tokio::task::spawn_blocking(move || {
             let _scraping = scraping;
             let mut page = Page::new(sources.config.metrics_max_series);

@@ -111,7 +111,8 @@ impl Page {
     }
 
     pub(super) fn render(self, format: Format) -> String {
-        let (mut registry, mut open_metrics) = (Registry::default(), String::new());
+        let mut registry = Registry::default();
+        let mut open_metrics = String::new();
         registry.register_collector(Box::new(self));
         text::encode(&mut open_metrics, &registry).expect("writing to a string cannot fail");
         match format {
@@ -214,7 +215,8 @@ mod tests {
 
     #[test]
     fn label_values_are_escaped() {
-        let (mut page, durations) = (Page::new(0), Histogram::default());
+        let mut page = Page::new(0);
+        let durations = Histogram::default();
         durations.observe(Duration::from_millis(500));
         page.begin("h", MetricType::Histogram, "Help", &["api"]);
         page.labeled(&[&"\"\\\n"], &durations);

@@ -45,7 +45,8 @@ impl Connection {
     /// Passes a frame to the SASL state machine, and queues its response.
     pub(super) async fn authenticate(&mut self, frame: Frame) -> Result<(), CloseReason> {
         let Some(authentication) = &mut self.authentication else { return Ok(()) };
-        let (net, deadline) = (&self.net, authentication.deadline());
+        let net = &self.net;
+        let deadline = authentication.deadline();
         let deleted_users = net.deleted_users.load(Ordering::SeqCst);
         let listener = net.security.listener(&self.origin.listener);
         let config = listener.sasl().expect("only connections on a SASL listener authenticate");

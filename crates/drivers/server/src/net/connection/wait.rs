@@ -36,7 +36,9 @@ impl Connection {
         };
         let semaphore = self.expensive_semaphore();
         let is_expensive = semaphore.is_some();
-        let (transport, peer, net) = (&self.transport, &self.registration.peer, &self.net);
+        let transport = &self.transport;
+        let peer = &self.registration.peer;
+        let net = &self.net;
         // Other threads may send responses directly only if this task has no unsent bytes and nothing to do after a
         // response. A deferred frame must be submitted after a response, and a draining connection must be closed.
         let may_send = self.writer.is_empty() && self.deferred.is_none() && self.draining.is_none();
@@ -65,7 +67,8 @@ impl Connection {
 
     /// Decodes and submits an expensive request on a blocking thread, to keep it off the network threads.
     async fn submit_expensive(&self, frame: Frame, permit: FairPermit) -> Result<(), CloseReason> {
-        let (net, peer) = (Arc::clone(&self.net), Arc::clone(&self.registration.peer));
+        let net = Arc::clone(&self.net);
+        let peer = Arc::clone(&self.registration.peer);
         let origin = Arc::clone(&self.origin);
         let served = tokio::task::spawn_blocking(move || {
             request::decode(&net, &peer, &origin, frame, Some(permit)).map(|request| request.start(&net))
@@ -88,7 +91,8 @@ impl Connection {
 
     /// Records the memory that the connection holds, and whether it is waiting for its client or for memory.
     fn update_stall(&self, wants_to_write: bool, wants_to_read: bool) {
-        let (peer, received_bytes) = (&self.registration.peer, self.reader.received() as u64);
+        let peer = &self.registration.peer;
+        let received_bytes = self.reader.received() as u64;
         let deferred_bytes = self.deferred.as_ref().map_or(0, |frame| frame.charge.bytes());
         peer.held_bytes.store(received_bytes + deferred_bytes + self.writer.held_bytes(), Ordering::Relaxed);
         let waits_for_client = wants_to_write || (wants_to_read && received_bytes > 0);

@@ -33,7 +33,8 @@ fn codes_of(operations: Vec<Operation>) -> Vec<&'static str> {
 
 #[test]
 fn a9_record_is_skipped() {
-    let (first, last) = (|| record(0, 1), || record(2, 3));
+    let first = || record(0, 1);
+    let last = || record(2, 3);
     assert_eq!(codes_of(vec![poll(0, 0, vec![first(), last()], 3)]), ["A9"]);
     assert_eq!(codes_of(vec![poll(0, 1, vec![last()], 3)]), ["A9"]);
     assert_eq!(codes_of(vec![poll(0, 0, vec![first()], 3), poll(9, 2, vec![last()], 3)]), ["A9"]);
@@ -50,14 +51,17 @@ fn a9_record_is_skipped() {
 #[test]
 fn a9_replicas_may_compact_independently() {
     // The first and last records have the same key.
-    let (older, other, newer) = (record(0, 1), record(1, 2), record(2, 17));
+    let older = record(0, 1);
+    let other = record(1, 2);
+    let newer = record(2, 17);
     let sent = send(0, Outcome::Unknown, &[1, 2, 17], None);
     let skips = |at: usize, is_replicated| {
         let all = vec![older.clone(), other.clone(), newer.clone()];
         let mut read = all.clone();
         read.remove(at);
         let mut history = history(vec![sent.clone(), poll(9, 0, read, 3)], all);
-        (history.final_logs[0].1.is_compacted, history.is_replicated) = (true, is_replicated);
+        history.final_logs[0].1.is_compacted = true;
+        history.is_replicated = is_replicated;
         codes(&history)
     };
     assert_eq!(skips(0, true), [""; 0]);
@@ -96,7 +100,8 @@ fn a19_a_commit_is_lost() {
     let check = |commits: &[Operation], returned| {
         codes_of([vec![all()], commits.to_vec(), vec![committed(50, returned)]].concat())
     };
-    let (one, two) = (commit(10, Outcome::Ok, 1), commit(20, Outcome::Ok, 2));
+    let one = commit(10, Outcome::Ok, 1);
+    let two = commit(20, Outcome::Ok, 2);
     assert_eq!(check(&[one.clone(), two.clone()], 2), [""; 0]);
     assert_eq!(check(&[one.clone(), two.clone()], 1), ["A19"]);
     assert_eq!(check(&[one.clone(), two.clone()], -1), ["A19"]);
@@ -151,7 +156,8 @@ fn isolated_node_may_return_stale_state() {
 #[test]
 fn a20_group_commits_past_undelivered_record() {
     let delivered = |process, records| by(process, poll(0, 0, records, 3));
-    let (first, second) = (|| vec![record(0, 1)], || vec![record(0, 1), record(1, 2)]);
+    let first = || vec![record(0, 1)];
+    let second = || vec![record(0, 1), record(1, 2)];
     assert_eq!(codes_of(vec![delivered(1, first()), commit(10, Outcome::Ok, 2)]), ["A20"]);
     assert_eq!(codes_of(vec![delivered(1, second()), commit(10, Outcome::Ok, 2)]), [""; 0]);
     assert_eq!(codes_of(vec![delivered(1, first()), commit(10, Outcome::Fail, 2)]), [""; 0]);

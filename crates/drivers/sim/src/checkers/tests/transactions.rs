@@ -46,7 +46,8 @@ fn log(commits: &[bool], mut operations: Vec<Operation>) -> History {
     let mut history = history(operations, ids.clone().map(|id| record(offset_of(id), id)).collect());
     let transactions = &mut history.final_logs[0].1.transactions;
     for (id, &is_commit) in ids.zip(commits) {
-        let (offset, marker) = (offset_of(id), Some(Marker { offset: offset_of(id) + 1, is_commit }));
+        let offset = offset_of(id);
+        let marker = Some(Marker { offset: offset_of(id) + 1, is_commit });
         let offsets = offset..offset + 1;
         transactions.batches.push(TransactionalBatch { offsets, producer: PRODUCER, values: vec![id], marker });
         transactions.markers.push(offset + 1);
@@ -58,7 +59,8 @@ fn log(commits: &[bool], mut operations: Vec<Operation>) -> History {
 fn read(at: u64, values: &[u64], last_stable_offset: i64, high_watermark: i64) -> Operation {
     let mut op = poll(at, 0, values.iter().map(|id| record(offset_of(*id), *id)).collect(), high_watermark);
     let OpKind::Poll { response: Some(response), .. } = &mut op.kind else { unreachable!() };
-    (response.is_read_committed, response.last_stable_offset) = (true, last_stable_offset);
+    response.is_read_committed = true;
+    response.last_stable_offset = last_stable_offset;
     op
 }
 

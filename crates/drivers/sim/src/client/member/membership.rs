@@ -71,7 +71,8 @@ impl Membership {
         // membership. A Heartbeat that was sent after the session expired therefore does not renew the session.
         let is_late = matches!(body, ResponseBody::Heartbeat(_)) && sent.invoked > self.session_end();
         if code == 0 && !is_late && sent.invoked >= self.last_contact_at {
-            (self.last_contact_at, self.last_coordinator) = (sent.invoked, io.server);
+            self.last_contact_at = sent.invoked;
+            self.last_coordinator = io.server;
         }
         let should_record =
             if code == 0 { epoch.is_some() && epoch != self.epoch } else { code != ErrorCode::MemberIdRequired.code() };

@@ -124,7 +124,8 @@ impl Session {
     pub(super) fn write(&mut self, io: &mut ClientIo<'_>) {
         let Some(open) = &mut self.open else { return };
         for _ in 0..=io.random.below(3) {
-            let (tp, padding) = (io.random_partition(), usize::try_from(io.random.below(300)).unwrap_or(0));
+            let tp = io.random_partition();
+            let padding = usize::try_from(io.random.below(300)).unwrap_or(0);
             open.transaction.values.push(self.sends.send(&mut self.producer, &tp, padding, io));
         }
     }

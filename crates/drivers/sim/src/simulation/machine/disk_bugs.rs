@@ -118,7 +118,8 @@ impl Machine {
             (InjectedBug::CorruptReadIsEmpty, DiskJob::Read(_, reads, _), DiskReport::Read(_, results)) => {
                 for (read, result) in reads.iter().zip(results) {
                     if result.as_ref().is_err_and(|error| error.kind == StorageErrorKind::Corrupt) {
-                        let (records, next_offset) = (Records::EMPTY, read.from);
+                        let records = Records::EMPTY;
+                        let next_offset = read.from;
                         *result = Ok(ReadSlice { records, next_offset, first_timestamp: None, aborted: Vec::new() });
                     }
                 }
@@ -150,7 +151,8 @@ fn truncate_to(state: &mut LogState, end: Offset) {
 
 /// Builds the report of a successful append. Returns `None` for the metadata log, which the node needs intact.
 fn fake_append_report(write: &LogWrite) -> Option<AppendReport> {
-    let (first, last) = (write.batches.first()?, write.batches.last()?);
+    let first = write.batches.first()?;
+    let last = write.batches.last()?;
     (write.log != LogId::METADATA).then(|| AppendReport {
         base_offset: first.base_offset,
         log_end_offset: Offset::new(last.base_offset.get() + i64::from(last.summary.offset_count)),
@@ -173,7 +175,8 @@ fn hide_transaction(batch: &mut PendingBatch) {
 /// Re-encodes a data batch with the given transactional attribute, and applies `alter_key` to each key.
 fn rebuild(batch: &mut PendingBatch, is_transactional: bool, alter_key: impl Fn(&mut [u8])) {
     let Some(view) = BatchView::parse(&batch.bytes).ok().filter(|_| !batch.summary.is_control) else { return };
-    let (header, body) = (*view.header(), view.decompressed(u64::MAX));
+    let header = *view.header();
+    let body = view.decompressed(u64::MAX);
     let (Ok(body), Ok(mut builder)) = (body, BatchBuilder::from_header(&header, None)) else { return };
     for record in RecordIter::new(&header, &body).map_while(Result::ok) {
         let mut key = record.key.unwrap_or_default().to_vec();

@@ -70,7 +70,8 @@ impl Machine {
             (DiskJob::Open(open), DiskReport::Opened(log, Ok(state))) => {
                 let path = process.manager.log_dir_path(state.log_dir).unwrap_or_default();
                 let path = path.join(format!("{}-{}", open.topic, log.partition));
-                let (start, end) = (state.log_start_offset, state.log_end_offset);
+                let start = state.log_start_offset;
+                let end = state.log_end_offset;
                 let opened = OpenedLog {
                     path,
                     log_dir: state.log_dir,
@@ -99,7 +100,8 @@ impl Machine {
                 DiskReport::Opened(log, done),
             ) => {
                 if let (Some(opened), Ok(state)) = (process.opened.get_mut(log), done) {
-                    (opened.start, opened.end) = (state.log_start_offset, state.log_end_offset);
+                    opened.start = state.log_start_offset;
+                    opened.end = state.log_end_offset;
                     opened.local_start = state.local_log_start_offset;
                     opened.high_watermark = opened.high_watermark.min(state.log_end_offset);
                     if matches!(job, DiskJob::Restart(_)) {
@@ -118,7 +120,8 @@ impl Machine {
             }
             (DiskJob::Move(job), DiskReport::Moved(log, Ok(MoveReport::Swapped { .. }))) => {
                 if let Some((opened, to)) = process.opened.get_mut(log).zip(process.manager.log_dir_path(job.target)) {
-                    (opened.path, opened.log_dir) = (to.join(opened.path.file_name().unwrap_or_default()), job.target);
+                    opened.path = to.join(opened.path.file_name().unwrap_or_default());
+                    opened.log_dir = job.target;
                     self.log_history.flushed(*log, opened.end);
                 }
             }
@@ -136,7 +139,8 @@ impl Machine {
             }
             (_, DiskReport::RetentionApplied(log, Ok(passes))) => {
                 if let Some((opened, pass)) = process.opened.get_mut(log).zip(passes.last()) {
-                    (opened.start, opened.local_start) = (pass.log_start_offset, pass.local_log_start_offset);
+                    opened.start = pass.log_start_offset;
+                    opened.local_start = pass.local_log_start_offset;
                     note_retention(self.retention_ends.entry(*log).or_default(), opened);
                 }
             }

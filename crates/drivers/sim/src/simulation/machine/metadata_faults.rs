@@ -77,7 +77,9 @@ impl Machine {
         self.log_fault(now, format_args!("the disk is outdated"));
         let cleaned = std::mem::take(&mut self.log_history.cleaned);
         self.replace_disk();
-        (self.disk, self.log_history.cleaned, self.log_history.damaged) = (old_disk, cleaned, damaged);
+        self.disk = old_disk;
+        self.log_history.cleaned = cleaned;
+        self.log_history.damaged = damaged;
         true
     }
 

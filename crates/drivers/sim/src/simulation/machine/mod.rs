@@ -405,7 +405,8 @@ impl Machine {
     /// Adds a fault to the event log.
     pub(crate) fn log_fault(&mut self, now: u64, fault: std::fmt::Arguments<'_>) {
         if self.plan.keeps_events {
-            let (node, incarnation) = (self.node_id(), self.incarnation);
+            let node = self.node_id();
+            let incarnation = self.incarnation;
             self.events.push(format!(
                 "{{\"of_node\":{node},\"incarnation\":{incarnation},\"t_us\":{now},\"fault\":\"{fault}\"}}"
             ));

@@ -135,7 +135,8 @@ impl Machine {
         let Some(process) = &self.process else { return };
         for (log, opened) in &process.opened {
             let flushed = self.log_history.flushed.get(log).copied().unwrap_or_default();
-            let (segments, batches) = (raw::segments(&disk, &opened.path), raw::stored(&disk, &opened.path));
+            let segments = raw::segments(&disk, &opened.path);
+            let batches = raw::stored(&disk, &opened.path);
             self.log_history
                 .before_restart
                 .insert(*log, LogBeforeRestart { segments, batches, flushed, loses_nothing, first_lost: None });

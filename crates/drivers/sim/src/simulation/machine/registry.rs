@@ -38,7 +38,8 @@ impl Machine {
     /// with `token`.
     pub(crate) fn call_registry(&mut self, now: u64, epoch_ms: i64, token: u64, request: Request) {
         let Some(process) = &mut self.process else { return };
-        let (deadline, registry) = (process.mono(now).plus_ms(REQUEST_TIMEOUT_MS), &mut process.registry);
+        let deadline = process.mono(now).plus_ms(REQUEST_TIMEOUT_MS);
+        let registry = &mut process.registry;
         registry.last_id += 1;
         registry.tokens.insert(registry.last_id, token);
         registry.service.handle(registry.last_id, Arc::new(move |state: &State| request.handle(state)), deadline);
@@ -51,7 +52,8 @@ impl Machine {
 
     pub(super) fn run_checks(&mut self, now: u64, epoch_ms: i64, mut checks: PendingChecks, tier: Tier) {
         let Some(process) = &mut self.process else { return };
-        let (deadline, registry) = (process.mono(now).plus_ms(CATCH_UP_TIMEOUT_MS), &mut process.registry);
+        let deadline = process.mono(now).plus_ms(CATCH_UP_TIMEOUT_MS);
+        let registry = &mut process.registry;
         match checks.advance(tier, Some(&registry.replica)) {
             Ok(report) => self.schedule_report(now, report),
             Err(Deferral::MoveTo(tier)) => self.schedule_checks(now, checks, tier),
@@ -84,7 +86,8 @@ impl Machine {
 
     pub(super) fn poll_registry(&mut self, now: u64, epoch_ms: i64) {
         let Some(process) = &mut self.process else { return };
-        let (metadata, clock) = (Metadata::of(process.node.image(), &process.config), process.now(now, epoch_ms));
+        let metadata = Metadata::of(process.node.image(), &process.config);
+        let clock = process.now(now, epoch_ms);
         let registry = &mut process.registry;
         let effects = registry.service.poll(clock, &metadata);
         registry.poll_at.take_if(|at| *at <= now);
@@ -101,7 +104,8 @@ impl Machine {
         match effect {
             Effect::Call(call) => {
                 let at = (0..self.plan.machines).find(|at| Some(self.plan.node_id(*at)) == call.to).unwrap_or(self.at);
-                let (to, timeout_ms) = (Endpoint { host: host(at), port: CLIENTS.port }, CALL_TIMEOUT_MS.into());
+                let to = Endpoint { host: host(at), port: CLIENTS.port };
+                let timeout_ms = CALL_TIMEOUT_MS.into();
                 self.calls.push(OutgoingCall {
                     sender: Sender::Registry(call.component),
                     number: 0,

@@ -26,7 +26,8 @@ pub(crate) struct OutgoingResponse {
 impl OutgoingResponse {
     /// Returns a response that does not come from the node.
     pub(crate) fn fake(to: &Received, body: ResponseBody) -> Self {
-        let (connection, version) = (to.request.origin.connection, to.request.version);
+        let connection = to.request.origin.connection;
+        let version = to.request.version;
         Self { connection, correlation_id: to.correlation_id, version, body: Some(body) }
     }
 }
@@ -65,7 +66,8 @@ impl Machine {
     /// Starts a request.
     pub(crate) fn on_request(&mut self, now: u64, epoch_ms: i64, received: Received) {
         let Some(process) = &mut self.process else { return };
-        let (connection, mono) = (received.request.origin.connection, process.mono(now));
+        let connection = received.request.origin.connection;
+        let mono = process.mono(now);
         let session = process.sessions.entry(connection).or_default();
         let Admitted { head, meter, split } = process.admission.admit(received, &session.throttle, || mono);
         let (start, parts) = match split {
@@ -106,7 +108,8 @@ impl Machine {
                 Outcome::Response(Response::Close(_)) => None,
                 Outcome::Response(Response::Silent) | Outcome::Frame(_) => continue,
             };
-            let (correlation_id, version) = (head.correlation_id, head.version);
+            let correlation_id = head.correlation_id;
+            let version = head.version;
             self.responses.push(OutgoingResponse { connection, correlation_id, version, body });
         }
     }

@@ -23,7 +23,8 @@ impl UncommittedBatches {
     pub(super) fn on_job(&mut self, job: &DiskJob) {
         match job {
             DiskJob::Append(write) => {
-                let (batches, first) = (self.logs.entry(write.log).or_default(), write.batches.first());
+                let batches = self.logs.entry(write.log).or_default();
+                let first = write.batches.first();
                 batches.retain(|earlier| first.is_none_or(|first| earlier.base_offset < first.base_offset));
                 batches
                     .extend(write.batches.iter().filter(|it| self.tracks_all || it.summary.is_transactional).cloned());

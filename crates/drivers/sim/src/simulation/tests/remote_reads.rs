@@ -132,7 +132,8 @@ fn a_reader_continues_after_a_segment_that_is_deleted_during_its_download() {
 #[test]
 fn lookups_by_timestamp_cross_the_tiers_and_use_only_the_finished_segment_that_they_need() {
     let mut sim = Simulation::with_remote_records();
-    let (remote_at, local_at) = (sim.wall() + 100_000, sim.wall() + 200_000);
+    let remote_at = sim.wall() + 100_000;
+    let local_at = sim.wall() + 200_000;
     let remote = sim.produce(Timestamp::new(remote_at)).get();
     sim.await_local_deletion();
     let before = sim.downloaded_bytes();
@@ -140,7 +141,8 @@ fn lookups_by_timestamp_cross_the_tiers_and_use_only_the_finished_segment_that_t
     assert!((1..3000).contains(&(sim.downloaded_bytes() - before)), "only one small segment is downloaded");
 
     sim.break_store(StoreFault::Hang, None, FOREVER_US);
-    let (local, requests) = (sim.produce(Timestamp::new(local_at)).get(), sim.tiering.bucket.store().requests);
+    let local = sim.produce(Timestamp::new(local_at)).get();
+    let requests = sim.tiering.bucket.store().requests;
     sim.run_until("the upload has started", |sim| sim.tiering.bucket.store().requests > requests);
     let found = [remote_at - 1, remote_at, remote_at + 1, local_at, local_at + 1].map(|at| sim.offset_at(at));
     assert_eq!(found, [remote, remote, local, local, -1]);

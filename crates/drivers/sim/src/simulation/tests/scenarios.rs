@@ -114,7 +114,8 @@ impl Simulation {
     /// Commits a batch in the first partition of a topic. Returns its base offset.
     pub(super) fn commit_batch(&mut self, log: LogId, batch: Bytes) -> Offset {
         let leader = self.leader_of(log.topic_id, 0).unwrap();
-        let (base, name) = (self.machines[leader].end_of(log).unwrap(), self.metadata.topic_of(log).unwrap().into());
+        let base = self.machines[leader].end_of(log).unwrap();
+        let name = self.metadata.topic_of(log).unwrap().into();
         let data = PartitionProduceData { records: Some(Records::Memory(batch)), ..Default::default() };
         let topic_data = vec![TopicProduceData { name, partition_data: vec![data], ..Default::default() }];
         self.send_to(leader, 9, ProduceRequest { acks: -1, timeout_ms: 5000, topic_data, ..Default::default() }.into());
@@ -123,7 +124,8 @@ impl Simulation {
     }
 
     pub(super) fn delete_records(&mut self, start: Offset) {
-        let (log, leader) = (self.log(), self.leader().unwrap());
+        let log = self.log();
+        let leader = self.leader().unwrap();
         let partitions = vec![DeleteRecordsPartition { offset: start.get(), ..Default::default() }];
         let topics =
             vec![DeleteRecordsTopic { name: self.topics[0].name.to_string(), partitions, ..Default::default() }];
@@ -339,7 +341,8 @@ fn a_follower_that_cannot_open_its_log_replicates_it_again() {
 #[test]
 fn a_follower_that_cannot_truncate_its_corrupt_log_replicates_it_again() {
     let mut sim = Simulation::under_load(1, MACHINES, MACHINES);
-    let (old_leader, log) = (sim.leader().unwrap(), sim.log());
+    let old_leader = sim.leader().unwrap();
+    let log = sim.log();
     let directory = sim.machines[old_leader].directory_of(log);
     sim.isolate(old_leader, 8 * SECOND_US);
     sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != old_leader));

@@ -90,7 +90,8 @@ impl Simulation {
             ..Default::default()
         };
         self.plan.topics[0].configs.retain(|(planned, _)| configs.iter().all(|(name, _)| name != planned));
-        let (resource_name, configs) = ("topic-0".to_owned(), configs.iter().map(config).collect());
+        let resource_name = "topic-0".to_owned();
+        let configs = configs.iter().map(config).collect();
         let resources = vec![AlterConfigsResource { resource_type: 2, resource_name, configs, ..Default::default() }];
         self.send_to(0, 1, IncrementalAlterConfigsRequest { resources, ..Default::default() }.into());
     }
@@ -153,7 +154,8 @@ fn a_hung_store_delays_no_write_or_election_and_is_reported_as_lag() {
 #[test]
 fn a_replica_with_an_empty_disk_skips_the_remote_records_and_can_lead() {
     let mut sim = Simulation::tiered(plan(MACHINES, &[]).with_transactions(PlannedTransactions::of(0)));
-    let (log, leader) = (sim.log(), sim.leader().unwrap());
+    let log = sim.log();
+    let leader = sim.leader().unwrap();
     let emptied = (leader + 1) % MACHINES;
     sim.crash_for(emptied, 10_000);
     sim.empty_disk(emptied);
@@ -190,13 +192,15 @@ fn a_replica_with_an_empty_disk_backs_off_while_the_store_fails() {
 #[test]
 fn an_empty_replica_that_is_elected_continues_after_the_remote_records() {
     let mut sim = Simulation::tiered(plan(MACHINES, &[("unclean.leader.election.enable", "true")]));
-    let (log, leader) = (sim.log(), sim.leader().unwrap());
+    let log = sim.log();
+    let leader = sim.leader().unwrap();
     let emptied = (leader + 1) % MACHINES;
     sim.stop_clients();
     sim.reassign(log, &[leader, emptied].map(|at| sim.machines[at].node_id()));
     sim.run_until("there are two replicas", |sim| sim.isr_size() == 2);
     sim.run_until("all records are only remote", |sim| sim.local_start() == sim.machines[leader].end_of(log));
-    let (end, records) = (sim.machines[leader].end_of(log), sim.dump_both_tiers(&sim.machines[leader], log));
+    let end = sim.machines[leader].end_of(log);
+    let records = sim.dump_both_tiers(&sim.machines[leader], log);
     // Without the store, the replica stays empty.
     sim.break_store(StoreFault::Hang, Some(emptied), 20 * SECOND_US);
     sim.crash_for(emptied, 10_000);
@@ -214,7 +218,8 @@ fn an_empty_replica_that_is_elected_continues_after_the_remote_records() {
 fn after_an_unclean_election_uploads_resume_where_the_histories_diverge() {
     let mut sim = Simulation::tiered(plan(MACHINES, &[("unclean.leader.election.enable", "true")]));
     sim.stop_clients();
-    let (log, leader) = (sim.log(), sim.leader().unwrap());
+    let log = sim.log();
+    let leader = sim.leader().unwrap();
     let behind = (leader + 1) % MACHINES;
     let replicas: Vec<NodeId> = [leader, behind].map(|at| sim.machines[at].node_id()).into();
     sim.reassign(log, &replicas);
@@ -293,7 +298,8 @@ fn a_leader_that_has_missed_a_deletion_does_not_add_those_records_to_the_backup(
     let mut sim = Simulation::tiered(with_backups(plan(MACHINES, &[])));
     sim.stop_clients();
     sim.assert_caught_up();
-    let (leader, start) = (sim.leader().unwrap(), sim.local_start().unwrap());
+    let leader = sim.leader().unwrap();
+    let start = sim.local_start().unwrap();
     sim.isolate(leader, FOREVER_US);
     sim.delete_records(start);
     sim.run_until("another replica leads", |sim| sim.leader().is_some_and(|at| at != leader));
@@ -397,7 +403,9 @@ fn uploads_continue_after_another_broker_has_deleted_one_before_its_start_was_re
     sim.run_until("an upload is starting", |sim| started(sim).is_some());
     // Until this follower has left the ISR, nothing is committed. Then all three records are, at once.
     sim.crash_for((0..MACHINES).find(|at| !leaders.contains(at)).unwrap(), 4 * SECOND_US);
-    let (segment, timestamp, mut batch) = (started(&sim).unwrap(), Timestamp::new(sim.wall()), BatchBuilder::default());
+    let segment = started(&sim).unwrap();
+    let timestamp = Timestamp::new(sim.wall());
+    let mut batch = BatchBuilder::default();
     for state in [SegmentState::DeleteStarted, SegmentState::DeleteFinished] {
         let value = segment.to_record(state, NodeId::new(9), timestamp, Offset::ZERO);
         batch.push(&NewRecord { timestamp, key: None, value: Some(&value), headers: &[] });
@@ -548,9 +556,11 @@ fn each_check_detects_a_bucket_that_was_tampered_with() {
     let mut sim = Simulation::tiered(with_backups(plan(1, &[])));
     sim.stop_clients();
     sim.assert_caught_up();
-    let (log, bucket) = (sim.log(), sim.tiering.bucket.clone());
+    let log = sim.log();
+    let bucket = sim.tiering.bucket.clone();
     let is_segment = |key: &&String| key.starts_with("topic-0") && key.ends_with(".log");
-    let (key, other) = (bucket.store().objects.keys().find(is_segment).unwrap().clone(), Bytes::from_static(b"other"));
+    let key = bucket.store().objects.keys().find(is_segment).unwrap().clone();
+    let other = Bytes::from_static(b"other");
     let content = bucket.store().objects.remove(&key);
     let found = [
         sim.find_remote_gap(),

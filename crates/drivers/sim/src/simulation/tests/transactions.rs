@@ -113,7 +113,8 @@ fn new_coordinator_writes_the_markers_of_a_prepared_transaction() {
             let mut sim = Simulation::transacting(protocols, &[]);
             sim.coordinator_fault = Some(fault);
             sim.run_until("a coordinator ends a transaction", |sim| sim.coordinator_fault.is_none());
-            let (open, lost_at) = (sim.ledger.open_transactions(), sim.now);
+            let open = sim.ledger.open_transactions();
+            let lost_at = sim.now;
             assert!(!open.is_empty());
             sim.run_until("the markers are written", |sim| sim.ledger.open_transactions().is_disjoint(&open));
             assert!(sim.now < lost_at + ABSENCE_US, "the markers waited for the old coordinator");

@@ -139,7 +139,8 @@ impl Simulation {
         }
         for report in std::mem::take(&mut self.machines[at].remote.failures) {
             if let Some(log) = self.excused_read(&report) {
-                let (kind, until) = (MachineFault::RemoteReadFailed(log), self.now + ERROR_RETURNED_WITHIN_US);
+                let kind = MachineFault::RemoteReadFailed(log);
+                let until = self.now + ERROR_RETURNED_WITHIN_US;
                 self.history.fault_windows.push(FaultWindow { machine: at, kind, from: self.now, until });
             }
         }

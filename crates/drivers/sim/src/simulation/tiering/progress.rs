@@ -69,7 +69,8 @@ impl Simulation {
         work.or_else(|| {
             logs.find_map(|(log, topic)| {
                 let leader = &self.machines[self.leader_of(log.topic_id, log.partition.get())?];
-                let (start, end) = (leader.start_of(log)?, leader.end_of(log)?);
+                let start = leader.start_of(log)?;
+                let end = leader.end_of(log)?;
                 let work = self.find_retention_work(log, topic, start).or_else(|| self.find_backup_work(log, end));
                 work.map(|work| behind(format!("{log}: {work}")))
                     .or_else(|| self.find_gap(log, start, leader.local_start_of(log)?))

@@ -109,7 +109,8 @@ impl Simulation {
         if plan.offsets.start > self.highest_start(log) {
             return Err("omits records that no replica has deleted".to_owned());
         }
-        let (disk, setup) = (Arc::new(MemDisk::new(0)), self.machines[0].setup());
+        let disk = Arc::new(MemDisk::new(0));
+        let setup = self.machines[0].setup();
         let mut ids = (1..).map(|id| Uuid::from_u128(id << 64));
         let logs = LogManager::start(disk, setup, &mut || ids.next().unwrap_or_default());
         let logs = Arc::new(logs.expect("a node starts on an empty disk"));
@@ -135,9 +136,11 @@ impl Simulation {
         if let Some(open) = state.derived.producers().first_open_transaction() {
             return Err(format!("leaves the transaction {open:?} open"));
         }
-        let (mut records, mut from) = (Vec::new(), plan.offsets.start);
+        let mut records = Vec::new();
+        let mut from = plan.offsets.start;
         while from < plan.offsets.end {
-            let (upper, max_bytes) = (plan.offsets.end, 1 << 20);
+            let upper = plan.offsets.end;
+            let max_bytes = 1 << 20;
             let read =
                 LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: true, is_recent: false };
             let slice = if from < state.local_log_start_offset {
@@ -162,7 +165,8 @@ impl Simulation {
     /// Returns the records of a plan, without those of the transactions that it does not commit.
     fn committed_records(&self, plan: &PartitionPlan) -> Vec<ReadRecord> {
         let bytes = self.tiering.committed(plan.log, Offset::ZERO..plan.offsets.end);
-        let (mut records, mut is_committed) = (Vec::new(), OrdMap::new());
+        let mut records = Vec::new();
+        let mut is_committed = OrdMap::new();
         for batch in batches(&bytes).flatten().collect::<Vec<_>>().into_iter().rev() {
             let header = batch.header();
             if let Some(is_commit) = value::is_commit_marker(&batch) {

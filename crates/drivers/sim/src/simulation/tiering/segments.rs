@@ -38,7 +38,8 @@ impl Simulation {
         let Some(listed) = self.tiering.segments.get(stem) else {
             return anomaly("A49", "unsafe-write", "belongs to no segment in __remote_log_metadata");
         };
-        let (log, offsets) = (listed.segment.log, listed.segment.offsets.clone());
+        let log = listed.segment.log;
+        let offsets = listed.segment.offsets.clone();
         // An upload may finish just after a later leader has uploaded the same records, and has decided to delete it.
         let is_needed = || {
             let others = self.tiering.finished(log).filter(|(other, _)| *other != stem).map(|(_, it)| &it.offsets);
@@ -98,7 +99,9 @@ impl Simulation {
         let Some((start, end)) = machine.start_of(log).zip(machine.local_start_of(log)).filter(|it| it.0 < it.1) else {
             return local;
         };
-        let (store, mut all, mut next) = (self.tiering.bucket.store(), Vec::new(), Offset::ZERO);
+        let store = self.tiering.bucket.store();
+        let mut all = Vec::new();
+        let mut next = Offset::ZERO;
         for (stem, _) in self.tiering.finished(log).filter(|(_, segment)| segment.offsets.end > start) {
             for batch in store.objects.get(&format!("{stem}.log")).into_iter().flat_map(|it| batches(it)).flatten() {
                 if (next..end).contains(&batch.header().base_offset) {
@@ -117,7 +120,8 @@ impl Simulation {
         let (headers, _) = dump::headers(log, &bytes);
         // The disk may have failed, or the node may have stopped, since the log was opened.
         if headers.last().is_some_and(|last| last.next_offset() == state.log_end_offset) {
-            let (node, local) = (self.machines[at].node_id(), state.local_log_start_offset..state.log_end_offset);
+            let node = self.machines[at].node_id();
+            let local = state.local_log_start_offset..state.log_end_offset;
             let found = dump::compare_state_from(self.highest_start(log), state, log, &headers);
             let locate = |it: Anomaly| Anomaly { detail: format!("node {node} with {local:?} of {}", it.detail), ..it };
             self.anomalies.extend(found.into_iter().map(locate));

@@ -125,7 +125,8 @@ impl TransactionManager {
 
     pub(super) fn init(&mut self) -> Result<(), TransactionError> {
         self.expect(TransactionState::Uninitialized)?;
-        (self.state, self.needs_init) = (TransactionState::Initializing, true);
+        self.state = TransactionState::Initializing;
+        self.needs_init = true;
         Ok(())
     }
 
@@ -173,7 +174,9 @@ impl TransactionManager {
 
     fn fail_permanently(&mut self, cause: ProduceError) -> Option<TransactionEvent> {
         (!matches!(self.state, TransactionState::Fatal(_))).then(|| {
-            (self.state, self.identity, self.needs_init) = (TransactionState::Fatal(cause), None, false);
+            self.state = TransactionState::Fatal(cause);
+            self.identity = None;
+            self.needs_init = false;
             TransactionEvent::Fatal(cause)
         })
     }

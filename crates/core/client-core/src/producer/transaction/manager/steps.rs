@@ -161,7 +161,8 @@ impl TransactionManager {
         Ok(match step {
             Step::InitProducerId => {
                 let (producer_id, epoch) = identity.ok_or(INCOMPLETE_RESPONSE)?;
-                (self.identity, self.needs_init) = (identity, false);
+                self.identity = identity;
+                self.needs_init = false;
                 (self.state == TransactionState::Initializing).then(|| {
                     self.state = TransactionState::Ready;
                     TransactionEvent::Initialized { producer_id, epoch, protocol: self.protocol }
