@@ -244,7 +244,9 @@ impl Context {
         let cluster = self.connection.get().and_then(|it| it.as_ref().ok()).map(Connection::bootstrap);
         let text = report.render(self.format(), cluster, jiff::Timestamp::now());
         self.progress.suspend(|| output::write(&text))?;
-        if let Some(note) = report.empty_note().filter(|_| self.format() == Format::Table) {
+        if self.format() == Format::Table
+            && let Some(note) = report.empty_note()
+        {
             self.note(note);
         }
         if self.format() != Format::Json {

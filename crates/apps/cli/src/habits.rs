@@ -70,7 +70,9 @@ pub fn explain_habit(mut error: clap::Error, program: &clap::Command, args: &[Os
     let is_suspect = |word: &&str| suspects.iter().any(|it| it.trim_end_matches(".sh").split('=').next() == Some(word));
     let follows = |after: &str| after == path.join(" ") || (after.is_empty() && command.has_subcommands());
     let habit = HABITS.iter().find(|(after, words, _)| follows(after) && words.iter().any(is_suspect));
-    if let Some((.., equivalent)) = habit.filter(|_| error.use_stderr()) {
+    if error.use_stderr()
+        && let Some((.., equivalent)) = habit
+    {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![format!("try `{equivalent}`").into()]));

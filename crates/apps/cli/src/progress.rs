@@ -142,9 +142,13 @@ fn plain_line(bar: &ProgressBar) -> String {
         return printable(&format!("{task}: ended after {elapsed}"));
     }
     let percent = bar.length().and_then(|total| bar.position().min(total).saturating_mul(100).checked_div(total));
-    let message = Some(bar.message()).filter(|message| !message.is_empty());
-    let parts = [percent.map(|percent| format!("{percent}%")), message, Some(format!("{elapsed} elapsed"))];
-    printable(&format!("{task}: {}", parts.into_iter().flatten().collect::<Vec<_>>().join(", ")))
+    let mut parts = Vec::from_iter(percent.map(|percent| format!("{percent}%")));
+    let message = bar.message();
+    if !message.is_empty() {
+        parts.push(message);
+    }
+    parts.push(format!("{elapsed} elapsed"));
+    printable(&format!("{task}: {}", parts.join(", ")))
 }
 
 fn json_line(bar: &ProgressBar) -> String {

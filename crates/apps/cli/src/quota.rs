@@ -233,10 +233,12 @@ impl EntityArgs {
     }
 
     fn required(&self) -> Result<QuotaEntity> {
-        Some(self.entity()).filter(|entity| entity.parts().next().is_some()).ok_or_else(|| {
-            Error::usage("specify the user, client id or IP address that the quota applies to")
-                .hint("add --user, --client-id, --ip, --default-user, --default-client-id or --default-ip")
-        })
+        let entity = self.entity();
+        if entity.parts().next().is_none() {
+            return Err(Error::usage("specify the user, client id or IP address that the quota applies to")
+                .hint("add --user, --client-id, --ip, --default-user, --default-client-id or --default-ip"));
+        }
+        Ok(entity)
     }
 }
 

@@ -33,8 +33,11 @@ pub(crate) fn parse_position(text: &str) -> Result<Position, String> {
 /// Like [`parse_duration`], for an interval or a timeout: at least a millisecond, and at most what Kafka's 32-bit
 /// timeouts can hold.
 pub(crate) fn parse_positive_duration(text: &str) -> Result<Duration, String> {
-    let is_in_range = |duration: &Duration| !duration.is_zero() && i32::try_from(duration.as_millis()).is_ok();
-    Some(parse_duration(text)?).filter(is_in_range).ok_or_else(|| "expected a duration between 1ms and 24d".to_owned())
+    let duration = parse_duration(text)?;
+    if duration.is_zero() || i32::try_from(duration.as_millis()).is_err() {
+        return Err("expected a duration between 1ms and 24d".to_owned());
+    }
+    Ok(duration)
 }
 
 /// Parses a time into milliseconds since the Unix epoch: `now`, `-2h` (ago), `@1700000000000`, or an ISO 8601 date

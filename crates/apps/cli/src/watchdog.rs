@@ -98,7 +98,8 @@ impl Watchdog {
         };
         let leaders = admin.metadata().await.ok().and_then(|metadata| missing_leaders(&metadata, |_| true));
         warning_due.await;
-        late_brokers(&admin).filter(|_| !self.is_avoiding_brokers.get()).into_iter().chain(leaders).collect()
+        let brokers = if self.is_avoiding_brokers.get() { None } else { late_brokers(&admin) };
+        brokers.into_iter().chain(leaders).collect()
     }
 }
 

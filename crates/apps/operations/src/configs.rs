@@ -26,7 +26,7 @@ impl ConfigChange {
     /// Describes setting `entry` of `resource` to `value`, or removing the override if `value` is `None`.
     #[must_use]
     pub fn new(resource: &ConfigResource, entry: &ConfigEntry, value: Option<String>) -> Self {
-        let after = value.or_else(|| inherited_value(entry, resource)).filter(|_| !entry.is_sensitive);
+        let after = if entry.is_sensitive { None } else { value.or_else(|| inherited_value(entry, resource)) };
         Self { name: entry.name.clone(), before: entry.value.clone(), after }
     }
 
@@ -75,9 +75,10 @@ pub fn inherited_value(entry: &ConfigEntry, resource: &ConfigResource) -> Option
     };
     // Convert the synonym's value to milliseconds if necessary. For example, `retention.ms` can inherit its value from
     // `log.retention.hours`.
-    let unit_ms = match synonym.name.rsplit('.').next().filter(|_| entry.name.ends_with(".ms")) {
-        Some("hours") => 3_600_000,
-        Some("minutes") => 60_000,
+    let is_in_ms = entry.name.ends_with(".ms");
+    let unit_ms = match synonym.name.rsplit('.').next() {
+        Some("hours") if is_in_ms => 3_600_000,
+        Some("minutes") if is_in_ms => 60_000,
         _ => return synonym.value.clone(),
     };
     Some(synonym.value.as_ref()?.parse::<i64>().ok()?.saturating_mul(unit_ms).max(-1).to_string())
@@ -89,9 +90,10 @@ pub fn inherited_value(entry: &ConfigEntry, resource: &ConfigResource) -> Option
 /// # Errors
 /// Describes the expected input if the unit does not fit the key.
 pub fn parse_value(key: &str, value: &str) -> Result<String, String> {
-    Ok(match key.rsplit('.').next().filter(|_| value.ends_with(char::is_alphabetic)) {
-        Some("ms") => parse_duration(value)?.as_millis().to_string(),
-        Some("bytes") => parse_bytes(value)?.to_string(),
+    let has_unit = value.ends_with(char::is_alphabetic);
+    Ok(match key.rsplit('.').next() {
+        Some("ms") if has_unit => parse_duration(value)?.as_millis().to_string(),
+        Some("bytes") if has_unit => parse_bytes(value)?.to_string(),
         _ => value.to_owned(),
     })
 }

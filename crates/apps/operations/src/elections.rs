@@ -47,7 +47,7 @@ pub fn plan(
         topic: name.topic,
         partition: it.id.get(),
         leader: it.leader.map(NodeId::get),
-        new_leader: it.replicas.first().filter(|_| !is_unclean).map(|node| node.get()),
+        new_leader: if is_unclean { None } else { it.replicas.first().map(|node| node.get()) },
     });
     let skipped = Vec::from_iter(skipped.into_iter().map(|(name, _)| name));
     let warning =

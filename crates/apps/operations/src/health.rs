@@ -84,9 +84,10 @@ pub async fn check_with(
     let responding = brokers.iter().filter(|it| it.state == BrokerState::Up).map(|it| NodeId::new(it.id));
     let (configs, problems) = join(admin.describe_configs(lagging), problems::read(&admin, responding)).await;
     let (quorum, reassignments) = join(forwarder.describe_quorum(), forwarder.list_partition_reassignments()).await;
+    let reassignments_error = if quorum.is_ok() { reassignments.as_ref().err() } else { None };
     let errors = [
         ("the quorum", quorum.as_ref().err().filter(|error| !error.is_retriable())),
-        ("the reassignments", reassignments.as_ref().err().filter(|_| quorum.is_ok())),
+        ("the reassignments", reassignments_error),
         ("min.insync.replicas", configs.values().find_map(|it| it.as_ref().err())),
     ];
     let errors = errors.into_iter().filter_map(|(what, error)| Some((what, error?)));

@@ -23,10 +23,13 @@ pub struct KeyPartition {
 pub fn partitions_of(key: &[u8], partitions: NonZeroU32) -> [KeyPartition; 3] {
     let choice =
         |algorithm, clients, hash: u32| KeyPartition { algorithm, clients, hash, partition: Some(hash % partitions) };
-    let librdkafka = choice("crc32", "librdkafka (kcat, confluent-kafka)", crc32(key));
+    let mut librdkafka = choice("crc32", "librdkafka (kcat, confluent-kafka)", crc32(key));
+    if key.is_empty() {
+        librdkafka.partition = None;
+    }
     [
         choice("murmur2", "Ottla, Java, franz-go, KafkaJS, kafka-python", (murmur2(key) & i32::MAX).cast_unsigned()),
-        KeyPartition { partition: librdkafka.partition.filter(|_| !key.is_empty()), ..librdkafka },
+        librdkafka,
         choice("fnv1a", "Sarama", fnv1a(key).cast_signed().unsigned_abs()),
     ]
 }

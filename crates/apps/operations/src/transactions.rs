@@ -59,7 +59,7 @@ impl Transaction {
     /// Converts a coordinator's description.
     #[must_use]
     pub fn new(transactional_id: String, description: TransactionDescription) -> Self {
-        let start = description.start_time.filter(|_| is_open(&description.state));
+        let start = if is_open(&description.state) { description.start_time } else { None };
         Self {
             transactional_id,
             producer_id: description.producer.id.get(),

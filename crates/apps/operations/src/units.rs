@@ -30,8 +30,11 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
         let unit_start = rest.find(char::is_alphabetic).ok_or_else(invalid)?;
         let end = rest[unit_start..].find(|c: char| !c.is_alphabetic()).map_or(rest.len(), |end| unit_start + end);
         // Reject uppercase units, because `1M` could mean a month.
-        let part = Some(&rest[..end]).filter(|part| !part.contains(char::is_uppercase));
-        let part_ms = part.and_then(|part| scale(part, &DURATION_UNITS_MS));
+        let part = &rest[..end];
+        if part.contains(char::is_uppercase) {
+            return Err(invalid());
+        }
+        let part_ms = scale(part, &DURATION_UNITS_MS);
         total_ms = part_ms.and_then(|part_ms| total_ms.checked_add(part_ms)).ok_or_else(invalid)?;
         rest = &rest[end..];
         if rest.is_empty() {

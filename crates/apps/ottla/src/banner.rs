@@ -26,11 +26,11 @@ impl Banner {
         let kafka = ottla_server::bootstrap_servers(nodes);
         // List every node's page, because the first one ends with `kill 1`.
         let web = Vec::from_iter(nodes.iter().filter_map(|node| urls::http(node))).join(", ");
-        let web = Some(web).filter(|web| !web.is_empty() && console.bundle().is_some());
+        let web = (!web.is_empty() && console.bundle().is_some()).then_some(web);
         let suggestion = if is_demo { "group lag --watch" } else { "produce greetings hello --create" };
         let command = connection_flags(nodes, admin).map(|flags| format!("{} {suggestion} {flags}", program()));
         let addresses = [
-            ("Kafka", Some(kafka).filter(|kafka| !kafka.is_empty())),
+            ("Kafka", (!kafka.is_empty()).then_some(kafka)),
             ("Registry", urls::registry(nodes)),
             ("Web", web),
             ("Data", Some(log_dirs.join(", "))),

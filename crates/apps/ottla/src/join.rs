@@ -46,7 +46,9 @@ pub(crate) async fn complete_config(mut sources: Sources, node: &NodeConfig) -> 
     let nodes = &node.quorum.bootstrap;
     let saved = saved_controllers::read(node);
     let connectors = Connectors::new(&with_saved_overrides(node)?)?;
-    let cluster = match owner.as_ref().filter(|_| has_joined_before && (node.is_controller || saved.is_some())) {
+    let knows_controllers = has_joined_before && (node.is_controller || saved.is_some());
+    let previous_owner = if knows_controllers { owner.as_ref() } else { None };
+    let cluster = match previous_owner {
         None => find_cluster(&connectors, nodes, NO_NODE_ADVICE).await?,
         Some(owner) => match try_find_cluster(&connectors, nodes, RESTART_TIMEOUT).await {
             Ok(cluster) => cluster,

@@ -57,7 +57,8 @@ fn run_logged(args: &StartArgs, started_at: Instant) -> ExitCode {
         Ok(dir) => dir,
         Err(error) => return log_failure(&error.into()),
     };
-    let claim = match temporary.as_ref().filter(|_| args.test).map(Claim::new).transpose() {
+    let claim = if args.test { temporary.as_ref().map(Claim::new) } else { None };
+    let claim = match claim.transpose() {
         Ok(claim) => claim,
         Err(error) => return log_failure(&anyhow::Error::new(error).context("cannot lock the temporary directory")),
     };
@@ -201,7 +202,9 @@ async fn run_node(mut signals: Signals, args: &StartArgs, plan: Plan, started_at
     };
     // Check readiness again, because the node may have started serving clients just as the signal arrived. In that case
     // it needs a graceful shutdown.
-    if let Some(signal) = early.filter(|_| !node.is_ready()) {
+    if let Some(signal) = early
+        && !node.is_ready()
+    {
         tracing::info!("Received {signal} before the node was ready; exiting");
         return Ok(ExitCode::SUCCESS);
     }

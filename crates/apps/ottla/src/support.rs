@@ -32,7 +32,10 @@ impl NodeSupport for OwnNode {
 
     fn other_default(&self, name: &str, default: &str) -> Option<&str> {
         let key = broker::find(name).filter(|key| key.status == Status::Supported)?;
-        key.default.filter(|_| key.check(default).ok() != key.default_value())
+        if key.check(default).ok() == key.default_value() {
+            return None;
+        }
+        key.default
     }
 
     fn topic_config(&self, name: &str, value: &str) -> Option<Objection> {

@@ -120,7 +120,10 @@ pub(crate) fn hold_clients(faults: &Faults) {
 pub(crate) fn fault_address(args: &StartArgs, node: &Addresses, config: &NodeConfig) -> SocketAddr {
     let mut protocols = node.for_clients().map(|it| it.protocol).chain([node.http_protocol, node.registry_protocol]);
     let is_open = config.security.authorizer.is_none() && protocols.all(|it| it == SecurityProtocol::Plaintext);
-    let ip = node.http.first().filter(|_| is_open).map_or(Ipv4Addr::LOCALHOST.into(), SocketAddr::ip);
+    let ip = match node.http.first() {
+        Some(address) if is_open => address.ip(),
+        _ => Ipv4Addr::LOCALHOST.into(),
+    };
     SocketAddr::new(ip, args.fault_port.unwrap_or(0))
 }
 

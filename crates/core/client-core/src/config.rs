@@ -190,7 +190,10 @@ impl Address {
     fn parse(text: &str) -> Option<Self> {
         let (host, port) = text.trim().rsplit_once(':')?;
         let host = host.trim_matches(['[', ']']);
-        Self::from_wire(host.into(), port.parse().ok()?).filter(|_| !host.is_empty())
+        if host.is_empty() {
+            return None;
+        }
+        Self::from_wire(host.into(), port.parse().ok()?)
     }
 }
 

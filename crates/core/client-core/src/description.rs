@@ -143,7 +143,7 @@ impl From<ListedGroup> for GroupListing {
             // A broker that reports no type has only classic groups.
             group_type: if group.group_type.is_empty() { "classic".into() } else { group.group_type.to_lowercase() },
             protocol_type: group.protocol_type,
-            state: Some(group.group_state).filter(|state| !state.is_empty()),
+            state: (!group.group_state.is_empty()).then_some(group.group_state),
         }
     }
 }

@@ -52,7 +52,7 @@ impl<'a> Diagnostic<'a> {
             TIERED_SIZES_TAG => Some(Self::TieredSizes),
             BACKUP_TAG => Some(Self::Backup),
             SHARE_PARTITIONS_TAG => {
-                str::from_utf8(data).ok().map(|id| Self::SharePartitions(Some(id).filter(|id| !id.is_empty())))
+                str::from_utf8(data).ok().map(|id| Self::SharePartitions((!id.is_empty()).then_some(id)))
             }
             _ => None,
         })

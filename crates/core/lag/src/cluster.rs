@@ -79,7 +79,7 @@ impl Topics {
         let partitions = owners.into_iter().filter_map(|(partition, (owner, members))| {
             let share = (group.group_type == GroupType::Share).then_some(ShareLag { members, delivery: None });
             let committed = group.offsets.get(partition);
-            let owner = owner.filter(|_| share.is_none()).cloned();
+            let owner = if share.is_none() { owner.cloned() } else { None };
             Some(PartitionLag { committed, owner, share, ..self.partition(partition, cluster)? })
         });
         partitions.collect()

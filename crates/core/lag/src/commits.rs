@@ -57,7 +57,9 @@ impl Commits {
         let Some((before, end_before)) = self.last.replace((committed, end)) else { return };
         if committed < before {
             *self = Self { last: self.last, ..Self::default() };
-        } else if let Some(committed) = committed.filter(|_| committed > before) {
+        } else if committed > before
+            && let Some(committed) = committed
+        {
             self.push(Commit { at_ms: now_ms, committed, end, uncertainty: end.distance_from(end_before) });
         }
     }
@@ -67,7 +69,10 @@ impl Commits {
         let first = self.commits.front()?;
         let last = self.latest?;
         let [baseline, _] = self.baselines?;
-        let period_ms = Some(last.at_ms - first.at_ms).filter(|ms| *ms >= MIN_PERIOD_MS)?;
+        let period_ms = last.at_ms - first.at_ms;
+        if period_ms < MIN_PERIOD_MS {
+            return None;
+        }
         let consumed = last.committed.distance_from(first.committed);
         let produced = last.end.distance_from(first.end);
         let trend = if last.is_further_behind(first) || (produced > consumed && last.is_further_behind(&baseline)) {

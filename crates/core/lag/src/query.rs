@@ -66,8 +66,11 @@ impl Calls {
             while !self.in_flight.contains_key(&to)
                 && let Some(request) = query.next_request(now)
             {
-                let of_api =
-                    self.failed_share_offsets.get(&to).filter(|_| request.api() == ApiKey::DescribeShareGroupOffsets);
+                let of_api = if request.api() == ApiKey::DescribeShareGroupOffsets {
+                    self.failed_share_offsets.get(&to)
+                } else {
+                    None
+                };
                 if let Some(error) = self.failed.get(&to).or(of_api) {
                     query.on_reply(Err(*error));
                 } else {

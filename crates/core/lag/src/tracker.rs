@@ -74,9 +74,9 @@ impl Tracked {
         let (ms_since_progress, rebalances_since) = history.record_commit(committed, behind, self.rebalances, now_ms);
         let is_stalled = ms_since_progress >= STALL_THRESHOLD_MS;
         history.commits.record(committed, end, now_ms);
-        let (advance, trend) = history.commits.trend().filter(|_| !is_stalled).unzip();
+        let (advance, trend) = if is_stalled { (None, None) } else { history.commits.trend().unzip() };
         let trend = trend.unwrap_or(if is_stalled { Trend::Stuck } else { Trend::Steady });
-        let stalled_owner = lag.owner.as_ref().filter(|_| is_stalled);
+        let stalled_owner = if is_stalled { lag.owner.as_ref() } else { None };
         let observation = Observation {
             membership: self.group.membership(),
             has_owner: lag.owner.is_some() || lag.share.as_ref().is_some_and(|it| it.members > 0),

@@ -186,7 +186,10 @@ pub(crate) fn diagnose_share(observation: &Observation, lag: Option<u64>, delive
         verdict,
         Verdict::OpenTransaction | Verdict::Stalled | Verdict::SlowerThanProducers | Verdict::CatchingUp
     );
-    let Some(delivery) = delivery.filter(|_| is_consuming) else { return verdict };
+    if !is_consuming {
+        return verdict;
+    }
+    let Some(delivery) = delivery else { return verdict };
     // The window of a busy group is often full for a moment.
     let is_stalled = observation.ms_since_progress >= STALL_THRESHOLD_MS;
     if delivery.failing_record().is_some() {

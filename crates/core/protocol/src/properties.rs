@@ -48,7 +48,7 @@ fn logical_lines(text: &str) -> Vec<(usize, String)> {
             continue;
         }
         let ends_odd = content.bytes().rev().take_while(|b| *b == b'\\').count() % 2 == 1;
-        let kept = content.strip_suffix('\\').filter(|_| ends_odd).unwrap_or(content);
+        let kept = if ends_odd { content.strip_suffix('\\').unwrap_or(content) } else { content };
         match lines.last_mut() {
             Some((_, previous)) if continues => previous.push_str(kept),
             _ => lines.push((index + 1, kept.to_owned())),

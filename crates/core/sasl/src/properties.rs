@@ -52,7 +52,8 @@ pub(crate) struct Property<'a> {
 impl<'a> Property<'a> {
     pub(crate) fn get(properties: &'a Properties, key: &str) -> Option<Self> {
         let (key, value) = properties.get_key_value(key)?;
-        Some(Self { key, value: value.trim() }).filter(|property| !property.value.is_empty())
+        let value = value.trim();
+        (!value.is_empty()).then_some(Self { key, value })
     }
 
     /// Looks up `key`, preferring its variant with the mechanism's prefix, such as `plain.sasl.jaas.config`.

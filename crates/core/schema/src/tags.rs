@@ -94,7 +94,9 @@ impl<'a> Tagger<'a> {
             all.filter(|tag| excluded.insert(tag)).map(str::to_owned).collect()
         });
         let edited = edited.filter(|edited| *edited != tags);
-        if let Some(&(entity_type, path)) = names.first().filter(|_| !tags.is_empty()) {
+        if !tags.is_empty()
+            && let Some(&(entity_type, path)) = names.first()
+        {
             self.found.push(EntityTags { schema_entity: Entity { entity_path: path.to_owned(), entity_type }, tags });
         }
         edited

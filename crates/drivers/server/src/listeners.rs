@@ -81,7 +81,9 @@ async fn advertise(config: &mut NodeConfig) {
     // In a static quorum, advertise the host from this node's voter entry. The other voters connect to that host, and
     // the node's certificate names it.
     let voters = &config.quorum.voters;
-    if let Some((_, own)) = voters.iter().find(|(id, _)| *id == config.node_id).filter(|_| voters.len() > 1) {
+    if voters.len() > 1
+        && let Some((_, own)) = voters.iter().find(|(id, _)| *id == config.node_id)
+    {
         let listeners = config.listeners.iter_mut().filter(|it| it.is_controller && it.is_wildcard());
         for listener in listeners.filter(|listener| listener.port == own.port) {
             listener.advertised.get_or_insert_with(|| (own.host.clone(), own.port));
@@ -91,7 +93,10 @@ async fn advertise(config: &mut NodeConfig) {
     let own = if needs_address { wait_for_own_address(config).await } else { None };
     for listener in config.listeners.iter_mut().filter(|listener| listener.advertised.is_none()) {
         let (host, port) = listener.endpoint();
-        let host = own.filter(|_| listener.is_wildcard()).map_or(host, |ip| ip.to_string());
+        let host = match own {
+            Some(ip) if listener.is_wildcard() => ip.to_string(),
+            _ => host,
+        };
         listener.advertised = Some((host, port));
     }
 }

@@ -37,14 +37,15 @@ pub fn check_restored(config: &NodeConfig) -> Result<(), StartError> {
     if restore_marker(config).exists() {
         return Err(StartError("the data directory has an unfinished restore; run ottla restore again".into()));
     }
-    match Some(access_marker(config)).filter(|marker| config.security.authorizer.is_none() && marker.exists()) {
-        None => Ok(()),
-        Some(marker) => Err(StartError(format!(
+    let marker = access_marker(config);
+    if config.security.authorizer.is_none() && marker.exists() {
+        return Err(StartError(format!(
             "the data was restored from a cluster with ACLs or users, but no authorizer is set. Start the node with \
              the source's security settings, or delete {} to give every client full access",
             marker.display()
-        ))),
+        )));
     }
+    Ok(())
 }
 
 /// Locks the log directories, and formats those that are new.
@@ -57,7 +58,7 @@ pub(crate) fn open_log_dirs(config: &NodeConfig, descriptors: &Arc<Descriptors>)
         log_dirs: config.log_dirs.iter().map(absolute).collect::<Result<_, _>>()?,
         metadata_log_dir: Some(absolute(&config.metadata_log_dir)?),
         node_id: config.node_id,
-        cluster_id: Some(config.cluster_id.clone()).filter(|id| !id.is_empty()),
+        cluster_id: (!config.cluster_id.is_empty()).then(|| config.cluster_id.clone()),
         journal: JournalConfig::default(),
         reserve_bytes: RESERVE_BYTES,
     };

@@ -167,7 +167,7 @@ impl BoundNode {
         let Self { mut config, clock, security, bound, http, registry: registry_port } = self;
         let Bound { addresses: listeners, brokers, controllers } = bound;
         check_restored(&config)?;
-        let store = config.remote_storage.store.clone().filter(|_| config.is_broker);
+        let store = if config.is_broker { config.remote_storage.store.clone() } else { None };
         let bucket = store.as_ref().map(remote::open).transpose().map_err(|error| NodeError::Settings(vec![error]))?;
         if config.cluster_id.is_empty() && log_dir_owner(&config)?.is_none() {
             let connectors = security.connectors().borrow().clone();
@@ -441,6 +441,10 @@ async fn serve_when_ready(net: Arc<Net>, mut state: watch::Receiver<NodeState>, 
 }
 
 fn limits(config: &NodeConfig, shares: Shares) -> Limits {
+    let send_buffer_bytes =
+        if is_configured(config, "socket.send.buffer.bytes") { config.socket_send_buffer_bytes } else { None };
+    let receive_buffer_bytes =
+        if is_configured(config, "socket.receive.buffer.bytes") { config.socket_receive_buffer_bytes } else { None };
     Limits {
         max_frame_bytes: config.socket_request_max_bytes as usize,
         max_memory_bytes: config.request_memory_max_bytes,
@@ -453,12 +457,8 @@ fn limits(config: &NodeConfig, shares: Shares) -> Limits {
         max_page_partitions: config.max_request_partition_size_limit,
         client_descriptors: shares.client_connections,
         node_descriptors: shares.node_connections,
-        send_buffer_bytes: config
-            .socket_send_buffer_bytes
-            .filter(|_| is_configured(config, "socket.send.buffer.bytes")),
-        receive_buffer_bytes: config
-            .socket_receive_buffer_bytes
-            .filter(|_| is_configured(config, "socket.receive.buffer.bytes")),
+        send_buffer_bytes,
+        receive_buffer_bytes,
     }
 }
 

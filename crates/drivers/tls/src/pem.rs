@@ -83,5 +83,6 @@ impl Block<'_> {
 
 /// Returns `bytes` as text if they contain PEM data. The text around the blocks may have any encoding.
 pub(crate) fn detect(bytes: &[u8]) -> Option<String> {
-    Some(String::from_utf8_lossy(bytes).into_owned()).filter(|text| text.contains(BEGIN))
+    let text = String::from_utf8_lossy(bytes).into_owned();
+    text.contains(BEGIN).then_some(text)
 }

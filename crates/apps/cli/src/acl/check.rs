@@ -66,9 +66,12 @@ pub(super) async fn run(args: &CheckArgs, cx: &Context) -> Result<()> {
     };
     let effective = if args.host.is_some() { acls.iter().cloned().collect() } else { for_other_hosts(&acls) };
     let verdicts: Vec<_> = actions.iter().map(|action| verdict(&authorizer, &effective, action)).collect();
-    for action in actions.iter().filter(|_| args.host.is_none()) {
-        let exceptions = host_exceptions(&acls, action, authorizer.decide(&effective, action));
-        warnings.extend(exceptions.map(|acl| format!("the result depends on --host, because of the ACL \"{acl}\"")));
+    if args.host.is_none() {
+        for action in &actions {
+            let exceptions = host_exceptions(&acls, action, authorizer.decide(&effective, action));
+            warnings
+                .extend(exceptions.map(|acl| format!("the result depends on --host, because of the ACL \"{acl}\"")));
+        }
     }
     cx.print(&report(&verdicts).with_warnings(distinct(&warnings)))?;
     let Some(denied) = verdicts.iter().find(|verdict| !verdict.is_allowed) else { return Ok(()) };

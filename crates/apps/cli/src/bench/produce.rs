@@ -134,6 +134,9 @@ pub(super) fn delivery_failed(error: ottla_client::Error, producer: &Producer, s
 }
 
 fn parse_size(text: &str) -> Result<usize, String> {
-    let size = Some(parse_bytes(text)?).filter(|size| *size <= VALUE_BYTES_MAX);
-    size.and_then(|size| size.try_into().ok()).ok_or_else(|| "expected at most 256MiB".to_owned())
+    let size = parse_bytes(text)?;
+    match usize::try_from(size) {
+        Ok(bytes) if size <= VALUE_BYTES_MAX => Ok(bytes),
+        _ => Err("expected at most 256MiB".to_owned()),
+    }
 }

@@ -84,8 +84,10 @@ async fn apply(
     let entries = describe(cx, &admin, resource, &keys).await?;
     // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would silently have
     // no effect.
-    for (key, _) in values.iter().filter(|_| !options.force) {
-        find(&entries, key, resource)?;
+    if !options.force {
+        for (key, _) in values.iter() {
+            find(&entries, key, resource)?;
+        }
     }
     let explain = |error: ottla_client::Error| {
         let is_invalid = error.code() == Some(ottla_client::ErrorCode::InvalidRequest);
@@ -134,7 +136,8 @@ fn change<'a>(
     // Treat an unknown config as sensitive, as brokers do.
     let is_sensitive = entry.is_none_or(|it| it.is_sensitive);
     let old_value = entry.filter(|it| it.source == resource.source()).and_then(|it| it.value.as_deref());
-    Change { key, old_value, new_value: value.filter(|_| !is_sensitive), is_sensitive }
+    let new_value = if is_sensitive { None } else { value };
+    Change { key, old_value, new_value, is_sensitive }
 }
 
 impl Change<'_> {

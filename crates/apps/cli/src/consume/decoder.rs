@@ -93,7 +93,9 @@ impl<'a> Decoder<'a> {
     pub(super) async fn decode(&mut self, record: &ConsumerRecord) -> Result<Option<Decoded>> {
         let decoded = self.records.decode(&record.partition.topic, record, &self.fields).await;
         for field in Field::ALL {
-            if let Some(error) = self.failure(record, &decoded, field).filter(|_| !self.has_warned) {
+            if let Some(error) = self.failure(record, &decoded, field)
+                && !self.has_warned
+            {
                 let place = format!("offset {} of partition {}", record.offset, record.partition);
                 self.report(error.context(format!("cannot decode the {} at {place}", field.name())))?;
             }

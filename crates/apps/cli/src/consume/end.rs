@@ -109,8 +109,11 @@ impl Ends {
 
     /// Returns a partition that must still be read before a bounded command can end.
     pub(super) fn first_unread(&self) -> Option<&TopicPartition> {
+        if !self.bounds.is_bounded() {
+            return None;
+        }
         let unread = self.partitions.iter().filter(|(_, it)| !it.is_caught_up && !it.is_finished);
-        unread.map(|(partition, _)| partition).min().filter(|_| self.bounds.is_bounded())
+        unread.map(|(partition, _)| partition).min()
     }
 
     /// Returns whether every partition is caught up or finished. Returns false if no partition is assigned.

@@ -123,7 +123,7 @@ pub(crate) async fn run(args: ConsumeArgs, cx: &Context) -> Result<()> {
     let bounds = args.bounds()?;
     let pattern = args.pattern()?;
     let mut consumer = cx.connect(args.builder(cx)?.connect()).await?;
-    let mut from = args.from.filter(|_| args.group.is_none());
+    let mut from = if args.group.is_none() { args.from } else { None };
     if let Some(pattern) = pattern {
         if !check_pattern(cx, &pattern, bounds).await? {
             // Ignore a `--from` that is relative to the end of the log. No topic matches yet, so all records of any

@@ -232,7 +232,9 @@ impl<'a> Reader<'a> {
             Some(_) => {}
             None => self.ends.expire(now_ms()),
         }
-        if let Some(partition) = self.ends.first_unread().filter(|_| self.idle_time >= self.cx.timeout()) {
+        if self.idle_time >= self.cx.timeout()
+            && let Some(partition) = self.ends.first_unread()
+        {
             let message = format!("cannot read partition {partition} within {}", format_duration(self.cx.timeout()));
             let why = failure
                 .map_or_else(|| "it may have no leader, or unreadable records".to_owned(), |error| error.to_string());

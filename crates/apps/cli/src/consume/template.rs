@@ -126,8 +126,10 @@ impl Encoding {
     }
 
     fn write_field(self, stored: Option<&[u8]>, decoded: Option<&Decoding>, out: &mut Vec<u8>) {
-        let decoded = decoded.filter(|_| self.is_text()).map(|it| it.text.as_bytes());
-        self.write(decoded.or(stored).unwrap_or_default(), out);
+        match decoded {
+            Some(decoded) if self.is_text() => self.write(decoded.text.as_bytes(), out),
+            _ => self.write(stored.unwrap_or_default(), out),
+        }
     }
 
     fn write(self, bytes: &[u8], out: &mut Vec<u8>) {

@@ -27,12 +27,15 @@ pub(super) async fn move_leader(admin: &Admin, partition: &TopicPartition, node:
             running.push(broker.id);
         }
     }
-    let in_sync = Vec::from_iter(state.isr.iter().copied().filter(|it| running.contains(it)));
+    let mut candidates = Vec::from_iter(state.isr.iter().copied().filter(|it| running.contains(it)));
     // A broker that is not in sync has to copy the records from the leader.
-    let can_copy = state.leader.is_some_and(|it| running.contains(&it));
-    let mut candidates = in_sync.into_iter().chain(running.into_iter().filter(|_| can_copy));
-    let leader =
-        candidates.find(|it| node.map_or(Some(*it) != state.leader, |id| id == it.get())).ok_or_else(|| {
+    if state.leader.is_some_and(|it| running.contains(&it)) {
+        candidates.extend(running);
+    }
+    let leader = candidates
+        .into_iter()
+        .find(|it| node.map_or(Some(*it) != state.leader, |id| id == it.get()))
+        .ok_or_else(|| {
             let broker = node.map_or("another node".to_owned(), |id| format!("node {id}"));
             Error::usage(format!("this needs {broker} to be running, and to have or get the records of {partition}"))
         })?;

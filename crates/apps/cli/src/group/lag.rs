@@ -55,7 +55,7 @@ pub(super) async fn run(args: LagArgs, cx: &Context) -> Result<()> {
         let report = Report::new("GroupLag", groups.iter().map(json::group))
             .table(Table::new(header, groups.iter().flat_map(topic_rows)));
         // A list of all groups already names the brokers whose groups it omits.
-        let missing = client.missing_brokers().filter(|_| warnings.is_empty());
+        let missing = if warnings.is_empty() { client.missing_brokers() } else { None };
         Ok(with_pending_note(report, &groups)
             .if_empty(no_groups(is_complete))
             .with_warnings(&warnings)

@@ -70,7 +70,9 @@ pub(super) async fn run(args: SeekArgs, cx: &Context) -> Result<()> {
     }
     // Allow a dry run on an active group, so that users can preview the seek before they stop the consumers.
     let active = require_empty(id, &group).err();
-    if let Some(error) = active.clone().filter(|_| !args.confirm.dry_run.is_set()) {
+    if !args.confirm.dry_run.is_set()
+        && let Some(error) = active
+    {
         return Err(error);
     }
     let offsets = groups::offsets(&admin, id, group.group_type).await?;

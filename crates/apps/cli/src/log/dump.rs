@@ -96,7 +96,7 @@ fn print_records(bytes: &[u8], cx: &Context) -> Result<()> {
             Ok(record) => record,
             Err(error) => return undecodable(error.to_string()),
         };
-        let control = record.key.filter(|_| header.attributes.is_control()).and_then(ControlType::from_key);
+        let control = if header.attributes.is_control() { record.key.and_then(ControlType::from_key) } else { None };
         let headers = record.headers().map(|it| json!({ "key": data(Some(it.key)), "value": data(it.value) }));
         let fields = [
             ("offset", record.offset.get().into()),

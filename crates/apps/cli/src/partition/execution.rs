@@ -89,7 +89,7 @@ impl Execution {
 
 pub(super) fn moves_table(moves: &[Move]) -> Table {
     let rows = moves.iter().map(|it| {
-        let copied = it.size_bytes.filter(|_| it.copies_data()).map(Cell::bytes);
+        let copied = if it.copies_data() { it.size_bytes.map(Cell::bytes) } else { None };
         let rate = it.throttle_bytes_per_second.map(Cell::bytes);
         [(*it.topic).into(), it.partition.into(), Cell::list(&it.from), Cell::list(&it.to), copied.into(), rate.into()]
     });

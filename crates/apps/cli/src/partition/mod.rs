@@ -112,7 +112,9 @@ pub(crate) async fn run(args: PartitionArgs, cx: &Context) -> Result<()> {
             // Omit the brokers' loads, which would mislead because they count only the selected partitions.
             let plan = Plan { brokers: Vec::new(), ..plan };
             args.execution.run(cx, &plan, "The partitions already have these replicas.").await?;
-            if let Some(command) = undo_command(&plan.moves).filter(|_| !args.execution.is_dry_run()) {
+            if !args.execution.is_dry_run()
+                && let Some(command) = undo_command(&plan.moves)
+            {
                 cx.note_undo(&command);
             }
             Ok(())
@@ -180,11 +182,14 @@ async fn running_moves(cx: &Context, topics: &[String]) -> Result<Vec<Move>> {
 
 /// Returns the partitions of the topics that the user named, or `None` if there are no names.
 async fn partitions_of(cx: &Context, topics: &[String]) -> Result<Option<Vec<TopicPartition>>> {
+    if topics.is_empty() {
+        return Ok(None);
+    }
     let mut partitions = Vec::new();
     for name in BTreeSet::from_iter(topics) {
         partitions.extend(topic::find(cx, name).await?.topic_partitions());
     }
-    Ok(Some(partitions).filter(|_| !topics.is_empty()))
+    Ok(Some(partitions))
 }
 
 /// Reads the layout of `partitions`, or of all partitions if it is `None`. Fails if any of them is being reassigned.

@@ -94,7 +94,9 @@ impl Layout {
                 record.value = json.value.as_deref();
                 let headers = json.headers.iter().map(|it| RecordHeader { key: &it.key, value: it.value.as_deref() });
                 record.headers.extend(headers);
-                partition = partition.or(json.partition.filter(|_| !self.repartition));
+                if !self.repartition {
+                    partition = partition.or(json.partition);
+                }
                 timestamp = timestamp.or(json.timestamp);
             }
         }

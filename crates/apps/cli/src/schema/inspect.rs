@@ -91,8 +91,10 @@ pub(super) async fn get(args: GetArgs, registry: &mut Registry, cx: &Context) ->
     // Only the schema goes to standard output, so that it can be saved as a file.
     let is_text = cx.format() == Format::Table;
     cx.print(&if is_text { report(&entries).text(text) } else { report(&entries).table(table(&entries)) })?;
-    for Reference { name, subject, version } in entries[0].definition.references.iter().filter(|_| is_text) {
-        cx.note(format!("References {name}={subject}:{version}"));
+    if is_text {
+        for Reference { name, subject, version } in &entries[0].definition.references {
+            cx.note(format!("References {name}={subject}:{version}"));
+        }
     }
     Ok(())
 }

@@ -91,7 +91,9 @@ pub(super) async fn execute<C: Change>(user: User, options: Options, change: C) 
         let warnings = Vec::from_iter(outage);
         return Ok(Outcome { command, confirm, applied: false, warnings, result });
     }
-    if let Some(name) = confirm.as_ref().filter(|_| confirm != options.confirm) {
+    if let Some(name) = &confirm
+        && confirm != options.confirm
+    {
         return Err(ApiError::new(Code::ConfirmationRequired, format!("confirm this change with the name \"{name}\"")));
     }
     let user = user.applying();

@@ -124,9 +124,12 @@ pub(super) async fn find(user: &User, name: &str) -> Result<TopicDescription> {
 }
 
 pub(super) async fn find_external(user: &User, name: &str) -> Result<TopicDescription> {
-    Some(find(user, name).await?).filter(|topic| !topic.is_internal).ok_or_else(|| {
-        ApiError::invalid(format!("topic \"{name}\" is internal: it holds the state of groups or transactions"))
-    })
+    let topic = find(user, name).await?;
+    if topic.is_internal {
+        let message = format!("topic \"{name}\" is internal: it holds the state of groups or transactions");
+        return Err(ApiError::invalid(message));
+    }
+    Ok(topic)
 }
 
 impl From<PartitionDetails> for Partition {

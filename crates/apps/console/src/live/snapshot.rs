@@ -97,8 +97,8 @@ async fn query_broker(
 /// Sends DescribeQuorum. A broker forwards the request to the active controller, but a standby controller does not. A
 /// controller-only node therefore queries all controllers.
 async fn query_quorum(node: &NodeView) -> Option<Quorum> {
-    let others = node.config.quorum.endpoints().filter(|_| !node.config.is_broker).cloned();
-    let others = others.map(|to| describe_quorum(node.endpoints.controller_connector(), to));
+    let others = if node.config.is_broker { Vec::new() } else { node.config.quorum.endpoints().cloned().collect() };
+    let others = others.into_iter().map(|to| describe_quorum(node.endpoints.controller_connector(), to));
     let own = node.endpoints.own().map(|to| describe_quorum(node.endpoints.connector(&to), to));
     let mut queries: JoinSet<_> = own.into_iter().chain(others).collect();
     loop {

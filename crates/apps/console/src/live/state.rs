@@ -81,7 +81,7 @@ fn topic(shown: &ShownTopic, snapshot: &ClusterSnapshot, node: &NodeConfig) -> T
 fn partition(id: PartitionId, metadata: &image::Partition, offsets: Option<&Offsets>) -> Partition {
     let ids = |brokers: &[NodeId]| brokers.iter().map(|broker| broker.get()).collect();
     let (start, hw, leo) = offsets.map(|it| (it.log_start, it.high_watermark, it.log_end)).unwrap_or_default();
-    let reported_by = metadata.leader.filter(|_| offsets.is_some_and(|offsets| offsets.is_current));
+    let reported_by = if offsets.is_some_and(|offsets| offsets.is_current) { metadata.leader } else { None };
     let replica = |&broker: &NodeId| Replica {
         id: broker.get(),
         start,

@@ -126,7 +126,9 @@ impl ClusterSpec {
         self.racks.iter().try_for_each(|rack| check_name(rack))?;
         for (key, value) in &self.config {
             check_key(key, CLUSTER_KEYS)?;
-            if let Some(ms) = value.trim().parse::<i64>().ok().filter(|_| key.ends_with(".ms")) {
+            if key.ends_with(".ms")
+                && let Ok(ms) = value.trim().parse::<i64>()
+            {
                 let min_ms = match key.as_str() {
                     "group.initial.rebalance.delay.ms" | "group.consumer.assignment.interval.ms" => 0,
                     "log.roll.ms" => SEGMENT_MS_MIN,

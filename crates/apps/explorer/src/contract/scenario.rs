@@ -168,7 +168,7 @@ impl Spec {
         for (pointer, value) in &variant.set {
             // Limit the pointer length. Otherwise a malicious variant could nest each value inside the previous one,
             // until the JSON is deep enough to overflow the stack.
-            let field = pointer.rsplit_once('/').filter(|_| pointer.len() < 100);
+            let field = if pointer.len() < 100 { pointer.rsplit_once('/') } else { None };
             let field = field.and_then(|(parent, key)| Some((json.pointer_mut(parent)?.as_object_mut()?, key)));
             let (object, key) = field.ok_or_else(|| invalid(format!("the spec has no field {pointer}")))?;
             object.insert(key.to_owned(), value.clone());

@@ -54,7 +54,8 @@ impl Observer {
         };
         let member = match known.is_share {
             // The members of a share group join and leave without a rebalance.
-            true => self.share_members.get(&member_id).filter(|_| kind.name().starts_with("member."))?.clone(),
+            true if !kind.name().starts_with("member.") => return None,
+            true => self.share_members.get(&member_id)?.clone(),
             // A member id is the consumer's name, a hyphen and a random suffix.
             false => Name::from(member_id.split('-').next()?),
         };

@@ -93,8 +93,11 @@ impl Observer {
         let base = batch.base_offset.get();
         let epoch = batch.leader_epoch.get();
         let leo = base + i64::from(batch.summary.offset_count);
-        let txn_pid = batch.summary.producer.filter(|_| batch.summary.is_transactional).map(|it| it.id.get());
-        if let Some(pid) = txn_pid.filter(|_| batch.summary.is_control && batch.summary.record_count > 0) {
+        let txn_pid = if batch.summary.is_transactional { batch.summary.producer.map(|it| it.id.get()) } else { None };
+        if batch.summary.is_control
+            && batch.summary.record_count > 0
+            && let Some(pid) = txn_pid
+        {
             return self.store_marker(part, broker, pid, batch, recording);
         }
         let cells = records_of(batch, |offset, record| {

@@ -30,7 +30,8 @@ impl MetadataLog {
     pub(super) fn on_append(&mut self, node: i32, batch: &PendingBatch) {
         if batch.base_offset >= self.end {
             self.uncommitted.extend(records_of(batch, |offset, record| {
-                ((offset, node), record.value.filter(|_| !batch.summary.is_control).map(Bytes::copy_from_slice))
+                let value = if batch.summary.is_control { None } else { record.value.map(Bytes::copy_from_slice) };
+                ((offset, node), value)
             }));
         }
     }

@@ -55,7 +55,7 @@ fn apply_to_group(group: &mut Group, event: &Event) {
             group.is_static = spec.is_static;
             group.is_share = spec.is_share;
             group.process_us = Some(spec.process_us);
-            group.commit = Some(spec.commit).filter(|_| !spec.is_share);
+            group.commit = (!spec.is_share).then_some(spec.commit);
             group.is_idempotent = spec.is_idempotent;
             group.role = spec.role;
             group.external = spec.external.clone();
@@ -71,9 +71,13 @@ fn apply_to_group(group: &mut Group, event: &Event) {
         CoordinatorMoved { to, .. } => {
             group.coordinator = *to;
             // A new coordinator restarts every member's session timeout.
-            let members =
-                group.members.iter_mut().filter(|it| it.state == MemberState::Idle || !it.assigned.is_empty());
-            members.filter(|_| to.is_some()).for_each(|it| it.last_heartbeat_us = Some(event.t_us));
+            if to.is_some() {
+                for member in &mut group.members {
+                    if member.state == MemberState::Idle || !member.assigned.is_empty() {
+                        member.last_heartbeat_us = Some(event.t_us);
+                    }
+                }
+            }
         }
         GroupState { state, generation, .. } => {
             group.state = (*state).to_owned();

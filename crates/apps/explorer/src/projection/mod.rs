@@ -41,7 +41,7 @@ impl Content {
         let Self { ref key, ref value, is_generated, schema_id, is_duplicate, .. } = *self;
         let key = key.clone();
         let is_tombstone = value.is_none();
-        let value = value.clone().filter(|_| !is_generated);
+        let value = if is_generated { None } else { value.clone() };
         Cell { rec: Some(rec), key, value, is_tombstone, schema_id, is_duplicate, ..Cell::default() }
     }
 }

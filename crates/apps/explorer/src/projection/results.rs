@@ -74,7 +74,7 @@ fn empty_row(kind: ResultKind, key: Option<Name>) -> ResultRow {
 /// Adds a record to the correct result unless it is already there, and to the group's own result if it was applied.
 fn include(result: &mut GroupResult, content: &Content, outcome: Outcome) {
     let GroupResult { kind, rows, wrong, counted, .. } = result;
-    let key = content.key.clone().filter(|_| *kind != ResultKind::Total);
+    let key = if *kind == ResultKind::Total { None } else { content.key.clone() };
     let row = match rows.binary_search_by(|row| row.key.cmp(&key)) {
         Ok(at) => &mut rows[at],
         Err(_) if rows.len() == ROWS_MAX => return,

@@ -77,7 +77,9 @@ impl ScenarioRunner {
     /// Counts a valid command from the user as a move, unless the rules of a challenge forbid it. Once the challenge
     /// has ended, everything is allowed.
     pub(crate) fn make_move(&mut self, command: &Command, state: &State) -> Result<(), RequestError> {
-        if let Some(challenge) = self.challenge.as_ref().filter(|_| self.ends_us.is_some()) {
+        if self.ends_us.is_some()
+            && let Some(challenge) = &self.challenge
+        {
             challenge.check_move(command, self.moves_made, state)?;
         }
         self.moves_made += 1;

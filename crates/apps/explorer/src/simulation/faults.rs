@@ -95,8 +95,10 @@ impl Simulation {
             return Err(Code::Rejected.error(format!("{label} is already damaged.")));
         };
         let committed = replica.start..replica.leo.unwrap_or(0).min(partition.hw);
-        let offset = Some(offset.unwrap_or(committed.end - 1)).filter(|offset| committed.contains(offset));
-        let offset = offset.ok_or_else(|| Code::Rejected.error(format!("{label} has no such committed record.")))?;
+        let offset = offset.unwrap_or(committed.end - 1);
+        if !committed.contains(&offset) {
+            return Err(Code::Rejected.error(format!("{label} has no such committed record.")));
+        }
         Ok(Action::Corrupt(part, broker, offset))
     }
 
@@ -167,8 +169,11 @@ impl Simulation {
             let Some((peers, link_fault, is_bidirectional)) = link_fault_of(&id, fault) else { continue };
             let others = hosts.iter().filter(|(_, other)| *other != id && peers.contains(other));
             for (local, _) in hosts.iter().filter(|(_, own)| *own == id) {
-                let outward = others.clone().filter(|_| is_bidirectional).map(|(remote, _)| (*local, *remote));
-                for link in others.clone().map(|(remote, _)| (*remote, *local)).chain(outward) {
+                let mut affected = Vec::from_iter(others.clone().map(|(remote, _)| (*remote, *local)));
+                if is_bidirectional {
+                    affected.extend(others.clone().map(|(remote, _)| (*local, *remote)));
+                }
+                for link in affected {
                     links.entry(link).and_modify(|worst| *worst = link_fault.max(*worst)).or_insert(link_fault);
                 }
             }

@@ -48,7 +48,10 @@ impl Member {
         let Some(group) = state.group(&self.group) else { return Some(0) };
         let faults: &[ActiveFault] = group.member(&self.name).map_or(&[], |it| &it.faults);
         let hangs = self.after_stop.is_none() && faults.iter().any(|it| it.fault == Fault::Freeze);
-        faults.iter().find_map(|it| it.delay_us).or(group.process_us).filter(|_| !hangs)
+        if hangs {
+            return None;
+        }
+        faults.iter().find_map(|it| it.delay_us).or(group.process_us)
     }
 
     /// Records that a poll has returned consecutive records of one partition. Returns their numbers.

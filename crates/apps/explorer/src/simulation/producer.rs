@@ -71,7 +71,7 @@ impl ProducerApp {
     pub(super) fn send(&mut self, options: &SendOptions, cx: &mut Context<'_>) -> Rec {
         let &SendOptions { ref key, ref value, ref headers, partition, to, is_raw, provenance } = options;
         let topic = self.spec().topic.clone();
-        let schema = self.spec().schema.filter(|_| !is_raw);
+        let schema = if is_raw { None } else { self.spec().schema };
         if let Some((partition, broker)) = partition.zip(to) {
             self.writer.assume_leader(Part::of(&topic, partition), broker);
         }

@@ -18,7 +18,7 @@ impl Simulation {
         let state = self.recording.state();
         let (topic, implied_rf) = match id {
             Id::Topic(topic) => (topic, None),
-            Id::Partition(part) => (&part.topic, Some(brokers.len()).filter(|count| *count > 0)),
+            Id::Partition(part) => (&part.topic, (!brokers.is_empty()).then_some(brokers.len())),
             _ => return Err(Code::InvalidTarget.error("Only partitions and topics can be reassigned.")),
         };
         let rf = rf.map(|rf| rf as usize).or(implied_rf).or(state.topic(topic).map(|it| it.rf)).unwrap_or(1);
@@ -43,7 +43,10 @@ impl Simulation {
     pub(super) fn drain_brokers(&mut self) {
         let state = self.recording.state();
         let mut drained: Vec<i32> = state.brokers.iter().filter(|it| it.is_draining).map(|it| it.id).collect();
-        let Some((_, image)) = newest_image(&self.sim).filter(|_| !drained.is_empty()) else { return };
+        if drained.is_empty() {
+            return;
+        }
+        let Some((_, image)) = newest_image(&self.sim) else { return };
         let brokers = state.assignable_brokers();
         let mut assignments = Vec::new();
         for topic in image.topics.iter() {
@@ -68,5 +71,6 @@ fn moved_onto(brokers: &[i32], partition: &Partition, turn: usize) -> Option<Vec
     let rotated = brokers.iter().cycle().skip(turn).take(brokers.len());
     let mut spare = rotated.filter(|broker| !target.contains(broker));
     let moved = target.iter().filter_map(|broker| if brokers.contains(broker) { Some(broker) } else { spare.next() });
-    Some(moved.copied().collect()).filter(|moved| *moved != target)
+    let moved: Vec<i32> = moved.copied().collect();
+    (moved != target).then_some(moved)
 }

@@ -49,7 +49,8 @@ impl Simulation {
     /// Sends the registry's replies to their callers.
     pub(super) fn deliver_replies(&mut self) {
         for (process, reply) in self.processes.registry.take_replies() {
-            self.reply(process, reply.filter(|_| self.can_reach_registry(process)));
+            let reply = if self.can_reach_registry(process) { reply } else { None };
+            self.reply(process, reply);
         }
     }
 

@@ -106,7 +106,9 @@ impl RegistryApp {
             }
             let batches = data.records.as_ref().and_then(Records::in_memory).cloned().unwrap_or_default();
             for (offset, detail) in read_batches(&batches, |offset, record| (offset, record.value.and_then(describe))) {
-                if let Some(detail) = detail.filter(|_| offset >= self.reported_to) {
+                if offset >= self.reported_to
+                    && let Some(detail) = detail
+                {
                     self.reported_to = offset + 1;
                     cx.recording.record(Id::Registry, detail);
                 }
@@ -139,7 +141,7 @@ impl RegistryApp {
             let message = body["message"].as_str().unwrap_or_default().to_owned();
             cx.recording.record(Id::Registry, Detail::SchemaRejected { subject, schema, message });
         }
-        self.replies.push((caller, Some(response).filter(|it| it.status < SERVER_ERROR)));
+        self.replies.push((caller, (response.status < SERVER_ERROR).then_some(response)));
     }
 }
 

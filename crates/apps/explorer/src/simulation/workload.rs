@@ -65,7 +65,7 @@ impl Workload {
             return None;
         }
         let mean_us = (1e6 / self.spec.rate) as u64;
-        let from = previous_at.filter(|_| self.spec.source.is_some()).unwrap_or(now);
+        let from = if self.spec.source.is_some() { previous_at.unwrap_or(now) } else { now };
         Some(*next_at.get_or_insert_with(|| from + mean_us / 2 + random.below(mean_us)))
     }
 

@@ -86,8 +86,8 @@ impl DeadLetters {
             None => configured_topic(admin, &group).await?,
         };
         let handled = read_progress(admin, &group, &topic).await?;
-        let mut scan =
-            Box::pin(start_scan(admin, &topic, |index| handled.get(&index).copied().filter(|_| !all))).await?;
+        let start_of = |index| if all { None } else { handled.get(&index).copied() };
+        let mut scan = Box::pin(start_scan(admin, &topic, start_of)).await?;
         let (items, warnings, ends) = Default::default();
         let mut letters = Self { group, topic, items, has_more: false, warnings, all, handled, ends };
         let mut size_bytes = 0;
@@ -114,7 +114,10 @@ impl DeadLetters {
             }
             // The read may have ended among the handled dead letters before its start.
             let end = coverage.range.map_or(i64::MAX, |range| range.end);
-            let start = letters.handled.get(&coverage.partition).filter(|_| !all).map_or(0, |start| end.min(*start));
+            let start = match letters.handled.get(&coverage.partition) {
+                Some(start) if !all => end.min(*start),
+                _ => 0,
+            };
             letters.ends.insert(coverage.partition, coverage.remaining.start.max(start));
         }
         letters.has_more = next.is_some();

@@ -237,7 +237,10 @@ impl DeadLetters {
 }
 
 fn destination(letter: &DeadLetter) -> Option<&TopicPartition> {
-    letter.source.as_ref().filter(|_| letter.status.is_sent()).map(|source| &source.partition)
+    if !letter.status.is_sent() {
+        return None;
+    }
+    letter.source.as_ref().map(|source| &source.partition)
 }
 
 fn unfinished(mut error: Error, sent: usize, repeated: usize) -> Error {

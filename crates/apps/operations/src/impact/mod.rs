@@ -100,7 +100,9 @@ impl Impact {
             if policy.max_bytes.is_some() && partitions.iter().any(|it| !sizes.contains_key(it)) {
                 impact.warnings.push("retention.bytes is not counted where the size is unknown".to_owned());
             }
-            compacted.extend(plan.iter().filter(|_| policy.starts_compacting).map(|it| it.kept_records));
+            if policy.starts_compacting {
+                compacted.extend(plan.iter().map(|it| it.kept_records));
+            }
             expired_bytes.extend(plan.iter().map(|it| deleted_bytes(it, &sizes).max(policy.excess_bytes(it, &sizes))));
             for trim in plan.into_iter().map(|trim| policy.limit_size(trim, &sizes)) {
                 // Compaction may remove any record that a group has not read yet.
@@ -108,9 +110,13 @@ impl Impact {
                 expired.push(trim);
             }
         }
-        let name = if let ConfigResource::Topic(name) = resource { Some(name) } else { None };
-        let untiered =
-            name.filter(|_| changes.iter().any(ConfigChange::ends_tiering)).and_then(|it| metadata.topic(it));
+        let untiered = if let ConfigResource::Topic(name) = resource
+            && changes.iter().any(ConfigChange::ends_tiering)
+        {
+            metadata.topic(name)
+        } else {
+            None
+        };
         if let Some(topic) = untiered {
             let plan = impact.plan_local_start(admin, &metadata, &Vec::from_iter(topic.topic_partitions())).await;
             impact.summarize("Turning tiering off deletes", &plan, [None].into_iter());

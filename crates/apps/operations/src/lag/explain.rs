@@ -139,7 +139,10 @@ fn finding(lag: &GroupLag, partitions: &[&PartitionLag]) -> Finding {
 }
 
 fn catch_up_ms(lag: &PartitionLag) -> Option<u64> {
-    let rates = Rates::from(lag.advance.filter(|_| lag.trend == Some(Trend::Draining))?);
+    if lag.trend != Some(Trend::Draining) {
+        return None;
+    }
+    let rates = Rates::from(lag.advance?);
     let seconds = lag.records? as f64 / (rates.consumed_per_second - rates.produced_per_second);
     std::time::Duration::try_from_secs_f64(seconds).ok()?.as_millis().try_into().ok()
 }

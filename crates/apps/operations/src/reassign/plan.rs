@@ -182,6 +182,6 @@ impl Move {
 
     /// Records the intended throttle, without changing the cluster. A move that copies no data is not throttled.
     pub fn set_throttle(&mut self, bytes_per_second: Option<u64>) {
-        self.throttle_bytes_per_second = bytes_per_second.filter(|_| self.copies_data());
+        self.throttle_bytes_per_second = if self.copies_data() { bytes_per_second } else { None };
     }
 }

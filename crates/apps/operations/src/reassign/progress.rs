@@ -95,8 +95,12 @@ impl Move {
     #[must_use]
     pub fn blocking_brokers(&self, metadata: &Metadata) -> Vec<i32> {
         let is_offline = metadata.partition(&self.topic_partition()).is_some_and(|it| it.leader.is_none());
-        let needed = self.to.iter().chain(self.from.iter().filter(|_| is_offline)).copied();
-        needed.filter(|broker| !metadata.brokers.iter().any(|it| it.id.get() == *broker)).collect()
+        let mut needed = self.to.clone();
+        if is_offline {
+            needed.extend(&self.from);
+        }
+        needed.retain(|broker| !metadata.brokers.iter().any(|it| it.id.get() == *broker));
+        needed
     }
 
     /// Returns the reassignments that are in progress, including those of other clients. `forwarder` sends the request

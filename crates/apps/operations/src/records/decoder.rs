@@ -85,7 +85,8 @@ impl RecordDecoder {
             return Ok(Some(Decoding::new("internal", Syntax::Json, json.to_string())));
         }
         let header = record.headers().filter(|it| it.key == field.header_key()).last().and_then(|it| it.value);
-        let framed = Framed::parse(header, data).filter(|_| matches!(format, DataFormat::Auto | DataFormat::Schema));
+        let framed =
+            if matches!(format, DataFormat::Auto | DataFormat::Schema) { Framed::parse(header, data) } else { None };
         let Some(framed) = framed else { return format.decode(data).map_err(failure) };
         // A small 64-bit integer starts like a schema id. Registries count their ids from 1.
         let integer = if header.is_none() { format.decode(data).ok().flatten() } else { None };

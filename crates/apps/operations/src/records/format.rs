@@ -127,10 +127,10 @@ impl DataFormat {
             Self::Int16 => number(trimmed(), i16::to_be_bytes),
             Self::Int32 => number(trimmed(), i32::to_be_bytes),
             Self::Int64 => number(trimmed(), i64::to_be_bytes),
-            Self::Float => number(trimmed(), f32::to_be_bytes)
-                .filter(|_| !is_finite() || trimmed().parse().is_ok_and(f32::is_finite)),
-            Self::Double => number(trimmed(), f64::to_be_bytes)
-                .filter(|_| !is_finite() || trimmed().parse().is_ok_and(f64::is_finite)),
+            Self::Float if is_finite() && !trimmed().parse().is_ok_and(f32::is_finite) => None,
+            Self::Float => number(trimmed(), f32::to_be_bytes),
+            Self::Double if is_finite() && !trimmed().parse().is_ok_and(f64::is_finite) => None,
+            Self::Double => number(trimmed(), f64::to_be_bytes),
             Self::Uuid => Guid::parse(trimmed()).map(|guid| guid.0.to_vec()),
             Self::Connect | Self::Schema | Self::Subject { .. } => {
                 return Err(format!("the format {self} is only for reading"));
@@ -310,7 +310,7 @@ impl Decoding {
 
 /// Data with a zero byte does not count as text, because a small big-endian integer is also valid UTF-8.
 pub(super) fn as_text(data: &[u8]) -> Option<&str> {
-    str::from_utf8(data).ok().filter(|_| !data.contains(&0))
+    if data.contains(&0) { None } else { str::from_utf8(data).ok() }
 }
 
 pub(super) fn hex(data: &[u8]) -> String {

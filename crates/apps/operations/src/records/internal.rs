@@ -33,7 +33,7 @@ impl InternalTopic {
     /// Decodes the key or the value. The key determines the type of both.
     pub(super) fn decode(self, record: &impl Parts, field: Field) -> Result<Json, String> {
         let key = Bytes::copy_from_slice(record.field(Field::Key).ok_or("the record has no key")?);
-        let value = record.field(Field::Value).filter(|_| field == Field::Value).map(Bytes::copy_from_slice);
+        let value = if field == Field::Value { record.field(Field::Value).map(Bytes::copy_from_slice) } else { None };
         let decoded = match self {
             Self::ConsumerOffsets => {
                 GroupRecord::from_key_value(key, value).map_err(|error| error.to_string())?.and_then(group_record)
@@ -266,7 +266,10 @@ fn members(group: &m::GroupMetadataValue) -> Json {
         let mut reader = Reader::new(bytes.clone());
         // A later version only appends fields.
         let message = reader.i16().and_then(|version| M::decode(&mut reader, version.min(*M::VERSIONS.end())));
-        message.ok().filter(|_| group.protocol_type == "consumer").map_or_else(|| bytes.json(), |it| it.json())
+        match message {
+            Ok(message) if group.protocol_type == "consumer" => message.json(),
+            _ => bytes.json(),
+        }
     }
     let member = |it: &m::group_metadata_value::MemberMetadata| {
         let Json::Object(mut fields) = it.json() else { return Json::Null };

@@ -71,7 +71,7 @@ pub fn write_delivery(record: &ConsumerRecord, delivery_count: Option<u16>, deco
         offset: Some(record.offset.get()),
         delivery_count,
         // A producer can leave the timestamp out, which the protocol represents as -1.
-        timestamp: Some(record.timestamp.get()).filter(|ms| *ms >= 0),
+        timestamp: (record.timestamp.get() >= 0).then_some(record.timestamp.get()),
         key: record.key.clone().map(Data),
         value: record.value.clone().map(Data),
         headers: record.headers.iter().map(header).collect(),

@@ -144,7 +144,9 @@ impl Scan {
     /// Fails if the topic cannot be described.
     pub async fn follow(&mut self) -> Result<()> {
         let topic = self.admin.describe_topic(&self.topic).await?;
-        if let Some(last) = self.cursors.last().filter(|_| self.is_whole_topic) {
+        if self.is_whole_topic
+            && let Some(last) = self.cursors.last()
+        {
             let added = topic.partitions.iter().filter(|it| it.id > last.reader.partition.partition);
             let added = Vec::from_iter(added.map(|it| last.for_added_partition(it.id)));
             self.cursors.extend(added);

@@ -73,7 +73,9 @@ fn fetch_steps(definition: &Definition, referrer: &str) -> Vec<Step> {
     let context = referrer.strip_prefix(":.").and_then(|rest| rest.split_once(':')).map(|(context, _)| context);
     let step = |reference: &Reference| {
         let mut reference = reference.clone();
-        if let Some(context) = context.filter(|_| !reference.subject.starts_with(":.")) {
+        if let Some(context) = context
+            && !reference.subject.starts_with(":.")
+        {
             reference.subject = format!(":.{context}:{}", reference.subject);
         }
         Step::Fetch(reference)

@@ -79,7 +79,8 @@ impl Secure {
     /// Fails if a file cannot be written.
     pub(crate) fn write_client_settings(&self, nodes: &[&Addresses]) -> anyhow::Result<Option<AdminAccess>> {
         let has_clients = nodes.iter().any(|node| node.kafka().is_some());
-        let Some(password) = self.credentials.admin_password.as_ref().filter(|_| has_clients) else {
+        let password = if has_clients { self.credentials.admin_password.as_ref() } else { None };
+        let Some(password) = password else {
             tracing::info!(
                 ca = %self.dir.join(files::AUTHORITY).display(),
                 "Clients need TLS and a login; the admin's credentials are on the node that created the cluster"

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::failures::{closed_port, other_server, run};
 use crate::harness::Outcome;
-use crate::testkit::{Cluster, eventually, free_port, proxy};
+use crate::testkit::{Cluster, free_port, poll_until, proxy};
 
 /// Returns the broker id and the failed step of each address.
 fn failed_steps(outcome: &Outcome) -> Value {
@@ -51,7 +51,7 @@ fn advertised_address_of_another_broker_fails_the_identity_step() {
     (port..port + 3).for_each(|port| proxy::start(&format!("127.0.0.1:{port}"), first, |_, _| {}));
     // Retry, because the other brokers can report that they are ready before they appear in broker 1's metadata.
     let doctor = || run(&["doctor", "-b", first, "-o", "json"]);
-    let outcome = eventually(|| Some(doctor()).filter(|it| failed_steps(it).get(3).is_some()));
+    let outcome = poll_until(doctor, |it| failed_steps(it).get(3).is_some());
     let expected = json!([[null, null], [1, null], [2, "identity"], [3, "identity"]]);
     assert_eq!((outcome.code, failed_steps(&outcome)), (10, expected));
     let message = format!("broker 2 advertises 127.0.0.1:{}, which leads to another broker", port + 1);

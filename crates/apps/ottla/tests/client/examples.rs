@@ -67,9 +67,17 @@ fn run_page(page: &HelpPage) {
     let start = || if is_security { Cluster::own_process(1, &AUTHORIZER) } else { Cluster::own(3) };
     let dir = TempDir::new("examples");
     let cluster = (!is_local).then(start);
-    let fixture = FIXTURE.into_iter().filter(|_| !is_local && !is_security);
-    let share_group = SHARE_GROUP_FIXTURE.into_iter().filter(|_| page.command.starts_with("ottla group dead-letters"));
-    fixture.chain(share_group).chain(examples).for_each(|example| run(example, &dir, cluster.as_ref()));
+    let mut commands = Vec::new();
+    if !is_local && !is_security {
+        commands.extend(FIXTURE);
+    }
+    if page.command.starts_with("ottla group dead-letters") {
+        commands.extend(SHARE_GROUP_FIXTURE);
+    }
+    commands.extend(examples);
+    for command in commands {
+        run(command, &dir, cluster.as_ref());
+    }
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::harness::Outcome;
-use crate::testkit::{Cluster, eventually, wait_until};
+use crate::testkit::{Cluster, poll_until, wait_until};
 
 const SETTINGS: [&str; 7] = [
     "listeners=SASL_PLAINTEXT://127.0.0.1:9092",
@@ -40,7 +40,7 @@ impl Secured {
 /// Repeats a command until it exits with `code`, because the broker applies a change shortly after its commit.
 #[track_caller]
 fn until(code: i32, command: impl Fn() -> Outcome) -> Outcome {
-    eventually(|| Some(command()).filter(|outcome| outcome.code == code))
+    poll_until(command, |outcome| outcome.code == code)
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn acl_check_agrees_with_the_broker_and_suggests_commands_that_grant_access() {
     it.admin("acl add --principal bob --topic ord --prefix --operation write --deny").success();
     assert!(produce().failure(7).contains("ottla acl check"));
 
-    let advice = eventually(|| Some(check().text()).filter(|text| text.contains("ottla acl remove"))).replace('\'', "");
+    let advice = poll_until(|| check().text(), |text| text.contains("ottla acl remove")).replace('\'', "");
     let fixes: Vec<_> = advice.lines().filter_map(|line| line.trim().strip_prefix("ottla ")).collect();
     let [remove, add] = fixes[..] else { panic!("{advice}") };
     it.admin(&format!("{remove} --yes")).success();

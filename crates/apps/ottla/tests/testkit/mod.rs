@@ -52,6 +52,15 @@ pub(crate) fn eventually<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
     retry(|| attempt().ok_or("the condition never held"))
 }
 
+/// Polls until `get` returns a value that `is_expected`, and returns that value.
+#[track_caller]
+pub(crate) fn poll_until<T>(mut get: impl FnMut() -> T, is_expected: impl Fn(&T) -> bool) -> T {
+    eventually(|| {
+        let value = get();
+        is_expected(&value).then_some(value)
+    })
+}
+
 #[track_caller]
 pub(crate) fn wait_until(mut condition: impl FnMut() -> bool) {
     eventually(|| condition().then_some(()));

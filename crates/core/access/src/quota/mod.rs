@@ -173,8 +173,10 @@ impl Quotas {
     /// compares names as text.
     #[must_use]
     pub fn as_stored(&self, entity: QuotaEntity) -> QuotaEntity {
+        if self.0.contains_key(&entity) {
+            return entity;
+        }
         let address = entity.ip.as_ref().and_then(|name| name.to_wire()?.parse().ok());
-        let address = address.filter(|_| !self.0.contains_key(&entity));
         address.into_iter().flat_map(spellings).find(|it| self.0.contains_key(it)).unwrap_or(entity)
     }
 }

@@ -29,7 +29,7 @@ impl AbortedTransactions {
         while self.ahead.first().is_some_and(|(first_offset, _)| *first_offset <= header.last_offset()) {
             self.current.extend(self.ahead.pop_first().map(|(_, producer)| producer));
         }
-        let producer = header.producer_id.filter(|_| header.attributes.is_transactional());
+        let producer = if header.attributes.is_transactional() { header.producer_id } else { None };
         if !header.attributes.is_control() {
             return producer.is_none_or(|producer| !self.current.contains(&producer));
         }

@@ -39,7 +39,10 @@ impl Consumer {
     /// assigned. A commit for an unassigned partition could overwrite the offset of the partition's new owner.
     pub fn commit_offsets(&mut self, now: Now, offsets: &[PartitionOffset]) -> Option<CommitId> {
         let offsets = offsets.iter().map(|it| {
-            let assigned = self.partitions.get(&it.partition).filter(|_| it.offset >= Offset::ZERO)?;
+            if it.offset < Offset::ZERO {
+                return None;
+            }
+            let assigned = self.partitions.get(&it.partition)?;
             let position = Position { offset: it.offset, epoch: it.leader_epoch };
             Some((&it.partition, (it.topic_id.unwrap_or(assigned.topic_id), position)))
         });

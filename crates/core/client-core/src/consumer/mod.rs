@@ -196,13 +196,15 @@ impl Consumer {
     /// Returns the topic id of an assigned partition, if known.
     #[must_use]
     pub fn topic_id(&self, partition: &TopicPartition) -> Option<TopicId> {
-        Some(self.partitions.get(partition)?.topic_id).filter(|id| !id.is_zero())
+        let id = self.partitions.get(partition)?.topic_id;
+        (!id.is_zero()).then_some(id)
     }
 
     /// Returns the member id, if there is one.
     #[must_use]
     pub fn member_id(&self) -> Option<&str> {
-        Some(self.member.id.as_str()).filter(|id| !id.is_empty())
+        let id = self.member.id.as_str();
+        (!id.is_empty()).then_some(id)
     }
 
     /// Returns the generation or member epoch, or `None` if the consumer is not a member.
@@ -266,7 +268,8 @@ impl Consumer {
         if self.closing_since_us.is_none() && !self.member.is_lost {
             // Send OffsetFetch only while the member is in the `Stable` phase. Otherwise the request could time out
             // behind a JoinGroup, and the timeout would close the connection.
-            self.query_partitions(coordinator.filter(|_| self.member.is_stable() || !self.joins_group()));
+            let may_fetch_offsets = self.member.is_stable() || !self.joins_group();
+            self.query_partitions(if may_fetch_offsets { coordinator } else { None });
             self.report_partition_ends();
             self.partitions.find_ready();
         }

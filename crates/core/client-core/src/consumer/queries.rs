@@ -47,7 +47,9 @@ pub(super) fn offset_fetch(
         ..Default::default()
     };
     let mut group = OffsetFetchRequestGroup { group_id, topics: Some(by_topic(entries, topic)), ..Default::default() };
-    if let Some(epoch) = member.generation.filter(|_| !config.is_classic()) {
+    if !config.is_classic()
+        && let Some(epoch) = member.generation
+    {
         group.member_id = Some(member.id.clone());
         group.member_epoch = epoch;
     }

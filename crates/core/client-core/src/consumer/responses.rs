@@ -103,7 +103,7 @@ impl Consumer {
                 FetchState::AwaitingSeek
             }
         });
-        partition.rejected = position.filter(|_| partition.state != FetchState::AwaitingSeek);
+        partition.rejected = if partition.state == FetchState::AwaitingSeek { None } else { position };
     }
 
     /// Updates the broker's fetch session, and returns the result for the partitions that the response omits.

@@ -147,7 +147,9 @@ impl<'a> PartitionResults<'a> {
 
 fn fetched(data: &PartitionData, isolation_level: IsolationLevel) -> PartitionResponse {
     let bytes = data.records.as_ref().and_then(|it| it.in_memory().cloned()).unwrap_or_default();
-    if let Some(replica) = NodeId::from_wire(data.preferred_read_replica).filter(|_| bytes.is_empty()) {
+    if bytes.is_empty()
+        && let Some(replica) = NodeId::from_wire(data.preferred_read_replica)
+    {
         return PartitionResponse::PreferredReadReplica(replica);
     }
     let aborted = AbortedTransactions::new(data.aborted_transactions.as_deref().unwrap_or_default());

@@ -63,7 +63,7 @@ impl Consumer {
     pub fn positions(&self) -> impl Iterator<Item = PartitionOffset> {
         self.partitions.iter().filter_map(|(name, partition)| {
             let Position { offset, epoch } = partition.position()?;
-            let topic_id = Some(partition.topic_id).filter(|id| !id.is_zero());
+            let topic_id = (!partition.topic_id.is_zero()).then_some(partition.topic_id);
             Some(PartitionOffset { partition: name.clone(), topic_id, offset, leader_epoch: epoch })
         })
     }

@@ -78,7 +78,8 @@ impl<T> Connection<T> {
         let highest = max_version.min(*ours.end());
         let Some(versions) = &self.versions else { return (api == ApiKey::ApiVersions).then_some(highest) };
         let theirs = versions.iter().find(|it| it.api_key == api.code())?;
-        Some(highest.min(theirs.max_version)).filter(|version| *version >= theirs.min_version.max(*ours.start()))
+        let version = highest.min(theirs.max_version);
+        (version >= theirs.min_version.max(*ours.start())).then_some(version)
     }
 
     /// Removes and returns the in-flight request with the frame's correlation id.

@@ -183,7 +183,7 @@ impl<T> Network<T> {
     }
 
     pub(crate) fn next_deadline(&self) -> Option<u64> {
-        self.clock.deadline_us().filter(|_| !self.is_closed)
+        if self.is_closed { None } else { self.clock.deadline_us() }
     }
 
     /// Returns whether the broker is ready for requests. If it is disconnected and its reconnect backoff has expired,

@@ -91,9 +91,10 @@ impl Producer {
     /// # Errors
     /// Fails if the topic is not in the metadata, and requests an update.
     pub fn partition_count(&mut self, topic: &str) -> Result<u32, AppendError> {
-        Some(self.network.metadata.partition_count(topic))
-            .filter(|it| *it > 0)
-            .ok_or_else(|| self.await_metadata(topic))
+        match self.network.metadata.partition_count(topic) {
+            0 => Err(self.await_metadata(topic)),
+            count => Ok(count),
+        }
     }
 
     /// Checks whether the producer can accept a record. The caller must [`charge`](Self::charge) an accepted record.
@@ -226,7 +227,10 @@ impl Producer {
         let queue = last.and_then(|last| queues.queues.get_mut(&last));
         let has_room = queue.as_ref().is_some_and(|queue| queue.has_room_for(admission.memory_bytes, &self.config));
         let (chosen, by) = self.config.partitioner.choose(record.key, topic, last, has_room, &mut self.random);
-        if let Some(queue) = queue.filter(|_| by == PartitionedBy::Sticky && !has_room) {
+        if by == PartitionedBy::Sticky
+            && !has_room
+            && let Some(queue) = queue
+        {
             close_full_batch(queue, &mut self.network, &self.config);
         }
         Some((chosen, by))

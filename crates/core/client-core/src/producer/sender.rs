@@ -83,7 +83,9 @@ impl Producer {
         batches: Vec<(TopicPartition, TopicId, BatchId)>,
         response: &Response,
     ) {
-        if let Some(transactions) = self.transactions.as_mut().filter(|_| response.is_err()) {
+        if response.is_err()
+            && let Some(transactions) = &mut self.transactions
+        {
             transactions.require_new_epoch();
         }
         let results = Results::new(response);
@@ -223,7 +225,9 @@ impl Producer {
         let Some((index, mut batch)) = queue.remove(id) else { return };
         let is_gap = matches!(error, ErrorCode::OutOfOrderSequenceNumber | ErrorCode::UnknownProducerId);
         // A sequence gap is caused by an earlier error. Keep the earlier error, because it is more informative.
-        queue.last_error = queue.last_error.filter(|_| is_gap).or(Some(error));
+        if !is_gap || queue.last_error.is_none() {
+            queue.last_error = Some(error);
+        }
         batch.may_be_stored |= !is_gap && error != ErrorCode::NotEnoughReplicas;
         let needs_new_sequence = is_gap && !batch.is_pipelined;
         // New sequence numbers need a new producer id or epoch, which the producer cannot get during a transaction.

@@ -144,7 +144,7 @@ impl ShareConsumer {
             }
         }
         self.received_us = now.mono_us;
-        let demand = Some(limit).filter(|limit| count == 0 && *limit > 0 && self.closing_since_us.is_none());
+        let demand = (count == 0 && limit > 0 && self.closing_since_us.is_none()).then_some(limit);
         if mem::replace(&mut self.demand, demand) != demand || self.member.has_left() {
             self.step(now, Input::Tick);
         }

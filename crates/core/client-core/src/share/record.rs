@@ -92,7 +92,10 @@ impl Acquired {
     ) -> Option<Self> {
         ranges.sort_by_key(|it| it.first_offset);
         ranges.iter().try_fold(0, |from, it| {
-            it.last_offset.checked_add(1).filter(|_| (from..=it.last_offset).contains(&it.first_offset))
+            if !(from..=it.last_offset).contains(&it.first_offset) {
+                return None;
+            }
+            it.last_offset.checked_add(1)
         })?;
         let range_from = |offset: Offset| ranges.get(ranges.partition_point(|it| it.last_offset < offset.get()));
         let mut acquired = Self::default();

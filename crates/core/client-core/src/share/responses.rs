@@ -122,7 +122,10 @@ impl ShareConsumer {
         lock_duration_ms: u32,
     ) -> Result<(), ErrorCode> {
         let session = self.sessions.entry(broker).or_default();
-        let Some(name) = session.partitions.get(&key).filter(|_| !data.acquired_records.is_empty()) else {
+        if data.acquired_records.is_empty() {
+            return Ok(());
+        }
+        let Some(name) = session.partitions.get(&key) else {
             return Ok(());
         };
         let bytes = data.records.as_ref().and_then(|it| it.in_memory().cloned()).unwrap_or_default();

@@ -75,8 +75,9 @@ proptest! {
         let mut it = admin(1, Target::Any);
         it.advance(0);
         let (connection, request) = it.requests.pop_front().unwrap();
-        let id = request.header.correlation_id.to_be_bytes().into_iter().filter(|_| is_correlated);
-        it.step(Input::Frame { connection, frame: id.chain(rest).collect() });
+        let id = request.header.correlation_id.to_be_bytes();
+        let frame = if is_correlated { [&id[..], &rest].concat() } else { rest };
+        it.step(Input::Frame { connection, frame: frame.into() });
         prop_assert_eq!(completed(&mut it).len(), 1);
         it.advance(60_000);
         prop_assert_eq!(completed(&mut it), []);

@@ -52,7 +52,8 @@ pub(crate) fn apply(mut queries: Queries<DeliveryQuery>, groups: &mut [GroupLag]
 
 impl DeliveryQuery {
     fn report(&self) -> Diagnostic<'_> {
-        Diagnostic::SharePartitions(self.groups.first().filter(|_| self.groups.len() == 1).map(|id| &**id))
+        let only_group = if self.groups.len() == 1 { self.groups.first().map(|id| &**id) } else { None };
+        Diagnostic::SharePartitions(only_group)
     }
 }
 

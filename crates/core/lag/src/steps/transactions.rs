@@ -149,7 +149,10 @@ impl Query for CoordinatorQuery {
             let producer_id_filters = take_batch(&mut self.unlisted);
             return Some(ListTransactionsRequest { state_filters, producer_id_filters, ..Default::default() }.into());
         }
-        let transactional_ids = Some(take_batch(&mut self.undescribed)).filter(|ids| !ids.is_empty())?;
+        let transactional_ids = take_batch(&mut self.undescribed);
+        if transactional_ids.is_empty() {
+            return None;
+        }
         Some(DescribeTransactionsRequest { transactional_ids, ..Default::default() }.into())
     }
 

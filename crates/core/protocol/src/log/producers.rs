@@ -43,11 +43,16 @@ impl ProducerTable {
     ///
     /// Control batches are ignored: use [`Self::apply_marker`] for them.
     pub fn apply(&mut self, batch: &BatchSummary, base_offset: Offset) {
-        let Some(ProducerBatch { id, epoch, .. }) = batch.producer.filter(|_| !batch.is_control) else { return };
+        if batch.is_control {
+            return;
+        }
+        let Some(ProducerBatch { id, epoch, .. }) = batch.producer else { return };
         let state = self.producers.entry(id).or_insert_with(|| ProducerState::new(epoch));
         let was_open = state.current_txn_first_offset.is_some();
         state.apply(batch, base_offset);
-        self.open.extend(state.current_txn_first_offset.filter(|_| !was_open).map(|first| (first, id)));
+        if !was_open && let Some(first) = state.current_txn_first_offset {
+            self.open.insert((first, id));
+        }
     }
 
     /// Checks whether a transaction marker may be appended: see [`ProducerState::check_marker`].

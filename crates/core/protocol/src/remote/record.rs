@@ -64,6 +64,9 @@ impl RemoteRecord {
         let offsets = Offset::from_wire(record.start_offset)?..Offset::from_wire(record.end_offset)?.checked_add(1)?;
         let epochs = record.segment_leader_epochs.iter();
         let epochs = epochs.map(|it| (LeaderEpoch::new(it.leader_epoch), Offset::new(it.offset)));
+        if offsets.is_empty() {
+            return None;
+        }
         let segment = RemoteSegment {
             log: LogId { topic_id: at.id, partition: PartitionId::new(at.partition) },
             topic: at.name.into(),
@@ -74,7 +77,7 @@ impl RemoteRecord {
             has_abort_markers: !record.txn_index_empty,
             broker: NodeId::new(record.broker_id),
             created_at: Timestamp::new(record.event_timestamp_ms),
-            offsets: Some(offsets).filter(|offsets| !offsets.is_empty())?,
+            offsets,
         };
         let tag = record.unknown_tagged_fields.iter().find(|(tag, _)| *tag == METADATA_OFFSET_TAG);
         let metadata_offset = tag.and_then(|(_, data)| Offset::from_wire(i64::from_be_bytes(*data.first_chunk()?)));

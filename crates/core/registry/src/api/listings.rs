@@ -48,8 +48,7 @@ pub(super) fn schemas(state: &State, query: &Query, guard: Guard<'_>) -> ApiResu
     let is_latest_only = query.flag(Parameter::LATEST_ONLY);
     let rule_type = query.get(Parameter::RULE_TYPE);
     let versions = subjects.into_iter().flat_map(|subject| {
-        let all = (!is_latest_only).then(|| subject.versions(visibility)).into_iter().flatten();
-        all.chain(subject.latest(visibility).filter(|_| is_latest_only))
+        if is_latest_only { Vec::from_iter(subject.latest(visibility)) } else { subject.versions(visibility).collect() }
     });
     let versions = query.page(versions.filter(|version| {
         rule_type.is_none_or(|wanted| version.schema.content.rule_set.as_ref().is_some_and(|it| it.has_type(wanted)))

@@ -37,7 +37,7 @@ pub(super) fn edit_tags(
     content: &mut Content,
 ) -> ApiResult<()> {
     let Call { state, allowance, .. } = call;
-    let previous = state.latest(subject, Visibility::Live).filter(|_| edits.is_propagated);
+    let previous = if edits.is_propagated { state.latest(subject, Visibility::Live) } else { None };
     if previous.is_none() && !edits.is_explicit() {
         return Ok(());
     }

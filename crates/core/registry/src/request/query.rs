@@ -52,7 +52,9 @@ impl Query {
             Kind::Integer => value.parse::<i64>().is_err().then(|| "an integer".to_owned()),
             Kind::Text | Kind::List => None,
         };
-        if let Some(expected) = expected.filter(|_| !value.is_empty()) {
+        if !value.is_empty()
+            && let Some(expected) = expected
+        {
             return Err(ApiError::invalid_value(Code::BadRequest, parameter.name, &value, &expected));
         }
         let earlier = if parameter.kind == Kind::List { None } else { self.all(parameter).next() };

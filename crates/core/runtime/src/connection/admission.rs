@@ -155,7 +155,7 @@ impl Admission {
         let api = request.body.api_key();
         let split = split_request(request, self.max_page_partitions);
         // Nothing may be pipelined behind a split request, because its parts reach the engine one at a time.
-        let pipelined_api = pipelined(api).filter(|_| matches!(split, Split::Whole(_)));
+        let pipelined_api = if matches!(split, Split::Whole(_)) { pipelined(api) } else { None };
         Admitted { head: RequestHead { id, correlation_id, version, pipelined_api }, meter, split }
     }
 }

@@ -135,7 +135,12 @@ fn triggers_are_counted_and_repeatable() {
     let pattern = |trigger: &str| {
         let mut rules = rule(&format!("'effect': 'hold', 'group': 'g', {trigger}")).unwrap();
         let heartbeat = HeartbeatRequest { group_id: "g".into(), ..Default::default() };
-        let fired = Vec::from_iter((0..1000).filter(|_| intercept(&mut rules, heartbeat.clone()).0.is_some()));
+        let mut fired = Vec::new();
+        for index in 0..1000 {
+            if intercept(&mut rules, heartbeat.clone()).0.is_some() {
+                fired.push(index);
+            }
+        }
         assert_eq!(rules.list()[0].hits, fired.len() as u64);
         fired
     };

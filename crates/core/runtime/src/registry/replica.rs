@@ -178,7 +178,7 @@ impl Job {
             }
             Task::Decide(id, handler) => {
                 let contents = replica.contents.read();
-                let handler = handler.upgrade().filter(|_| !contents.is_loading());
+                let handler = if contents.is_loading() { None } else { handler.upgrade() };
                 Output::Decided(id, handler.map(|handler| (contents.position, handler(&contents.state))))
             }
         })
@@ -196,22 +196,24 @@ impl Applied {
         batch.check_crc()?;
         let header = batch.header();
         let body = batch.decompressed(MAX_DECOMPRESSED_BYTES)?;
-        for record in RecordIter::new(header, &body).filter(|_| !header.attributes.is_control()) {
-            let record = record?;
-            // The log can start in the middle of a batch.
-            if record.offset < self.end.next_offset {
-                continue;
+        if !header.attributes.is_control() {
+            for record in RecordIter::new(header, &body) {
+                let record = record?;
+                // The log can start in the middle of a batch.
+                if record.offset < self.end.next_offset {
+                    continue;
+                }
+                let write = record.headers().find(|header| header.key == WRITE_HEADER);
+                match write.and_then(|header| header.value?.try_into().ok()) {
+                    Some(id) if self.writes.last() == Some(&id) => {}
+                    Some(id) => self.writes.push(id),
+                    None => self.foreign_records += 1,
+                }
+                let change = Change::decode(record.key.unwrap_or_default(), record.value, record.timestamp.get());
+                let error = change.as_ref().map_or_else(Some, Change::defect);
+                self.invalid_records.extend(error.map(|error| (record.offset, error.clone())));
+                changes.extend(change.ok());
             }
-            let write = record.headers().find(|header| header.key == WRITE_HEADER);
-            match write.and_then(|header| header.value?.try_into().ok()) {
-                Some(id) if self.writes.last() == Some(&id) => {}
-                Some(id) => self.writes.push(id),
-                None => self.foreign_records += 1,
-            }
-            let change = Change::decode(record.key.unwrap_or_default(), record.value, record.timestamp.get());
-            let error = change.as_ref().map_or_else(Some, Change::defect);
-            self.invalid_records.extend(error.map(|error| (record.offset, error.clone())));
-            changes.extend(change.ok());
         }
         self.end = Position { next_offset: header.next_offset(), last_epoch: header.leader_epoch, ..self.end };
         Ok(())

@@ -156,7 +156,10 @@ impl Writer {
                 if let Some(next) = self.prepare(turn, progress, cx)? {
                     return Ok(next);
                 }
-                let Some(basis) = basis.filter(|_| basis == progress.position) else { return Ok(Next::Decide) };
+                if basis != progress.position {
+                    return Ok(Next::Decide);
+                }
+                let Some(basis) = basis else { return Ok(Next::Decide) };
                 self.next_write = self.next_write.wrapping_add(1);
                 let id = self.next_write.to_be_bytes();
                 let request = calls::conditional_append(&cx.metadata.name, basis, id, &decision.records, cx.now.wall);

@@ -119,7 +119,7 @@ impl<'a> Message<'a> {
     pub(super) fn parse(message: &'a [u8]) -> Option<Self> {
         let (authorization_id, rest) = str::from_utf8(message).ok()?.split_once('\0')?;
         let (user, password) = rest.split_once('\0')?;
-        let authorization_id = Some(authorization_id).filter(|id| !id.is_empty());
+        let authorization_id = (!authorization_id.is_empty()).then_some(authorization_id);
         let is_valid = !user.is_empty() && !password.is_empty() && !password.contains('\0');
         is_valid.then_some(Self { authorization_id, user, password })
     }

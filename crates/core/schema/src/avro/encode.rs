@@ -32,7 +32,10 @@ impl Encoder<'_> {
     fn write_value(&mut self, id: TypeId, value: &Json, depth: usize) -> Result<(), PayloadError> {
         let tree = self.tree;
         let depth = descend(depth)?;
-        let stored = tree[id].logical.filter(|_| self.is_input()).map(|it| it.encode(value)).transpose()?;
+        let stored = match tree[id].logical {
+            Some(logical) if self.is_input() => Some(logical.encode(value)?),
+            _ => None,
+        };
         let value = stored.as_deref().unwrap_or(value);
         // Text costs a step per byte, because a short input can repeat a long default.
         self.budget.spend(1 + value.as_str().or_else(|| float_literal(value)).map_or(0, str::len))?;
@@ -72,7 +75,8 @@ impl Encoder<'_> {
     }
 
     fn write_union(&mut self, id: TypeId, union: &Union, value: &Json, depth: usize) -> Result<(), PayloadError> {
-        let (position, value) = match unwrap_branch(union, value).filter(|_| self.is_input()) {
+        let wrapped = if self.is_input() { unwrap_branch(union, value) } else { None };
+        let (position, value) = match wrapped {
             Some(wrapped) => wrapped,
             None => {
                 let plain = plain_branch(self.tree, union, value, self.origin, self.budget)?;

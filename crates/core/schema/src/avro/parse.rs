@@ -63,7 +63,7 @@ impl<'a> Parser<'a> {
             Some(keyword @ ("record" | "error" | "enum" | "fixed")) => {
                 let Ok(Named { name, .. }) = parse_named(json, namespace, Strictness::Stored) else { return };
                 self.declarations.entry(name.clone()).or_insert_with(|| (keyword, json, Arc::clone(namespace)));
-                let fields = json.get("fields").filter(|_| matches!(keyword, "record" | "error"));
+                let fields = if matches!(keyword, "record" | "error") { json.get("fields") } else { None };
                 let fields = fields.and_then(Json::as_array).unwrap_or_default();
                 (fields.iter().filter_map(|field| field.get("type")).collect(), name.namespace)
             }

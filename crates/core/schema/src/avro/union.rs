@@ -53,10 +53,13 @@ pub(super) fn plain_branch(
     let mut rounding = None;
     for (position, branch) in union.branches.iter().enumerate() {
         budget.spend(1 + text_bytes / 64)?;
-        let stored = match tree[*branch].logical.filter(|_| origin == Origin::Input).map(|it| it.encode(value)) {
-            Some(Err(_)) => continue,
-            stored => stored.and_then(Result::ok),
-        };
+        let mut stored = None;
+        if origin == Origin::Input
+            && let Some(logical) = tree[*branch].logical
+        {
+            let Ok(encoded) = logical.encode(value) else { continue };
+            stored = Some(encoded);
+        }
         let value = stored.as_deref().unwrap_or(value);
         let accepts = match (&tree[*branch].kind, value) {
             (Kind::Primitive(Primitive::Null), Json::Null)
@@ -76,7 +79,9 @@ pub(super) fn plain_branch(
         };
         if accepts && origin == Origin::Input && is_rounded(&tree[*branch].kind, value) {
             let is_wider = matches!(tree[*branch].kind, Kind::Primitive(Primitive::Double));
-            rounding = rounding.filter(|_| !is_wider).or(Some(position));
+            if is_wider || rounding.is_none() {
+                rounding = Some(position);
+            }
         } else if accepts {
             return Ok(Some(position));
         }
@@ -89,9 +94,10 @@ fn is_rounded(kind: &Kind, value: &Json) -> bool {
     let Json::Number(literal) = value else { return false };
     let stored = if matches!(kind, Kind::Primitive(Primitive::Float)) {
         literal.parse::<f32>().ok().map(|it| format!("{it:e}"))
+    } else if matches!(kind, Kind::Primitive(Primitive::Double)) {
+        literal.parse::<f64>().ok().map(|it| format!("{it:e}"))
     } else {
-        let double = literal.parse::<f64>().ok().filter(|_| matches!(kind, Kind::Primitive(Primitive::Double)));
-        double.map(|it| format!("{it:e}"))
+        None
     };
     let digits = |text: &str| {
         let mantissa = text.split(['e', 'E']).next().unwrap_or_default();

@@ -112,7 +112,8 @@ impl Walk<'_> {
         let unevaluated = node.subschema("unevaluatedItems");
         for (index, element) in elements.iter().enumerate() {
             let own = node.prefix_items.get(index).copied().or(items);
-            let scanned = contains.into_iter().chain(unevaluated.filter(|_| own.is_none()));
+            let rest = if own.is_none() { unevaluated } else { None };
+            let scanned = contains.into_iter().chain(rest);
             let visits = own.map(|id| (id, visit.nested())).into_iter();
             for (id, visit) in visits.chain(scanned.map(|id| (id, visit.nested_and_scanned()))) {
                 self.visit(id, element, visit).map_err(|error| error.at_index(index))?;
@@ -153,7 +154,10 @@ impl Walk<'_> {
             }
         }
         let rest = node.subschema("additionalProperties").or_else(|| node.subschema("unevaluatedProperties"));
-        rest.filter(|_| !is_covered).map_or(Ok(()), |id| self.visit(id, value, visit.nested_and_scanned()))
+        if !is_covered && let Some(id) = rest {
+            self.visit(id, value, visit.nested_and_scanned())?;
+        }
+        Ok(())
     }
 
     fn spend(&mut self, steps: usize, visit: Visit) -> Result<(), TooComplex> {

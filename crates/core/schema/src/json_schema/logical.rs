@@ -51,7 +51,11 @@ impl<'a> Converter<'a> {
             pending.extend(node.references.iter().chain(&node.all_of));
             for alternatives in [&node.one_of, &node.any_of] {
                 let mut others = alternatives.iter().filter(|id| model.node(**id).types != [Type::Null]);
-                pending.extend(others.next().filter(|_| others.next().is_none()));
+                if let Some(only) = others.next()
+                    && others.next().is_none()
+                {
+                    pending.push(*only);
+                }
             }
         }
         Ok(nodes)

@@ -62,7 +62,7 @@ fn own_value(
         }
         Some(Type::String) => Json::String(String::new()),
         Some(Type::Array) => {
-            let ids = node.subschema("items").filter(|_| node.prefix_items.is_empty());
+            let ids = if node.prefix_items.is_empty() { node.subschema("items") } else { None };
             let items = node.prefix_items.iter().copied().chain(ids).filter_map(|id| child("", id).transpose());
             Json::Array(items.collect::<Result<_, _>>()?)
         }

@@ -27,7 +27,10 @@ impl Decimal {
     pub(super) fn from_avro(mut bytes: &[u8]) -> Option<Self> {
         let length = decode_varint(&mut bytes).ok().filter(|zigzag| zigzag % 2 == 0)? / 2;
         let (unscaled, mut rest) = bytes.split_at_checked(length.try_into().ok()?)?;
-        let zigzag = u32::try_from(decode_varint(&mut rest).ok().filter(|_| rest.is_empty())?).ok()?;
+        let zigzag = u32::try_from(decode_varint(&mut rest).ok()?).ok()?;
+        if !rest.is_empty() {
+            return None;
+        }
         Self::from_bytes(unscaled, (zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed())
     }
 
@@ -52,7 +55,10 @@ impl Decimal {
 
     /// Returns the same number with another scale, unless that needs rounding.
     pub(super) fn rescale(self, scale: i32) -> Option<Self> {
-        let shift = Some(scale.abs_diff(self.scale)).filter(|it| *it <= 2 * MAX_DIGITS)?;
+        let shift = scale.abs_diff(self.scale);
+        if shift > 2 * MAX_DIGITS {
+            return None;
+        }
         let factor = BigInt::from(10).pow(shift);
         if scale >= self.scale {
             return Self::new(self.unscaled * factor, scale);

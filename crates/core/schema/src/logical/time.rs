@@ -76,7 +76,10 @@ impl Unit {
 
     /// Returns `None` if the duration would have to be rounded, or overflows.
     fn count(self, duration: SignedDuration) -> Option<i64> {
-        let nanos = Some(duration.as_nanos()).filter(|nanos| nanos % self.nanos() == 0)?;
+        let nanos = duration.as_nanos();
+        if nanos % self.nanos() != 0 {
+            return None;
+        }
         (nanos / self.nanos()).try_into().ok()
     }
 
@@ -122,7 +125,10 @@ fn after_epoch(nanos: i128) -> Option<DateTime> {
 }
 
 fn pieces(text: &str) -> Option<Pieces<'_>> {
-    Pieces::parse(text).ok().filter(|_| !text.contains(LEAP_SECOND))
+    if text.contains(LEAP_SECOND) {
+        return None;
+    }
+    Pieces::parse(text).ok()
 }
 
 fn since_epoch(pieces: &Pieces<'_>) -> Option<SignedDuration> {
@@ -137,5 +143,8 @@ fn date(text: &str) -> Option<Date> {
 /// Unlike `Time::from_str`, rejects text with a date or an offset instead of dropping them.
 fn time_of_day(text: &str) -> Option<Time> {
     let is_plain = text.contains(':') && text.bytes().all(|byte| byte.is_ascii_digit() || b":.".contains(&byte));
-    text.parse().ok().filter(|_| is_plain && !text.contains(LEAP_SECOND))
+    if !is_plain || text.contains(LEAP_SECOND) {
+        return None;
+    }
+    text.parse().ok()
 }

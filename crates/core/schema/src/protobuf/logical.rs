@@ -50,7 +50,8 @@ fn convert_message(message: &MessageDescriptor, value: &mut Json, conversion: Co
         return logical.convert(conversion, value);
     }
     // The fields of an `Any` are those of the message that it contains.
-    let url = value.get("@type").and_then(Json::as_str).filter(|_| message.full_name() == "google.protobuf.Any");
+    let url =
+        if message.full_name() == "google.protobuf.Any" { value.get("@type").and_then(Json::as_str) } else { None };
     let packed = url.and_then(|url| message.parent_pool().get_message_by_name(url.rsplit('/').next()?));
     let message = packed.as_ref().unwrap_or(message);
     let Json::Object(members) = value else { return Ok(()) };
@@ -60,7 +61,8 @@ fn convert_message(message: &MessageDescriptor, value: &mut Json, conversion: Co
         if conversion == Conversion::Encode && kind.as_ref().is_some_and(is_long) && may_be_rounded(value) {
             return Err(PayloadError::new("write a large integer without a fraction or an exponent").in_field(name));
         }
-        if let Some(prost_reflect::Kind::Message(inner)) = kind.filter(|_| message.package_name() != "google.protobuf")
+        if message.package_name() != "google.protobuf"
+            && let Some(prost_reflect::Kind::Message(inner)) = kind
         {
             convert_field(&inner, value, conversion).map_err(|error| error.in_field(name))?;
         }

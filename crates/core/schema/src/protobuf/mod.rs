@@ -145,8 +145,11 @@ impl ProtobufSchema {
         // The encoder explains invalid JSON. It gets the original text if possible, so that its errors point there.
         let is_json = Json::parse(json).is_ok();
         let stored = is_json.then(|| logical::convert(&message, json, Conversion::Encode)).transpose()?;
-        let stored = stored.filter(|_| self.has_logical_types);
-        let payload = convert::encode(message, stored.as_deref().unwrap_or(json))?;
+        let text = match stored.as_deref() {
+            Some(stored) if self.has_logical_types => stored,
+            _ => json,
+        };
+        let payload = convert::encode(message, text)?;
         // Validate the result, because the encoder does not check required fields.
         self.validate(indexes, &payload, &mut Budget::for_payloads(payload.len()))?;
         Ok(payload)

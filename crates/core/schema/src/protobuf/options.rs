@@ -111,7 +111,9 @@ fn scalar(option: &UninterpretedOption) -> Option<String> {
 
 fn parse_aggregate(text: &str, order: Order) -> Option<Members> {
     let mut aggregate = Aggregate { tokens: lexer::tokens(text).chain(["}"]).peekable(), order };
-    aggregate.message("}", 1).filter(|_| aggregate.tokens.next().is_none())
+    let members = aggregate.message("}", 1)?;
+    let is_at_end = aggregate.tokens.next().is_none();
+    is_at_end.then_some(members)
 }
 
 fn braces(members: Members) -> String {

@@ -57,7 +57,10 @@ pub(super) fn written_label(field: &FieldDescriptorProto, is_proto3: bool) -> Op
 
 /// Returns the index of the field's oneof. The synthetic oneof of a `proto3` optional field does not count.
 pub(super) fn written_oneof(field: &FieldDescriptorProto) -> Option<usize> {
-    usize::try_from(field.oneof_index?).ok().filter(|_| !field.proto3_optional())
+    if field.proto3_optional() {
+        return None;
+    }
+    usize::try_from(field.oneof_index?).ok()
 }
 
 /// Returns a label's keyword and a space, or nothing.

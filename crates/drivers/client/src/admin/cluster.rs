@@ -168,7 +168,7 @@ impl Admin {
 fn quorum_replicas(replicas: &[ReplicaState]) -> Vec<QuorumReplica> {
     let replicas = replicas.iter().map(|it| QuorumReplica {
         id: NodeId::new(it.replica_id),
-        directory_id: Some(it.replica_directory_id).filter(|id| !id.is_zero()),
+        directory_id: (!it.replica_directory_id.is_zero()).then_some(it.replica_directory_id),
         log_end_offset: Offset::from_wire(it.log_end_offset),
         last_fetch: Timestamp::from_wire(it.last_fetch_timestamp),
         last_caught_up: Timestamp::from_wire(it.last_caught_up_timestamp),

@@ -237,7 +237,7 @@ fn topic(topic: MetadataResponseTopic) -> Result<TopicDescription> {
     partitions.sort_unstable_by_key(|partition| partition.id);
     Ok(TopicDescription {
         name: topic.name.ok_or_else(omitted)?.into(),
-        id: Some(topic.topic_id).filter(|id| !id.is_zero()),
+        id: (!topic.topic_id.is_zero()).then_some(topic.topic_id),
         is_internal: topic.is_internal,
         partitions,
     })

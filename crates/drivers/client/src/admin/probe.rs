@@ -68,7 +68,9 @@ impl Admin {
                 }
                 Ok(_) => {
                     unresponsive.remove(&id);
-                    slow.extend(Some(id).filter(|_| started_at.elapsed() > prompt));
+                    if started_at.elapsed() > prompt {
+                        slow.insert(id);
+                    }
                 }
                 Err(error) => _ = unresponsive.entry(id).and_modify(|it| *it = error.connection_error().cloned()),
             }
@@ -87,8 +89,11 @@ impl Admin {
     /// [deadline](Probe::with_deadline) has passed, they include the slow brokers.
     pub fn avoided_brokers(&self) -> impl Iterator<Item = NodeId> {
         let Probe { unresponsive, slow, deadline, .. } = &*self.probe;
-        let abandoned = slow.iter().filter(|_| deadline.is_some_and(|it| it <= Instant::now()));
-        BTreeSet::from_iter(unresponsive.keys().chain(abandoned).copied()).into_iter()
+        let mut avoided = BTreeSet::from_iter(unresponsive.keys().copied());
+        if deadline.is_some_and(|it| it <= Instant::now()) {
+            avoided.extend(slow);
+        }
+        avoided.into_iter()
     }
 
     /// Returns the brokers that this client's probe has found [slow](Probe::with_deadline), ordered by id.

@@ -145,9 +145,9 @@ impl Operation<'_> {
             let result = self.call(target, request).await?.topics.pop().ok_or_else(omitted)?;
             Error::check(result.error_code, result.error_message.as_deref())?;
             Ok(CreatedTopic {
-                id: Some(result.topic_id).filter(|id| !id.is_zero()),
-                partitions: Some(result.num_partitions).filter(|count| *count > 0),
-                replication_factor: Some(result.replication_factor).filter(|count| *count > 0),
+                id: (!result.topic_id.is_zero()).then_some(result.topic_id),
+                partitions: (result.num_partitions > 0).then_some(result.num_partitions),
+                replication_factor: (result.replication_factor > 0).then_some(result.replication_factor),
             })
         })
         .await

@@ -170,7 +170,7 @@ fn producer_state(state: &describe_producers_response::ProducerState) -> Produce
         // which is not a valid epoch.
         producer: ProducerIdAndEpoch::new(state.producer_id, i16::try_from(state.producer_epoch).unwrap_or(-1)),
         last_timestamp: Timestamp::from_wire(state.last_timestamp),
-        coordinator_epoch: Some(state.coordinator_epoch).filter(|epoch| *epoch >= 0),
+        coordinator_epoch: (state.coordinator_epoch >= 0).then_some(state.coordinator_epoch),
         transaction_start: Offset::from_wire(state.current_txn_start_offset),
     }
 }

@@ -137,6 +137,9 @@ impl Stream for Consumer {
     type Item = Result<ConsumerRecord>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        self.poll_record(cx).map(|result| Some(result).filter(|it| !matches!(it, Err(Error::Closed))))
+        self.poll_record(cx).map(|result| match result {
+            Err(Error::Closed) => None,
+            result => Some(result),
+        })
     }
 }

@@ -142,7 +142,8 @@ impl<M: Machine> Driver<M> {
     pub(crate) fn recent_connection_error(&self, config: &ClientConfig) -> Option<ConnectionError> {
         let max_age = 3 * Duration::from_millis(config.reconnect_backoff_max_ms.into());
         let status = &self.state.lock().status;
-        status.connection_error().filter(|_| status.last_failure_at.is_some_and(|at| at.elapsed() <= max_age))
+        let is_recent = status.last_failure_at.is_some_and(|at| at.elapsed() <= max_age);
+        if is_recent { status.connection_error() } else { None }
     }
 
     /// Returns the error for an operation that took too long.

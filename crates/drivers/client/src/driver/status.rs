@@ -69,7 +69,7 @@ impl Status {
     ) -> Option<&'a ConnectionError> {
         let mut failures = self.bootstrap_servers.iter().chain(brokers).map(|address| self.failure_of(address, since));
         let first = failures.next()?;
-        first.filter(|_| failures.all(|failure| failure.is_some()))
+        if failures.all(|failure| failure.is_some()) { first } else { None }
     }
 
     /// Returns `None` until a broker has accepted the client, a handshake is rejected or every bootstrap address has

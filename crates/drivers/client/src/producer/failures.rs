@@ -26,6 +26,6 @@ impl Failures {
     /// last flush.
     pub(super) fn report(&mut self, seen: u64) -> Option<Error> {
         self.reported = self.count;
-        self.latest.as_ref().filter(|_| self.count > seen).cloned()
+        if self.count > seen { self.latest.clone() } else { None }
     }
 }

@@ -173,7 +173,9 @@ impl Producer {
                 let needs_memory = blocked_by == ProduceError::BufferExhausted;
                 let _place = if needs_memory { Some(self.line.reach_front().await) } else { None };
                 let changed = self.driver.until(|state, now| {
-                    Some(attempt(state, now)).filter(|it| !matches!(it, Continue(cause) if *cause == blocked_by))
+                    let outcome = attempt(state, now);
+                    let is_unchanged = matches!(&outcome, Continue(cause) if *cause == blocked_by);
+                    if is_unchanged { None } else { Some(outcome) }
                 });
                 match changed.await? {
                     Break(result) => return result,

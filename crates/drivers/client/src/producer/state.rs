@@ -76,8 +76,14 @@ impl State {
 
     /// Returns the result of a flush by a handle that has reported `seen` failures.
     pub(super) fn flush_result(&mut self, seen: u64) -> Result<()> {
-        let failure = self.failures.report(seen).filter(|_| self.core.transaction_state().is_none());
-        self.transaction_error().or(failure).map_or(Ok(()), Err)
+        let failure = self.failures.report(seen);
+        if let Some(error) = self.transaction_error() {
+            return Err(error);
+        }
+        match failure {
+            Some(error) if self.core.transaction_state().is_none() => Err(error),
+            _ => Ok(()),
+        }
     }
 
     /// Returns the error for a failed record. If its transaction has failed, returns the transaction's error instead.
@@ -89,7 +95,7 @@ impl State {
         match self.transaction_error() {
             _ if cause == ProduceError::Closed => Error::Closed,
             Some(error) => error,
-            None => Error::Produce { cause, connection: connection.filter(|_| is_timeout) },
+            None => Error::Produce { cause, connection: if is_timeout { connection } else { None } },
         }
     }
 

@@ -164,7 +164,10 @@ impl ShareConsumer {
         let budget = ready!(coop::poll_proceed(cx));
         let result = ready!(self.driver.poll_until(cx, |state, now| match state.errors.pop_front() {
             Some(error) => Some(Err(error.into())),
-            None => Some(state.core.receive(now, limit, sink)).filter(|count| *count > 0 || limit == 0).map(Ok),
+            None => {
+                let count = state.core.receive(now, limit, sink);
+                (count > 0 || limit == 0).then_some(Ok(count))
+            }
         }));
         budget.made_progress();
         Poll::Ready(result?)

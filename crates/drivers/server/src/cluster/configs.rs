@@ -52,7 +52,9 @@ pub fn cluster_configs(sources: &Sources, first: &NodeConfig, count: u16) -> Res
         if let Some((host, port)) = &first.http_listener {
             put(&mut node_sources, "ottla.http.listener", host_with_port(host, offset_port(*port)));
         }
-        if let Some((host, port)) = first.registry.listener.as_ref().filter(|_| first.registry.is_listener_explicit) {
+        if first.registry.is_listener_explicit
+            && let Some((host, port)) = &first.registry.listener
+        {
             put(&mut node_sources, "ottla.registry.listener", host_with_port(host, offset_port(*port)));
         }
         let defaults = [
@@ -100,6 +102,6 @@ fn cluster_id(first: &NodeConfig) -> Result<String, StartError> {
     let mut first_node = first.clone();
     first_node.log_dirs = first.log_dirs.iter().map(|dir| format!("{dir}/node1")).collect();
     let owner = log_dir_owner(&first_node)?.map(|owner| owner.cluster_id);
-    let configured = Some(first.cluster_id.clone()).filter(|id| !id.is_empty());
+    let configured = (!first.cluster_id.is_empty()).then(|| first.cluster_id.clone());
     Ok(owner.or(configured).unwrap_or_else(new_cluster_id))
 }

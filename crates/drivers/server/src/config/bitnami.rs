@@ -252,8 +252,10 @@ impl Image<'_> {
 fn jaas_config(mechanism: Mechanism, own: Option<&Login>, clients: &[Login]) -> Option<String> {
     let login =
         own.into_iter().flat_map(|(user, password)| [("username".to_owned(), user), ("password".into(), password)]);
-    let users = clients.iter().chain(own).filter(|_| mechanism == Mechanism::Plain);
-    let options: Vec<_> = login.chain(users.map(|(user, password)| (format!("user_{user}"), password))).collect();
+    let mut options: Vec<_> = login.collect();
+    if mechanism == Mechanism::Plain {
+        options.extend(clients.iter().chain(own).map(|(user, password)| (format!("user_{user}"), password)));
+    }
     (!options.is_empty())
         .then(|| jaas::config(mechanism, options.iter().map(|(name, value)| (&**name, value.as_str()))))
 }

@@ -205,7 +205,9 @@ impl Sources {
         if self.get(CLUSTER_ID_KEY).is_none() && self.effective_value(VOTERS).is_some() {
             self.put(CLUSTER_ID_KEY, IMAGE_CLUSTER_ID, Origin::Environment(VOTERS.to_owned()));
         }
-        if let Some(advertised) = self.effective_value(ADVERTISED).filter(|_| self.get("listeners").is_none()) {
+        if let Some(advertised) = self.effective_value(ADVERTISED)
+            && self.get("listeners").is_none()
+        {
             let listeners = advertised.split(',').map(with_wildcard_host).collect::<Vec<_>>().join(",");
             self.put("listeners", listeners, Origin::Environment(ADVERTISED.to_owned()));
         }

@@ -22,7 +22,8 @@ impl Driver {
     /// and a pool thread passes the result to the core later.
     pub(super) fn check(self: &Arc<Self>, mut pending: PendingChecks, tier: Tier) -> Option<Input> {
         // Most topics do not need the validator, and all threads would contend for its reference count.
-        let validator = self.schema_validator.get().filter(|_| pending.needs_registry()).and_then(Weak::upgrade);
+        let validator =
+            if pending.needs_registry() { self.schema_validator.get().and_then(Weak::upgrade) } else { None };
         match pending.advance(tier, validator.as_deref().map(SchemaValidator::replica)) {
             Ok(report) => return Some(report),
             Err(Deferral::MoveTo(tier)) => self.check_on_pool(pending, tier),

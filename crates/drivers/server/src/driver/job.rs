@@ -129,7 +129,9 @@ mod tests {
         let mut budget = InlineBudget::default();
         assert!(!budget.admit([&flush, &append], DiskState::Congested));
         assert!(budget.admit([&flush], DiskState::Congested));
-        assert_eq!((0..20).filter(|_| budget.admit([&append], DiskState::Fast)).count(), 10);
+        for index in 0..20 {
+            assert_eq!(budget.admit([&append], DiskState::Fast), index < 10);
+        }
         assert!(budget.admit([&flush], DiskState::Fast));
     }
 

@@ -95,7 +95,7 @@ impl Pool {
 
     /// Returns the maximum number of threads, or `None` if there is no limit.
     pub(crate) fn limit(&self) -> Option<usize> {
-        Some(self.shared.limit).filter(|limit| *limit != Self::UNLIMITED)
+        (self.shared.limit != Self::UNLIMITED).then_some(self.shared.limit)
     }
 
     /// Returns the time that the pool's threads have spent on tasks, including the tasks that are still running.

@@ -53,8 +53,8 @@ impl AcceptRate {
     fn count(&self, limits: &ConnectionLimits, listener_type: ListenerType, listener: &Arc<str>, now: Mono) -> u32 {
         let is_shared = listener_type == ListenerType::Broker && self.exempt.as_deref() != Some(listener);
         let own_rate = limits.listeners.get(&**listener).and_then(|it| it.max_creation_rate);
-        let rates =
-            [(Some(Arc::clone(listener)), own_rate), (None, limits.node.max_creation_rate.filter(|_| is_shared))];
+        let node_rate = if is_shared { limits.node.max_creation_rate } else { None };
+        let rates = [(Some(Arc::clone(listener)), own_rate), (None, node_rate)];
         let delay_ms = |(key, rate): (_, Option<u32>)| {
             let per_second = rate?.max(1).into();
             let tokens =

@@ -103,7 +103,7 @@ impl OpenConnections {
         // Keep a descriptor free on every listener, so that the listen queues keep moving.
         let is_crowded = state.unidentified.len() >= max.saturating_sub(state.admitted.count) + spare
             || state.peers.len() >= self.descriptors_for(ListenerType::Broker);
-        if let Some((oldest, _)) = state.unidentified.oldest_of_largest().filter(|_| is_crowded) {
+        if is_crowded && let Some((oldest, _)) = state.unidentified.oldest_of_largest() {
             state.displace(oldest);
         }
         state.unidentified.insert(id, (Arc::clone(&peer.origin.listener), Owner::at(ip)));

@@ -152,7 +152,10 @@ impl State {
     /// Sends the due responses directly, if allowed. Returns false if the connection's task must send some or all of
     /// them.
     fn send(&mut self) -> bool {
-        let Some(socket) = self.socket.as_ref().filter(|_| self.may_send) else { return false };
+        if !self.may_send {
+            return false;
+        }
+        let Some(socket) = self.socket.as_ref() else { return false };
         let mut bytes = BytesMut::new();
         let mut count = 0;
         for (head, outcome) in self.pipeline.due() {

@@ -78,13 +78,21 @@ pub(super) fn decode(
         return Err("the connection limit is reached, and the remaining connections are reserved for nodes".to_owned());
     }
     let timer = net.request_stats.begin(request, peer.listener_type);
-    let injector = net.injector.as_ref().filter(|_| peer.listener_type == ListenerType::Broker);
+    let injector = if peer.listener_type == ListenerType::Broker { net.injector.as_ref() } else { None };
     let fault = injector.and_then(|it| Some((it, it.intercept(&net.driver, peer, &mut received.request)?)));
     let Admitted { mut head, meter, split } = net.admission.admit(received, &peer.throttle, || net.clock.mono());
     let is_split = matches!(split, Split::Parts(_));
-    head.pipelined_api = head.pipelined_api.filter(|_| fault.is_none());
+    if fault.is_some() {
+        head.pipelined_api = None;
+    }
     // A request that fits in one step no longer needs its permit.
-    let number = peer.outbox.push(head, (frame.charge, permit.filter(|_| is_split)));
+    let permit = if is_split {
+        permit
+    } else {
+        drop(permit);
+        None
+    };
+    let number = peer.outbox.push(head, (frame.charge, permit));
     let large = (!matches!(split, Split::Whole(_))).then_some(head);
     let responder = Box::new(OutboxResponder { peer: Arc::clone(peer), number, meter, timer, clock: net.clock, large });
     let (start, responder) = match fault {

@@ -154,7 +154,10 @@ fn too_large() -> Response {
 /// Rejects a write from a web page of another origin. CORS alone does not prevent such writes: if a POST has no content
 /// type, browsers send it to any address, including `localhost`, with no preflight request.
 fn check_origin(parts: &Parts) -> Result<(), Response> {
-    let Some(origin) = text(parts, header::ORIGIN).filter(|_| !parts.method.is_safe()) else { return Ok(()) };
+    if parts.method.is_safe() {
+        return Ok(());
+    }
+    let Some(origin) = text(parts, header::ORIGIN) else { return Ok(()) };
     let authority = origin.split_once("://").map(|(_, authority)| authority);
     let is_same_origin = parts.headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin")
         || authority.is_some_and(|authority| Some(authority) == text(parts, header::HOST));

@@ -100,7 +100,7 @@ impl Logins {
     pub(super) async fn check<A: Attempt>(self: &Arc<Self>, attempt: A, peer: IpAddr) -> (Option<A>, Step) {
         let inspection = self.with_environment(&self.shared.users(), |it| attempt.inspect(it));
         let Inspection { user, needs_credentials, needs_new_keys, .. } = inspection;
-        if let Some(jwks) = self.jwks.as_ref().filter(|_| needs_new_keys) {
+        if needs_new_keys && let Some(jwks) = &self.jwks {
             jwks.refresh().await;
         }
         // Give up before the connection's own timeout, so that the audit log has the reason.
@@ -198,7 +198,7 @@ impl Logins {
         let failure = match &step {
             // Record the failure now, because some clients disconnect as soon as a challenge rejects their token.
             Step::Challenge(_) => attempt.pending_failure(),
-            Step::Failure(error) | Step::Unverified(error) => Some(error).filter(|_| !has_failed_before),
+            Step::Failure(error) | Step::Unverified(error) => (!has_failed_before).then_some(error),
             Step::Success(_, identity) => {
                 audit.authenticated(&self.listener, peer, &identity.principal, attempt.method());
                 None

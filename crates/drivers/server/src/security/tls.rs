@@ -67,7 +67,9 @@ impl ListenerTls {
         })?;
         let name = self.server.principal_name(stream.get_ref().1).map_err(|error| failed(error.to_string()))?;
         let principal = name.map(|name| Principal::user(&name));
-        if let Some(principal) = principal.as_ref().filter(|_| !self.precedes_sasl) {
+        if !self.precedes_sasl
+            && let Some(principal) = &principal
+        {
             audit.authenticated(&self.listener, peer, principal, "SSL");
         }
         Ok((stream, principal.unwrap_or_else(Principal::anonymous)))

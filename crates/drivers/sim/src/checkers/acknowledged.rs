@@ -33,7 +33,10 @@ impl Batches<'_> {
 pub(super) fn by_partition(history: &History) -> OrdMap<&Tp, Batches<'_>> {
     let mut partitions: OrdMap<_, Batches<'_>> = OrdMap::new();
     for (send, tp, values, base) in history.sends() {
-        let Some(base) = base.filter(|_| send.outcome == Outcome::Ok && tp.id.is_some()) else { continue };
+        if send.outcome != Outcome::Ok || tp.id.is_none() {
+            continue;
+        }
+        let Some(base) = base else { continue };
         let end = base.saturating_add_unsigned(values.len() as u64);
         if !history.is_invalidated(tp, end - 1, send.completed) {
             let batches = partitions.entry(tp).or_default();

@@ -31,7 +31,10 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     }
     for it in Transactions::of(history).all.iter().filter(|it| it.is_committed() != Some(false)) {
         let Some(input) = &it.transaction.input else { continue };
-        let invoked = it.transaction.commit_invoked.filter(|_| !it.is_exposed).unwrap_or(it.op.invoked);
+        let invoked = match it.transaction.commit_invoked {
+            Some(commit_invoked) if !it.is_exposed => commit_invoked,
+            _ => it.op.invoked,
+        };
         let until = if it.op.outcome == Outcome::Ok && !it.is_exposed { it.op.completed } else { u64::MAX };
         for (tp, offset) in &input.offsets {
             commits.entry((&input.group, tp)).or_default().push(Stored { offset: *offset, invoked, until });

@@ -19,10 +19,12 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             bounds.entry(tp).or_default().push((op.completed, *start_offset));
         }
     }
-    for (tp, batches) in by_partition(history).iter().filter(|_| history.is_drained) {
-        // A share group cannot skip a corrupt batch.
-        let end = batches.end_before(u64::MAX).filter(|_| history.losses_of(tp).next().is_none());
-        bounds.entry(*tp).or_default().extend(end.map(|end| (u64::MAX, end)));
+    if history.is_drained {
+        for (tp, batches) in &by_partition(history) {
+            // A share group cannot skip a corrupt batch.
+            let end = if history.losses_of(tp).next().is_none() { batches.end_before(u64::MAX) } else { None };
+            bounds.entry(*tp).or_default().extend(end.map(|end| (u64::MAX, end)));
+        }
     }
     let finished_at = |delivery: &Delivery<'_>| {
         let is_last = delivery.count >= rules.delivery_limit;

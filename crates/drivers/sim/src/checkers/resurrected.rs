@@ -79,7 +79,10 @@ fn inherited_records(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, record) in history.observed_records() {
         let Ok(value) = &record.value else { continue };
-        let Some((op, sent_to)) = sent.get(&value.id).filter(|_| tp.id.is_some()) else { continue };
+        if tp.id.is_none() {
+            continue;
+        }
+        let Some((op, sent_to)) = sent.get(&value.id) else { continue };
         let until = if op.outcome == Outcome::Ok { op.completed } else { u64::MAX };
         let may_exist = |until| history.incarnations_of(tp).any(|incarnation| incarnation.may_exist(op.invoked, until));
         // A network partition can hold back an attempt until after its retry has succeeded. Before v13, Produce

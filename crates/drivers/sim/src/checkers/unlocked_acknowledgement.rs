@@ -21,7 +21,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 unlocked.extend((op.outcome == Outcome::Ok && !is_held).then_some((*op, offset)));
                 match verdict {
                     Verdict::Renew => locked_at = locked_at.map(|_| op.completed),
-                    _ => locked_at = locked_at.filter(|_| op.outcome != Outcome::Ok),
+                    _ if op.outcome == Outcome::Ok => locked_at = None,
+                    _ => {}
                 }
             }
         }

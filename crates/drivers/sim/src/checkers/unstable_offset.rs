@@ -27,7 +27,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let earlier = history.polls().filter(|(it, other, ..)| *other == tp && it.completed <= op.completed);
             log.is_compacted && earlier.map(|(.., it)| it.high_watermark).max().is_some_and(|it| !passes_open(it))
         };
-        let last_read = response.records.last().filter(|_| response.is_read_committed);
+        let last_read = if response.is_read_committed { response.records.last() } else { None };
         let why = if passes_open(high_watermark) && !was_compacted() {
             format!("a transaction is open at offset {}", first_open(high_watermark))
         } else if last_read.is_some_and(|record| record.offset >= last_stable_offset) {

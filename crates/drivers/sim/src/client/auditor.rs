@@ -82,7 +82,7 @@ impl Auditor {
             (Query::End(tp), ResponseBody::ListOffsets(response)) => {
                 let partition = response.topics.first().and_then(|topic| topic.partitions.first());
                 let code = partition.map_or(-1, |p| p.error_code);
-                let offset = partition.filter(|_| code == 0).map(|p| p.offset);
+                let offset = if code == 0 { partition.map(|p| p.offset) } else { None };
                 if let Some(end) = offset {
                     self.ends.insert(tp.clone(), end);
                 }

@@ -103,7 +103,7 @@ impl Link {
 
     /// Returns the partition that a message refers to. The result has a topic id only if the message has one.
     pub(super) fn tp(&self, name: &str, id: TopicId, partition: i32) -> Tp {
-        let id = Some(id).filter(|id| !id.is_zero());
+        let id = (!id.is_zero()).then_some(id);
         let topic = id.and_then(|id| self.names.get(&id)).map_or_else(|| name.into(), Arc::clone);
         Tp { topic, partition, id }
     }

@@ -84,7 +84,7 @@ impl Client for Producer {
         }
         self.process_output(&mut client, &event, io);
         io.wake_at = client.next_deadline().into_iter().chain((!io.is_draining).then_some(self.write_at)).min();
-        self.client = Some(client).filter(|client| !client.is_closed());
+        self.client = (!client.is_closed()).then_some(client);
     }
 
     fn opens_connections(&self) -> bool {

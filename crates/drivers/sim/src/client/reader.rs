@@ -188,7 +188,9 @@ impl Reader {
                 let returned = (code == 0).then_some(offset);
                 let kind = match query {
                     Query::End(tp) => {
-                        if let Some(end) = returned.filter(|_| io.is_writing_done) {
+                        if io.is_writing_done
+                            && let Some(end) = returned
+                        {
                             self.ends.insert(tp.clone(), end);
                         }
                         OpKind::EndOffset { tp: named(tp), offset: returned }
@@ -251,7 +253,7 @@ fn fetch(tp: &Tp, from: i64, isolation_level: IsolationLevel, io: &mut ClientIo<
     let uses_topic_ids = version >= FIRST_VERSION_WITH_ID;
     let topic = FetchTopic {
         topic: if uses_topic_ids { String::new() } else { tp.topic.to_string() },
-        topic_id: tp.id.filter(|_| uses_topic_ids).unwrap_or_default(),
+        topic_id: if uses_topic_ids { tp.id.unwrap_or_default() } else { TopicId::ZERO },
         partitions: vec![FetchPartition {
             partition: tp.partition,
             fetch_offset: from,

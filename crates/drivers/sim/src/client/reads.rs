@@ -130,7 +130,7 @@ impl ReadRecorder {
         if is_leader_epoch_error(sent, code) {
             return;
         }
-        let data = data.filter(|_| code == 0);
+        let data = if code == 0 { data } else { None };
         let last = self.fetches.get_mut(&name_of(&tp)).filter(|(correlation, _)| *correlation == sent.correlation);
         let is_read_committed = matches!(&sent.body, RequestBody::Fetch(request) if request.isolation_level == 1);
         let kind = OpKind::Poll { tp, from, response: data.map(|it| poll_response(it, Vec::new(), is_read_committed)) };

@@ -99,7 +99,10 @@ pub fn read_except(bytes: &[u8], aborted: &[AbortedTransaction]) -> (Vec<ReadRec
 /// Returns `true` for a commit marker, `false` for an abort marker, and `None` if the batch holds no marker.
 #[must_use]
 pub fn is_commit_marker(view: &BatchView<'_>) -> Option<bool> {
-    let record = view.records().filter(|_| view.header().attributes.is_control())?.next()?.ok()?;
+    if !view.header().attributes.is_control() {
+        return None;
+    }
+    let record = view.records()?.next()?.ok()?;
     match ControlType::from_key(record.key?)? {
         ControlType::Commit => Some(true),
         ControlType::Abort => Some(false),

@@ -72,9 +72,10 @@ impl Client for Worker {
             process.begin_disruption(io);
         }
         process.process_output(io);
-        let deadline = process.consumer.next_deadline().filter(|_| process.activity != Activity::Paused);
-        let jobs = process.jobs.iter().map(|(_, at, _)| *at).filter(|_| process.activity == Activity::Working);
-        io.wake_at = jobs.chain(deadline).chain([self.next_action_at]).min();
+        let deadline = if process.activity == Activity::Paused { None } else { process.consumer.next_deadline() };
+        let is_working = process.activity == Activity::Working;
+        let next_job_at = if is_working { process.jobs.iter().map(|(_, at, _)| *at).min() } else { None };
+        io.wake_at = [next_job_at, deadline, Some(self.next_action_at)].into_iter().flatten().min();
         if process.activity == Activity::Crashed || process.consumer.is_closed() {
             process.link.close(io);
             self.process = None;

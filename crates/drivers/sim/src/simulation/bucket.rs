@@ -140,7 +140,9 @@ impl Store {
             }
             _ => (latency, true),
         };
-        if let Some(write) = write.filter(|_| is_ok || random.chance(2, 3)) {
+        if let Some(write) = write
+            && (is_ok || random.chance(2, 3))
+        {
             let is_late = !is_ok && random.chance(1, 2);
             self.in_flight.push(self.now + if is_late { random.below(LATE_MAX_US) } else { latency[0] }, write);
         }

@@ -93,7 +93,10 @@ impl Simulation {
         let machine = &self.machines[at];
         let random = &mut self.damage.random;
         let has_aged = machine.started_at().is_none_or(|at| at + AGE_CHECKS as u64 * CHECK_INTERVAL_US <= self.now);
-        let Some((disk, dir)) = machine.files_of(log).filter(|_| is_replicated && has_aged) else { return };
+        if !is_replicated || !has_aged {
+            return;
+        }
+        let Some((disk, dir)) = machine.files_of(log) else { return };
         let outstanding: Vec<_> = self.damage.injections.iter().filter(|it| it.log == log && !it.is_repaired).collect();
         let start = self.machines.iter().filter_map(|machine| machine.start_of(log)).max().unwrap_or(below);
         let batches = raw::stored(disk, dir);

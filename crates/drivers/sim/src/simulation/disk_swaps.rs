@@ -61,7 +61,8 @@ impl Simulation {
 
     /// Returns whether all nodes are serving and have the same, intact metadata log.
     pub(super) fn is_metadata_replicated(&self) -> bool {
-        let status = |machine: &Machine| machine.node().filter(|_| machine.is_serving()).map(Node::metadata_status);
+        let status =
+            |machine: &Machine| if machine.is_serving() { machine.node().map(Node::metadata_status) } else { None };
         let Some(first) = self.machines.first().and_then(status) else { return false };
         let is_noticed = self.disk_swaps.last_damage.is_none_or(|(at, damaged_at)| {
             let started_at = self.machines[at].started_at().unwrap_or(self.now);

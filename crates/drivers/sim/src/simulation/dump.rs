@@ -132,7 +132,9 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
     let mut producers = ProducerTable::default();
     let mut epochs = EpochCache::default();
     for header in headers {
-        if let Some(producer_id) = header.producer_id.filter(|_| header.attributes.is_control()) {
+        if header.attributes.is_control()
+            && let Some(producer_id) = header.producer_id
+        {
             // The coordinator epoch is not in the header, and is not compared.
             let producer_epoch = header.producer_epoch;
             let timestamp = header.max_timestamp;

@@ -112,9 +112,9 @@ impl Simulation {
         // without advancing the log start offset.
         let first =
             dump::headers(log, &bytes).0.first().map(|first| first.base_offset).or_else(|| machine.start_of(log));
-        let first = first.filter(|_| !is_compacted).map_or(0, Offset::get);
+        let first = if is_compacted { 0 } else { first.map_or(0, Offset::get) };
         // Remote retention advances it before the leader has deleted its own copy. A29 checks that it was entitled to.
-        let tiered = machine.start_of(log).filter(|_| config.is_some_and(PlannedTopic::is_tiered));
+        let tiered = if config.is_some_and(PlannedTopic::is_tiered) { machine.start_of(log) } else { None };
         let deleted = tiered.into_iter().chain(self.deleted_around_damage(leader, log));
         let start = start.chain(deleted.map(Offset::get)).fold(first, i64::max);
         records.retain(|record| record.offset >= start);
@@ -125,8 +125,8 @@ impl Simulation {
             records,
             size_bytes: i64::try_from(bytes.len()).unwrap_or(i64::MAX),
             is_compacted,
-            retention_ms: Some(setting("retention.ms").unwrap_or(604_800_000)).filter(|_| !is_compacted),
-            retention_bytes: setting("retention.bytes").filter(|_| !is_compacted),
+            retention_ms: if is_compacted { None } else { Some(setting("retention.ms").unwrap_or(604_800_000)) },
+            retention_bytes: if is_compacted { None } else { setting("retention.bytes") },
             now: self.wall(),
             ..FinalLog::default()
         }

@@ -216,12 +216,14 @@ impl InjectedBug {
 
     /// Applies the bug to the configs of the topics being created.
     pub(super) fn tamper_with_topics(self, topics: &mut [CreatableTopic]) {
-        for topic in topics.iter_mut().filter(|_| self == Self::ElectionsAreUnclean) {
-            topic.configs.push(CreatableTopicConfig {
-                name: "unclean.leader.election.enable".to_owned(),
-                value: Some("true".to_owned()),
-                ..Default::default()
-            });
+        if self == Self::ElectionsAreUnclean {
+            for topic in topics {
+                topic.configs.push(CreatableTopicConfig {
+                    name: "unclean.leader.election.enable".to_owned(),
+                    value: Some("true".to_owned()),
+                    ..Default::default()
+                });
+            }
         }
     }
 

@@ -50,7 +50,10 @@ impl LateRequests {
 impl Simulation {
     /// Handles a client's request that has reached a machine. Returns true if the request is held back.
     pub(super) fn maybe_delay(&mut self, machine: usize, request: &Request) -> bool {
-        let Some(planned) = self.plan.transactions.filter(|_| !self.is_draining) else { return false };
+        if self.is_draining {
+            return false;
+        }
+        let Some(planned) = self.plan.transactions else { return false };
         let Some(producer) = producer_of(&request.body) else { return false };
         self.release_waiting_requests(machine, producer, &request.body);
         let api = request.body.api_key();
@@ -83,7 +86,9 @@ impl Simulation {
             let late = LateRequest { api: body.api_key(), producer, duplicate_of, arrived: self.now };
             // Only an injected bug creates a WriteTxnMarkers request here. Do not record it, or the checkers would
             // accept its effects.
-            self.history.late_requests.extend(Some(late).filter(|late| late.api != ApiKey::WriteTxnMarkers));
+            if late.api != ApiKey::WriteTxnMarkers {
+                self.history.late_requests.push(late);
+            }
             self.send_to(machine, version, body);
         }
     }

@@ -69,7 +69,7 @@ impl Simulation {
             return;
         }
         let committed = leader.high_watermark(leadership.log);
-        let acknowledged = served.acknowledged.filter(|_| acks_all.contains(&leadership.log.topic_id));
+        let acknowledged = if acks_all.contains(&leadership.log.topic_id) { served.acknowledged } else { None };
         self.anomalies.extend(self.check_isr(at, &leadership, committed, acknowledged));
     }
 

@@ -38,7 +38,10 @@ impl Ledger {
     /// Adds a batch that is below the high watermark of some replica, unless another replica has already reported it.
     pub(super) fn add(&mut self, log: LogId, batch: &PendingBatch) -> Option<Anomaly> {
         let (entries, end) = self.logs.entry(log).or_default();
-        let producer = batch.summary.producer.filter(|_| batch.base_offset >= *end)?;
+        if batch.base_offset < *end {
+            return None;
+        }
+        let producer = batch.summary.producer?;
         let producer = ProducerIdentity { id: producer.id.get(), epoch: producer.epoch.get() };
         let offsets = batch.base_offset.get()..batch.base_offset.get() + i64::from(batch.summary.offset_count);
         *end = Offset::new(offsets.end);

@@ -76,7 +76,11 @@ impl Network {
             _ => Vec::new(),
         };
         if matches!(shape, 0 | 5) {
-            peers.extend((0..clients).map(Host::Client).filter(|_| self.random.chance(1, 2)));
+            for client in 0..clients {
+                if self.random.chance(1, 2) {
+                    peers.push(Host::Client(client));
+                }
+            }
         }
         let here = Host::Machine(at);
         let (to, from) = match self.random.below(6) {
@@ -84,8 +88,14 @@ impl Network {
             1 => (false, true),
             _ => (true, true),
         };
-        let outbound = peers.iter().filter(|_| to).map(|peer| (here, *peer));
-        outbound.chain(peers.iter().filter(|_| from).map(|peer| (*peer, here))).collect()
+        let mut links = Vec::new();
+        if to {
+            links.extend(peers.iter().map(|peer| (here, *peer)));
+        }
+        if from {
+            links.extend(peers.iter().map(|peer| (*peer, here)));
+        }
+        links
     }
 }
 

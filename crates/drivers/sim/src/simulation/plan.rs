@@ -32,7 +32,10 @@ fn journal_of(seed: u64) -> JournalConfig {
 /// Enables compaction on the first topic for a third of the seeds.
 fn maybe_compact_first_topic(seed: u64, topics: &mut [PlannedTopic]) {
     let mut random = Random::stream(seed, "compaction");
-    let Some(topic) = topics.first_mut().filter(|_| random.chance(1, 3)) else { return };
+    let Some(topic) = topics.first_mut() else { return };
+    if !random.chance(1, 3) {
+        return;
+    }
     topic.configs.push(("cleanup.policy", "compact".to_owned()));
     topic.configs.push(("min.cleanable.dirty.ratio", format!("0.{}", random.below(7))));
     match random.below(4) {

@@ -64,7 +64,10 @@ impl Simulation {
     /// move, or is remembered for a replica that the node does not have yet.
     pub(super) fn move_log(&mut self) {
         let partitions: Vec<_> = self.metadata.partitions().map(|(log, name, _)| (log, name.to_owned())).collect();
-        let Some(at) = self.pick_reachable().filter(|_| !partitions.is_empty()) else { return };
+        let Some(at) = self.pick_reachable() else { return };
+        if partitions.is_empty() {
+            return;
+        }
         let (log, name) = self.probe_random.pick(&partitions).clone();
         let topics =
             vec![AlterReplicaLogDirTopic { name, partitions: vec![log.partition.get()], ..Default::default() }];

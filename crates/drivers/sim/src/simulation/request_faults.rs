@@ -48,7 +48,10 @@ impl Simulation {
     pub(super) fn maybe_intercept(&mut self, machine: usize, received: &mut Received) -> bool {
         let node = self.plan.node_id(machine);
         let id = received.request.origin.connection;
-        let Some(connection) = self.connections.get_mut(id).filter(|_| !self.is_draining) else { return false };
+        if self.is_draining {
+            return false;
+        }
+        let Some(connection) = self.connections.get_mut(id) else { return false };
         match self.rules.intercept(node, &mut received.request, &|_| None) {
             None => return false,
             Some(Fault::Amend(amendment)) => {

@@ -77,7 +77,9 @@ impl Simulation {
         self.schemas.ids.insert(number, id);
         let leader = self.metadata.partitions().find(|(_, topic, _)| *topic == TOPIC);
         let leader = leader.and_then(|(log, ..)| self.leader_of(log.topic_id, 0)).filter(|at| self.is_reachable(*at));
-        if let Some(leader) = leader.filter(|_| !self.is_draining) {
+        if !self.is_draining
+            && let Some(leader) = leader
+        {
             let is_registered = self.probe_random.chance(3, 4);
             let value = [&[0][..], &if is_registered { id } else { UNREGISTERED_ID }.to_be_bytes(), &[0]].concat();
             let purpose = Purpose::Validation { sent_at: self.now, is_registered };

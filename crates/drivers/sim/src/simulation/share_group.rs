@@ -39,7 +39,10 @@ pub(super) fn configs(planned: PlannedShareGroup, bug: InjectedBug) -> Vec<(&'st
 
 /// Returns the dead-letter topic, if the plan has one. It is as durable as the first topic.
 pub(super) fn dead_letter_topic(plan: &Plan) -> Option<PlannedTopic> {
-    let first = plan.topics.first().filter(|_| plan.share_group.is_some_and(|it| it.rules.has_dead_letters))?;
+    if !plan.share_group.is_some_and(|it| it.rules.has_dead_letters) {
+        return None;
+    }
+    let first = plan.topics.first()?;
     let mut configs = first.configs.clone();
     configs.retain(|(name, _)| matches!(*name, "segment.ms" | "flush.messages" | "min.insync.replicas"));
     configs.push(("errors.deadletterqueue.group.enable", "true".to_owned()));

@@ -183,7 +183,13 @@ impl App {
     fn run(&mut self, now: Now) {
         let wants = self.consumer.wants_poll();
         if !self.is_stuck && (wants.records || wants.rebalance) {
-            self.records.extend(from_fn(|| Some(self.consumer.poll(now, 2)).filter(|it| !it.is_empty())).flatten());
+            loop {
+                let records = self.consumer.poll(now, 2);
+                if records.is_empty() {
+                    break;
+                }
+                self.records.extend(records);
+            }
             assert!(!self.consumer.wants_poll().rebalance, "a rebalance is still pending after the poll");
         }
         self.events.extend(from_fn(|| self.consumer.poll_event()));

@@ -78,9 +78,10 @@ impl Change for ProduceRecord {
     }
 
     fn command(&self) -> Command {
-        let command = self.without_contents().options("--key", &self.key).options("--header", &self.headers);
-        let command =
-            command.options("--header-format", self.header_formats.iter().filter(|_| !self.headers.is_empty()));
+        let mut command = self.without_contents().options("--key", &self.key).options("--header", &self.headers);
+        if !self.headers.is_empty() {
+            command = command.options("--header-format", &self.header_formats);
+        }
         match &self.value {
             Some(value) => command.arg(value),
             None => command,

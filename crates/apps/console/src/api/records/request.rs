@@ -92,8 +92,11 @@ impl OffsetRange {
 
 impl ScanRequest {
     pub(super) fn limit(&self) -> Result<u32> {
-        let limit = Some(self.limit.unwrap_or(DEFAULT_LIMIT)).filter(|limit| (1..=LIMIT_MAX).contains(limit));
-        limit.ok_or_else(|| ApiError::invalid(format!("the limit must be between 1 and {LIMIT_MAX}")))
+        let limit = self.limit.unwrap_or(DEFAULT_LIMIT);
+        if !(1..=LIMIT_MAX).contains(&limit) {
+            return Err(ApiError::invalid(format!("the limit must be between 1 and {LIMIT_MAX}")));
+        }
+        Ok(limit)
     }
 
     pub(super) fn columns(&self) -> Result<Vec<Column>> {

@@ -87,8 +87,10 @@ impl Change for ResendRecords {
     async fn run(self, user: &User, mode: Mode) -> Result<Resent> {
         let target = topics::find(user, &self.to).await?;
         let (records, doubts) = user.api.scans.spawn(user, self.query()?, collect).await?.join().await?;
-        let mut kept = records.iter().map(|it| it.partition.partition).filter(|_| self.keep_partitions);
-        if let Some(unknown) = kept.find(|id| target.partition(*id).is_none()) {
+        let mut partitions = records.iter().map(|it| it.partition.partition);
+        if self.keep_partitions
+            && let Some(unknown) = partitions.find(|id| target.partition(*id).is_none())
+        {
             return Err(ApiError::invalid(format!("topic {} has no partition {unknown}", self.to)));
         }
         if mode == Mode::Apply {
@@ -120,7 +122,7 @@ impl ResendRecords {
         for stored in records {
             let record = Record {
                 partition: self.keep_partitions.then_some(stored.partition.partition),
-                timestamp: Some(stored.timestamp).filter(|it| self.keep_timestamps && it.get() >= 0),
+                timestamp: (self.keep_timestamps && stored.timestamp.get() >= 0).then_some(stored.timestamp),
                 key: stored.key.as_deref(),
                 value: stored.value.as_deref(),
                 headers: stored.headers().collect(),
@@ -152,6 +154,7 @@ impl ResendRecords {
         let produce = flag_if(produce, !self.keep_partitions, "--repartition")
             .options("--timestamp", (!self.keep_timestamps).then_some("now"));
         let pipelines = self.ranges.iter().map(|range| {
+            let header_formats = self.formats.headers.to_string();
             let consume = Command::new("consume")
                 .arg(&self.topic)
                 .option("--partition", range.partition)
@@ -159,10 +162,10 @@ impl ResendRecords {
                 .option("--to", range.end.0)
                 .flag("--exit-at-end")
                 .options("--isolation", (!self.selection.read_uncommitted).then_some("read-committed"))
-                .options("--filter", Some(filter).filter(|it| !it.is_empty()))
+                .options("--filter", (!filter.is_empty()).then_some(filter))
                 .options("--key-format", explicit(&self.formats.key))
                 .options("--value-format", explicit(&self.formats.value))
-                .options("--header-format", Some(self.formats.headers.to_string()).filter(|it| !it.is_empty()));
+                .options("--header-format", (!header_formats.is_empty()).then_some(header_formats));
             let consume = flag_if(consume, self.selection.ignore_case && !filter.is_empty(), "--ignore-case");
             consume.option("--output", "json").pipe(produce.clone())
         });

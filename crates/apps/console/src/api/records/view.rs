@@ -85,7 +85,7 @@ impl RecordView {
         Self {
             partition: record.partition.partition.get(),
             offset: Int64(record.offset.get()),
-            timestamp_ms: Some(record.timestamp.get()).filter(|ms| *ms >= 0).map(Int64),
+            timestamp_ms: (record.timestamp.get() >= 0).then_some(Int64(record.timestamp.get())),
             columns: columns.iter().map(column).collect(),
             key: record.key.as_deref().map(|data| Payload::new(data, decoded.key, limit_bytes)),
             value: record.value.as_deref().map(|data| Payload::new(data, decoded.value, limit_bytes)),

@@ -48,7 +48,13 @@ impl ConsumerApp {
         if let Some(output) = self.output.clone() {
             let Cell { value, is_tombstone, .. } = cx.recording.cell_of(rec);
             // A given value is copied, unless it would have to match a schema.
-            let value = if is_tombstone { Some(None) } else { value.filter(|_| output.schema.is_none()).map(Some) };
+            let value = if is_tombstone {
+                Some(None)
+            } else if output.schema.is_none() {
+                value.map(Some)
+            } else {
+                None
+            };
             self.write(rec, Outgoing { topic: output.topic, value, schema: output.schema, ..Outgoing::default() }, cx);
         }
     }

@@ -53,7 +53,10 @@ impl ConsumerApp {
     }
 
     pub(super) fn commit_transaction(&mut self, cx: &mut Context<'_>) {
-        let Some(group) = self.polled_as.clone().filter(|_| self.can_write()) else { return };
+        let Some(group) = self.polled_as.clone() else { return };
+        if !self.can_write() {
+            return;
+        }
         self.begin_transaction(cx.now);
         self.committing = self.processed_offsets();
         let offsets = self.committing.clone();

@@ -55,7 +55,10 @@ impl RegistryClient {
 
     /// Returns a call that has to be sent.
     pub(in crate::simulation) fn take_call(&mut self) -> Option<Call> {
-        let call = self.call.clone().filter(|_| !self.is_sent)?;
+        if self.is_sent {
+            return None;
+        }
+        let call = self.call.clone()?;
         self.is_sent = true;
         Some(call)
     }

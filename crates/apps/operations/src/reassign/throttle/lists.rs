@@ -109,7 +109,8 @@ impl Lists {
         for key @ (topic, side) in changed.difference(&self.wildcards) {
             let list = self.pairs.get(key).into_iter().flatten();
             let pairs = list.flat_map(|(partition, ids)| ids.iter().map(move |id| format!("{partition}:{id}")));
-            let value = Some(pairs.collect::<Vec<_>>().join(",")).filter(|value| !value.is_empty());
+            let list = pairs.collect::<Vec<_>>().join(",");
+            let value = (!list.is_empty()).then_some(list);
             let configs = changes.entry(ConfigResource::Topic(topic.to_string())).or_default();
             configs.push((side.list_config().to_owned(), value));
         }

@@ -80,7 +80,8 @@ impl Filter {
     /// Returns the doubts about the records that have been tested so far.
     #[must_use]
     pub fn doubts(&self) -> Doubts {
-        let absent_fields = self.unseen.iter().filter(|_| self.has_tested).map(Column::to_string).collect();
+        let absent_fields =
+            if self.has_tested { self.unseen.iter().map(Column::to_string).collect() } else { Vec::new() };
         Doubts { undecided_records: self.undecided_records, absent_fields }
     }
 }

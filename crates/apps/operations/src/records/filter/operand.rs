@@ -27,7 +27,10 @@ fn magnitude(text: &str) -> Option<(i64, String)> {
     let mantissa = mantissa.trim_start_matches(['-', '+']);
     let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
     let digits = format!("{whole}{fraction}");
-    let significant = Some(digits.trim_start_matches('0')).filter(|it| !it.is_empty())?;
+    let significant = digits.trim_start_matches('0');
+    if significant.is_empty() {
+        return None;
+    }
     let point = i64::try_from(significant.len()).ok()? - i64::try_from(fraction.len()).ok()?;
     Some((point.checked_add(exponent.parse().ok()?)?, significant.trim_end_matches('0').to_owned()))
 }

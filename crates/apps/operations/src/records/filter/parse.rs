@@ -100,9 +100,11 @@ fn resembles_conditions(text: &str) -> bool {
     let (first, rest) = start.split_at(start.find(|it| ends_name(it) || it == ':').unwrap_or(start.len()));
     let has_root = ROOTS.contains(&first) && !rest.is_empty();
     let after_name = start.trim_start_matches(|it: char| it.is_alphanumeric() || "_-.$@[]\"".contains(it));
-    let operand = after_name.trim_start().strip_prefix(OPERATOR_CHARACTERS).filter(|_| after_name != start);
+    let has_name = after_name != start;
+    let operand = after_name.trim_start().strip_prefix(OPERATOR_CHARACTERS);
     // Base64 ends with equals signs, and a sentence may have an exclamation mark.
-    let has_operator = operand.is_some_and(|it| !it.trim_start_matches('=').is_empty())
+    let has_operator = has_name
+        && operand.is_some_and(|it| !it.trim_start_matches('=').is_empty())
         && (!after_name.starts_with('!') || after_name.starts_with("!="));
     let is_negated = NOT.iter().any(|not| start.strip_prefix(not).is_some_and(|it| it.starts_with([' ', '('])));
     (has_keyword && words.len() > 1) || is_negated || has_root || has_operator || start.starts_with("$.")
@@ -169,10 +171,10 @@ impl<'a> Parser<'a> {
         while ROOTS.contains(&root) && self.accept(".") {
             path.push(match self.string()? {
                 Some(name) => name,
-                None => Some(self.word(ends_name))
-                    .filter(|it| !it.is_empty())
-                    .ok_or("expected a name after `.`")?
-                    .to_owned(),
+                None => match self.word(ends_name) {
+                    "" => return Err("expected a name after `.`".to_owned()),
+                    name => name.to_owned(),
+                },
             });
         }
         if self.rest.starts_with('[') && ROOTS.contains(&root) {
@@ -201,11 +203,15 @@ impl<'a> Parser<'a> {
             word if word.contains('*') => {
                 Err("there are no wildcards; use `~` for a substring, or double quotes for an asterisk".to_owned())
             }
-            word => Some(Comparison::word(operator, word, self.case))
-                .filter(|it| !it.orders_by_malformed_quantity())
-                .ok_or_else(|| {
-                    format!("`{word}` is not a number, nor a time such as 2026-03-01T12:00Z; to compare text, quote it")
-                }),
+            word => {
+                let comparison = Comparison::word(operator, word, self.case);
+                if comparison.orders_by_malformed_quantity() {
+                    return Err(format!(
+                        "`{word}` is not a number, nor a time such as 2026-03-01T12:00Z; to compare text, quote it"
+                    ));
+                }
+                Ok(comparison)
+            }
         }
     }
 

@@ -148,9 +148,10 @@ fn json_of<'a>(view: &View<'a, impl Parts>, field: Field) -> Result<Option<&'a [
 
 /// Tests all of a key, a value or a header's value.
 fn test_whole(comparison: &Comparison, stored: Option<&[u8]>, decoding: Result<Option<&Decoding>, ()>) -> Option<bool> {
-    let Some(stored) = stored.filter(|_| !comparison.is_null()) else {
-        return Some(comparison.is_null() && stored.is_none());
-    };
+    if comparison.is_null() {
+        return Some(stored.is_none());
+    }
+    let Some(stored) = stored else { return Some(false) };
     let shown = decoding.ok().flatten();
     let is_shown_in_hex = || shown.map_or_else(|| as_text(stored).is_none(), |it| it.syntax == Syntax::Hex);
     if comparison.test_bytes(stored) && (comparison.is_byte_literal() || is_shown_in_hex()) {

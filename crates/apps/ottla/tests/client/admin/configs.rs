@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::harness::unique;
-use crate::testkit::{Cluster, eventually};
+use crate::testkit::{Cluster, poll_until};
 
 #[test]
 fn a_config_is_set_explained_and_restored() {
@@ -12,7 +12,7 @@ fn a_config_is_set_explained_and_restored() {
     // Poll, because a broker applies a change slightly later than the controller does.
     let wait_for_source = |source| {
         let explain = || cluster.items(&format!("config explain -t {topic} retention.ms"))[0].take();
-        eventually(|| Some(explain()).filter(|config| config["source"] == source))
+        poll_until(explain, |config| config["source"] == source)
     };
     let set = cluster.run(&format!("config set -t {topic} retention.ms=3d --yes"));
     set.success();
@@ -84,8 +84,8 @@ fn broker_and_group_configs_are_set_and_unset() {
         let get = || cluster.items(&format!("config get --{kind} {name} {key}"))[0].take();
         cluster.run(&format!("config set --{kind} {name} {key}={value}")).success();
         // Apache Kafka may report the new source before the new value.
-        eventually(|| Some(get()).filter(|config| config["source"] == kind && config["value"] == value));
+        poll_until(get, |config| config["source"] == kind && config["value"] == value);
         cluster.run(&format!("config unset --{kind} {name} {key}")).success();
-        eventually(|| Some(get()).filter(|config| config["source"] != kind && config["value"] != value));
+        poll_until(get, |config| config["source"] != kind && config["value"] != value);
     }
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::column;
 use crate::harness::unique;
-use crate::testkit::{Cluster, eventually};
+use crate::testkit::{Cluster, poll_until};
 
 fn describe(cluster: &Cluster, group: &str) -> Value {
     cluster.items(&format!("group describe {group}"))[0].take()
@@ -63,7 +63,7 @@ async fn active_group_of_either_protocol_can_be_described_but_not_reset_or_delet
         cluster.run(&format!("group seek {group} --to 0 -t {topic} --create --yes")).success();
         let mut consumer = cluster.member(&group, protocol, &topic).await;
         consumer.recv().await.unwrap();
-        let described = eventually(|| Some(describe(&cluster, &group)).filter(|it| it["state"] == "Stable"));
+        let described = poll_until(|| describe(&cluster, &group), |it| it["state"] == "Stable");
         assert_eq!(described["group_type"], protocol);
         assert_eq!(described["members"][0]["assignment"], json!({ &topic: [0, 1] }));
         assert_eq!(described["partitions"][0]["owner"]["client_id"], "reader");

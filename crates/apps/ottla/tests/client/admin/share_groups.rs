@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::column;
 use crate::harness::unique;
-use crate::testkit::{Cluster, eventually};
+use crate::testkit::{Cluster, poll_until, wait_until};
 
 /// A share group at the start of a topic with one partition.
 struct Queue {
@@ -45,7 +45,7 @@ impl Queue {
     /// Waits until the partition has this verdict, and returns the partition.
     fn await_verdict(&self, verdict: &str) -> Value {
         let partition = || self.cluster.items(&format!("group describe {}", self.group))[0]["partitions"][0].take();
-        eventually(|| Some(partition()).filter(|it| it["verdict"] == verdict))
+        poll_until(partition, |it| it["verdict"] == verdict)
     }
 
     fn dead_letters(&self, flags: &str) -> Value {
@@ -203,7 +203,7 @@ async fn a_redrive_tells_the_records_of_a_re_created_topic_apart() {
         worker.close().await.unwrap();
     };
     let await_statuses = |statuses: Value| {
-        eventually(|| (column(&queue.dead_letters(""), "status") == statuses).then_some(()));
+        wait_until(|| column(&queue.dead_letters(""), "status") == statuses);
     };
     reject_next().await;
     await_statuses(json!(["original"]));

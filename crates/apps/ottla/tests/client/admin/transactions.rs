@@ -8,7 +8,7 @@ use ottla_client::{Producer, Record, Target, Timestamp};
 use serde_json::json;
 
 use crate::harness::unique;
-use crate::testkit::{Cluster, eventually, wait_until};
+use crate::testkit::{Cluster, poll_until, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
@@ -34,7 +34,7 @@ async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
     tokio::spawn(async move { consumer.recv().await });
     let wait_for = |verdict| {
         let measure = || cluster.items(&format!("group lag {group}"))[0]["partitions"][0].take();
-        eventually(|| Some(measure()).filter(|lag| lag["verdict"] == verdict))
+        poll_until(measure, |lag| lag["verdict"] == verdict)
     };
     assert_eq!(wait_for("open_transaction")["blocked_by"]["transactional_id"], id);
 

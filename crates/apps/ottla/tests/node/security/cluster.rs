@@ -16,8 +16,8 @@ use serde_json::Value;
 use super::credentials::{AUDIENCE, ISSUER, SigningKey, basic, issue, key_store, password, tls_config};
 use super::login::SCRAM;
 use crate::testkit::{
-    Client, Process, TempDir, batch, eventually, free_port, http, socket_address, start_command, wait_until,
-    with_open_file_limit,
+    Client, Process, TempDir, batch, eventually, free_port, http, poll_until, socket_address, start_command,
+    wait_until, with_open_file_limit,
 };
 
 /// The SASL_SSL listener, whose security settings also apply to the HTTP port and the registry.
@@ -170,7 +170,7 @@ impl Secured {
 
     pub(super) fn metrics(&self) -> String {
         let login = [format!("Authorization: {}", basic("admin", &password("admin")))];
-        eventually(|| Some(self.https("http", "GET /metrics", &login, "")).filter(|it| it.0 == 200)).2
+        poll_until(|| self.https("http", "GET /metrics", &login, ""), |it| it.0 == 200).2
     }
 
     /// Returns the value of a series, whose name includes its labels, or 0 if there is none.

@@ -4,7 +4,7 @@ use ottla_access::acl::{CLUSTER_NAME, Operation, Permission, ResourceType};
 
 use super::cluster::Secured;
 use super::credentials::{SigningKey, basic, now_seconds, password};
-use crate::testkit::eventually;
+use crate::testkit::poll_until;
 
 const REGISTER: &str = "POST /subjects/orders-value/versions";
 const SCHEMA: &str = r#"{"schema": "\"string\""}"#;
@@ -66,8 +66,8 @@ fn metrics_need_describe_on_the_cluster(cluster: &Secured) {
 fn subjects_need_the_acls_of_their_topic(cluster: &Secured) {
     // The registry is unavailable until it has created and read its topic.
     let send = |user: &str, line: &str, body: &str| {
-        let attempt = || Some(cluster.https("registry", line, &login(user), body)).filter(|it| it.0 < 500);
-        let (status, _, body) = eventually(attempt);
+        let attempt = || cluster.https("registry", line, &login(user), body);
+        let (status, _, body) = poll_until(attempt, |it| it.0 < 500);
         (status, body)
     };
     assert_eq!(send("mallory", REGISTER, SCHEMA).0, 403);

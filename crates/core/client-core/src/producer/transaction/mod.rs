@@ -85,7 +85,9 @@ impl Producer {
 
     /// Fails the records that can no longer be committed, and sends the next request to a coordinator.
     pub(super) fn advance_transaction(&mut self) {
-        if let Some(transactions) = self.transactions.as_mut().filter(|_| self.is_closing) {
+        if self.is_closing
+            && let Some(transactions) = &mut self.transactions
+        {
             let event = transactions.close(&mut self.network.clock, self.config.max_block_ms);
             self.events.extend(event.map(ProducerEvent::Transaction));
         }

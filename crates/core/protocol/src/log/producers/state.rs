@@ -125,7 +125,10 @@ impl ProducerState {
 
     /// Records a data batch appended at `base_offset`. Control batches are ignored: see [`Self::apply_marker`].
     pub fn apply(&mut self, batch: &BatchSummary, base_offset: Offset) {
-        let Some(ProducerBatch { epoch, base_sequence, .. }) = batch.producer.filter(|_| !batch.is_control) else {
+        if batch.is_control {
+            return;
+        }
+        let Some(ProducerBatch { epoch, base_sequence, .. }) = batch.producer else {
             return;
         };
         self.update_epoch(epoch);

@@ -172,7 +172,9 @@ impl<'a> Checker<'a> {
                 covers.push(object.child(*id));
             }
         }
-        covers.extend(additional(object).filter(|_| !is_matched));
+        if !is_matched {
+            covers.extend(additional(object));
+        }
         Ok(covers)
     }
 

@@ -218,7 +218,7 @@ impl<'a> Reader<'a, '_> {
 
     /// Returns the value of a keyword that `draft` introduced.
     fn since(&self, draft: Draft, keyword: &str) -> Option<&'a Json> {
-        self.json.get(keyword).filter(|_| self.draft >= draft)
+        if self.draft >= draft { self.json.get(keyword) } else { None }
     }
 
     fn set_subschema(&mut self, keyword: &'static str, value: Option<&'a Json>) -> Result<(), String> {

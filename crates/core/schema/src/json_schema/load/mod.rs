@@ -167,7 +167,9 @@ impl<'a> Loader<'a> {
             self.read_anchors(id, json, resource)?;
         }
         for (keyword, since) in [("$ref", Draft::V4), ("$recursiveRef", Draft::V2019), ("$dynamicRef", Draft::V2020)] {
-            if let Some(target) = keywords::string(json, keyword)?.filter(|_| draft >= since) {
+            if let Some(target) = keywords::string(json, keyword)?
+                && draft >= since
+            {
                 self.has_dynamic_reference |= keyword != "$ref";
                 self.links.push(Link { from: id, target, resource });
             }
@@ -180,7 +182,10 @@ impl<'a> Loader<'a> {
         let draft = self.resources[outer].draft;
         let is_root = std::ptr::eq(self.resources[outer].root, json);
         let text = keywords::string(json, if draft == Draft::V4 { "id" } else { "$id" })?;
-        let Some(text) = text.filter(|_| is_root || !draft.ignores_siblings_of_ref(json)) else { return Ok(outer) };
+        let Some(text) = text else { return Ok(outer) };
+        if !is_root && draft.ignores_siblings_of_ref(json) {
+            return Ok(outer);
+        }
         let (location, anchor) = uri::split_fragment(text);
         let resource = if is_root || location.is_empty() { outer } else { self.resources.len() };
         if !location.is_empty() {

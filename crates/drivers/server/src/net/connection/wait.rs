@@ -81,7 +81,7 @@ impl Connection {
     fn expensive_semaphore(&self) -> Option<&FairSemaphore> {
         let frame = self.deferred.as_ref()?;
         let is_due = self.is_deferred_next() && self.muted_until.is_none() && !self.is_for_authentication(frame);
-        request::semaphore(&self.net, frame).filter(|_| is_due)
+        if is_due { request::semaphore(&self.net, frame) } else { None }
     }
 
     /// Whether all requests before the deferred frame are complete, and their responses sent.

@@ -77,8 +77,8 @@ impl Membership {
         let should_record =
             if code == 0 { epoch.is_some() && epoch != self.epoch } else { code != ErrorCode::MemberIdRequired.code() };
         if should_record {
-            self.epoch = epoch.filter(|_| code == 0);
-            let epoch = self.epoch.filter(|_| !self.setup.is_mixed);
+            self.epoch = if code == 0 { epoch } else { None };
+            let epoch = if self.setup.is_mixed { None } else { self.epoch };
             let kind =
                 OpKind::JoinOrHeartbeat { group: Arc::clone(&self.setup.group), member: member.as_str().into(), epoch };
             io.record_response(self.process, sent.invoked, code, kind);
@@ -103,7 +103,7 @@ impl Membership {
 
     pub(super) fn acquire(&mut self, partitions: Vec<TopicPartition>, consumer: &Consumer, io: &ClientIo<'_>) {
         for partition in partitions {
-            let id = consumer.topic_id(&partition).filter(|_| !self.setup.assigns_by_name);
+            let id = if self.setup.assigns_by_name { None } else { consumer.topic_id(&partition) };
             self.owned.entry(partition).or_insert((id, io.now, self.last_coordinator));
         }
     }

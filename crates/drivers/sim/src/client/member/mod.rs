@@ -71,7 +71,7 @@ impl Client for Member {
             self.next_action_at = io.now + io.random.between(50_000, 3 * u64::from(SESSION_MS) * 1000);
             process.begin_disruption(io);
         }
-        let deadline = process.consumer.next_deadline().filter(|_| process.activity != Activity::Paused);
+        let deadline = if process.activity == Activity::Paused { None } else { process.consumer.next_deadline() };
         io.wake_at = deadline.into_iter().chain([self.next_action_at]).min();
         if process.activity == Activity::Crashed || process.consumer.is_closed() {
             self.end(io);

@@ -73,7 +73,8 @@ impl Client for Writer {
             session.process_output(&ClientEvent::Wake, io);
             session.next_deadline()
         });
-        io.wake_at = deadline.into_iter().chain(Some(self.next_action_at).filter(|at| *at > io.now)).min();
+        let next_action_at = (self.next_action_at > io.now).then_some(self.next_action_at);
+        io.wake_at = deadline.into_iter().chain(next_action_at).min();
     }
 
     fn opens_connections(&self) -> bool {

@@ -14,7 +14,10 @@ use crate::checkers::Anomaly;
 impl Machine {
     /// Returns the disk and the directory of an open log, unless a disk fault prevents access to its files.
     pub(crate) fn files_of(&self, log: LogId) -> Option<(&MemDisk, &Path)> {
-        Some((&self.disk, self.opened(log).filter(|_| !self.has_failed_disk())?.path.as_path()))
+        if self.has_failed_disk() {
+            return None;
+        }
+        Some((&self.disk, self.opened(log)?.path.as_path()))
     }
 
     /// Returns whether the disk is full or fails.

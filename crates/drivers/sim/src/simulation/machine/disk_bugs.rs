@@ -105,7 +105,7 @@ impl Machine {
                 if bug == InjectedBug::FreeSpaceIsNotSeen && error.kind == StorageErrorKind::Full {
                     process.hit_disk_full.insert(*log);
                 }
-                if let Some(fake) = fake_append_report(write).filter(|_| is_ignored) {
+                if is_ignored && let Some(fake) = fake_append_report(write) {
                     *done = Ok(fake);
                 }
             }
@@ -174,7 +174,10 @@ fn hide_transaction(batch: &mut PendingBatch) {
 
 /// Re-encodes a data batch with the given transactional attribute, and applies `alter_key` to each key.
 fn rebuild(batch: &mut PendingBatch, is_transactional: bool, alter_key: impl Fn(&mut [u8])) {
-    let Some(view) = BatchView::parse(&batch.bytes).ok().filter(|_| !batch.summary.is_control) else { return };
+    if batch.summary.is_control {
+        return;
+    }
+    let Ok(view) = BatchView::parse(&batch.bytes) else { return };
     let header = *view.header();
     let body = view.decompressed(u64::MAX);
     let (Ok(body), Ok(mut builder)) = (body, BatchBuilder::from_header(&header, None)) else { return };

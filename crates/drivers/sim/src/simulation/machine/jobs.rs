@@ -157,10 +157,12 @@ impl Machine {
     fn clean(&mut self, clean: &LogClean, original: LogId) -> Option<DiskReport> {
         let process = self.process.as_ref()?;
         let before = self.plan.has_workload().then(|| dump::load(&process.manager, clean.log));
-        let is_partial = before.iter().filter(|_| self.log_history.damaged.contains_key(&original)).any(|before| {
-            let ends = dump::headers(clean.log, before).0.into_iter().map(|header| header.next_offset());
-            ends.chain([Default::default()]).any(|offset| self.read_error(clean.log, offset).is_some())
-        });
+        let is_damaged = self.log_history.damaged.contains_key(&original);
+        let is_partial = is_damaged
+            && before.as_ref().is_some_and(|before| {
+                let ends = dump::headers(clean.log, before).0.into_iter().map(|header| header.next_offset());
+                ends.chain([Default::default()]).any(|offset| self.read_error(clean.log, offset).is_some())
+            });
         let done = process.manager.clean(clean);
         if done.is_err() {
             self.log_history.half_cleaned.insert(original);

@@ -47,7 +47,7 @@ impl LogHistory {
 
     /// Records a truncation. If it failed for any reason other than a full disk, the log may end anywhere.
     pub(super) fn truncated(&mut self, log: LogId, done: &Result<LogState, StorageError>, drops_fsyncs: bool) {
-        if let Some(state) = done.as_ref().ok().filter(|_| drops_fsyncs) {
+        if drops_fsyncs && let Ok(state) = done {
             let first = self.unsafe_truncations.entry(log).or_insert(state.log_end_offset);
             *first = state.log_end_offset.min(*first);
         }
@@ -181,7 +181,7 @@ impl Machine {
             // The log withholds an intact batch that contradicts an outdated leader epoch file, until it is repaired.
             headers = raw::stored(&self.disk.copy(), &opened.path).into_iter().map(|stored| stored.header).collect();
         }
-        if let Some(before_restart) = before_restart.filter(|_| !is_half_cleaned) {
+        if !is_half_cleaned && let Some(before_restart) = before_restart {
             self.anomalies.extend(dump::compare(log, &before_restart, state.log_start_offset, &headers));
         }
     }

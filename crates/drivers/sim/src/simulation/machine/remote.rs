@@ -40,7 +40,10 @@ pub(in crate::simulation) struct RemoteHistory {
 
 impl Machine {
     pub(super) fn connect_to_bucket(&self, config: &NodeConfig, logs: &Arc<LogManager>) -> Option<RemoteJobs> {
-        let bucket = self.remote.bucket.as_ref().filter(|_| self.plan.has_workload())?;
+        if !self.plan.has_workload() {
+            return None;
+        }
+        let bucket = self.remote.bucket.as_ref()?;
         let futures = Futures::new(Random::stream(self.seed, &format!("remote jobs {} {}", self.at, self.incarnation)));
         let config = self.remote_config(config, logs);
         let bucket = bucket.connect(self.at, futures.scheduler.clone());
@@ -80,7 +83,10 @@ impl Machine {
     }
 
     fn remote_jobs(&mut self) -> Option<&mut RemoteJobs> {
-        self.process.as_mut().filter(|_| self.plan.has_workload())?.remote.as_mut()
+        if !self.plan.has_workload() {
+            return None;
+        }
+        self.process.as_mut()?.remote.as_mut()
     }
 
     pub(super) fn track_tiered_log(&mut self, job: &DiskJob, report: &DiskReport) {

@@ -34,7 +34,10 @@ impl Simulation {
             return anomaly("A49", "unsafe-write", "was overwritten with other bytes");
         }
         // A50 checks the objects of the backup.
-        let (stem, suffix) = key.rsplit_once('.').filter(|_| !key.starts_with("ottla/"))?;
+        if key.starts_with("ottla/") {
+            return None;
+        }
+        let (stem, suffix) = key.rsplit_once('.')?;
         let Some(listed) = self.tiering.segments.get(stem) else {
             return anomaly("A49", "unsafe-write", "belongs to no segment in __remote_log_metadata");
         };

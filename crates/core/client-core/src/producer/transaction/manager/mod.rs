@@ -86,12 +86,13 @@ impl TransactionManager {
 
     /// Returns the producer id and epoch, unless they are about to change.
     pub(in crate::producer) fn identity(&self) -> Option<ProducerIdAndEpoch> {
-        self.identity.filter(|_| !self.needs_init)
+        if self.needs_init { None } else { self.identity }
     }
 
     /// Returns the producer id and epoch if the transaction can write to the partition.
     pub(in crate::producer) fn identity_for(&self, partition: &TopicPartition) -> Option<ProducerIdAndEpoch> {
-        self.identity().filter(|_| !self.needs_adding(partition))
+        let identity = self.identity()?;
+        (!self.needs_adding(partition)).then_some(identity)
     }
 
     /// Returns whether a transaction is open and can still commit.

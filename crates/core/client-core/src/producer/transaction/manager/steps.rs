@@ -130,7 +130,9 @@ impl TransactionManager {
         }
         let body = self.request(&step, config);
         let mut call = Call::new(peer, body.api_key());
-        if let Some(pending) = self.current.offsets.as_ref().filter(|_| call.api == ApiKey::TxnOffsetCommit) {
+        if call.api == ApiKey::TxnOffsetCommit
+            && let Some(pending) = &self.current.offsets
+        {
             call = call.by_name_if(pending.offsets.iter().any(|it| it.topic_id.is_none()));
         }
         if !self.needs_init {
