@@ -533,10 +533,10 @@ impl History {
             || self.losses_of(tp).any(|loss| loss.from <= first && first < loss.recovered_end && first < second)
     }
 
-    /// Counts an operation that the checker `code` examines, and returns `is_exempt`.
+    /// Counts an operation that the checker `name` examines, and returns `is_exempt`.
     #[must_use]
-    pub fn exempts(&self, code: &'static str, is_exempt: bool) -> bool {
-        self.exemptions.borrow_mut().add(code, Tally { examined: 1, exempted: is_exempt.into() });
+    pub fn exempts(&self, name: &'static str, is_exempt: bool) -> bool {
+        self.exemptions.borrow_mut().add(name, Tally { examined: 1, exempted: is_exempt.into() });
         is_exempt
     }
 

@@ -56,63 +56,65 @@ fn ten_cluster_seeds_have_no_anomalies_and_are_deterministic() {
     }
 }
 
-/// Returns the checker codes expected for an injected bug. At least one must be reported for some seed.
-const fn expected_codes(bug: InjectedBug) -> &'static [&'static str] {
+/// Returns the anomalies expected for an injected bug. At least one must be reported for some seed.
+const fn expected_anomalies(bug: InjectedBug) -> &'static [&'static str] {
     match bug {
         InjectedBug::None => &[],
-        InjectedBug::FlushIsSkipped => &["I5"],
-        InjectedBug::AppendIsSkipped => &["A3", "A4"],
-        InjectedBug::ReadIsCorrupted => &["A16"],
-        InjectedBug::SearchOvershoots => &["A32"],
-        InjectedBug::LogStartIsForgotten | InjectedBug::WatermarkRegresses => &["A18"],
-        InjectedBug::RetentionIsEarly => &["A29"],
-        InjectedBug::OffsetIsOffByOne => &["A15"],
-        InjectedBug::RecoveryTruncatesTooMuch => &["A4"],
-        InjectedBug::ProducersAreForgotten => &["I23"],
-        InjectedBug::FlushErrorIsIgnored => &["A1", "A3", "A4", "I5"],
-        InjectedBug::RecreatedTopicInheritsLog => &["I38"],
-        InjectedBug::DeletionIsForgotten => &["A27"],
-        InjectedBug::CorruptReadIsEmpty => &["L1"],
-        InjectedBug::DroppedFsyncEmptiesLog => &["I6"],
-        InjectedBug::DiskFullIsIgnored | InjectedBug::LogDirFailureIsIgnored => &["A3", "A4", "I5"],
-        InjectedBug::FreeSpaceIsNotSeen => &["A33"],
-        InjectedBug::KeysCollide => &["I36"],
-        InjectedBug::RetentionIgnoresPolicy => &["A29"],
-        InjectedBug::ReadSkips => &["A9"],
-        InjectedBug::ReadRepeats => &["A10"],
-        InjectedBug::CommitIsForgotten => &["A19"],
-        InjectedBug::CommittedIsAhead => &["A20"],
-        InjectedBug::PartitionIsShared => &["A21"],
-        InjectedBug::EpochRegresses => &["I32"],
-        InjectedBug::FollowersAreNotAwaited => &["I11"],
-        InjectedBug::DivergenceIsHidden => &["A24"],
-        InjectedBug::TruncatesToHighWatermark | InjectedBug::ElectionsAreUnclean => &["A3", "A4"],
-        InjectedBug::LaggardsAreInSync => &["I11", "A3", "A4"],
-        InjectedBug::FollowersForgetProducers => &["A2"],
-        InjectedBug::CommitsAreNotAwaited => &["A19"],
-        InjectedBug::RestartedBrokersStayFenced => &["L1"],
-        InjectedBug::RepairIsSkipped => &["A35"],
-        InjectedBug::ScrubIsSkipped => &["A36"],
-        InjectedBug::MarkerIsRepeated | InjectedBug::TimeoutOverridesCommit | InjectedBug::LateEndTxnIsAccepted => {
-            &["A8"]
+        InjectedBug::FlushIsSkipped => &["recovery-lost-data"],
+        InjectedBug::AppendIsSkipped => &["lost-write", "lost-tail"],
+        InjectedBug::ReadIsCorrupted => &["corrupted-record"],
+        InjectedBug::SearchOvershoots => &["timestamp-lookup"],
+        InjectedBug::LogStartIsForgotten | InjectedBug::WatermarkRegresses => &["watermark-regress"],
+        InjectedBug::RetentionIsEarly => &["retention-overreach"],
+        InjectedBug::OffsetIsOffByOne => &["offset-mismatch"],
+        InjectedBug::RecoveryTruncatesTooMuch => &["lost-tail"],
+        InjectedBug::ProducersAreForgotten => &["sequence-broken"],
+        InjectedBug::FlushErrorIsIgnored => &["inconsistent-offset", "lost-write", "lost-tail", "recovery-lost-data"],
+        InjectedBug::RecreatedTopicInheritsLog => &["inherited-offsets"],
+        InjectedBug::DeletionIsForgotten => &["resurrected"],
+        InjectedBug::CorruptReadIsEmpty => &["no-progress"],
+        InjectedBug::DroppedFsyncEmptiesLog => &["offsets-out-of-order"],
+        InjectedBug::DiskFullIsIgnored | InjectedBug::LogDirFailureIsIgnored => {
+            &["lost-write", "lost-tail", "recovery-lost-data"]
         }
-        InjectedBug::MovedCoordinatorDropsMarkers => &["A23"],
-        InjectedBug::VerificationIsSkipped => &["A22", "A23", "I24"],
-        InjectedBug::LastStableOffsetIsHighWatermark => &["A7"],
-        InjectedBug::AbortedIndexIsLost | InjectedBug::ShareIsolationIsIgnored => &["A5"],
-        InjectedBug::CompactionIgnoresTransactions => &["A28"],
-        InjectedBug::CompactionDropsMarkers => &["A9"],
-        InjectedBug::ZombieOffsetsAreAccepted | InjectedBug::PendingOffsetsAreIgnored => &["A34"],
-        InjectedBug::PrincipalIsMixedUp => &["A37"],
-        InjectedBug::RegistryAppendsUnconditionally => &["A38"],
-        InjectedBug::SchemasAreNotValidated => &["A39"],
-        InjectedBug::RenewalReleases => &["A31"],
-        InjectedBug::AcceptanceIsForgotten => &["A40"],
-        InjectedBug::DeliveryCountIsStuck => &["A41"],
-        InjectedBug::ReleaseArchives => &["A42"],
-        InjectedBug::DeadLetterIsDropped => &["A43"],
-        InjectedBug::ExpiredLockIsHonored => &["A44"],
-        InjectedBug::StartOffsetRegresses => &["A45"],
+        InjectedBug::FreeSpaceIsNotSeen => &["wrong-response"],
+        InjectedBug::KeysCollide => &["newest-record-compacted", "compacted-too-far", "transaction-compacted"],
+        InjectedBug::RetentionIgnoresPolicy => &["retention-overreach"],
+        InjectedBug::ReadSkips => &["poll-skip"],
+        InjectedBug::ReadRepeats => &["nonmonotonic-poll"],
+        InjectedBug::CommitIsForgotten => &["lost-commit"],
+        InjectedBug::CommittedIsAhead => &["delivery-skip"],
+        InjectedBug::PartitionIsShared => &["double-owner"],
+        InjectedBug::EpochRegresses => &["epoch-regress"],
+        InjectedBug::FollowersAreNotAwaited => &["not-replicated"],
+        InjectedBug::DivergenceIsHidden => &["divergence"],
+        InjectedBug::TruncatesToHighWatermark | InjectedBug::ElectionsAreUnclean => &["lost-write", "lost-tail"],
+        InjectedBug::LaggardsAreInSync => &["not-replicated", "lost-write", "lost-tail"],
+        InjectedBug::FollowersForgetProducers => &["duplicate"],
+        InjectedBug::CommitsAreNotAwaited => &["lost-commit"],
+        InjectedBug::RestartedBrokersStayFenced => &["no-progress"],
+        InjectedBug::RepairIsSkipped => &["unrepaired"],
+        InjectedBug::ScrubIsSkipped => &["false-health"],
+        InjectedBug::MarkerIsRepeated | InjectedBug::TimeoutOverridesCommit | InjectedBug::LateEndTxnIsAccepted => {
+            &["torn-transaction"]
+        }
+        InjectedBug::MovedCoordinatorDropsMarkers => &["hanging-transaction"],
+        InjectedBug::VerificationIsSkipped => &["zombie-write", "hanging-transaction", "marker-missing"],
+        InjectedBug::LastStableOffsetIsHighWatermark => &["precommitted-read"],
+        InjectedBug::AbortedIndexIsLost | InjectedBug::ShareIsolationIsIgnored => &["aborted-read"],
+        InjectedBug::CompactionIgnoresTransactions => &["compaction-loss"],
+        InjectedBug::CompactionDropsMarkers => &["poll-skip"],
+        InjectedBug::ZombieOffsetsAreAccepted | InjectedBug::PendingOffsetsAreIgnored => &["not-exactly-once"],
+        InjectedBug::PrincipalIsMixedUp => &["unauthorized"],
+        InjectedBug::RegistryAppendsUnconditionally => &["schema-id-reused"],
+        InjectedBug::SchemasAreNotValidated => &["wrong-validation"],
+        InjectedBug::RenewalReleases => &["double-acquire"],
+        InjectedBug::AcceptanceIsForgotten => &["lost-acknowledgement"],
+        InjectedBug::DeliveryCountIsStuck => &["delivery-count"],
+        InjectedBug::ReleaseArchives => &["lost-record"],
+        InjectedBug::DeadLetterIsDropped => &["wrong-dead-letter"],
+        InjectedBug::ExpiredLockIsHonored => &["unlocked-acknowledgement"],
+        InjectedBug::StartOffsetRegresses => &["start-offset-regress"],
     }
 }
 
@@ -139,7 +141,7 @@ fn assert_detected(bugs: impl Iterator<Item = &'static InjectedBug>) {
     for &bug in bugs {
         let is_found = |seed| {
             let report = Simulation::new(seed, Plan { bug, ..Plan::of(seed) }).run();
-            report.anomalies.iter().any(|anomaly| expected_codes(bug).contains(&anomaly.code))
+            report.anomalies.iter().any(|anomaly| expected_anomalies(bug).contains(&anomaly.name))
         };
         let mut seeds = (0..300).filter(|seed| is_applicable(bug, *seed));
         assert!(seeds.any(is_found), "{bug:?} was not detected in 300 seeds");
@@ -162,7 +164,7 @@ fn every_injected_replication_bug_is_detected_by_expected_check() {
     for bug in InjectedBug::CLUSTER_ONLY {
         let is_found = |seed| {
             let report = Simulation::new(seed, Plan { bug: *bug, ..Plan::of_unstable_cluster(seed) }).run();
-            report.anomalies.iter().any(|a| expected_codes(*bug).contains(&a.code))
+            report.anomalies.iter().any(|a| expected_anomalies(*bug).contains(&a.name))
         };
         assert!((0..50).any(is_found), "{bug:?} was not detected in 50 cluster seeds");
     }
@@ -174,7 +176,7 @@ fn every_injected_repair_bug_is_detected_by_expected_check() {
         let plans = (0..50).map(|seed| (seed, Plan { bug, ..Plan::of_cluster(seed, 3) }));
         let mut reports =
             plans.filter(|(_, plan)| plan.damages_logs).map(|(seed, plan)| Simulation::new(seed, plan).run());
-        let is_found = reports.any(|report| report.anomalies.iter().any(|a| expected_codes(bug).contains(&a.code)));
+        let is_found = reports.any(|report| report.anomalies.iter().any(|a| expected_anomalies(bug).contains(&a.name)));
         assert!(is_found, "{bug:?} was not detected in 50 cluster seeds");
     }
 }
@@ -184,7 +186,7 @@ fn every_injected_access_or_schema_bug_is_detected_by_expected_check() {
     for &bug in InjectedBug::WITH_PROBES {
         let plan = |seed| Plan { bug, has_acls: true, validates_schemas: true, ..Plan::of_cluster(seed, 3) };
         let mut anomalies = (0..10).flat_map(|seed| Simulation::new(seed, plan(seed)).run().anomalies);
-        assert!(anomalies.any(|it| expected_codes(bug).contains(&it.code)), "{bug:?} was not detected in 10 seeds");
+        assert!(anomalies.any(|it| expected_anomalies(bug).contains(&it.name)), "{bug:?} was not detected in 10 seeds");
     }
 }
 
@@ -198,7 +200,7 @@ fn every_injected_share_group_bug_is_detected_by_expected_check() {
         let plans =
             (0..).map(|seed| (seed, Plan { bug, ..Plan::of(seed) })).filter(|(_, plan)| has_every_feature(plan));
         let mut anomalies = plans.take(10).flat_map(|(seed, plan)| Simulation::new(seed, plan).run().anomalies);
-        assert!(anomalies.any(|it| expected_codes(bug).contains(&it.code)), "{bug:?} was not detected in 10 seeds");
+        assert!(anomalies.any(|it| expected_anomalies(bug).contains(&it.name)), "{bug:?} was not detected in 10 seeds");
     }
 }
 
@@ -238,7 +240,7 @@ fn every_injected_transaction_bug_is_detected_by_expected_check() {
     for &bug in InjectedBug::TRANSACTIONAL {
         let mut reports =
             (0..300).filter_map(|seed| Some(Simulation::new(seed, plan_for_transaction_bug(bug, seed)?).run()));
-        let is_found = reports.any(|report| report.anomalies.iter().any(|a| expected_codes(bug).contains(&a.code)));
+        let is_found = reports.any(|report| report.anomalies.iter().any(|a| expected_anomalies(bug).contains(&a.name)));
         assert!(is_found, "{bug:?} was not detected in 300 seeds");
     }
 }

@@ -129,7 +129,10 @@ impl Observer {
                 recording.record(node, detail);
             }
             EventKind::InvariantViolated { name, detail } => {
-                recording.record(node, Detail::NodeFailed { reason: format!("{name} does not hold: {detail}") });
+                recording.record(
+                    node,
+                    Detail::NodeFailed { reason: format!("an invariant is violated ({name}): {detail}") },
+                );
             }
             _ => {}
         }

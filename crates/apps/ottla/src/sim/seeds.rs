@@ -96,7 +96,7 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
                     operations.fetch_add(report.history.operations.len() as u64, Ordering::Relaxed);
                     crashes.fetch_add(u64::from(report.crashes), Ordering::Relaxed);
                     let mut total = exemptions.lock().unwrap_or_else(PoisonError::into_inner);
-                    report.history.exemptions.borrow().iter().for_each(|(code, tally, _)| total.add(code, tally));
+                    report.history.exemptions.borrow().iter().for_each(|(name, tally, _)| total.add(name, tally));
                     if !report.anomalies.is_empty() {
                         failed_seeds.fetch_add(1, Ordering::Relaxed);
                         let _ = print_report(&mut io::stderr().lock(), seed, &report);
@@ -130,14 +130,14 @@ pub(super) fn sweep(from: u64, seeds: u64, options: PlanOptions, jobs: Option<us
 /// Prints what each checker has exempted. Returns `false` if `has_limits` and a checker has exempted too much.
 fn print_exemptions(exemptions: &Exemptions, has_limits: bool) -> Result<bool> {
     let mut is_within_limits = true;
-    for (code, tally, limit) in exemptions.iter().filter(|(_, tally, _)| tally.exempted > 0) {
+    for (name, tally, limit) in exemptions.iter().filter(|(_, tally, _)| tally.exempted > 0) {
         let exempted = tally.exempted;
         let examined = tally.examined;
         let percent = tally.percent();
-        writeln!(io::stdout(), "{code} exempted {exempted} of {examined} operations ({percent:.2}%)")?;
+        writeln!(io::stdout(), "{name} exempted {exempted} of {examined} operations ({percent:.2}%)")?;
         if has_limits && percent > limit {
             is_within_limits = false;
-            writeln!(io::stderr(), "{code} may exempt at most {limit}% of its operations; narrow its exemption")?;
+            writeln!(io::stderr(), "{name} may exempt at most {limit}% of its operations; narrow its exemption")?;
         }
     }
     Ok(is_within_limits)

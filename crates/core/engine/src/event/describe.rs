@@ -622,7 +622,10 @@ mod tests {
 
     #[test]
     fn text_with_whitespace_is_quoted_and_escaped() {
-        let kind = EventKind::InvariantViolated { name: "I6", detail: "two \"words\"\nERROR".into() };
-        assert_eq!(kind.to_string(), r#"invariant.violated invariant:I6 name=I6 detail="two \"words\"\nERROR""#);
+        let kind = EventKind::InvariantViolated { name: "lost-wakeup", detail: "two \"words\"\nERROR".into() };
+        assert_eq!(
+            kind.to_string(),
+            r#"invariant.violated invariant:lost-wakeup name=lost-wakeup detail="two \"words\"\nERROR""#
+        );
     }
 }

@@ -262,7 +262,7 @@ mod tests {
         Events::new(now, &mut last_seq, &mut NoopObserver)
             .report(Cause::Node, || unreachable!("the observer is disabled"));
         let mut observed: Vec<Event> = Vec::new();
-        let kind = || EventKind::InvariantViolated { name: "I6", detail: "test".into() };
+        let kind = || EventKind::InvariantViolated { name: "offsets-out-of-order", detail: "test".into() };
         assert_eq!(Events::new(now, &mut last_seq, &mut observed).report(Cause::Event(1), kind), 2);
         let cause = Cause::Event(1);
         let node = NodeId::default();
@@ -274,7 +274,7 @@ mod tests {
     fn node_cause_is_replaced_by_the_default_cause_of_the_step() {
         let now = Now { mono: Mono::from_micros(5), wall: Timestamp::new(1) };
         let (mut last_seq, mut observed): (u64, Vec<Event>) = (0, Vec::new());
-        let kind = || EventKind::InvariantViolated { name: "I6", detail: "test".into() };
+        let kind = || EventKind::InvariantViolated { name: "offsets-out-of-order", detail: "test".into() };
         let mut events =
             Events::new(now, &mut last_seq, &mut observed).for_step(NodeId::new(2), Cause::Record(Offset::new(17)));
         events.report(Cause::Node, kind);

@@ -171,7 +171,7 @@ impl Replica {
                 "{}: offsets {}..{} were assigned, {}..{} were written",
                 self.name, append.base, append.end, report.base_offset, report.log_end_offset
             );
-            self.on_violation("I1", detail, done, events);
+            self.on_violation("storage-mismatch", detail, done, events);
             return Advance::default();
         }
         self.recent_appends.on_append(self.log_end_offset, now.mono);

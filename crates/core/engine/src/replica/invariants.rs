@@ -12,7 +12,7 @@ use super::{Replica, State};
 use crate::event::{Cause, EventKind, Events};
 
 impl Replica {
-    /// Returns a description of the violation if the offsets are out of order (invariant I6 in docs/simulator.md). This
+    /// Returns a description of the violation if the offsets are out of order (see docs/simulator.md). This
     /// is checked after every change, even in release builds.
     fn violation(&self) -> Option<String> {
         let ordered = self.log_start_offset <= self.last_stable_offset
@@ -41,7 +41,7 @@ impl Replica {
     /// Takes the partition offline if an invariant is violated.
     pub(super) fn check_invariants(&mut self, done: &mut impl Extend<Completion>, events: &mut Events<'_>) {
         if let Some(detail) = self.violation() {
-            self.on_violation("I6", detail, done, events);
+            self.on_violation("offsets-out-of-order", detail, done, events);
         }
     }
 
@@ -68,7 +68,7 @@ impl Replica {
                 self.in_flight.len(),
                 self.flush_in_flight.map(Offset::get)
             );
-            self.on_violation("I1", detail, done, events);
+            self.on_violation("storage-mismatch", detail, done, events);
         }
         awaited
     }

@@ -70,7 +70,7 @@ impl Replica {
                 "{}: the log end offset is {} after a failed append, but should be {}",
                 self.name, state.log_end_offset, self.log_end_offset
             );
-            self.on_violation("I1", detail, done, events);
+            self.on_violation("storage-mismatch", detail, done, events);
             return Advance::default();
         }
         self.next_offset = self.in_flight.back().map_or(self.log_end_offset, |last| last.end);

@@ -1,5 +1,5 @@
-//! Detects anomaly A5: a `read_committed` poll returned a value whose transaction failed, or that has no commit marker.
-//! The same applies to the records that a leader locks for a `read_committed` share group.
+//! Detects `aborted-read`: a `read_committed` poll returned a value whose transaction failed, or that has no commit
+//! marker. The same applies to the records that a leader locks for a `read_committed` share group.
 
 use super::Anomaly;
 use super::deliveries::Deliveries;
@@ -17,14 +17,14 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 "process {} read value {id} from {tp}@{offset} at {} us, but it is not committed: {}",
                 op.process, op.completed, writer.op
             );
-            found.push(Anomaly { code: "A5", name: "aborted-read", detail });
+            found.push(Anomaly { name: "aborted-read", detail });
         }
     }
     if history.share_rules.is_some_and(|rules| rules.is_read_committed) {
         for (tp, offset, deliveries) in Deliveries::of(history).iter() {
             if history.final_log(tp).is_some_and(|log| log.transactions.is_uncommitted(offset)) {
                 let detail = format!("{tp}@{offset} is not committed, but had {}", deliveries[0]);
-                found.push(Anomaly { code: "A5", name: "aborted-read", detail });
+                found.push(Anomaly { name: "aborted-read", detail });
             }
         }
     }

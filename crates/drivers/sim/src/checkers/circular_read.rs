@@ -1,4 +1,4 @@
-//! Detects anomaly A17 (G1c): transactions read each other's values in a cycle.
+//! Detects `circular-read` (G1c): transactions read each other's values in a cycle.
 //!
 //! Only read dependencies count. The order of writes in a partition does not count as a dependency, because Kafka lets
 //! open transactions interleave their writes, so cycles in that order are normal.
@@ -36,7 +36,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let walk = std::iter::successors(remaining.first(), |at| sources[**at].intersection(&remaining).next());
     let anomaly = |at: &usize| {
         let detail = format!("this transaction depends on its own values: {}", transactions.all[*at].op);
-        Anomaly { code: "A17", name: "circular-read", detail }
+        Anomaly { name: "circular-read", detail }
     };
     walk.skip(remaining.len()).take(1).map(anomaly).collect()
 }

@@ -1,4 +1,4 @@
-//! Detects anomaly A28: a compacted topic has lost the latest committed record of a key.
+//! Detects `compaction-loss`: a compacted topic has lost the latest committed record of a key.
 
 use ottla_collections::OrdMap;
 
@@ -20,7 +20,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 let key = key_of(id);
                 let detail =
                     format!("{tp}@{offset} had key {key}, but the latest record of that key is now at {latest:?}");
-                found.push(Anomaly { code: "A28", name: "compaction-loss", detail });
+                found.push(Anomaly { name: "compaction-loss", detail });
             }
         }
     }

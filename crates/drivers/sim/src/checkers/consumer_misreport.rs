@@ -1,4 +1,4 @@
-//! Detects anomaly A46: the share consumer returned a record that no leader had locked for it, or reported an
+//! Detects `consumer-misreport`: the share consumer returned a record that no leader had locked for it, or reported an
 //! acknowledgement as confirmed that no leader had confirmed.
 
 use super::Anomaly;
@@ -21,5 +21,5 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         }),
         _ => false,
     });
-    wrong.map(|(op, _)| Anomaly { code: "A46", name: "consumer-misreport", detail: op.to_string() }).collect()
+    wrong.map(|(op, _)| Anomaly { name: "consumer-misreport", detail: op.to_string() }).collect()
 }

@@ -1,4 +1,4 @@
-//! Detects anomaly A16: a record differs from what was sent, was never sent, or appears in the wrong partition.
+//! Detects `corrupted-record`: a record differs from what was sent, was never sent, or appears in the wrong partition.
 
 use ottla_collections::OrdMap;
 
@@ -34,7 +34,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         };
         if let Some(why) = wrong {
             let detail = format!("{tp}@{}: {why}", record.offset);
-            found.push(Anomaly { code: "A16", name: "corrupted-record", detail });
+            found.push(Anomaly { name: "corrupted-record", detail });
         }
     }
     found

@@ -1,5 +1,5 @@
-//! Detects anomaly A41: a delivery count is wrong. It starts at 1, never exceeds the limit, and rises by one with each
-//! delivery of one leader. A new leader may repeat a count, unless a release with that count was confirmed.
+//! Detects `delivery-count`: a delivery count is wrong. It starts at 1, never exceeds the limit, and rises by one with
+//! each delivery of one leader. A new leader may repeat a count, unless a release with that count was confirmed.
 
 use super::Anomaly;
 use super::deliveries::Deliveries;
@@ -25,7 +25,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 let limit = rules.delivery_limit;
                 let detail =
                     format!("{tp}@{offset} had {delivery}, after the counts {counts:?} with the limit {limit}");
-                found.push(Anomaly { code: "A41", name: "delivery-count", detail });
+                found.push(Anomaly { name: "delivery-count", detail });
             }
         }
     }

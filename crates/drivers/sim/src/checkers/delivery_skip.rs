@@ -1,4 +1,4 @@
-//! Detects anomaly A20: a group committed past a record that was never delivered to any of its members.
+//! Detects `delivery-skip`: a group committed past a record that was never delivered to any of its members.
 
 use ottla_collections::{OrdMap, OrdSet};
 
@@ -41,7 +41,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let detail = format!(
                 "{group} committed offset {committed} of {tp}, but offset {skipped} was never delivered to a member"
             );
-            found.push(Anomaly { code: "A20", name: "delivery-skip", detail });
+            found.push(Anomaly { name: "delivery-skip", detail });
         }
     }
     found

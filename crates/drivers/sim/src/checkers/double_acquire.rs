@@ -1,4 +1,4 @@
-//! Detects anomaly A31: a record was locked while a member still held it.
+//! Detects `double-acquire`: a record was locked while a member still held it.
 //!
 //! A member holds a record until its acknowledgement arrives, its session ends, or its lock expires. As in Apache
 //! Kafka, locks are not persisted, so a lock from another leader epoch or another incarnation of the node is exempt.
@@ -29,11 +29,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         for (index, delivery) in deliveries.iter().enumerate() {
             let held: Vec<_> = deliveries[..index].iter().filter(|it| delivery.op.completed < held_until(it)).collect();
             let conflict = held.iter().find(|it| it.has_same_leader(delivery));
-            if !history.exempts("A31", conflict.is_none() && !held.is_empty())
+            if !history.exempts("double-acquire", conflict.is_none() && !held.is_empty())
                 && let Some(held) = conflict
             {
                 let detail = format!("{tp}@{offset} had {delivery}, while it was locked by {held}");
-                found.push(Anomaly { code: "A31", name: "double-acquire", detail });
+                found.push(Anomaly { name: "double-acquire", detail });
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Detects anomaly A21: two members of a group owned the same partition at the same time.
+//! Detects `double-owner`: two members of a group owned the same partition at the same time.
 //!
 //! An overlap is allowed if one member's coordinator is isolated from the cluster. That coordinator does not know that
 //! it has been replaced and keeps accepting heartbeats, so its members keep partitions that the new coordinator assigns
@@ -31,14 +31,14 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         for op in owners {
             let overlapping = last_to_end.filter(|other| other.process != op.process && op.invoked < other.completed);
             let is_exempt = overlapping.is_some_and(|it| is_excused(history, it, op) || is_excused(history, op, it));
-            if !history.exempts("A21", is_exempt)
+            if !history.exempts("double-owner", is_exempt)
                 && let Some(other) = overlapping
             {
                 let detail = format!(
                     "{tp} of {group} was owned by process {} from {} to {} us and by process {} from {} to {} us",
                     other.process, other.invoked, other.completed, op.process, op.invoked, op.completed
                 );
-                found.push(Anomaly { code: "A21", name: "double-owner", detail });
+                found.push(Anomaly { name: "double-owner", detail });
             }
             if last_to_end.is_none_or(|other| other.completed < op.completed) {
                 last_to_end = Some(op);

@@ -1,4 +1,4 @@
-//! Detects anomaly A2: a value is stored at two offsets although its producer was idempotent or did not retry.
+//! Detects `duplicate`: a value is stored at two offsets although its producer was idempotent or did not retry.
 
 use ottla_collections::{OrdMap, OrdSet};
 
@@ -30,7 +30,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         })
         .map(|((id, _), places)| {
             let places: Vec<_> = places.iter().map(|(tp, offset)| format!("{tp}@{offset}")).collect();
-            Anomaly { code: "A2", name: "duplicate", detail: format!("value {id} is at {}", places.join(" and ")) }
+            Anomaly { name: "duplicate", detail: format!("value {id} is at {}", places.join(" and ")) }
         })
         .collect()
 }

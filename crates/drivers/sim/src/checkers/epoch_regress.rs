@@ -1,4 +1,4 @@
-//! Detects anomaly I32: a group epoch or member epoch decreased.
+//! Detects `epoch-regress`: a group epoch or member epoch decreased.
 //!
 //! A coordinator serves ConsumerGroupDescribe from its in-memory state, part of which may be uncommitted and lost on
 //! failover. With replication, therefore, only the epochs in join and heartbeat responses set a lower bound for later
@@ -27,7 +27,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             }
             _ => continue,
         };
-        if history.exempts("I32", history.may_be_stale(op)) {
+        if history.exempts("epoch-regress", history.may_be_stale(op)) {
             continue;
         }
         let is_authoritative = op.server.is_none() || matches!(op.kind, OpKind::JoinOrHeartbeat { .. });
@@ -39,7 +39,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             if epoch < highest {
                 let owner = member.map_or(group, |member| member);
                 let detail = format!("the epoch of {owner} decreased from {highest} to {epoch} at {} us", op.completed);
-                found.push(Anomaly { code: "I32", name: "epoch-regress", detail });
+                found.push(Anomaly { name: "epoch-regress", detail });
             }
             if is_authoritative {
                 let top = observed.last().map_or(epoch, |(_, top)| epoch.max(*top));

@@ -1,4 +1,4 @@
-//! Detects anomaly A1: two different values were read or acknowledged at the same offset of a partition.
+//! Detects `inconsistent-offset`: two different values were read or acknowledged at the same offset of a partition.
 
 use ottla_collections::OrdMap;
 
@@ -15,7 +15,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let first = *at.entry((tp.clone(), offset)).or_insert(id);
         if first != id {
             let detail = format!("{tp} offset {offset} holds value {first}, and value {id} ({source})");
-            found.push(Anomaly { code: "A1", name: "inconsistent-offset", detail });
+            found.push(Anomaly { name: "inconsistent-offset", detail });
         }
     };
     for (tp, record) in history.observed_records() {

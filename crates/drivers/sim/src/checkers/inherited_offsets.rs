@@ -1,5 +1,5 @@
-//! Detects anomaly I38: a partition's end offset exceeds the number of records sent to it, so it inherited the log of a
-//! deleted topic with the same name.
+//! Detects `inherited-offsets`: a partition's end offset exceeds the number of records sent to it, so it inherited the
+//! log of a deleted topic with the same name.
 //!
 //! Offsets start at 0, and each record or transaction marker takes one offset. An end offset in a response must
 //! therefore not exceed the number of records sent before the response arrived, plus the number of markers below that
@@ -48,7 +48,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 "{tp} had end offset {end} at {} us, but only {max_end} records had been sent to it",
                 op.completed
             );
-            found.push(Anomaly { code: "I38", name: "inherited-offsets", detail });
+            found.push(Anomaly { name: "inherited-offsets", detail });
         }
     }
     found

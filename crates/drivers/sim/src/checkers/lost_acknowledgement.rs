@@ -1,5 +1,5 @@
-//! Detects anomaly A40: a record was delivered again although its acceptance or rejection was confirmed, or two such
-//! outcomes were confirmed for it.
+//! Detects `lost-acknowledgement`: a record was delivered again although its acceptance or rejection was confirmed, or
+//! two such outcomes were confirmed for it.
 //!
 //! A leader that has been replaced without noticing does not know what its successor has confirmed, so its deliveries
 //! are exempt. It can never confirm an acknowledgement for them.
@@ -11,7 +11,7 @@ use crate::history::History;
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let mut found = Vec::new();
     for (tp, offset, deliveries) in Deliveries::of(history).iter() {
-        let mut report = |detail| found.push(Anomaly { code: "A40", name: "lost-acknowledgement", detail });
+        let mut report = |detail| found.push(Anomaly { name: "lost-acknowledgement", detail });
         let mut outcomes = deliveries.iter().flat_map(|delivery| {
             delivery.confirmed().filter(|(_, verdict)| verdict.is_final()).map(move |(op, _)| (delivery, op))
         });
@@ -28,7 +28,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 // the state only after that.
                 delivery.op.completed > finished.op.completed || delivery.leader_epoch > finished.leader_epoch
             };
-            if !history.exempts("A40", is_late && is_deposed) && is_late {
+            if !history.exempts("lost-acknowledgement", is_late && is_deposed) && is_late {
                 report(format!("{tp}@{offset} had {delivery}, despite {confirmation}"));
             }
         }

@@ -1,8 +1,8 @@
-//! Detects anomaly A19: OffsetFetch returned an offset other than the group's latest commit. An acknowledged commit
+//! Detects `lost-commit`: OffsetFetch returned an offset other than the group's latest commit. An acknowledged commit
 //! must be returned until a later one replaces it, and a rejected commit must never be returned. An isolated or
 //! deposed coordinator may return a replaced commit, or none.
 //!
-//! The offsets in a transaction count as committed only if the transaction commits (I30 in `docs/simulator.md`).
+//! The offsets in a transaction count as committed only if the transaction commits.
 //! OffsetFetch must return them as soon as the producer has received the EndTxn response, even if the markers are still
 //! in flight. This holds because the members of a group with transactional commits set `require_stable` (KIP-447).
 
@@ -55,7 +55,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             it.invoked <= op.completed && replaced_until.is_none_or(|replaced_until| it.until >= replaced_until)
         };
         let is_valid = match returned {
-            _ if history.exempts("A19", history.may_be_stale(op)) => {
+            _ if history.exempts("lost-commit", history.may_be_stale(op)) => {
                 *returned == -1 || commits.iter().any(|it| it.offset == *returned)
             }
             -1 => replaced_until.is_none(),
@@ -68,7 +68,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                  {last:?}",
                 op.completed
             );
-            found.push(Anomaly { code: "A19", name: "lost-commit", detail });
+            found.push(Anomaly { name: "lost-commit", detail });
         }
     }
     found

@@ -1,4 +1,4 @@
-//! Detects anomaly A42: the share group skipped a record. Each record below a reported start offset was accepted,
+//! Detects `lost-record`: the share group skipped a record. Each record below a reported start offset was accepted,
 //! rejected or delivered up to the limit by then. So was each acknowledged record once the group reports no lag at the
 //! end.
 
@@ -47,7 +47,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     "the share group was at {tp}@{bound} at {when}, but offset {offset} was unfinished after \
                      {count} deliveries"
                 );
-                found.push(Anomaly { code: "A42", name: "lost-record", detail });
+                found.push(Anomaly { name: "lost-record", detail });
                 break;
             }
         }

@@ -1,6 +1,6 @@
-//! Detects anomalies A3 and A4: an acknowledged value was never read and is missing from the final log, although its
-//! offset is at or above that log's start offset. A3 applies if a reader got past its offset, and A4 otherwise.
-//! Compacted topics are checked in `compaction_loss.rs`.
+//! Detects `lost-write` and `lost-tail`: an acknowledged value was never read and is missing from the final log,
+//! although its offset is at or above that log's start offset. `lost-write` applies if a reader got past its offset,
+//! and `lost-tail` otherwise. Compacted topics are checked in `compaction_loss.rs`.
 
 use ottla_collections::{OrdMap, OrdSet};
 
@@ -63,14 +63,14 @@ pub(super) fn check_interior(history: &History) -> Vec<Anomaly> {
     let highest_read = highest_read(history);
     let lost =
         missing(history).into_iter().filter(|(_, tp, _, offset)| is_below_highest_read(&highest_read, tp, *offset));
-    lost.map(|m| Anomaly { code: "A3", name: "lost-write", detail: describe(m) }).collect()
+    lost.map(|m| Anomaly { name: "lost-write", detail: describe(m) }).collect()
 }
 
 pub(super) fn check_tail(history: &History) -> Vec<Anomaly> {
     let highest_read = highest_read(history);
     let lost =
         missing(history).into_iter().filter(|(_, tp, _, offset)| !is_below_highest_read(&highest_read, tp, *offset));
-    lost.map(|m| Anomaly { code: "A4", name: "lost-tail", detail: describe(m) }).collect()
+    lost.map(|m| Anomaly { name: "lost-tail", detail: describe(m) }).collect()
 }
 
 fn is_below_highest_read(highest_read: &OrdMap<&Tp, i64>, tp: &Tp, offset: Option<i64>) -> bool {

@@ -1,5 +1,5 @@
-//! Detects anomaly A10: a client reading sequentially received a repeated or lower offset, within one poll or across
-//! polls.
+//! Detects `nonmonotonic-poll`: a client reading sequentially received a repeated or lower offset, within one poll or
+//! across polls.
 
 use super::Anomaly;
 use super::polls::{PollSequence, poll_sequences};
@@ -17,7 +17,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                         "process {process} received {tp}@{} at {} us, after {last:?}",
                         record.offset, op.completed
                     );
-                    found.push(Anomaly { code: "A10", name: "nonmonotonic-poll", detail });
+                    found.push(Anomaly { name: "nonmonotonic-poll", detail });
                 }
                 last = Some(record.offset);
             }

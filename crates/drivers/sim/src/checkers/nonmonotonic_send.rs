@@ -1,5 +1,5 @@
-//! Detects anomaly A11: a producer's batches are stored out of send order although the producer is idempotent or never
-//! retries.
+//! Detects `nonmonotonic-send`: a producer's batches are stored out of send order although the producer is idempotent
+//! or never retries.
 
 use super::Anomaly;
 use super::acknowledged::by_partition;
@@ -17,7 +17,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     "process {} sent {tp}@{} at {} us, and @{} later, at {} us",
                     next.send.process, first.offsets.start, first.send.invoked, next.offsets.start, next.send.invoked
                 );
-                found.push(Anomaly { code: "A11", name: "nonmonotonic-send", detail });
+                found.push(Anomaly { name: "nonmonotonic-send", detail });
             }
         }
     }

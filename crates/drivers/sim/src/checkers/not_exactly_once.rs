@@ -1,5 +1,5 @@
-//! Detects anomaly A34: a consume-transform-produce group consumed a record in two committed transactions, or committed
-//! past a record that no committed transaction consumed (I30, KIP-447).
+//! Detects `not-exactly-once`: a consume-transform-produce group consumed a record in two committed transactions, or
+//! committed past a record that no committed transaction consumed (KIP-447).
 
 use ottla_collections::{OrdMap, OrdSet};
 
@@ -19,7 +19,7 @@ struct Progress<'a> {
 }
 
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
-    let anomaly = |detail| Anomaly { code: "A34", name: "not-exactly-once", detail };
+    let anomaly = |detail| Anomaly { name: "not-exactly-once", detail };
     let mut partitions: OrdMap<_, Progress<'_>> = OrdMap::new();
     let mut found = Vec::new();
     for it in Transactions::of(history).all.iter().filter(|it| it.is_committed() != Some(false)) {

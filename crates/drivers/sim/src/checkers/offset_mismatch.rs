@@ -1,4 +1,4 @@
-//! Detects anomaly A15: a value was read at a different offset than the one acknowledged to its producer.
+//! Detects `offset-mismatch`: a value was read at a different offset than the one acknowledged to its producer.
 
 use ottla_collections::OrdMap;
 
@@ -22,7 +22,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                     "process {} received an ack with offset {other:?} for values {values:?} on {tp}",
                     op.process
                 );
-                found.push(Anomaly { code: "A15", name: "offset-mismatch", detail });
+                found.push(Anomaly { name: "offset-mismatch", detail });
             }
         }
     }
@@ -37,7 +37,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 "value {} was acknowledged at {acked_tp}@{offset} but read at {tp}@{}",
                 value.id, record.offset
             );
-            found.push(Anomaly { code: "A15", name: "offset-mismatch", detail });
+            found.push(Anomaly { name: "offset-mismatch", detail });
         }
     }
     found

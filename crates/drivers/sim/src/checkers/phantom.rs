@@ -1,4 +1,4 @@
-//! Detects anomaly A6: a record was delivered to a reader and later disappeared, although neither retention nor
+//! Detects `phantom`: a record was delivered to a reader and later disappeared, although neither retention nor
 //! compaction removed it. `inconsistent_offset.rs` covers the case where another record took its offset.
 
 use ottla_collections::OrdSet;
@@ -32,7 +32,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                         "process {} read value {} from {tp}@{} at {} us, but it is not in the final log",
                         op.process, value.id, record.offset, op.completed
                     );
-                    found.push(Anomaly { code: "A6", name: "phantom", detail });
+                    found.push(Anomaly { name: "phantom", detail });
                 }
             }
         }

@@ -1,5 +1,5 @@
-//! Detects anomaly A9: a client reading sequentially skipped an existing record, within one poll or between polls. With
-//! `read_committed`, only committed records count.
+//! Detects `poll-skip`: a client reading sequentially skipped an existing record, within one poll or between polls.
+//! With `read_committed`, only committed records count.
 
 use std::ops::Bound::{Excluded, Included};
 
@@ -23,7 +23,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                         "process {process} received {tp}@{} at {} us but skipped offset {skipped}",
                         record.offset, op.completed
                     );
-                    found.push(Anomaly { code: "A9", name: "poll-skip", detail });
+                    found.push(Anomaly { name: "poll-skip", detail });
                 }
                 next = next.max(record.offset + 1);
             }

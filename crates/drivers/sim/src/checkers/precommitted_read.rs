@@ -1,4 +1,5 @@
-//! Detects anomaly A7: a `read_committed` poll returned a value before its producer asked to commit the transaction.
+//! Detects `precommitted-read`: a `read_committed` poll returned a value before its producer asked to commit the
+//! transaction.
 
 use super::Anomaly;
 use super::transactions::Transactions;
@@ -15,7 +16,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 "process {} read value {id} from {tp}@{offset} at {} us, before its commit: {}",
                 op.process, op.completed, writer.op
             );
-            found.push(Anomaly { code: "A7", name: "precommitted-read", detail });
+            found.push(Anomaly { name: "precommitted-read", detail });
         }
     }
     found

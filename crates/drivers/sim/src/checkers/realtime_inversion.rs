@@ -1,4 +1,4 @@
-//! Detects anomaly A13: batch B was sent after batch A was acknowledged, but B has the lower offset.
+//! Detects `realtime-inversion`: batch B was sent after batch A was acknowledged, but B has the lower offset.
 
 use super::Anomaly;
 use super::acknowledged::{Acknowledged, by_partition};
@@ -14,7 +14,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                      offset {}",
                     send.invoked, send.process, offsets.start
                 );
-                found.push(Anomaly { code: "A13", name: "realtime-inversion", detail });
+                found.push(Anomaly { name: "realtime-inversion", detail });
             }
         }
     }

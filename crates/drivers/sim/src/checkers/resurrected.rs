@@ -1,4 +1,4 @@
-//! Detects anomaly A27: a deleted record or topic is served again, or a re-created topic serves a record of its
+//! Detects `resurrected`: a deleted record or topic is served again, or a re-created topic serves a record of its
 //! predecessor.
 
 use ottla_collections::OrdMap;
@@ -25,7 +25,7 @@ fn deleted_records(history: &History) -> Vec<Anomaly> {
     // Skip polls that may be stale, because an isolated follower advances its log start offset only after it reconnects
     // to the leader.
     let is_authoritative =
-        |op: &Operation, tp: &Tp| tp.id.is_some() && !history.exempts("A27", history.may_be_stale(op));
+        |op: &Operation, tp: &Tp| tp.id.is_some() && !history.exempts("resurrected", history.may_be_stale(op));
     for (op, tp, _, response) in history.polls().filter(|(op, tp, ..)| is_authoritative(op, tp)) {
         let known = bounds.get(tp).into_iter().flatten().filter(|(at, _)| *at < op.invoked);
         // Skip corrupt batches, whose offsets are unknown. Also skip offsets that were lost to a dropped fsync after
@@ -37,7 +37,7 @@ fn deleted_records(history: &History) -> Vec<Anomaly> {
         if let Some((offset, bound)) = resurrected.min() {
             let detail =
                 format!("{tp}@{offset} was read at {} us although records below {bound} were deleted", op.completed);
-            found.push(Anomaly { code: "A27", name: "resurrected", detail });
+            found.push(Anomaly { name: "resurrected", detail });
         }
     }
     found
@@ -64,7 +64,7 @@ fn deleted_topics(history: &History) -> Vec<Anomaly> {
             && !candidates.any(|incarnation| incarnation.may_exist(op.invoked, op.completed))
         {
             let detail = format!("topic {topic} was deleted but found at {} us: {}", op.completed, op.kind);
-            found.push(Anomaly { code: "A27", name: "resurrected", detail });
+            found.push(Anomaly { name: "resurrected", detail });
         }
     }
     found
@@ -92,7 +92,7 @@ fn inherited_records(history: &History) -> Vec<Anomaly> {
             || isolations.any(|window| window.overlaps(op) && may_exist(window.until));
         if sent_to.has_same_name(tp) && !may_hold && !history.incarnations.is_empty() {
             let detail = format!("value {} was sent to {sent_to} and is at {tp}@{}", value.id, record.offset);
-            found.push(Anomaly { code: "A27", name: "resurrected", detail });
+            found.push(Anomaly { name: "resurrected", detail });
         }
     }
     found

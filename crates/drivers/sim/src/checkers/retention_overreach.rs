@@ -1,4 +1,4 @@
-//! Detects anomaly A29: retention deleted a record that the policy requires it to keep.
+//! Detects `retention-overreach`: retention deleted a record that the policy requires it to keep.
 //!
 //! A record may be below the log start offset only if DeleteRecords covered it, it is older than `retention.ms`, or the
 //! log after that record had at least `retention.bytes`.
@@ -34,7 +34,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                      within retention.ms={:?} and retention.bytes={:?}",
                     final_log.log_start_offset, final_log.retention_ms, final_log.retention_bytes
                 );
-                found.push(Anomaly { code: "A29", name: "retention-overreach", detail });
+                found.push(Anomaly { name: "retention-overreach", detail });
                 break;
             }
         }

@@ -1,4 +1,4 @@
-//! Detects anomaly A14: a leader returned an end offset that excludes a record acknowledged before the request was
+//! Detects `stale-end`: a leader returned an end offset that excludes a record acknowledged before the request was
 //! sent.
 //!
 //! As in Apache Kafka, leaders hold no lease. A leader that is isolated, or has no disk space for new metadata, cannot
@@ -14,14 +14,15 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
     for op in &history.operations {
         if let OpKind::EndOffset { tp, offset: Some(reported) } = &op.kind
             && let Some(end) = partitions.get(tp).and_then(|batches| batches.end_before(op.invoked))
-            && !history.exempts("A14", history.may_be_stale(op) || history.server_had_fault(MachineFault::DiskFull, op))
+            && !history
+                .exempts("stale-end", history.may_be_stale(op) || history.server_had_fault(MachineFault::DiskFull, op))
             && *reported < end
         {
             let detail = format!(
                 "{tp} was acknowledged up to {end} at {} us, but process {} then received end offset {reported}",
                 op.invoked, op.process
             );
-            found.push(Anomaly { code: "A14", name: "stale-end", detail });
+            found.push(Anomaly { name: "stale-end", detail });
         }
     }
     found

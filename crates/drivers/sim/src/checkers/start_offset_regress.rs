@@ -1,5 +1,5 @@
-//! Detects anomaly A45: DescribeShareGroupOffsets returned a lower start offset than an earlier request had. A share
-//! coordinator that has been replaced without noticing is exempt.
+//! Detects `start-offset-regress`: DescribeShareGroupOffsets returned a lower start offset than an earlier request had.
+//! A share coordinator that has been replaced without noticing is exempt.
 
 use ottla_collections::OrdMap;
 
@@ -16,9 +16,11 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let ShareOp::Describe { tp, start_offset, .. } = kind else { continue };
         let seen = seen.entry(tp).or_default();
         let highest = seen.iter().filter(|(at, _)| *at < op.invoked).map(|(_, offset)| *offset).fold(-1, i64::max);
-        if !history.exempts("A45", *start_offset < highest && may_be_stale(op)) && *start_offset < highest {
+        if !history.exempts("start-offset-regress", *start_offset < highest && may_be_stale(op))
+            && *start_offset < highest
+        {
             let detail = format!("the start offset had reached {highest}: {op}");
-            found.push(Anomaly { code: "A45", name: "start-offset-regress", detail });
+            found.push(Anomaly { name: "start-offset-regress", detail });
         }
         seen.push((op.completed, *start_offset));
     }

@@ -1,5 +1,4 @@
-//! Tests each checker on a history that has its anomaly, and on a similar history that does not. Most test names start
-//! with the code of the anomaly, such as `a1`, as listed in `CHECKERS`.
+//! Tests each checker on a history that has its anomaly, and on a similar history that does not.
 
 mod groups;
 mod order;
@@ -11,7 +10,6 @@ use std::sync::Arc;
 use ottla_protocol::ids::{PartitionId, TopicId, Uuid};
 use ottla_protocol::log::LogId;
 
-use super::CHECKERS;
 use crate::history::{
     FaultWindow, FinalLog, FsyncLoss, History, MachineFault, OpKind, Operation, Outcome, PollResponse, ReadRecord,
     Server, TopicIncarnation, Tp, Value,
@@ -56,10 +54,10 @@ fn history(operations: Vec<Operation>, records: Vec<ReadRecord>) -> History {
     History { operations, final_logs: vec![(tp(0), final_log)], ..History::default() }
 }
 
-fn codes(history: &History) -> Vec<&'static str> {
-    let mut codes: Vec<_> = super::check(history).iter().map(|a| a.code).collect();
-    codes.dedup();
-    codes
+fn anomalies(history: &History) -> Vec<&'static str> {
+    let mut anomalies: Vec<_> = super::check(history).iter().map(|a| a.name).collect();
+    anomalies.dedup();
+    anomalies
 }
 
 #[test]
@@ -79,15 +77,7 @@ fn a_clean_history_has_no_anomaly() {
 }
 
 #[test]
-fn checker_codes_are_unique() {
-    let mut codes: Vec<_> = CHECKERS.iter().map(|(code, ..)| code).collect();
-    codes.sort_unstable();
-    codes.dedup();
-    assert_eq!(codes.len(), CHECKERS.len());
-}
-
-#[test]
-fn a1_two_values_at_one_offset() {
+fn two_values_at_one_offset() {
     let two = history(
         vec![
             poll(0, 0, vec![record(0, 1)], 1),
@@ -96,20 +86,20 @@ fn a1_two_values_at_one_offset() {
         ],
         vec![record(0, 2)],
     );
-    assert_eq!(codes(&two), ["A1"]);
+    assert_eq!(anomalies(&two), ["inconsistent-offset"]);
     let acked = history(
         vec![send(0, Outcome::Unknown, &[1], None), send(0, Outcome::Ok, &[2], Some(0))],
         vec![record(0, 1), record(1, 2)],
     );
-    assert_eq!(codes(&acked), ["A1", "A15"]);
+    assert_eq!(anomalies(&acked), ["inconsistent-offset", "offset-mismatch"]);
 }
 
 #[test]
-fn a2_one_value_at_two_offsets() {
+fn one_value_at_two_offsets() {
     let mut twice = history(vec![send(0, Outcome::Unknown, &[1], None)], vec![record(0, 1), record(1, 1)]);
-    assert_eq!(codes(&twice), ["A2"]);
+    assert_eq!(anomalies(&twice), ["duplicate"]);
     let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
-    let after_reset = |at| codes(&History { resets: vec![(log, at)], ..twice.clone() });
+    let after_reset = |at| anomalies(&History { resets: vec![(log, at)], ..twice.clone() });
     assert_eq!(
         [0, 1, 2].map(|at| after_reset(at).len()),
         [1, 0, 1],
@@ -117,26 +107,26 @@ fn a2_one_value_at_two_offsets() {
     );
     let OpKind::Send { is_exactly_once, .. } = &mut twice.operations[0].kind else { unreachable!() };
     *is_exactly_once = false;
-    assert_eq!(codes(&twice), [""; 0]);
+    assert_eq!(anomalies(&twice), [""; 0]);
 }
 
 #[test]
-fn a3_a4_acknowledged_value_is_lost() {
+fn acknowledged_value_is_lost() {
     let others = [send(0, Outcome::Unknown, &[9], None), send(0, Outcome::Unknown, &[8], None)];
     let read = vec![record(0, 9), record(2, 8)];
     let mut ops = others.to_vec();
     ops.push(send(0, Outcome::Ok, &[1], Some(1)));
     ops.push(poll(9, 0, read.clone(), 3));
-    assert_eq!(codes(&history(ops.clone(), read.clone())), ["A3"]);
+    assert_eq!(anomalies(&history(ops.clone(), read.clone())), ["lost-write"]);
     ops.pop();
-    assert_eq!(codes(&history(ops.clone(), read.clone())), ["A4"]);
+    assert_eq!(anomalies(&history(ops.clone(), read.clone())), ["lost-tail"]);
     let OpKind::Send { acks, .. } = &mut ops[2].kind else { unreachable!() };
     *acks = 0;
-    assert_eq!(codes(&history(ops, read)), [""; 0]);
+    assert_eq!(anomalies(&history(ops, read)), [""; 0]);
 }
 
 #[test]
-fn a28_latest_record_of_key_is_lost() {
+fn latest_record_of_key_is_lost() {
     // Both values map to the same key.
     let older = 1;
     let newer = 17;
@@ -150,67 +140,67 @@ fn a28_latest_record_of_key_is_lost() {
         history.final_logs[0].1.is_compacted = true;
         history
     };
-    assert_eq!(codes(&compacted(vec![record(0, older)])), ["A28"]);
-    assert_eq!(codes(&compacted(vec![record(1, newer)])), [""; 0]);
-    assert_eq!(codes(&compacted(vec![record(2, 33)])), [""; 0]);
-    assert_eq!(codes(&compacted(vec![record(2, 34)])), ["A28"]);
+    assert_eq!(anomalies(&compacted(vec![record(0, older)])), ["compaction-loss"]);
+    assert_eq!(anomalies(&compacted(vec![record(1, newer)])), [""; 0]);
+    assert_eq!(anomalies(&compacted(vec![record(2, 33)])), [""; 0]);
+    assert_eq!(anomalies(&compacted(vec![record(2, 34)])), ["compaction-loss"]);
 }
 
 #[test]
-fn a15_offset_differs_from_acknowledged_offset() {
+fn offset_differs_from_acknowledged_offset() {
     let moved = history(vec![send(0, Outcome::Ok, &[1], Some(0))], vec![record(1, 1)]);
-    assert_eq!(codes(&moved), ["A15"]);
+    assert_eq!(anomalies(&moved), ["offset-mismatch"]);
     let nonsense = history(vec![send(0, Outcome::Ok, &[1], Some(-1))], vec![record(0, 1)]);
-    assert_eq!(codes(&nonsense), ["A15"]);
+    assert_eq!(anomalies(&nonsense), ["offset-mismatch"]);
 }
 
 #[test]
-fn a16_record_differs_from_sent_record() {
+fn record_differs_from_sent_record() {
     let sent = vec![send(0, Outcome::Unknown, &[1], None)];
     let broken = ReadRecord { value: Err("the checksum does not match".into()), ..record(0, 1) };
-    assert_eq!(codes(&history(sent.clone(), vec![broken])), ["A16"]);
-    assert_eq!(codes(&history(sent.clone(), vec![record(0, 7)])), ["A16"]);
+    assert_eq!(anomalies(&history(sent.clone(), vec![broken])), ["corrupted-record"]);
+    assert_eq!(anomalies(&history(sent.clone(), vec![record(0, 7)])), ["corrupted-record"]);
     let late = ReadRecord { timestamp: 5, ..record(0, 1) };
-    assert_eq!(codes(&history(sent.clone(), vec![late])), ["A16"]);
+    assert_eq!(anomalies(&history(sent.clone(), vec![late])), ["corrupted-record"]);
     let elsewhere = ReadRecord { value: Ok(Value { id: 1, topic: Arc::from("t"), partition: 3 }), ..record(0, 1) };
-    assert_eq!(codes(&history(sent, vec![elsewhere])), ["A16"]);
+    assert_eq!(anomalies(&history(sent, vec![elsewhere])), ["corrupted-record"]);
 }
 
 #[test]
-fn a18_high_watermark_decreases() {
+fn high_watermark_decreases() {
     let sent = send(0, Outcome::Unknown, &[1, 2, 3, 4, 5], None);
     let mut falls = history(vec![sent, poll(0, 0, vec![], 5), poll(9, 0, vec![], 4)], vec![]);
-    assert_eq!(codes(&falls), ["A18"]);
+    assert_eq!(anomalies(&falls), ["watermark-regress"]);
     falls.operations[2].process = 2;
-    assert_eq!(codes(&falls), [""; 0]);
+    assert_eq!(anomalies(&falls), [""; 0]);
 }
 
 #[test]
-fn a18_replica_reports_lower_offset_than_before() {
+fn replica_reports_lower_offset_than_before() {
     let sent = send(0, Outcome::Unknown, &[1, 2, 3, 4, 5], None);
     let by = |incarnation, op| Operation { server: Some(Server { machine: 1, incarnation }), ..op };
-    let falls = |first, then| codes(&history(vec![sent.clone(), first, then], vec![]));
+    let falls = |first, then| anomalies(&history(vec![sent.clone(), first, then], vec![]));
     let read = |at, incarnation, high_watermark| by(incarnation, poll(at, 0, vec![], high_watermark));
-    assert_eq!(falls(read(0, 1, 5), read(9, 1, 4)), ["A18"]);
+    assert_eq!(falls(read(0, 1, 5), read(9, 1, 4)), ["watermark-regress"]);
     assert_eq!(falls(read(0, 1, 5), read(9, 2, 4)), [""; 0]);
     let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
-    for (machine, at, expected) in [(1, 5, &[][..]), (0, 5, &["A18"]), (1, 50, &["A18"])] {
+    for (machine, at, expected) in [(1, 5, &[][..]), (0, 5, &["watermark-regress"]), (1, 50, &["watermark-regress"])] {
         let reads = history(vec![sent.clone(), read(0, 1, 5), read(9, 1, 4)], vec![]);
-        assert_eq!(codes(&History { deleted_replicas: vec![(machine, log, at)], ..reads }), expected);
+        assert_eq!(anomalies(&History { deleted_replicas: vec![(machine, log, at)], ..reads }), expected);
     }
     let end = |at, incarnation, offset| {
         by(incarnation, op(at, Outcome::Ok, OpKind::EndOffset { tp: tp(0), offset: Some(offset) }))
     };
-    assert_eq!(falls(end(0, 1, 5), end(9, 2, 4)), ["A18"]);
+    assert_eq!(falls(end(0, 1, 5), end(9, 2, 4)), ["watermark-regress"]);
 }
 
 #[test]
-fn a27_deleted_record_is_served_again() {
+fn deleted_record_is_served_again() {
     let sent = send(0, Outcome::Unknown, &[1], None);
     let delete = |at| op(at, Outcome::Ok, OpKind::DeleteRecords { tp: tp(0), before: 1, low_watermark: Some(1) });
     let read = poll(20, 0, vec![record(0, 1)], 1);
-    assert_eq!(codes(&history(vec![sent.clone(), delete(10), read.clone()], vec![record(0, 1)])), ["A27"]);
-    assert_eq!(codes(&history(vec![sent, read, delete(18)], vec![record(0, 1)])), [""; 0]);
+    assert_eq!(anomalies(&history(vec![sent.clone(), delete(10), read.clone()], vec![record(0, 1)])), ["resurrected"]);
+    assert_eq!(anomalies(&history(vec![sent, read, delete(18)], vec![record(0, 1)])), [""; 0]);
 }
 
 /// Returns two incarnations of a topic. The creation of the first is confirmed at time 10, and its deletion is
@@ -238,14 +228,14 @@ fn on(id: Option<TopicId>, mut op: Operation) -> Operation {
     op
 }
 
-fn codes_with_recreated_topic(operations: Vec<Operation>, records: Vec<ReadRecord>) -> Vec<&'static str> {
+fn anomalies_with_recreated_topic(operations: Vec<Operation>, records: Vec<ReadRecord>) -> Vec<&'static str> {
     let mut history = History { incarnations: recreated_topic(), ..history(operations, records) };
     history.resolve_topic_ids();
-    codes(&history)
+    anomalies(&history)
 }
 
 #[test]
-fn a9_records_polled_while_the_topic_id_is_ambiguous_do_not_count_as_skipped() {
+fn records_polled_while_the_topic_id_is_ambiguous_do_not_count_as_skipped() {
     let records = vec![record(0, 1), record(1, 2), record(2, 3)];
     let reports_skip = |between: Vec<ReadRecord>| {
         // The second poll may reach either the deleted or the re-created topic, so it is attributed to neither.
@@ -258,62 +248,72 @@ fn a9_records_polled_while_the_topic_id_is_ambiguous_do_not_count_as_skipped() {
         ];
         let mut history = History { incarnations, ..history(operations, records.clone()) };
         history.resolve_topic_ids();
-        codes(&history).contains(&"A9")
+        anomalies(&history).contains(&"poll-skip")
     };
     assert!(!reports_skip(records[1..2].to_vec()));
     assert!(reports_skip(Vec::new()));
 }
 
 #[test]
-fn a27_a_deleted_topic_is_found() {
+fn a_deleted_topic_is_found() {
     let describe = |at, id| op(at, Outcome::Ok, OpKind::DescribeTopic { topic: Arc::from("t"), id: Some(id) });
-    assert_eq!(codes_with_recreated_topic(vec![describe(61, DELETED_TOPIC)], vec![]), ["A27"]);
-    assert_eq!(codes_with_recreated_topic(vec![describe(60, DELETED_TOPIC), describe(71, TOPIC)], vec![]), [""; 0]);
-    assert_eq!(codes_with_recreated_topic(vec![on(Some(DELETED_TOPIC), poll(61, 0, vec![], 0))], vec![]), ["A27"]);
+    assert_eq!(anomalies_with_recreated_topic(vec![describe(61, DELETED_TOPIC)], vec![]), ["resurrected"]);
+    assert_eq!(anomalies_with_recreated_topic(vec![describe(60, DELETED_TOPIC), describe(71, TOPIC)], vec![]), [""; 0]);
+    assert_eq!(
+        anomalies_with_recreated_topic(vec![on(Some(DELETED_TOPIC), poll(61, 0, vec![], 0))], vec![]),
+        ["resurrected"]
+    );
     // A request by topic name succeeds at a time when no topic has that name.
-    assert_eq!(codes_with_recreated_topic(vec![on(None, poll(61, 0, vec![], 0))], vec![]), ["A27"]);
-    assert_eq!(codes_with_recreated_topic(vec![on(None, poll(66, 0, vec![], 0))], vec![]), [""; 0]);
+    assert_eq!(anomalies_with_recreated_topic(vec![on(None, poll(61, 0, vec![], 0))], vec![]), ["resurrected"]);
+    assert_eq!(anomalies_with_recreated_topic(vec![on(None, poll(66, 0, vec![], 0))], vec![]), [""; 0]);
     let mut unproven = on(Some(DELETED_TOPIC), send(61, Outcome::Ok, &[1], None));
     let OpKind::Send { acks, .. } = &mut unproven.kind else { unreachable!() };
     *acks = 0;
-    assert_eq!(codes_with_recreated_topic(vec![unproven], vec![]), [""; 0]);
+    assert_eq!(anomalies_with_recreated_topic(vec![unproven], vec![]), [""; 0]);
 }
 
 #[test]
-fn a27_a_record_outlives_its_topic() {
-    let inherited = |sent| codes_with_recreated_topic(vec![sent], vec![record(0, 1)]);
+fn a_record_outlives_its_topic() {
+    let inherited = |sent| anomalies_with_recreated_topic(vec![sent], vec![record(0, 1)]);
     let to_deleted = on(Some(DELETED_TOPIC), send(20, Outcome::Unknown, &[1], None));
-    assert_eq!(inherited(to_deleted), ["A27"]);
-    assert_eq!(inherited(on(None, send(20, Outcome::Ok, &[1], Some(0)))), ["A27"]);
+    assert_eq!(inherited(to_deleted), ["resurrected"]);
+    assert_eq!(inherited(on(None, send(20, Outcome::Ok, &[1], Some(0)))), ["resurrected"]);
     // A send with an unknown outcome may have reached the re-created topic.
     assert_eq!(inherited(on(None, send(20, Outcome::Unknown, &[1], None))), [""; 0]);
     assert_eq!(inherited(send(80, Outcome::Ok, &[1], Some(0))), [""; 0]);
 }
 
 #[test]
-fn a33_existing_topic_is_reported_unknown() {
+fn existing_topic_is_reported_unknown() {
     let absent = |at| op(at, Outcome::Ok, OpKind::DescribeTopic { topic: Arc::from("t"), id: None });
-    for (at, expected) in [(9, &[][..]), (11, &["A33"]), (44, &["A33"]), (46, &[]), (76, &[]), (81, &["A33"])] {
-        assert_eq!(codes_with_recreated_topic(vec![absent(at)], vec![]), expected, "at {at}");
+    for (at, expected) in [
+        (9, &[][..]),
+        (11, &["wrong-response"]),
+        (44, &["wrong-response"]),
+        (46, &[]),
+        (76, &[]),
+        (81, &["wrong-response"]),
+    ] {
+        assert_eq!(anomalies_with_recreated_topic(vec![absent(at)], vec![]), expected, "at {at}");
     }
     let rejected = |id, error| {
         let kind = OpKind::Poll { tp: Tp { id, ..tp(0) }, from: 0, response: None };
         let op = Operation { error: Some(error), ..op(81, Outcome::Fail, kind) };
-        codes_with_recreated_topic(vec![op], vec![])
+        anomalies_with_recreated_topic(vec![op], vec![])
     };
-    assert_eq!(rejected(Some(TOPIC), "UNKNOWN_TOPIC_ID"), ["A33"]);
-    assert_eq!(rejected(None, "UNKNOWN_TOPIC_OR_PARTITION"), ["A33"]);
+    assert_eq!(rejected(Some(TOPIC), "UNKNOWN_TOPIC_ID"), ["wrong-response"]);
+    assert_eq!(rejected(None, "UNKNOWN_TOPIC_OR_PARTITION"), ["wrong-response"]);
     assert_eq!(rejected(Some(DELETED_TOPIC), "UNKNOWN_TOPIC_ID"), [""; 0]);
     assert_eq!(rejected(Some(TOPIC), "NOT_LEADER_OR_FOLLOWER"), [""; 0]);
 }
 
 #[test]
-fn a33_storage_error_without_disk_fault() {
+fn storage_error_without_disk_fault() {
     let check = |at, kind| {
         let op = Operation { error: Some("KAFKA_STORAGE_ERROR"), ..op(at, Outcome::Unknown, kind) };
         move |kind| {
             let window = FaultWindow { machine: 0, kind, from: 100, until: 200 };
-            codes(&History {
+            anomalies(&History {
                 incarnations: recreated_topic(),
                 fault_windows: vec![window],
                 ..history(vec![op.clone()], vec![])
@@ -321,109 +321,110 @@ fn a33_storage_error_without_disk_fault() {
         }
     };
     let delete = || OpKind::DeleteRecords { tp: tp(0), before: 1, low_watermark: None };
-    for (at, expected) in [(94, &["A33"][..]), (95, &[]), (200, &[]), (201, &["A33"])] {
+    for (at, expected) in [(94, &["wrong-response"][..]), (95, &[]), (200, &[]), (201, &["wrong-response"])] {
         assert_eq!(check(at, delete())(MachineFault::DiskFull), expected, "at {at}");
         assert_eq!(check(at, delete())(MachineFault::DiskFailed), expected, "at {at}");
     }
     // A full disk still serves reads.
     let read = || OpKind::EndOffset { tp: tp(0), offset: None };
     assert_eq!(check(150, read())(MachineFault::DiskFailed), [""; 0]);
-    assert_eq!(check(150, read())(MachineFault::DiskFull), ["A33"]);
+    assert_eq!(check(150, read())(MachineFault::DiskFull), ["wrong-response"]);
 }
 
 #[test]
-fn a33_offline_replica_requires_data_loss_in_its_partition() {
+fn offline_replica_requires_data_loss_in_its_partition() {
     let kind = OpKind::EndOffset { tp: tp(0), offset: None };
     let op = Operation { error: Some("KAFKA_STORAGE_ERROR"), ..op(50, Outcome::Fail, kind) };
     let check = |is_replicated, partition, observed_until| {
         let losses = vec![FsyncLoss { tp: tp(partition), from: 0, recovered_end: 0, observed_until }];
-        codes(&History { is_replicated, losses, ..history(vec![op.clone()], vec![]) })
+        anomalies(&History { is_replicated, losses, ..history(vec![op.clone()], vec![]) })
     };
     assert_eq!(check(true, 0, 40), [""; 0]);
-    assert_eq!([check(false, 0, 40), check(true, 1, 40), check(true, 0, 90)], [["A33"]; 3]);
+    assert_eq!([check(false, 0, 40), check(true, 1, 40), check(true, 0, 90)], [["wrong-response"]; 3]);
 }
 
 #[test]
-fn a33_replication_error_without_cause() {
+fn replication_error_without_cause() {
     let check = |kind: OpKind, error, (is_replicated, from)| {
         let op = Operation { error: Some(error), ..op(50, Outcome::Unknown, kind) };
         let fault_windows = vec![FaultWindow { machine: 1, kind: MachineFault::Down, from, until: 100 }];
-        codes(&History { is_replicated, fault_windows, ..history(vec![op], vec![]) })
+        anomalies(&History { is_replicated, fault_windows, ..history(vec![op], vec![]) })
     };
     let delete = || OpKind::DeleteRecords { tp: tp(0), before: 1, low_watermark: None };
     assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (true, 40)), [""; 0]);
-    assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (true, 56)), ["A33"]);
-    assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (false, 40)), ["A33"]);
+    assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (true, 56)), ["wrong-response"]);
+    assert_eq!(check(delete(), "REQUEST_TIMED_OUT", (false, 40)), ["wrong-response"]);
     let end = || OpKind::EndOffset { tp: tp(0), offset: None };
     assert_eq!(check(end(), "OFFSET_NOT_AVAILABLE", (true, 40)), [""; 0]);
-    assert_eq!(check(end(), "OFFSET_NOT_AVAILABLE", (false, 40)), ["A33"]);
+    assert_eq!(check(end(), "OFFSET_NOT_AVAILABLE", (false, 40)), ["wrong-response"]);
 }
 
 #[test]
-fn a33_unexpected_error_code() {
+fn unexpected_error_code() {
     let check =
-        |kind, error| codes(&history(vec![Operation { error: Some(error), ..op(5, Outcome::Fail, kind) }], vec![]));
+        |kind, error| anomalies(&history(vec![Operation { error: Some(error), ..op(5, Outcome::Fail, kind) }], vec![]));
     let read = || OpKind::Poll { tp: tp(0), from: 0, response: None };
     let sent = || send(0, Outcome::Fail, &[1], None).kind;
     assert_eq!(check(read(), "OFFSET_OUT_OF_RANGE"), [""; 0]);
-    assert_eq!(check(sent(), "OFFSET_OUT_OF_RANGE"), ["A33"]);
+    assert_eq!(check(sent(), "OFFSET_OUT_OF_RANGE"), ["wrong-response"]);
     assert_eq!(check(sent(), "OUT_OF_ORDER_SEQUENCE_NUMBER"), [""; 0]);
-    assert_eq!(check(read(), "UNKNOWN_SERVER_ERROR"), ["A33"]);
+    assert_eq!(check(read(), "UNKNOWN_SERVER_ERROR"), ["wrong-response"]);
     assert_eq!(check(sent(), "NOT_LEADER_OR_FOLLOWER"), [""; 0]);
 }
 
 #[test]
-fn i38_more_offsets_than_records() {
+fn more_offsets_than_records() {
     let sent = |at, id| on(id, send(at, Outcome::Unknown, &[1, 2], None));
     let ended = |sends: Vec<Operation>| {
         let end = op(90, Outcome::Ok, OpKind::EndOffset { tp: tp(0), offset: Some(2) });
-        codes_with_recreated_topic([sends, vec![end]].concat(), vec![])
+        anomalies_with_recreated_topic([sends, vec![end]].concat(), vec![])
     };
     assert_eq!(ended(vec![sent(85, Some(TOPIC))]), [""; 0]);
     assert_eq!(ended(vec![sent(85, None)]), [""; 0]);
-    assert_eq!(ended(vec![sent(20, Some(DELETED_TOPIC))]), ["I38"]);
+    assert_eq!(ended(vec![sent(20, Some(DELETED_TOPIC))]), ["inherited-offsets"]);
     // A record that was sent after the end offset was returned cannot account for that offset.
-    assert_eq!(ended(vec![sent(96, Some(TOPIC))]), ["I38"]);
+    assert_eq!(ended(vec![sent(96, Some(TOPIC))]), ["inherited-offsets"]);
 }
 
 #[test]
-fn i38_counts_a_retry_only_if_a_replica_was_emptied_since_the_first_attempt() {
+fn inherited_offsets_counts_a_retry_only_if_a_replica_was_emptied_since_the_first_attempt() {
     let sends = vec![send(0, Outcome::Ok, &[1], Some(0)), send(10, Outcome::Ok, &[2], Some(2))];
     let log = LogId { topic_id: TOPIC, partition: PartitionId::new(0) };
-    let is_reported =
-        |at| codes(&History { resets: vec![(log, at)], ..history(sends.clone(), vec![]) }).contains(&"I38");
+    let is_reported = |at| {
+        anomalies(&History { resets: vec![(log, at)], ..history(sends.clone(), vec![]) }).contains(&"inherited-offsets")
+    };
     assert_eq!([1, 2, 3].map(is_reported), [true, false, true]);
 }
 
 #[test]
-fn a29_retention_deletes_too_much() {
+fn retention_deletes_too_much() {
     let mut gone = history(vec![send(0, Outcome::Ok, &[1, 2], Some(0))], vec![record(1, 2)]);
     gone.final_logs[0].1.log_start_offset = 1;
     gone.final_logs[0].1.retention_ms = Some(10_000_000);
-    assert_eq!(codes(&gone), ["A29"]);
+    assert_eq!(anomalies(&gone), ["retention-overreach"]);
     gone.final_logs[0].1.retention_ms = Some(1000);
-    assert_eq!(codes(&gone), [""; 0]);
+    assert_eq!(anomalies(&gone), [""; 0]);
     gone.final_logs[0].1.retention_ms = None;
     gone.final_logs[0].1.size_bytes = 100;
     gone.final_logs[0].1.retention_bytes = Some(100);
-    assert_eq!(codes(&gone), [""; 0]);
+    assert_eq!(anomalies(&gone), [""; 0]);
     gone.final_logs[0].1.retention_bytes = Some(101);
-    assert_eq!(codes(&gone), ["A29"]);
+    assert_eq!(anomalies(&gone), ["retention-overreach"]);
     gone.final_logs[0].1.retention_uncommitted = 1;
-    assert_eq!(codes(&gone), [""; 0], "the log exceeded the limit before it was truncated");
+    assert_eq!(anomalies(&gone), [""; 0], "the log exceeded the limit before it was truncated");
 }
 
 #[test]
-fn a32_wrong_offset_for_timestamp() {
+fn wrong_offset_for_timestamp() {
     let sent = send(0, Outcome::Ok, &[1, 2, 3], Some(0));
     let records = vec![record(0, 1), record(1, 2), record(2, 3)];
     let lookup =
         |timestamp, found| op(9, Outcome::Ok, OpKind::OffsetForTime { tp: tp(0), timestamp, found: Some(found) });
-    let with = |lookup| codes(&history(vec![sent.clone(), lookup], records.clone()));
+    let with = |lookup| anomalies(&history(vec![sent.clone(), lookup], records.clone()));
     assert_eq!(with(lookup(1002, (1, 1002))), [""; 0]);
-    assert_eq!(with(lookup(1002, (2, 1003))), ["A32"]);
-    assert_eq!(with(lookup(1002, (0, 1001))), ["A32"]);
-    assert_eq!(with(lookup(1002, (1, 1005))), ["A32"]);
+    assert_eq!(with(lookup(1002, (2, 1003))), ["timestamp-lookup"]);
+    assert_eq!(with(lookup(1002, (0, 1001))), ["timestamp-lookup"]);
+    assert_eq!(with(lookup(1002, (1, 1005))), ["timestamp-lookup"]);
     assert_eq!(with(lookup(5000, (-1, -1))), [""; 0]);
 
     for (at, before, until, is_reported) in [(5, 2, 99, false), (5, 1, 99, true), (50, 2, 99, true), (5, 2, 8, true)] {
@@ -431,15 +432,19 @@ fn a32_wrong_offset_for_timestamp() {
         let mut history = history(vec![sent.clone(), delete, lookup(1002, (2, 1003))], records.clone());
         history.is_replicated = true;
         history.fault_windows.push(FaultWindow { machine: 0, kind: MachineFault::Down, from: 6, until });
-        assert_eq!(codes(&history).contains(&"A32"), is_reported, "deletion below {before} at time {at}");
+        assert_eq!(
+            anomalies(&history).contains(&"timestamp-lookup"),
+            is_reported,
+            "deletion below {before} at time {at}"
+        );
     }
 }
 
-/// Returns the anomaly codes after adding a dropped fsync that lost all offsets from `from` onward. Responses up to
+/// Returns the anomaly names after adding a dropped fsync that lost all offsets from `from` onward. Responses up to
 /// time 50 may refer to the lost records without being reported as anomalies.
-fn codes_with_loss(mut history: History, from: i64) -> Vec<&'static str> {
+fn anomalies_with_loss(mut history: History, from: i64) -> Vec<&'static str> {
     history.losses.push(FsyncLoss { tp: tp(0), from, recovered_end: from, observed_until: 50 });
-    codes(&history)
+    anomalies(&history)
 }
 
 /// When a disk drops an fsync and loses records, anomalies at or after the first lost offset are not reported.
@@ -449,42 +454,42 @@ fn dropped_fsync_excuses_only_affected_offsets() {
     let sent = |at, id, base| send(at, Outcome::Ok, &[id], Some(base));
     let kept = vec![record(0, 1), record(1, 2)];
     let lost = |at| history(vec![sent(0, 1, 0), sent(0, 2, 1), sent(at, 3, 2)], kept.clone());
-    assert_eq!(codes_with_loss(lost(10), 2), [""; 0]);
-    assert_eq!(codes_with_loss(lost(10), 3), ["A4"]);
-    assert_eq!(codes_with_loss(lost(46), 2), ["A4"]);
+    assert_eq!(anomalies_with_loss(lost(10), 2), [""; 0]);
+    assert_eq!(anomalies_with_loss(lost(10), 3), ["lost-tail"]);
+    assert_eq!(anomalies_with_loss(lost(46), 2), ["lost-tail"]);
 
     let replaced = |at| history(vec![sent(at, 1, 0), sent(60, 2, 0)], vec![record(0, 2)]);
-    assert_eq!(codes_with_loss(replaced(10), 0), [""; 0]);
-    assert!(codes_with_loss(replaced(10), 1).contains(&"A1"));
-    assert!(codes_with_loss(replaced(46), 0).contains(&"A1"));
+    assert_eq!(anomalies_with_loss(replaced(10), 0), [""; 0]);
+    assert!(anomalies_with_loss(replaced(10), 1).contains(&"inconsistent-offset"));
+    assert!(anomalies_with_loss(replaced(46), 0).contains(&"inconsistent-offset"));
 
     let moved = |at| history(vec![sent(at, 1, 3), sent(60, 2, 0)], vec![record(0, 2), record(1, 1)]);
-    assert_eq!(codes_with_loss(moved(10), 3), [""; 0]);
-    assert!(codes_with_loss(moved(10), 4).contains(&"A15"));
+    assert_eq!(anomalies_with_loss(moved(10), 3), [""; 0]);
+    assert!(anomalies_with_loss(moved(10), 4).contains(&"offset-mismatch"));
 
     let several = send(0, Outcome::Unknown, &[1, 2, 3, 4, 5], None);
     let falls =
         |first, then| history(vec![several.clone(), poll(first, 0, vec![], 5), poll(then, 0, vec![], 4)], vec![]);
-    assert_eq!(codes_with_loss(falls(10, 60), 4), [""; 0]);
-    assert_eq!(codes_with_loss(falls(10, 60), 5), ["A18"]);
-    assert_eq!(codes_with_loss(falls(10, 20), 4), ["A18"]);
-    assert_eq!(codes_with_loss(falls(60, 70), 4), ["A18"]);
+    assert_eq!(anomalies_with_loss(falls(10, 60), 4), [""; 0]);
+    assert_eq!(anomalies_with_loss(falls(10, 60), 5), ["watermark-regress"]);
+    assert_eq!(anomalies_with_loss(falls(10, 20), 4), ["watermark-regress"]);
+    assert_eq!(anomalies_with_loss(falls(60, 70), 4), ["watermark-regress"]);
 
     let broken = ReadRecord { value: Err("the checksum does not match".into()), ..record(1, 2) };
     let damaged = || history(vec![sent(0, 1, 0), sent(0, 2, 1)], vec![record(0, 1), broken.clone()]);
-    assert_eq!(codes_with_loss(damaged(), 1), [""; 0]);
-    assert_eq!(codes_with_loss(damaged(), 2), ["A4", "A16"]);
+    assert_eq!(anomalies_with_loss(damaged(), 1), [""; 0]);
+    assert_eq!(anomalies_with_loss(damaged(), 2), ["lost-tail", "corrupted-record"]);
 
     let kind = OpKind::Poll { tp: tp(0), from: 0, response: None };
     let corrupt = Operation { error: Some("CORRUPT_MESSAGE"), ..op(60, Outcome::Fail, kind) };
-    assert_eq!(codes(&history(vec![corrupt.clone()], vec![])), ["A33"]);
-    assert_eq!(codes_with_loss(history(vec![corrupt], vec![]), 0), [""; 0]);
+    assert_eq!(anomalies(&history(vec![corrupt.clone()], vec![])), ["wrong-response"]);
+    assert_eq!(anomalies_with_loss(history(vec![corrupt], vec![]), 0), [""; 0]);
 
     let search = |at| op(at, Outcome::Ok, OpKind::OffsetForTime { tp: tp(0), timestamp: 1002, found: Some((1, 1005)) });
     let searched = |at| history(vec![sent(0, 1, 0), sent(60, 2, 1), search(at)], kept.clone());
-    assert_eq!(codes_with_loss(searched(10), 1), [""; 0]);
-    assert_eq!(codes_with_loss(searched(10), 2), ["A32"]);
-    assert_eq!(codes_with_loss(searched(60), 1), ["A32"]);
+    assert_eq!(anomalies_with_loss(searched(10), 1), [""; 0]);
+    assert_eq!(anomalies_with_loss(searched(10), 2), ["timestamp-lookup"]);
+    assert_eq!(anomalies_with_loss(searched(60), 1), ["timestamp-lookup"]);
 }
 
 /// If recovery left a hole in the log, anomalies at the hole's offsets are not reported, even in responses received
@@ -493,19 +498,22 @@ fn dropped_fsync_excuses_only_affected_offsets() {
 fn dropped_fsync_excuses_a_hole_that_recovery_kept() {
     let check = |mut history: History, from, recovered_end| {
         history.losses.push(FsyncLoss { tp: tp(0), from, recovered_end, observed_until: 50 });
-        codes(&history)
+        anomalies(&history)
     };
     // The leader recognizes a retry of the batch at offset 1, which its disk has lost.
     let retried = Operation { completed: 60, ..send(0, Outcome::Ok, &[2], Some(1)) };
     let others = send(0, Outcome::Unknown, &[1, 3], None);
     let lost = history(vec![others, retried], vec![record(0, 1), record(2, 3)]);
     assert_eq!(check(lost.clone(), 1, 2), [""; 0]);
-    assert_eq!([(1, 1), (0, 1), (2, 3)].map(|(from, end)| check(lost.clone(), from, end)), [["A4"]; 3]);
+    assert_eq!([(1, 1), (0, 1), (2, 3)].map(|(from, end)| check(lost.clone(), from, end)), [["lost-tail"]; 3]);
 
     let mut compacted = lost.clone();
     compacted.final_logs[0].1.is_compacted = true;
     assert_eq!(check(compacted.clone(), 1, 2), [""; 0]);
-    assert_eq!([(1, 1), (0, 1), (2, 2)].map(|(from, end)| check(compacted.clone(), from, end)), [["A28"]; 3]);
+    assert_eq!(
+        [(1, 1), (0, 1), (2, 2)].map(|(from, end)| check(compacted.clone(), from, end)),
+        [["compaction-loss"]; 3]
+    );
 
     // With the hole at its front, the log appears to start at the first readable batch.
     let mut shortened = lost;
@@ -513,5 +521,5 @@ fn dropped_fsync_excuses_a_hole_that_recovery_kept() {
     final_log.log_start_offset = 2;
     final_log.records = vec![record(2, 3)];
     assert_eq!(check(shortened.clone(), 0, 2), [""; 0]);
-    assert_eq!(check(shortened, 0, 0), ["A29"]);
+    assert_eq!(check(shortened, 0, 0), ["retention-overreach"]);
 }

@@ -1,5 +1,5 @@
-//! Detects anomaly A32: a timestamp lookup did not return the first record whose timestamp is at or after the requested
-//! one.
+//! Detects `timestamp-lookup`: a timestamp lookup did not return the first record whose timestamp is at or after the
+//! requested one.
 
 use super::Anomaly;
 use super::polls::stable_records;
@@ -18,7 +18,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             let detail = format!(
                 "lookup of timestamp {timestamp} in {tp} returned offset {offset} with timestamp {stamp}: {why}"
             );
-            found.push(Anomaly { code: "A32", name: "timestamp-lookup", detail });
+            found.push(Anomaly { name: "timestamp-lookup", detail });
         };
         if *offset >= 0 && stamp < timestamp {
             wrong("the record is older than the requested timestamp".to_owned());
@@ -29,7 +29,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         }
         // As in Apache Kafka, a deposed leader applies retention on its own, so it may have deleted earlier matches.
         let has_retention = final_log.retention_ms.is_some() || final_log.retention_bytes.is_some();
-        if history.exempts("A32", has_retention && history.may_be_stale(op)) {
+        if history.exempts("timestamp-lookup", has_retention && history.may_be_stale(op)) {
             continue;
         }
         let start = deleted_up_to(history.operations.iter().filter(|it| may_be_undone_after(history, it, op)), tp);

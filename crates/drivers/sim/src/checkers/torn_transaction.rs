@@ -1,5 +1,5 @@
-//! Detects anomaly A8: the markers of a transaction disagree with each other or with the EndTxn response, or a
-//! committed transaction lacks some of its values (I26).
+//! Detects `torn-transaction`: the markers of a transaction disagree with each other or with the EndTxn response, or a
+//! committed transaction lacks some of its values.
 //!
 //! `transactions.rs` describes the one exception, for producers that use the transaction protocol from before KIP-890
 //! (KAFKA-17754).
@@ -11,14 +11,14 @@ use crate::history::History;
 pub(super) fn check(history: &History) -> Vec<Anomaly> {
     let describe = |it: &Resolved<'_>| {
         let detail = format!("{}: {}", find_tear(it, history)?, it.op);
-        Some(Anomaly { code: "A8", name: "torn-transaction", detail })
+        Some(Anomaly { name: "torn-transaction", detail })
     };
     Transactions::of(history).all.iter().filter_map(describe).collect()
 }
 
 fn find_tear(it: &Resolved<'_>, history: &History) -> Option<String> {
     let is_committed = it.is_committed()?;
-    // Skip batches that have no marker. They are reported separately, as anomaly A23.
+    // Skip batches that have no marker. They are reported separately, as `hanging-transaction`.
     let mut markers = it.batches.iter().filter_map(|(tp, batch)| Some((tp, batch.offsets.start, batch.marker?)));
     if let Some((tp, offset, marker)) = markers.find(|(.., marker)| marker.is_commit != is_committed) {
         let result = if marker.is_commit { "committed" } else { "aborted" };

@@ -1,5 +1,5 @@
-//! Detects anomaly A44: a leader confirmed an acknowledgement from a member that did not hold the record, because it
-//! was never locked for that member, was already acknowledged, or its lock had expired.
+//! Detects `unlocked-acknowledgement`: a leader confirmed an acknowledgement from a member that did not hold the
+//! record, because it was never locked for that member, was already acknowledged, or its lock had expired.
 
 use super::Anomaly;
 use super::deliveries::Deliveries;
@@ -28,5 +28,5 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         }
     }
     let details = unlocked.into_iter().map(|(op, offset)| format!("offset {offset} was not locked for this: {op}"));
-    details.map(|detail| Anomaly { code: "A44", name: "unlocked-acknowledgement", detail }).collect()
+    details.map(|detail| Anomaly { name: "unlocked-acknowledgement", detail }).collect()
 }

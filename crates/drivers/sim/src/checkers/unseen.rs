@@ -1,4 +1,4 @@
-//! Detects anomaly A30: an acknowledged record is in the log but was never delivered, although all readers reached the
+//! Detects `unseen`: an acknowledged record is in the log but was never delivered, although all readers reached the
 //! end.
 
 use ottla_collections::OrdSet;
@@ -23,7 +23,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let mut unseen = acknowledged.filter(|offset| retained.contains(offset) && !delivered.contains(offset));
         if let Some(first) = unseen.next() {
             let detail = format!("{tp}@{first} and {} more acknowledged records were never delivered", unseen.count());
-            found.push(Anomaly { code: "A30", name: "unseen", detail });
+            found.push(Anomaly { name: "unseen", detail });
         }
     }
     found

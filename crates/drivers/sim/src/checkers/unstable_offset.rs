@@ -1,4 +1,4 @@
-//! Detects anomaly I29, in two forms:
+//! Detects `unstable-offset`, in two forms:
 //!
 //! - A fetch response's last stable offset is past the start of an open transaction. A transaction counts as open if it
 //!   has no marker below the response's high watermark.
@@ -35,7 +35,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         } else {
             continue;
         };
-        found.push(Anomaly { code: "I29", name: "unstable-offset", detail: format!("{why}: {op}") });
+        found.push(Anomaly { name: "unstable-offset", detail: format!("{why}: {op}") });
     }
     found
 }

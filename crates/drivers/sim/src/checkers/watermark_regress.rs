@@ -1,4 +1,5 @@
-//! Detects anomaly A18: a client saw an end offset, high watermark, last stable offset or log start offset decrease.
+//! Detects `watermark-regress`: a client saw an end offset, high watermark, last stable offset or log start offset
+//! decrease.
 //!
 //! With replication, the high watermark, last stable offset and log start offset are monotonic only per replica and
 //! incarnation. The reason is that followers learn these offsets from the leader, a restarted replica starts from its
@@ -30,8 +31,8 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 (tp, fields)
             }
             OpKind::EndOffset { tp, offset: Some(offset) } => {
-                let certain =
-                    (!history.exempts("A18", history.may_be_stale(op))).then_some((("end offset", None), *offset));
+                let certain = (!history.exempts("watermark-regress", history.may_be_stale(op)))
+                    .then_some((("end offset", None), *offset));
                 (tp, std::iter::once((("high watermark", server), *offset)).chain(certain).collect())
             }
             OpKind::StartOffset { tp, offset: Some(offset) } => (tp, vec![(("log start offset", server), *offset)]),
@@ -58,7 +59,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 let name = field.0;
                 let process = op.process;
                 let detail = format!("process {process} saw the {name} of {tp} decrease from {top} to {value}");
-                found.push(Anomaly { code: "A18", name: "watermark-regress", detail });
+                found.push(Anomaly { name: "watermark-regress", detail });
             }
             *top = (*top).max(value);
             *last = op;

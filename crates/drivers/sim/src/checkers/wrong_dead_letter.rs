@@ -1,5 +1,6 @@
-//! Detects anomaly A43: a record that was rejected or has used up its deliveries has no dead letter, another record has
-//! one, or a dead letter misreports its record. A record may have several, because their writes are not idempotent.
+//! Detects `wrong-dead-letter`: a record that was rejected or has used up its deliveries has no dead letter, another
+//! record has one, or a dead letter misreports its record. A record may have several, because their writes are not
+//! idempotent.
 
 use ottla_collections::OrdSet;
 
@@ -58,7 +59,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
             ));
         }
     }
-    details.into_iter().map(|detail| Anomaly { code: "A43", name: "wrong-dead-letter", detail }).collect()
+    details.into_iter().map(|detail| Anomaly { name: "wrong-dead-letter", detail }).collect()
 }
 
 /// Returns whether the deliveries of a record explain the letter's headers.

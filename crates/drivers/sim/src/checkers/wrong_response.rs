@@ -1,4 +1,4 @@
-//! Detects anomaly A33: a response has an error that nothing in the simulation justifies. There are four cases: an
+//! Detects `wrong-response`: a response has an error that nothing in the simulation justifies. There are four cases: an
 //! existing topic is reported as unknown; corruption is reported although no disk dropped an fsync; a storage error
 //! occurs without a disk fault; or the request gets an error code that it should never get. `NOT_COORDINATOR` can count
 //! as a storage error, because a coordinator returns it when it cannot write its log.
@@ -31,7 +31,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
                 "process {} got a response between {} and {} us that reports the existing topic {topic} as unknown: {}",
                 op.process, op.invoked, op.completed, op.kind
             );
-            found.push(Anomaly { code: "A33", name: "wrong-response", detail });
+            found.push(Anomaly { name: "wrong-response", detail });
         }
     }
     found
@@ -43,7 +43,7 @@ fn spurious_corruption_errors(history: &History) -> Vec<Anomaly> {
     wrong
         .map(|op| {
             let detail = format!("process {} got a corruption error at {} us: {}", op.process, op.completed, op.kind);
-            Anomaly { code: "A33", name: "wrong-response", detail }
+            Anomaly { name: "wrong-response", detail }
         })
         .collect()
 }
@@ -60,7 +60,7 @@ fn spurious_storage_errors(history: &History) -> Vec<Anomaly> {
         .filter(|op| !history.fault_windows.iter().any(|window| explains(window, op, history)))
         .map(|op| {
             let detail = format!("process {} got a storage error at {} us: {}", op.process, op.completed, op.kind);
-            Anomaly { code: "A33", name: "wrong-response", detail }
+            Anomaly { name: "wrong-response", detail }
         })
         .collect()
 }
@@ -182,5 +182,5 @@ fn unexpected_errors(history: &History) -> Vec<Anomaly> {
         })
     };
     let wrong = history.operations.iter().filter(is_wrong);
-    wrong.map(|op| Anomaly { code: "A33", name: "wrong-response", detail: op.to_string() }).collect()
+    wrong.map(|op| Anomaly { name: "wrong-response", detail: op.to_string() }).collect()
 }

@@ -1,5 +1,5 @@
-//! Detects anomaly A22: a batch is in the log although it was sent after a later producer with the same transactional
-//! id had been initialized (I25).
+//! Detects `zombie-write`: a batch is in the log although it was sent after a later producer with the same
+//! transactional id had been initialized.
 
 use ottla_collections::OrdMap;
 
@@ -21,7 +21,7 @@ pub(super) fn check(history: &History) -> Vec<Anomaly> {
         let mut inits = initialized.get(&batch.producer.id).into_iter().flatten();
         if let Some((_, init)) = inits.find(|(epoch, op)| *epoch > batch.producer.epoch && op.completed < *sent_at) {
             let detail = format!("{} sent {tp}@{} at {sent_at} us, after: {init}", batch.producer, batch.offsets.start);
-            found.push(Anomaly { code: "A22", name: "zombie-write", detail });
+            found.push(Anomaly { name: "zombie-write", detail });
         }
     }
     found

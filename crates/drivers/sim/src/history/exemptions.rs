@@ -6,16 +6,16 @@ use ottla_collections::OrdMap;
 /// quarter above the share in clusters with three replicas, or more where exemptions are rare and their share varies
 /// widely. A checker that is not listed may exempt nothing.
 const LIMITS: [(&str, f64); 10] = [
-    ("A14", 34.0),
-    ("A18", 32.0),
-    ("A19", 30.0),
-    ("A21", 0.2),
-    ("A27", 28.0),
-    ("A31", 0.5),
-    ("A32", 23.0),
-    ("A40", 0.1),
-    ("A45", 0.1),
-    ("I32", 27.0),
+    ("stale-end", 34.0),
+    ("watermark-regress", 32.0),
+    ("lost-commit", 30.0),
+    ("double-owner", 0.2),
+    ("resurrected", 28.0),
+    ("double-acquire", 0.5),
+    ("timestamp-lookup", 23.0),
+    ("lost-acknowledgement", 0.1),
+    ("start-offset-regress", 0.1),
+    ("epoch-regress", 27.0),
 ];
 
 /// The operations of one checker.
@@ -35,21 +35,21 @@ impl Tally {
     }
 }
 
-/// The tallies of one or more simulations, by checker code.
+/// The tallies of one or more simulations, by checker name.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Exemptions(OrdMap<&'static str, Tally>);
 
 impl Exemptions {
-    /// Adds to the tally of the checker `code`.
-    pub fn add(&mut self, code: &'static str, tally: Tally) {
-        let total = self.0.entry(code).or_default();
+    /// Adds to the tally of the checker `name`.
+    pub fn add(&mut self, name: &'static str, tally: Tally) {
+        let total = self.0.entry(name).or_default();
         total.examined += tally.examined;
         total.exempted += tally.exempted;
     }
 
-    /// Returns each checker's code and tally, and the highest share that it may exempt, in percent.
+    /// Returns each checker's name and tally, and the highest share that it may exempt, in percent.
     pub fn iter(&self) -> impl Iterator<Item = (&'static str, Tally, f64)> {
-        let limit = |code| LIMITS.iter().find(|(listed, _)| *listed == code).map_or(0.0, |(_, limit)| *limit);
-        self.0.iter().map(move |(code, tally)| (*code, *tally, limit(*code)))
+        let limit = |name| LIMITS.iter().find(|(listed, _)| *listed == name).map_or(0.0, |(_, limit)| *limit);
+        self.0.iter().map(move |(name, tally)| (*name, *tally, limit(*name)))
     }
 }

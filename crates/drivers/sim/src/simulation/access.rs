@@ -1,7 +1,7 @@
 //! ACLs and quotas. The clients are one user, and an intruder is another.
 //!
-//! A37: no request of the intruder succeeds. Resources without ACLs are open to everyone, so a node that serves clients
-//! without its ACLs, even for a moment after a restart, fails this check.
+//! `unauthorized`: no request of the intruder succeeds. Resources without ACLs are open to everyone, so a node that
+//! serves clients without its ACLs, even for a moment after a restart, fails this check.
 
 use ottla_access::acl::{CLUSTER_NAME, Operation, PatternType, Permission, ResourceType};
 use ottla_protocol::ids::Timestamp;
@@ -117,7 +117,7 @@ impl Simulation {
         };
         if has_succeeded {
             let detail = format!("{} served the intruder's {} at {} us", host(at), body.api_key().name(), self.now);
-            self.anomalies.push(Anomaly { code: "A37", name: "unauthorized", detail });
+            self.anomalies.push(Anomaly { name: "unauthorized", detail });
         }
     }
 }

@@ -54,7 +54,7 @@ impl Simulation {
             Ok(frame) => frame.to_bytes().slice(4..),
             Err(error) => {
                 let detail = format!("{} cannot encode {body:?}: {error}", host(from));
-                self.anomalies.push(Anomaly { code: "L2", name: "unwritable-request", detail });
+                self.anomalies.push(Anomaly { name: "unwritable-request", detail });
                 return self.fail_call(from, Task::FailCall(sender, number, false), delay);
             }
         };
@@ -115,7 +115,7 @@ impl Simulation {
             Ok((correlation_id, body)) if correlation_id == next.correlation_id => Some(body),
             other => {
                 let detail = format!("{} got an invalid response to {:?}: {other:?}", host(from), next.call);
-                self.anomalies.push(Anomaly { code: "L4", name: "unreadable-response", detail });
+                self.anomalies.push(Anomaly { name: "unreadable-response", detail });
                 None
             }
         };

@@ -1,4 +1,4 @@
-//! Checks the result of a compaction round (invariant I36 in `docs/simulator.md`).
+//! Checks the result of a compaction round.
 
 use bytes::Bytes;
 use ottla_collections::{OrdMap, OrdSet};
@@ -30,7 +30,7 @@ pub(super) fn compare(
     {
         let offset = latest_after.get(key).map(|(offset, _)| offset);
         let detail = format!("{log}: the latest record of key {key:?} was at {} and is now at {offset:?}", latest.0);
-        found.push(Anomaly { code: "I36", name: "newest-record-compacted", detail });
+        found.push(Anomaly { name: "newest-record-compacted", detail });
     }
     let outcomes = |bytes| -> OrdSet<_> {
         data_batches(bytes).iter().map(|(view, is_committed)| (view.header().base_offset, *is_committed)).collect()
@@ -41,11 +41,11 @@ pub(super) fn compare(
         outcomes_before.difference(&outcomes_after).filter(|(_, is_committed)| is_committed.is_none());
     if let Some((offset, _)) = outcomes_after.difference(&outcomes_before).chain(open_and_removed).next() {
         let detail = format!("{log}: the batch at {offset} has lost its marker, or was removed before it had one");
-        found.push(Anomaly { code: "I36", name: "transaction-compacted", detail });
+        found.push(Anomaly { name: "transaction-compacted", detail });
     }
     if headers_from(log, before, clean_to) != headers_from(log, after, clean_to) {
         let detail = format!("{log}: batches at or after offset {clean_to} changed");
-        found.push(Anomaly { code: "I36", name: "compacted-too-far", detail });
+        found.push(Anomaly { name: "compacted-too-far", detail });
     }
     found
 }

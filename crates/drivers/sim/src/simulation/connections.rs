@@ -221,7 +221,7 @@ impl Simulation {
                 (Ok(request), Caller::Node(_)) => self.on_node_request(request),
                 (Err(error), caller) => {
                     let detail = format!("{caller:?} sent an undecodable request: {error}");
-                    self.anomalies.push(Anomaly { code: "L2", name: "unreadable-request", detail });
+                    self.anomalies.push(Anomaly { name: "unreadable-request", detail });
                 }
             }
         }

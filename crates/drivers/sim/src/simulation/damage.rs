@@ -1,9 +1,8 @@
 //! Damages the files of partition logs, and checks both halves of the durability promise (ADR 0019).
 //!
-//! | check | property |
-//! |---|---|
-//! | A35 | a damaged batch that had an intact copy is back on its replica once the faults have ended |
-//! | A36 | a node that cannot serve a batch reports that within the scrubber's period, and reports no intact log |
+//! - `unrepaired`: a damaged batch that had an intact copy is back on its replica once the faults have ended.
+//! - `false-health`: a node that cannot serve a batch reports that within the scrubber's period, and reports no intact
+//!   log.
 //!
 //! Each replica has at most one damaged place at a time, and no two replicas have damaged the same offsets. All three
 //! replicas of a partition can therefore be damaged at once.
@@ -140,7 +139,7 @@ impl Simulation {
         }
     }
 
-    /// Notices repairs, and checks A36.
+    /// Notices repairs, and checks `false-health`.
     fn check_damage_reports(&mut self) {
         for injection in self.damage.injections.iter_mut().filter(|injection| !injection.is_repaired) {
             let Injection { log, header, .. } = *injection;
@@ -158,7 +157,7 @@ impl Simulation {
                 injection.is_repaired = true;
                 if let Some(error) = machine.read_error(log, offset) {
                     let detail = format!("node {} reports no problem with {log}, but: {error}", machine.node_id());
-                    self.anomalies.push(Anomaly { code: "A36", name: "false-health", detail });
+                    self.anomalies.push(Anomaly { name: "false-health", detail });
                 }
             }
         }
@@ -173,7 +172,7 @@ impl Simulation {
         self.damage.injections.iter().any(|it| !it.is_repaired && is_below(it)).then_some(start)
     }
 
-    /// A35: returns a damaged batch that is not back on its replica, or that the replica still reports.
+    /// `unrepaired`: returns a damaged batch that is not back on its replica, or that the replica still reports.
     pub(super) fn find_unrepaired(&self) -> Option<Anomaly> {
         self.damage.injections.iter().find_map(|&Injection { machine, log, header, .. }| {
             let machine = &self.machines[machine];
@@ -191,7 +190,7 @@ impl Simulation {
                 is_deleted || if is_compacted { machine.read_error(log, offset).is_none() } else { is_stored() };
             (!is_back || machine.reports_problem_with(log)).then(|| {
                 let detail = format!("node {} has not got offset {offset} of {log} back", machine.node_id());
-                Anomaly { code: "A35", name: "unrepaired", detail }
+                Anomaly { name: "unrepaired", detail }
             })
         })
     }

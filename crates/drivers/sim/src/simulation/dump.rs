@@ -1,4 +1,4 @@
-//! Reads the batches of a log and checks them against invariants I1, I3, I5, I7 and I23 (see `docs/simulator.md`).
+//! Reads the batches of a log and checks their order, their checksums, and what recovery made of them.
 
 use std::path::PathBuf;
 
@@ -53,7 +53,7 @@ pub(super) fn load(manager: &LogManager, log: LogId) -> Bytes {
     all.into()
 }
 
-/// Returns the batch headers and an anomaly for each batch that is out of order (I1) or corrupt (I3). Comparing two
+/// Returns the batch headers and an anomaly for each batch that is out of order or corrupt. Comparing two
 /// logs needs only their headers, because a header's CRC covers the records. The CRC does not cover the base offset, so
 /// that is checked separately: a batch whose base offset goes backward is reported and omitted.
 pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anomaly>) {
@@ -65,19 +65,19 @@ pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anoma
                 if let Err(error) = view.check_crc() {
                     let detail =
                         format!("{log}: the batch at {} fails its CRC check: {error}", view.header().base_offset);
-                    found.push(Anomaly { code: "I3", name: "stored-batch-broken", detail });
+                    found.push(Anomaly { name: "stored-batch-broken", detail });
                 }
                 let end = headers.last().map_or(Offset::ZERO, BatchHeader::next_offset);
                 if view.header().base_offset < end {
                     let detail =
                         format!("{log}: a batch at {} follows one that ends at {end}", view.header().base_offset);
-                    found.push(Anomaly { code: "I1", name: "offsets-not-increasing", detail });
+                    found.push(Anomaly { name: "offsets-not-increasing", detail });
                 } else {
                     headers.push(*view.header());
                 }
             }
             Err(error) => {
-                found.push(Anomaly { code: "I3", name: "stored-batch-broken", detail: format!("{log}: {error}") });
+                found.push(Anomaly { name: "stored-batch-broken", detail: format!("{log}: {error}") });
                 break;
             }
         }
@@ -85,9 +85,9 @@ pub(super) fn headers(log: LogId, bytes: &Bytes) -> (Vec<BatchHeader>, Vec<Anoma
     (headers, found)
 }
 
-/// I5: the recovered log contains every batch that was flushed before the restart. With `loses_nothing`, it must
-/// contain the unflushed batches too. Leading segments that retention was about to delete may be missing. After a
-/// dropped fsync, only the offsets before the first lost one must survive.
+/// `recovery-lost-data`: the recovered log contains every batch that was flushed before the restart. With
+/// `loses_nothing`, it must contain the unflushed batches too. Leading segments that retention was about to delete may
+/// be missing. After a dropped fsync, only the offsets before the first lost one must survive.
 pub(super) fn compare(
     log: LogId,
     before_restart: &LogBeforeRestart,
@@ -106,7 +106,6 @@ pub(super) fn compare(
     let is_guaranteed = *loses_nothing || lost.next_offset() <= *flushed;
     let is_excused = first_lost.is_some_and(|first| lost.base_offset >= first);
     (is_guaranteed && !is_excused).then(|| Anomaly {
-        code: "I5",
         name: "recovery-lost-data",
         detail: format!(
             "{log}: the batch at {} is missing after the restart (flushed up to {flushed}, first offset lost to a \
@@ -116,8 +115,8 @@ pub(super) fn compare(
     })
 }
 
-/// I7: the producer state and leader epochs that were recovered when the log was opened match those from a full scan.
-/// Only logs that still start at offset 0 are checked.
+/// Checks that the producer state and leader epochs that were recovered when the log was opened match those from a full
+/// scan. Only logs that still start at offset 0 are checked.
 pub(super) fn compare_state(state: &LogState, log: LogId, headers: &[BatchHeader]) -> Vec<Anomaly> {
     let headers = &headers[..headers.partition_point(|h| h.base_offset < state.log_end_offset)];
     if state.local_log_start_offset != Offset::ZERO || headers.first().is_some_and(|h| h.base_offset != Offset::ZERO) {
@@ -156,7 +155,7 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
             recovered.entries(),
             epochs.entries()
         );
-        found.push(Anomaly { code: "I7", name: "epochs-differ", detail });
+        found.push(Anomaly { name: "epochs-differ", detail });
     }
     // Kafka's snapshot format has one timestamp per producer. A marker overwrites that timestamp, so the last batch's
     // own timestamp cannot be recovered and is not compared.
@@ -173,12 +172,12 @@ pub(super) fn compare_state_from(start: Offset, state: &LogState, log: LogId, he
     if last(&producers) != last(&recovered) {
         let detail =
             format!("{log}: recovered producers {:?}, but a scan gives {:?}", last(&recovered), last(&producers));
-        found.push(Anomaly { code: "I7", name: "producers-differ", detail });
+        found.push(Anomaly { name: "producers-differ", detail });
     }
     found
 }
 
-/// I23: within one producer epoch, sequence numbers have no gaps or repeats.
+/// `sequence-broken`: within one producer epoch, sequence numbers have no gaps or repeats.
 pub(super) fn compare_sequences(log: LogId, headers: &[BatchHeader]) -> Option<Anomaly> {
     let mut expected = OrdMap::new();
     headers.iter().find_map(|header| {
@@ -187,6 +186,6 @@ pub(super) fn compare_sequences(log: LogId, headers: &[BatchHeader]) -> Option<A
         let expected = expected.insert((producer, header.producer_epoch), next).filter(|it| *it != sequence)?;
         let detail =
             format!("{log}@{}: producer {producer} has sequence {sequence}, not {expected}", header.base_offset);
-        Some(Anomaly { code: "I23", name: "sequence-broken", detail })
+        Some(Anomaly { name: "sequence-broken", detail })
     })
 }

@@ -113,7 +113,8 @@ impl Simulation {
         let first =
             dump::headers(log, &bytes).0.first().map(|first| first.base_offset).or_else(|| machine.start_of(log));
         let first = if is_compacted { 0 } else { first.map_or(0, Offset::get) };
-        // Remote retention advances it before the leader has deleted its own copy. A29 checks that it was entitled to.
+        // Remote retention advances it before the leader has deleted its own copy. `retention-overreach` checks that it
+        // was entitled to.
         let tiered = if config.is_some_and(PlannedTopic::is_tiered) { machine.start_of(log) } else { None };
         let deleted = tiered.into_iter().chain(self.deleted_around_damage(leader, log));
         let start = start.chain(deleted.map(Offset::get)).fold(first, i64::max);

@@ -1,12 +1,11 @@
 //! Checks each node's metadata image whenever it changes.
 //!
-//! | check | property |
-//! |---|---|
-//! | I9 | leader epochs and partition epochs never decrease |
-//! | I18, I20 | all images at one offset are equal, whether built from the log or from a snapshot |
-//! | I19, I21 | a node's image offset never decreases within one incarnation |
-//! | I22 | producer id blocks never overlap |
-//! | A26 | once a topic is confirmed, later images have its partitions and configs until its deletion is requested |
+//! - `partition-regress`: leader epochs and partition epochs never decrease.
+//! - `metadata-differs`: all images at one offset are equal, whether built from the log or from a snapshot.
+//! - `image-regress`: a node's image offset never decreases within one incarnation.
+//! - `producer-ids-overlap`: producer id blocks never overlap.
+//! - `metadata-regress`: once a topic is confirmed, later images have its partitions and configs until its deletion is
+//!   requested.
 
 use ottla_collections::OrdMap;
 use ottla_engine::metadata::{ConfigResource, Image};
@@ -30,27 +29,27 @@ impl Images {
     /// Checks a node's new image against the images seen before.
     fn compare(&mut self, server: Server, image: &Image) -> Option<Anomaly> {
         let end = image.end_offset;
-        let anomaly_of = |code, name, problem: String| {
+        let anomaly_of = |name, problem: String| {
             let detail = format!("{} at metadata offset {end}: {problem}", host(server.machine));
-            Some(Anomaly { code, name, detail })
+            Some(Anomaly { name, detail })
         };
         if let Some(before) = self.ends.insert(server, end).filter(|before| *before > end) {
-            return anomaly_of("I21", "image-regress", format!("it was previously at {before}"));
+            return anomaly_of("image-regress", format!("it was previously at {before}"));
         }
         let known = self.known.entry(end).or_insert_with(|| image.clone());
         if known != image {
-            return anomaly_of("I18", "metadata-differs", format!("it has {image:?}, but another node had {known:?}"));
+            return anomaly_of("metadata-differs", format!("it has {image:?}, but another node had {known:?}"));
         }
         let (_, older) = self.known.range(..end).next_back()?;
         if image.producer_ids.next_producer_id < older.producer_ids.next_producer_id {
             let problem = format!("{:?} follows {:?}", image.producer_ids, older.producer_ids);
-            return anomaly_of("I22", "producer-ids-overlap", problem);
+            return anomaly_of("producer-ids-overlap", problem);
         }
         let topics = older.topics.iter().filter_map(|old| Some((old, image.topics.by_id(old.id)?)));
         let (old, new) = topics
             .flat_map(|(old, new)| old.partitions.iter().zip(&new.partitions))
             .find(|(old, new)| new.leader_epoch < old.leader_epoch || new.partition_epoch < old.partition_epoch)?;
-        anomaly_of("I9", "partition-regress", format!("{new:?} follows {old:?}"))
+        anomaly_of("partition-regress", format!("{new:?} follows {old:?}"))
     }
 }
 
@@ -81,7 +80,7 @@ impl Simulation {
                     let node = host(at);
                     let end = image.end_offset;
                     let detail = format!("{node} lacks {problem} of {} at metadata offset {end}", topic.topic);
-                    self.anomalies.push(Anomaly { code: "A26", name: "metadata-regress", detail });
+                    self.anomalies.push(Anomaly { name: "metadata-regress", detail });
                 }
             }
         }
@@ -116,18 +115,24 @@ mod tests {
         let after_late = |server, image: &Image| {
             let mut images = Images::default();
             assert_eq!(images.compare(FIRST, &late), None);
-            images.compare(server, image).map(|anomaly| anomaly.code)
+            images.compare(server, image).map(|anomaly| anomaly.name)
         };
         let next = Image { end_offset: late.end_offset.next(), ..late.clone() };
         assert_eq!([after_late(SECOND, &early), after_late(SECOND, &late), after_late(FIRST, &next)], [None; 3]);
-        assert_eq!(after_late(FIRST, &early), Some("I21"));
-        assert_eq!(after_late(SECOND, &Image { configs: Default::default(), ..late.clone() }), Some("I18"));
-        assert_eq!(after_late(FIRST, &Image { producer_ids: Default::default(), ..next.clone() }), Some("I22"));
-        assert_eq!(after_late(FIRST, &Image { topics: early.topics, ..next }), Some("I9"));
+        assert_eq!(after_late(FIRST, &early), Some("image-regress"));
+        assert_eq!(
+            after_late(SECOND, &Image { configs: Default::default(), ..late.clone() }),
+            Some("metadata-differs")
+        );
+        assert_eq!(
+            after_late(FIRST, &Image { producer_ids: Default::default(), ..next.clone() }),
+            Some("producer-ids-overlap")
+        );
+        assert_eq!(after_late(FIRST, &Image { topics: early.topics, ..next }), Some("partition-regress"));
     }
 
     #[test]
-    fn a26_acknowledged_topic_is_missing_from_image() {
+    fn acknowledged_topic_is_missing_from_image() {
         let corruptions: [fn(&mut Simulation); 3] = [
             |sim| sim.history.incarnations[0].id = TopicId::from_u128(7),
             |sim| sim.plan.topics[0].partitions += 1,
@@ -137,7 +142,7 @@ mod tests {
             let mut sim = cluster();
             corrupt(&mut sim);
             while sim.anomalies.is_empty() && sim.now < 5_000_000 && sim.step() {}
-            assert_eq!(sim.anomalies.first().map(|anomaly| anomaly.code), Some("A26"));
+            assert_eq!(sim.anomalies.first().map(|anomaly| anomaly.name), Some("metadata-regress"));
         }
     }
 }

@@ -1,11 +1,9 @@
 //! Checks that run whenever a node responds as a partition leader or truncates a log as a follower.
 //!
-//! | check | property |
-//! |---|---|
-//! | I8 | no two nodes lead a partition in one leader epoch |
-//! | I11 | every ISR member has all committed records and all records acknowledged with acks=all |
-//! | I14 | no replica truncates below its own high watermark |
-//! | I16 | acks=all succeeds only if the ISR has at least `min.insync.replicas` members |
+//! - `two-leaders`: no two nodes lead a partition in one leader epoch.
+//! - `not-replicated`: every ISR member has all committed records and all records acknowledged with acks=all.
+//! - `committed-records-truncated`: no replica truncates below its own high watermark.
+//! - `too-few-in-sync`: acks=all succeeds only if the ISR has at least `min.insync.replicas` members.
 //!
 //! These checks also apply after an unclean recovery (KIP-966), which must preserve committed records unless a disk
 //! dropped an fsync.
@@ -41,12 +39,12 @@ struct Served<'a> {
 }
 
 impl Leaders {
-    /// Records that a machine responded as a partition's leader, and checks I8.
+    /// Records that a machine responded as a partition's leader, and checks `two-leaders`.
     fn record_leader(&mut self, log: LogId, epoch: LeaderEpoch, at: usize) -> Option<Anomaly> {
         let first = *self.by_epoch.entry((log, epoch)).or_insert(at);
         (first != at).then(|| {
             let detail = format!("{} and {} both responded as leader of {log} in epoch {epoch}", host(first), host(at));
-            Anomaly { code: "I8", name: "two-leaders", detail }
+            Anomaly { name: "two-leaders", detail }
         })
     }
 }
@@ -96,31 +94,32 @@ impl Simulation {
                      the acknowledged offset is {acknowledged:?}",
                     machine.node_id()
                 );
-                found.push(Anomaly { code: "I11", name: "not-replicated", detail });
+                found.push(Anomaly { name: "not-replicated", detail });
             }
         }
         let in_sync = current_isr.len().max(isr.len());
         let min_isr = self.min_insync_replicas(log.topic_id);
         // As in Apache Kafka, the ISR size is checked when each partition commits, but the response is sent only after
-        // the request's last partition has committed. The ISR may shrink in between, so I16 skips offsets that were
-        // committed before the last shrink.
+        // the request's last partition has committed. The ISR may shrink in between, so `too-few-in-sync` skips offsets
+        // that were committed before the last shrink.
         let is_recent = acknowledged.is_some_and(|offset| !self.metadata.was_committed_before_shrink(*log, offset));
         if is_recent && in_sync < min_isr && !self.metadata.is_applying(at) {
             let now = self.now;
             let detail = format!(
                 "{log}: acks=all succeeded at {now} us with an ISR of {in_sync}, below the minimum of {min_isr}"
             );
-            found.push(Anomaly { code: "I16", name: "too-few-in-sync", detail });
+            found.push(Anomaly { name: "too-few-in-sync", detail });
         }
         found
     }
 
-    /// I14: reports truncations below the high watermark, unless a dropped fsync explains them.
+    /// `committed-records-truncated`: reports truncations below the high watermark, unless a dropped fsync explains
+    /// them.
     pub(super) fn check_truncations(&mut self, at: usize, truncations: &[(LogId, Offset, Offset)]) {
         for (log, to, committed) in truncations {
             if !self.has_fsync_loss(*log) {
                 let detail = format!("{} truncated {log} to {to}, below its high watermark {committed}", host(at));
-                self.anomalies.push(Anomaly { code: "I14", name: "committed-records-truncated", detail });
+                self.anomalies.push(Anomaly { name: "committed-records-truncated", detail });
             }
         }
     }
@@ -203,8 +202,8 @@ mod tests {
         let mut leaders = Leaders::default();
         let log = LogId { topic_id: Uuid::from_u128(7), partition: PartitionId::new(0) };
         let mut respond =
-            |epoch, at| leaders.record_leader(log, LeaderEpoch::new(epoch), at).map(|anomaly| anomaly.code);
+            |epoch, at| leaders.record_leader(log, LeaderEpoch::new(epoch), at).map(|anomaly| anomaly.name);
         assert_eq!([respond(1, 0), respond(1, 0), respond(2, 1), respond(1, 0)], [None; 4]);
-        assert_eq!(respond(1, 1), Some("I8"));
+        assert_eq!(respond(1, 1), Some("two-leaders"));
     }
 }

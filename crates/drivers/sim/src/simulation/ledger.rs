@@ -2,11 +2,10 @@
 //! `__consumer_offsets`. The result shows how each transaction really ended. It does not depend on the response that
 //! the producer got, or on what retention and compaction remove later.
 //!
-//! | check | property |
-//! |---|---|
-//! | I24 | the batches of a producer between two of its markers have the same epoch |
-//! | I25 | no data batch has a lower epoch than an earlier batch or marker of its producer |
-//! | A23 | every transaction ends soon after the faults stop, so the last stable offset reaches the high watermark |
+//! - `marker-missing`: the batches of a producer between two of its markers have the same epoch.
+//! - `fenced-write`: no data batch has a lower epoch than an earlier batch or marker of its producer.
+//! - `hanging-transaction`: every transaction ends soon after the faults stop, so the last stable offset reaches the
+//!   high watermark.
 
 use std::ops::Range;
 
@@ -57,12 +56,12 @@ impl Ledger {
         }
         let open = self.open.entry((log, producer.id)).or_default();
         let previous = open.last().map_or(producer, |index| entries.batches[*index].producer);
-        let anomaly = |code, name, why| Anomaly { code, name, detail: format!("{log}@{}: {why}", offsets.start) };
+        let anomaly = |name, why| Anomaly { name, detail: format!("{log}@{}: {why}", offsets.start) };
         let found = if producer.epoch < *highest {
-            Some(anomaly("I25", "fenced-write", format!("{producer} follows epoch {highest}")))
+            Some(anomaly("fenced-write", format!("{producer} follows epoch {highest}")))
         } else {
             (previous != producer)
-                .then(|| anomaly("I24", "marker-missing", format!("{producer} continues a transaction of {previous}")))
+                .then(|| anomaly("marker-missing", format!("{producer} continues a transaction of {previous}")))
         };
         open.push(entries.batches.len());
         let values = value::read(&batch.bytes).0.into_iter().filter_map(|it| Some(it.value.ok()?.id)).collect();
@@ -100,10 +99,11 @@ impl Ledger {
 }
 
 impl Simulation {
-    /// Checks A23. Call it only in the drain phase.
+    /// Checks `hanging-transaction`. Call it only in the drain phase.
     pub(super) fn find_hanging_transaction(&mut self) -> Option<Anomaly> {
         let is_writing = self.clients.iter().any(|entry| entry.client.is_writing());
-        // An unclean recovery may wait for a corrupt replica. L1 reports a partition that stays without a leader.
+        // An unclean recovery may wait for a corrupt replica. `no-progress` reports a partition that stays without a
+        // leader.
         let has_leaders = self.metadata.partitions().all(|(.., partition)| partition.leader.is_some());
         if !is_writing && has_leaders && self.machines.iter().all(Machine::is_serving) {
             self.ledger.quiet_since.get_or_insert(self.now);
@@ -111,7 +111,7 @@ impl Simulation {
         self.ledger.quiet_since.filter(|since| self.now > since + ENDED_WITHIN_US)?;
         let open = self.ledger.describe_open_transaction()?;
         let detail = format!("{open}, {} s after the last producer finished", ENDED_WITHIN_US / 1_000_000);
-        Some(Anomaly { code: "A23", name: "hanging-transaction", detail })
+        Some(Anomaly { name: "hanging-transaction", detail })
     }
 }
 
@@ -129,7 +129,7 @@ mod tests {
     /// for a marker, the marker type. Every batch is reported twice, as if by two replicas.
     fn ledger(entries: &[(i16, Option<ControlType>)]) -> (Ledger, Vec<&'static str>) {
         let mut ledger = Ledger::default();
-        let mut codes = Vec::new();
+        let mut anomalies = Vec::new();
         for (offset, (epoch, marker)) in (0..).zip(entries) {
             let producer =
                 ProducerBatch { id: ProducerId::new(7), epoch: ProducerEpoch::new(*epoch), base_sequence: None };
@@ -141,15 +141,15 @@ mod tests {
             let summary = BatchView::parse(&bytes).unwrap().header().to_summary().unwrap();
             let batch =
                 PendingBatch { bytes, summary, base_offset: Offset::new(offset), leader_epoch: LeaderEpoch::new(0) };
-            codes.extend((0..2).filter_map(|_| ledger.add(LogId::METADATA, &batch)).map(|anomaly| anomaly.code));
+            anomalies.extend((0..2).filter_map(|_| ledger.add(LogId::METADATA, &batch)).map(|anomaly| anomaly.name));
         }
-        (ledger, codes)
+        (ledger, anomalies)
     }
 
     #[test]
     fn the_next_marker_determines_whether_a_batch_is_committed() {
-        let (mut ledger, codes) = ledger(&[(0, None), (0, None), (0, COMMIT), (0, None), (1, ABORT), (1, None)]);
-        assert_eq!((codes, ledger.has_open_transaction()), (vec![], true));
+        let (mut ledger, anomalies) = ledger(&[(0, None), (0, None), (0, COMMIT), (0, None), (1, ABORT), (1, None)]);
+        assert_eq!((anomalies, ledger.has_open_transaction()), (vec![], true));
         let log = ledger.take(LogId::METADATA);
         assert_eq!((0..7).filter(|offset| log.is_uncommitted(*offset)).collect::<Vec<_>>(), [3, 5]);
         assert_eq!(log.markers, [2, 4]);
@@ -157,7 +157,7 @@ mod tests {
 
     #[test]
     fn epoch_changes_without_a_marker_and_fenced_writes_are_detected() {
-        assert_eq!(ledger(&[(0, None), (1, None)]).1, ["I24"]);
-        assert_eq!(ledger(&[(0, None), (1, ABORT), (0, None)]).1, ["I25"]);
+        assert_eq!(ledger(&[(0, None), (1, None)]).1, ["marker-missing"]);
+        assert_eq!(ledger(&[(0, None), (1, ABORT), (0, None)]).1, ["fenced-write"]);
     }
 }

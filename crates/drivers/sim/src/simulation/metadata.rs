@@ -1,9 +1,9 @@
 //! Tracks the controller's partition state, as of the newest metadata that any node has applied, and checks these
 //! invariants:
 //!
-//! - I15: the ISR is a subset of the replicas and contains the leader. No ISR member is fenced, unless it is the only
-//!   member.
-//! - I17: no two nodes lead the metadata quorum in the same epoch.
+//! - `wrong-isr`: the ISR is a subset of the replicas and contains the leader. No ISR member is fenced, unless it is
+//!   the only member.
+//! - `two-controllers`: no two nodes lead the metadata quorum in the same epoch.
 //!
 //! Only an active controller changes the ISR, so the newest applied metadata remains authoritative even after the node
 //! that applied it exits.
@@ -88,16 +88,16 @@ impl MetadataTracker {
         self.controllers.last_key_value().map(|(epoch, _)| *epoch)
     }
 
-    /// Records that a machine became the quorum leader, and checks I17.
+    /// Records that a machine became the quorum leader, and checks `two-controllers`.
     pub(super) fn elected(&mut self, epoch: i32, at: usize) -> Option<Anomaly> {
         let first = *self.controllers.entry(epoch).or_insert(at);
         (first != at).then(|| {
             let detail = format!("{} and {} both lead the quorum in epoch {epoch}", host(first), host(at));
-            Anomaly { code: "I17", name: "two-controllers", detail }
+            Anomaly { name: "two-controllers", detail }
         })
     }
 
-    /// Updates the state from an image that is newer than any seen before, and checks I15.
+    /// Updates the state from an image that is newer than any seen before, and checks `wrong-isr`.
     fn update(&mut self, image: &Image, machines: &[Machine]) -> Vec<Anomaly> {
         self.end = image.end_offset;
         let before = std::mem::take(&mut self.partitions);
@@ -115,7 +115,7 @@ impl MetadataTracker {
                 }
                 if !is_valid_isr(partition, image) {
                     let detail = format!("{log} has {partition:?} at metadata offset {}", image.end_offset);
-                    found.push(Anomaly { code: "I15", name: "wrong-isr", detail });
+                    found.push(Anomaly { name: "wrong-isr", detail });
                 }
                 self.partitions.insert(log, (Arc::clone(&topic.name), partition.clone()));
             }
@@ -216,8 +216,8 @@ mod tests {
     #[test]
     fn two_quorum_leaders_in_one_epoch_are_detected() {
         let mut tracker = MetadataTracker::default();
-        let mut elected = |epoch, at| tracker.elected(epoch, at).map(|anomaly| anomaly.code);
+        let mut elected = |epoch, at| tracker.elected(epoch, at).map(|anomaly| anomaly.name);
         assert_eq!([elected(1, 0), elected(2, 1), elected(3, 0)], [None; 3]);
-        assert_eq!(elected(2, 2), Some("I17"));
+        assert_eq!(elected(2, 2), Some("two-controllers"));
     }
 }

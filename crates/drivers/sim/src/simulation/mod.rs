@@ -325,7 +325,7 @@ impl Simulation {
                 }
             } else if self.topics.is_empty() && self.now > SETUP_MAX_US {
                 let detail = "the topics were not created in time".to_owned();
-                self.anomalies.push(Anomaly { code: "L0", name: "no-topic", detail });
+                self.anomalies.push(Anomaly { name: "no-topic", detail });
                 break;
             }
         }
@@ -365,7 +365,7 @@ impl Simulation {
             if self.is_share_group_drained() { "" } else { ", and the share group has lag" },
             self.machines.len()
         );
-        self.anomalies.push(Anomaly { code: "L1", name: "no-progress", detail });
+        self.anomalies.push(Anomaly { name: "no-progress", detail });
     }
 
     fn handle(&mut self, event: ScheduledEvent) {

@@ -1,12 +1,13 @@
 //! Checks convergence after all faults have ended: every replica is in the ISR, and the logs are identical byte for
-//! byte (I10, reported as L6 or A24). A partition's logs are not compared if a replica lost data to a dropped fsync.
+//! byte (reported as `replicas-behind` or `divergence`). A partition's logs are not compared if a replica lost data to
+//! a dropped fsync.
 //!
 //! No follower may keep records that its leader has deleted, because the follower would serve them if it became the
-//! leader (A27).
+//! leader (`resurrected`).
 //!
 //! Replicas apply retention and compaction independently, so logs are compared only from the highest local log start
 //! offset onward. For compacted logs, only the latest record of each key is compared. The committed metadata log must
-//! also be identical on all nodes (I18).
+//! also be identical on all nodes (`metadata-differs`).
 
 use std::ops::Range;
 
@@ -59,17 +60,13 @@ impl Simulation {
         let start = logs.iter().map(|contents| first(contents).unwrap_or(end)).max()?;
         let one = logs.first()?;
         let difference = logs.iter().find_map(|other| compare_bytes(one, other, start..end))?;
-        Some(Anomaly {
-            code: "I18",
-            name: "metadata-differs",
-            detail: format!("the metadata logs differ {difference}"),
-        })
+        Some(Anomaly { name: "metadata-differs", detail: format!("the metadata logs differ {difference}") })
     }
 
     fn compare_replicas(&self, log: LogId, is_compacted: bool) -> Option<Anomaly> {
         let leader = self.leader_of(log.topic_id, log.partition.get()).and_then(|at| self.machines.get(at));
         let partition = self.metadata.partition(log);
-        let behind = |detail: String| Some(Anomaly { code: "L6", name: "replicas-behind", detail });
+        let behind = |detail: String| Some(Anomaly { name: "replicas-behind", detail });
         let Some((leader, partition)) = leader.zip(partition) else {
             return behind(format!("{log} has no leader"));
         };
@@ -98,7 +95,7 @@ impl Simulation {
             let own = follower.start_of(log);
             let leaders = leader.start_of(log);
             let detail = format!("{log}: the log start offset of {node} is {own:?}, but the leader's is {leaders:?}");
-            return Some(Anomaly { code: "A27", name: "resurrected", detail });
+            return Some(Anomaly { name: "resurrected", detail });
         }
         let start = replicas().filter_map(|replica| replica.local_start_of(log)).max()?;
         let end = leader.end_of(log)?;
@@ -110,7 +107,7 @@ impl Simulation {
             let one = leader.node_id();
             let other = follower.node_id();
             let detail = format!("{log}: the logs of {one} and {other} differ {}", difference?);
-            Some(Anomaly { code: "A24", name: "divergence", detail })
+            Some(Anomaly { name: "divergence", detail })
         })
     }
 }

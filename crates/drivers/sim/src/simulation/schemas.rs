@@ -1,9 +1,7 @@
 //! Registers schemas through any node, often through two at once, and produces records that must match them.
 //!
-//! | check | property |
-//! |---|---|
-//! | A38 | a schema always gets the same id, and no other schema gets that id |
-//! | A39 | a record passes validation if and only if its schema was registered before it was sent |
+//! - `schema-id-reused`: a schema always gets the same id, and no other schema gets that id.
+//! - `wrong-validation`: a record passes validation if and only if its schema was registered before it was sent.
 
 use ottla_collections::OrdMap;
 use ottla_engine::metadata::Image;
@@ -71,7 +69,7 @@ impl Simulation {
         if response.status < 500 && (id.is_none() || conflict.is_some()) {
             let detail =
                 format!("{} responded to schema {number} with {body}, after (schema, id) {conflict:?}", host(at));
-            self.anomalies.push(Anomaly { code: "A38", name: "schema-id-reused", detail });
+            self.anomalies.push(Anomaly { name: "schema-id-reused", detail });
         }
         let Some(id) = id else { return };
         self.schemas.ids.insert(number, id);
@@ -99,7 +97,7 @@ impl Simulation {
         if if is_registered { code == ErrorCode::InvalidRecord.code() && !may_be_stale } else { code == 0 } {
             let detail =
                 format!("{} responded at {} us with {response:?} (registered: {is_registered})", host(at), self.now);
-            self.anomalies.push(Anomaly { code: "A39", name: "wrong-validation", detail });
+            self.anomalies.push(Anomaly { name: "wrong-validation", detail });
         }
     }
 }

@@ -162,7 +162,7 @@ impl Simulation {
     }
 
     fn fail_setup(&mut self, detail: String) {
-        self.anomalies.push(Anomaly { code: "L0", name: "no-topic", detail });
+        self.anomalies.push(Anomaly { name: "no-topic", detail });
     }
 
     fn on_topics_created(&mut self, response: &CreateTopicsResponse) {

@@ -86,7 +86,7 @@ impl Simulation {
             }
             Err(error) => {
                 let detail = format!("cannot encode a {} response at version {version}: {error}", api.name());
-                self.anomalies.push(Anomaly { code: "L3", name: "unwritable-response", detail });
+                self.anomalies.push(Anomaly { name: "unwritable-response", detail });
             }
         }
     }
@@ -116,7 +116,7 @@ impl Simulation {
             }
             Err(error) => {
                 let detail = format!("cannot decode a {} response at version {version}: {error}", api.name());
-                self.anomalies.push(Anomaly { code: "L4", name: "unreadable-response", detail });
+                self.anomalies.push(Anomaly { name: "unreadable-response", detail });
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Tests of the consumer group checkers. Most test names start with the code of the anomaly, as listed in `CHECKERS`.
+//! Tests of the consumer group checkers.
 
 use super::*;
 
@@ -25,31 +25,31 @@ fn committed(at: u64, offset: i64) -> Operation {
     op(at, Outcome::Ok, OpKind::Committed { group: group(), tp: tp(0), offset: Some(offset) })
 }
 
-/// Returns the anomaly codes of the operations, on a log with three records sent by another process.
-fn codes_of(operations: Vec<Operation>) -> Vec<&'static str> {
+/// Returns the anomaly names of the operations, on a log with three records sent by another process.
+fn anomalies_of(operations: Vec<Operation>) -> Vec<&'static str> {
     let sent = by(9, send(0, Outcome::Unknown, &[1, 2, 3], None));
-    codes(&history([vec![sent], operations].concat(), vec![record(0, 1), record(1, 2), record(2, 3)]))
+    anomalies(&history([vec![sent], operations].concat(), vec![record(0, 1), record(1, 2), record(2, 3)]))
 }
 
 #[test]
-fn a9_record_is_skipped() {
+fn record_is_skipped() {
     let first = || record(0, 1);
     let last = || record(2, 3);
-    assert_eq!(codes_of(vec![poll(0, 0, vec![first(), last()], 3)]), ["A9"]);
-    assert_eq!(codes_of(vec![poll(0, 1, vec![last()], 3)]), ["A9"]);
-    assert_eq!(codes_of(vec![poll(0, 0, vec![first()], 3), poll(9, 2, vec![last()], 3)]), ["A9"]);
-    assert_eq!(codes_of(vec![poll(0, 0, vec![first(), record(1, 2)], 3), poll(9, 2, vec![last()], 3)]), [""; 0]);
+    assert_eq!(anomalies_of(vec![poll(0, 0, vec![first(), last()], 3)]), ["poll-skip"]);
+    assert_eq!(anomalies_of(vec![poll(0, 1, vec![last()], 3)]), ["poll-skip"]);
+    assert_eq!(anomalies_of(vec![poll(0, 0, vec![first()], 3), poll(9, 2, vec![last()], 3)]), ["poll-skip"]);
+    assert_eq!(anomalies_of(vec![poll(0, 0, vec![first(), record(1, 2)], 3), poll(9, 2, vec![last()], 3)]), [""; 0]);
     // The gap is allowed, because the partition was reassigned between the polls.
     let parts = vec![own(0, 6), poll(0, 0, vec![first()], 3), own(8, 20), poll(9, 2, vec![last()], 3)];
-    assert_eq!(codes_of(parts), [""; 0]);
+    assert_eq!(anomalies_of(parts), [""; 0]);
     // The gap is allowed, because the skipped offset is not in the final log.
     let sent = send(0, Outcome::Unknown, &[1, 2, 3], None);
     let gone = vec![sent, poll(0, 0, vec![first(), last()], 3)];
-    assert_eq!(codes(&history(gone, vec![first(), last()])), [""; 0]);
+    assert_eq!(anomalies(&history(gone, vec![first(), last()])), [""; 0]);
 }
 
 #[test]
-fn a9_replicas_may_compact_independently() {
+fn replicas_may_compact_independently() {
     // The first and last records have the same key.
     let older = record(0, 1);
     let other = record(1, 2);
@@ -62,67 +62,67 @@ fn a9_replicas_may_compact_independently() {
         let mut history = history(vec![sent.clone(), poll(9, 0, read, 3)], all);
         history.final_logs[0].1.is_compacted = true;
         history.is_replicated = is_replicated;
-        codes(&history)
+        anomalies(&history)
     };
     assert_eq!(skips(0, true), [""; 0]);
-    assert_eq!(skips(1, true), ["A9"]);
-    assert_eq!(skips(0, false), ["A9"]);
+    assert_eq!(skips(1, true), ["poll-skip"]);
+    assert_eq!(skips(0, false), ["poll-skip"]);
 }
 
 #[test]
-fn a10_record_is_redelivered() {
+fn record_is_redelivered() {
     let first = || record(0, 1);
-    assert_eq!(codes_of(vec![poll(0, 0, vec![first(), first()], 3)]), ["A10"]);
+    assert_eq!(anomalies_of(vec![poll(0, 0, vec![first(), first()], 3)]), ["nonmonotonic-poll"]);
     let twice = |between| {
         let again = vec![poll(0, 0, vec![first()], 3), between, poll(19, 0, vec![first()], 3)];
-        codes_of([vec![own(0, 30)], again].concat())
+        anomalies_of([vec![own(0, 30)], again].concat())
     };
     let rejected = |error| {
         let kind = OpKind::Poll { tp: tp(0), from: 7, response: None };
         Operation { error: Some(error), ..op(9, Outcome::Fail, kind) }
     };
-    assert_eq!(twice(rejected("NOT_LEADER_OR_FOLLOWER")), ["A10"]);
+    assert_eq!(twice(rejected("NOT_LEADER_OR_FOLLOWER")), ["nonmonotonic-poll"]);
     assert_eq!(twice(rejected("OFFSET_OUT_OF_RANGE")), [""; 0]);
     // A member may also reread an offset if it switched to another topic of the same name between the two polls.
     let fetched = |id, outcome| {
         let kind = OpKind::Committed { group: group(), tp: Tp { id: Some(id), ..tp(0) }, offset: None };
-        twice(op(9, outcome, kind)).contains(&"A10")
+        twice(op(9, outcome, kind)).contains(&"nonmonotonic-poll")
     };
     assert!(!fetched(DELETED_TOPIC, Outcome::Ok));
     assert!(fetched(DELETED_TOPIC, Outcome::Fail) && fetched(TOPIC, Outcome::Ok));
     // A client outside a group may rewind.
-    assert_eq!(codes_of(vec![poll(0, 0, vec![first()], 3), poll(9, 0, vec![first()], 3)]), [""; 0]);
+    assert_eq!(anomalies_of(vec![poll(0, 0, vec![first()], 3), poll(9, 0, vec![first()], 3)]), [""; 0]);
 }
 
 #[test]
-fn a19_a_commit_is_lost() {
+fn a_commit_is_lost() {
     let all = || poll(0, 0, vec![record(0, 1), record(1, 2), record(2, 3)], 3);
     let check = |commits: &[Operation], returned| {
-        codes_of([vec![all()], commits.to_vec(), vec![committed(50, returned)]].concat())
+        anomalies_of([vec![all()], commits.to_vec(), vec![committed(50, returned)]].concat())
     };
     let one = commit(10, Outcome::Ok, 1);
     let two = commit(20, Outcome::Ok, 2);
     assert_eq!(check(&[one.clone(), two.clone()], 2), [""; 0]);
-    assert_eq!(check(&[one.clone(), two.clone()], 1), ["A19"]);
-    assert_eq!(check(&[one.clone(), two.clone()], -1), ["A19"]);
+    assert_eq!(check(&[one.clone(), two.clone()], 1), ["lost-commit"]);
+    assert_eq!(check(&[one.clone(), two.clone()], -1), ["lost-commit"]);
     assert_eq!(check(&[], -1), [""; 0]);
     // Concurrent commits may be applied in either order.
     assert_eq!(check(&[one.clone(), commit(14, Outcome::Ok, 2)], 1), [""; 0]);
     // A commit with an unknown outcome may be applied at any later time; a rejected commit must not be applied.
     assert_eq!(check(&[commit(10, Outcome::Unknown, 1), two], 1), [""; 0]);
-    assert_eq!(check(&[one, commit(20, Outcome::Fail, 2)], 2), ["A19"]);
+    assert_eq!(check(&[one, commit(20, Outcome::Fail, 2)], 2), ["lost-commit"]);
     // OffsetFetch may miss a commit only if the commit was still in flight when the OffsetFetch was sent.
     assert_eq!(check(&[commit(46, Outcome::Ok, 2)], -1), [""; 0]);
-    assert_eq!(check(&[commit(44, Outcome::Ok, 2)], -1), ["A19"]);
+    assert_eq!(check(&[commit(44, Outcome::Ok, 2)], -1), ["lost-commit"]);
 }
 
-/// Returns the anomaly codes when `operation` is served by a machine that was isolated until time 40.
-fn codes_when_isolated(operation: Operation, before: Vec<Operation>) -> Vec<&'static str> {
+/// Returns the anomaly names when `operation` is served by a machine that was isolated until time 40.
+fn anomalies_when_isolated(operation: Operation, before: Vec<Operation>) -> Vec<&'static str> {
     let operation = Operation { server: Some(Server { machine: 1, incarnation: 1 }), ..operation };
     let fault_windows = vec![FaultWindow { machine: 1, kind: MachineFault::Isolated, from: 0, until: 40 }];
     let sent = by(9, send(0, Outcome::Unknown, &[1, 2], None));
     let operations = [vec![sent], before, vec![operation]].concat();
-    codes(&History { is_replicated: true, fault_windows, ..history(operations, vec![record(0, 1), record(1, 2)]) })
+    anomalies(&History { is_replicated: true, fault_windows, ..history(operations, vec![record(0, 1), record(1, 2)]) })
 }
 
 #[test]
@@ -130,56 +130,56 @@ fn isolated_node_may_return_stale_state() {
     let commits = vec![commit(0, Outcome::Ok, 1), commit(10, Outcome::Ok, 2)];
     let read = poll(0, 0, vec![record(0, 1), record(1, 2)], 2);
     let before = [vec![read], commits].concat();
-    assert_eq!(codes_when_isolated(committed(30, 1), before.clone()), [""; 0]);
-    assert_eq!(codes_when_isolated(committed(41, 1), before.clone()), ["A19"]);
-    assert_eq!(codes_when_isolated(committed(30, 7), before), ["A19"], "offset 7 was never committed");
+    assert_eq!(anomalies_when_isolated(committed(30, 1), before.clone()), [""; 0]);
+    assert_eq!(anomalies_when_isolated(committed(41, 1), before.clone()), ["lost-commit"]);
+    assert_eq!(anomalies_when_isolated(committed(30, 7), before), ["lost-commit"], "offset 7 was never committed");
     let heartbeat = |at, epoch| {
         op(at, Outcome::Ok, OpKind::JoinOrHeartbeat { group: group(), member: Arc::from("m"), epoch: Some(epoch) })
     };
-    assert_eq!(codes_when_isolated(heartbeat(30, 2), vec![heartbeat(0, 3)]), [""; 0]);
-    assert_eq!(codes_when_isolated(heartbeat(41, 2), vec![heartbeat(0, 3)]), ["I32"]);
+    assert_eq!(anomalies_when_isolated(heartbeat(30, 2), vec![heartbeat(0, 3)]), [""; 0]);
+    assert_eq!(anomalies_when_isolated(heartbeat(41, 2), vec![heartbeat(0, 3)]), ["epoch-regress"]);
     let end = |at, offset| op(at, Outcome::Ok, OpKind::EndOffset { tp: tp(0), offset: Some(offset) });
-    assert_eq!(codes_when_isolated(end(30, 1), vec![end(0, 2)]), [""; 0]);
-    assert_eq!(codes_when_isolated(end(41, 1), vec![end(0, 2)]), ["A18"]);
-    let owned = |from, to| codes_when_isolated(own(from, to), vec![by(3, own(from - 1, to - 1))]);
+    assert_eq!(anomalies_when_isolated(end(30, 1), vec![end(0, 2)]), [""; 0]);
+    assert_eq!(anomalies_when_isolated(end(41, 1), vec![end(0, 2)]), ["watermark-regress"]);
+    let owned = |from, to| anomalies_when_isolated(own(from, to), vec![by(3, own(from - 1, to - 1))]);
     assert_eq!(owned(30, 50), [""; 0]);
-    assert_eq!(owned(45, 50), ["A21"]);
+    assert_eq!(owned(45, 50), ["double-owner"]);
     let assigned_by = Some(Server { machine: 1, incarnation: 1 });
     let assigned = |from| {
         let assigned = Operation { kind: OpKind::Own { group: group(), tp: tp(0), assigned_by }, ..own(from, 50) };
-        codes_when_isolated(heartbeat(0, 1), vec![assigned, by(3, own(from - 1, 49))])
+        anomalies_when_isolated(heartbeat(0, 1), vec![assigned, by(3, own(from - 1, 49))])
     };
     assert_eq!(assigned(30), [""; 0]);
-    assert_eq!(assigned(45), ["A21"]);
+    assert_eq!(assigned(45), ["double-owner"]);
 }
 
 #[test]
-fn a20_group_commits_past_undelivered_record() {
+fn group_commits_past_undelivered_record() {
     let delivered = |process, records| by(process, poll(0, 0, records, 3));
     let first = || vec![record(0, 1)];
     let second = || vec![record(0, 1), record(1, 2)];
-    assert_eq!(codes_of(vec![delivered(1, first()), commit(10, Outcome::Ok, 2)]), ["A20"]);
-    assert_eq!(codes_of(vec![delivered(1, second()), commit(10, Outcome::Ok, 2)]), [""; 0]);
-    assert_eq!(codes_of(vec![delivered(1, first()), commit(10, Outcome::Fail, 2)]), [""; 0]);
+    assert_eq!(anomalies_of(vec![delivered(1, first()), commit(10, Outcome::Ok, 2)]), ["delivery-skip"]);
+    assert_eq!(anomalies_of(vec![delivered(1, second()), commit(10, Outcome::Ok, 2)]), [""; 0]);
+    assert_eq!(anomalies_of(vec![delivered(1, first()), commit(10, Outcome::Fail, 2)]), [""; 0]);
     // Delivery to another process counts only if it is a member of the group.
     let others = vec![delivered(1, first()), delivered(2, second()), commit(10, Outcome::Ok, 2)];
-    assert_eq!(codes_of(others.clone()), ["A20"]);
-    assert_eq!(codes_of([others, vec![by(2, own(0, 9))]].concat()), [""; 0]);
+    assert_eq!(anomalies_of(others.clone()), ["delivery-skip"]);
+    assert_eq!(anomalies_of([others, vec![by(2, own(0, 9))]].concat()), [""; 0]);
 }
 
 #[test]
-fn a21_two_members_own_one_partition() {
-    let owned = |from, process| codes_of(vec![by(1, own(10, 20)), by(process, own(from, 30))]);
-    assert_eq!(owned(19, 2), ["A21"]);
+fn two_members_own_one_partition() {
+    let owned = |from, process| anomalies_of(vec![by(1, own(10, 20)), by(process, own(from, 30))]);
+    assert_eq!(owned(19, 2), ["double-owner"]);
     assert_eq!(owned(20, 2), [""; 0]);
     assert_eq!(owned(19, 1), [""; 0]);
-    assert_eq!(codes_of(vec![by(1, own(10, 20)), by(2, own(15, 15))]), [""; 0]);
+    assert_eq!(anomalies_of(vec![by(1, own(10, 20)), by(2, own(15, 15))]), [""; 0]);
     // The first and third periods overlap, although a short period starts between them.
-    assert_eq!(codes_of(vec![by(1, own(10, 50)), by(1, own(12, 13)), by(2, own(40, 60))]), ["A21"]);
+    assert_eq!(anomalies_of(vec![by(1, own(10, 50)), by(1, own(12, 13)), by(2, own(40, 60))]), ["double-owner"]);
 }
 
 #[test]
-fn i32_epoch_decreases() {
+fn epoch_decreases() {
     let heartbeat = |at, epoch| {
         op(at, Outcome::Ok, OpKind::JoinOrHeartbeat { group: group(), member: Arc::from("m"), epoch: Some(epoch) })
     };
@@ -187,12 +187,12 @@ fn i32_epoch_decreases() {
         let members = vec![(Arc::from("m"), member)];
         op(at, Outcome::Ok, OpKind::DescribeGroup { group: group(), epoch: Some(epoch), members })
     };
-    assert_eq!(codes_of(vec![heartbeat(0, 3), heartbeat(10, 2)]), ["I32"]);
-    assert_eq!(codes_of(vec![heartbeat(0, 3), heartbeat(10, 3)]), [""; 0]);
+    assert_eq!(anomalies_of(vec![heartbeat(0, 3), heartbeat(10, 2)]), ["epoch-regress"]);
+    assert_eq!(anomalies_of(vec![heartbeat(0, 3), heartbeat(10, 3)]), [""; 0]);
     // The requests were concurrent, so the lower epoch is not a regression.
-    assert_eq!(codes_of(vec![heartbeat(0, 3), heartbeat(4, 2)]), [""; 0]);
-    assert_eq!(codes_of(vec![heartbeat(0, 3), describe(10, 4, 2)]), ["I32"]);
-    assert_eq!(codes_of(vec![describe(0, 4, 3), describe(10, 3, 3)]), ["I32"]);
+    assert_eq!(anomalies_of(vec![heartbeat(0, 3), heartbeat(4, 2)]), [""; 0]);
+    assert_eq!(anomalies_of(vec![heartbeat(0, 3), describe(10, 4, 2)]), ["epoch-regress"]);
+    assert_eq!(anomalies_of(vec![describe(0, 4, 3), describe(10, 3, 3)]), ["epoch-regress"]);
     // Epoch -2 is not a regression: it means that a static member has left temporarily.
-    assert_eq!(codes_of(vec![describe(0, 4, 3), describe(10, 4, -2)]), [""; 0]);
+    assert_eq!(anomalies_of(vec![describe(0, 4, 3), describe(10, 4, -2)]), [""; 0]);
 }

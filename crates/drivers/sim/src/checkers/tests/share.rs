@@ -50,16 +50,16 @@ fn queue(operations: &[Operation]) -> History {
 #[track_caller]
 fn assert_codes(cases: &[(&[Operation], &[&str])]) {
     for (index, (operations, expected)) in cases.iter().enumerate() {
-        assert_eq!(codes(&queue(operations)), *expected, "case {index}");
+        assert_eq!(anomalies(&queue(operations)), *expected, "case {index}");
     }
 }
 
 #[test]
-fn a31_a_locked_record_is_acquired() {
+fn a_locked_record_is_acquired() {
     let end = share(20, Outcome::Ok, ShareOp::EndSession { member: "a".into() });
     assert_codes(&[
-        (&[acquire(100, "b", 2, 0)], &["A31"]),
-        (&[acknowledge(900, "a", Renew, Outcome::Ok), acquire(1100, "b", 2, 0)], &["A31"]),
+        (&[acquire(100, "b", 2, 0)], &["double-acquire"]),
+        (&[acknowledge(900, "a", Renew, Outcome::Ok), acquire(1100, "b", 2, 0)], &["double-acquire"]),
         (&[acquire(1100, "b", 2, 0)], &[]),
         (&[acquire(100, "b", 1, 1)], &[]),
         (&[end, acquire(100, "b", 2, 0)], &[]),
@@ -67,46 +67,46 @@ fn a31_a_locked_record_is_acquired() {
 }
 
 #[test]
-fn a40_a_finished_record_is_delivered_or_finished_again() {
+fn a_finished_record_is_delivered_or_finished_again() {
     let accept = |at, member, outcome| acknowledge(at, member, Accept, outcome);
     let elsewhere = |op| Operation { server: Some(Server { machine: 1, incarnation: 1 }), ..op };
     let successor = [acquire(20, "b", 1, 1), accept(30, "b", Outcome::Ok)].map(elsewhere);
     assert_codes(&[
-        (&[accept(20, "a", Outcome::Ok), acquire(100, "b", 1, 1)], &["A40"]),
+        (&[accept(20, "a", Outcome::Ok), acquire(100, "b", 1, 1)], &["lost-acknowledgement"]),
         (&[accept(20, "a", Outcome::Unknown), acquire(100, "b", 1, 1)], &[]),
         (&[&successor[..], &[acquire(1100, "c", 2, 0)]].concat(), &[]),
-        (&[&successor[..], &[accept(100, "a", Outcome::Ok)]].concat(), &["A40"]),
+        (&[&successor[..], &[accept(100, "a", Outcome::Ok)]].concat(), &["lost-acknowledgement"]),
     ]);
 }
 
 #[test]
-fn a41_a_delivery_count_repeats_or_exceeds_the_limit() {
+fn a_delivery_count_repeats_or_exceeds_the_limit() {
     assert_codes(&[
-        (&[acquire(1100, "b", 1, 0)], &["A41"]),
-        (&[acquire(1100, "b", 2, 0), acquire(2200, "b", 3, 0)], &["A41"]),
-        (&[acknowledge(20, "a", Release, Outcome::Ok), acquire(100, "b", 1, 1)], &["A41"]),
+        (&[acquire(1100, "b", 1, 0)], &["delivery-count"]),
+        (&[acquire(1100, "b", 2, 0), acquire(2200, "b", 3, 0)], &["delivery-count"]),
+        (&[acknowledge(20, "a", Release, Outcome::Ok), acquire(100, "b", 1, 1)], &["delivery-count"]),
         (&[acknowledge(20, "a", Release, Outcome::Unknown), acquire(100, "b", 1, 1)], &[]),
     ]);
 }
 
 #[test]
-fn a42_the_group_passes_an_unfinished_record() {
+fn the_group_passes_an_unfinished_record() {
     let delete =
         |at, before| op(at, Outcome::Unknown, OpKind::DeleteRecords { tp: tp(0), before, low_watermark: None });
     assert_codes(&[
         (&[delete(20, 1), describe(100, 1)], &[]),
-        (&[delete(20, 0), describe(100, 1)], &["A42"]),
-        (&[describe(20, 1), delete(100, 1)], &["A42"]),
-        (&[acknowledge(20, "a", Release, Outcome::Ok), describe(100, 1)], &["A42"]),
-        (&[describe(20, 1), acknowledge(100, "a", Accept, Outcome::Ok)], &["A42"]),
+        (&[delete(20, 0), describe(100, 1)], &["lost-record"]),
+        (&[describe(20, 1), delete(100, 1)], &["lost-record"]),
+        (&[acknowledge(20, "a", Release, Outcome::Ok), describe(100, 1)], &["lost-record"]),
+        (&[describe(20, 1), acknowledge(100, "a", Accept, Outcome::Ok)], &["lost-record"]),
         (&[acknowledge(20, "a", Accept, Outcome::Unknown), describe(100, 1)], &[]),
         (&[acquire(1100, "b", 2, 0), describe(2200, 1)], &[]),
     ]);
-    assert_eq!(codes(&History { is_drained: true, ..queue(&[]) }), ["A42"]);
+    assert_eq!(anomalies(&History { is_drained: true, ..queue(&[]) }), ["lost-record"]);
 }
 
 #[test]
-fn a43_a_dead_letter_is_missing_unjustified_or_wrong() {
+fn a_dead_letter_is_missing_unjustified_or_wrong() {
     let letter = |count: &str, id| {
         let message = "Offset rejected by client.";
         let headers = [
@@ -124,43 +124,46 @@ fn a43_a_dead_letter_is_missing_unjustified_or_wrong() {
     };
     for (verdict, dead_letters, expected) in [
         (Reject, vec![letter("1", 1), letter("1", 1)], &[][..]),
-        (Reject, vec![], &["A43"]),
-        (Reject, vec![letter("2", 1)], &["A43"]),
-        (Reject, vec![letter("1", 2)], &["A43"]),
-        (Accept, vec![letter("1", 1)], &["A43"]),
+        (Reject, vec![], &["wrong-dead-letter"]),
+        (Reject, vec![letter("2", 1)], &["wrong-dead-letter"]),
+        (Reject, vec![letter("1", 2)], &["wrong-dead-letter"]),
+        (Accept, vec![letter("1", 1)], &["wrong-dead-letter"]),
     ] {
         let mut history =
             History { is_drained: true, dead_letters, ..queue(&[acknowledge(20, "a", verdict, Outcome::Ok)]) };
         history.share_rules.as_mut().unwrap().has_dead_letters = true;
-        assert_eq!(codes(&history), expected, "{:?}", history.dead_letters);
+        assert_eq!(anomalies(&history), expected, "{:?}", history.dead_letters);
     }
 }
 
 #[test]
-fn a44_an_acknowledgement_without_a_lock_succeeds() {
+fn an_acknowledgement_without_a_lock_succeeds() {
     assert_codes(&[
-        (&[acknowledge(20, "b", Accept, Outcome::Ok)], &["A44"]),
-        (&[acknowledge(100_000, "a", Accept, Outcome::Ok)], &["A44"]),
-        (&[acknowledge(20, "a", Release, Outcome::Ok), acknowledge(30, "a", Accept, Outcome::Ok)], &["A44"]),
+        (&[acknowledge(20, "b", Accept, Outcome::Ok)], &["unlocked-acknowledgement"]),
+        (&[acknowledge(100_000, "a", Accept, Outcome::Ok)], &["unlocked-acknowledgement"]),
+        (
+            &[acknowledge(20, "a", Release, Outcome::Ok), acknowledge(30, "a", Accept, Outcome::Ok)],
+            &["unlocked-acknowledgement"],
+        ),
         (&[acknowledge(20, "b", Accept, Outcome::Fail)], &[]),
     ]);
 }
 
 #[test]
-fn a45_the_start_offset_decreases() {
+fn the_start_offset_decreases() {
     let mut history = queue(&[acknowledge(20, "a", Accept, Outcome::Ok), describe(100, 1), describe(200, 0)]);
-    assert_eq!(codes(&history), ["A45"]);
+    assert_eq!(anomalies(&history), ["start-offset-regress"]);
     history.fault_windows.push(FaultWindow {
         machine: 0,
         kind: MachineFault::DeposedShareCoordinator,
         from: 150,
         until: 250,
     });
-    assert!(codes(&history).is_empty());
+    assert!(anomalies(&history).is_empty());
 }
 
 #[test]
-fn a46_the_consumer_reports_what_no_leader_has_done() {
+fn the_consumer_reports_what_no_leader_has_done() {
     let receive = |member: &str| {
         share(
             20,
@@ -171,8 +174,8 @@ fn a46_the_consumer_reports_what_no_leader_has_done() {
     let confirm =
         || share(100, Outcome::Ok, ShareOp::Confirm { member: "a".into(), tp: tp(0), offsets: vec![(0, Accept)] });
     assert_codes(&[
-        (&[receive("b")], &["A46"]),
-        (&[receive("a"), acknowledge(30, "a", Accept, Outcome::Unknown), confirm()], &["A46"]),
+        (&[receive("b")], &["consumer-misreport"]),
+        (&[receive("a"), acknowledge(30, "a", Accept, Outcome::Unknown), confirm()], &["consumer-misreport"]),
         (&[receive("a"), acknowledge(30, "a", Accept, Outcome::Ok), confirm()], &[]),
     ]);
 }

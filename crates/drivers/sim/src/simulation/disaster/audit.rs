@@ -1,4 +1,4 @@
-//! Reads all records of a running cluster as a consumer does, and compares them with its history (A55).
+//! Reads all records of a running cluster as a consumer does, and compares them with its history (`wrong-records`).
 
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
@@ -74,6 +74,6 @@ impl Disaster {
     }
 
     fn wrong_records(&self, at: usize, detail: String) -> Anomaly {
-        self.locate(at, Anomaly { code: "A55", name: "wrong-records", detail })
+        self.locate(at, Anomaly { name: "wrong-records", detail })
     }
 }

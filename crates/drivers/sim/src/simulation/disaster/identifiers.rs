@@ -1,4 +1,5 @@
-//! Checks that a restored cluster issues no leader epoch or producer id that a client may remember (A54).
+//! Checks that a restored cluster issues no leader epoch or producer id that a client may remember
+//! (`reused-identifier`).
 
 use super::{Anomaly, Checked, Disaster};
 
@@ -23,7 +24,7 @@ impl Disaster {
             let source = cluster.source.filter(|source| self.clusters[*source].issued.contains(identifier));
             if let Some(other) = cluster.taken.get(identifier).copied().or(source) {
                 let detail = format!("it has issued {identifier:?}, and so has cluster {other}");
-                return Err(self.locate(at, Anomaly { code: "A54", name: "reused-identifier", detail }));
+                return Err(self.locate(at, Anomaly { name: "reused-identifier", detail }));
             }
         }
         Ok(())

@@ -3,15 +3,14 @@
 //! The checks state the rule of ADR 0026: *a cluster changes or deletes only objects that it can prove are its own, and
 //! a restore follows exactly one history.* They use their own bookkeeping, and never decode a catalog or a history id.
 //!
-//! | check | property | module |
-//! |---|---|---|
-//! | A50 | a restore has the records of one history, and all from before the time that it shows | [`records`] |
-//! | A51 | no cluster changes an object that is not its own, or that a restore point needs | [`ownership`] |
-//! | A52 | a restore point stays the same for the retention period, unless it is purged | [`points`] |
-//! | A53 | a restore has all records that were committed before any of its offset commits | [`records`] |
-//! | A54 | no leader epoch or producer id is issued again | [`identifiers`] |
-//! | A55 | a running cluster serves all records that it has inherited or committed | [`audit`] |
-//! | L9 | without faults, backups, restores and deletions finish | [`script`] |
+//! - `wrong-restore`: a restore has the records of one history, and all from before the time that it shows
+//!   ([`records`]).
+//! - `foreign-write`: no cluster changes an object that is not its own, or that a restore point needs ([`ownership`]).
+//! - `lost-restore-point`: a restore point stays the same for the retention period, unless it is purged ([`points`]).
+//! - `commit-ahead`: a restore has all records that were committed before any of its offset commits ([`records`]).
+//! - `reused-identifier`: no leader epoch or producer id is issued again ([`identifiers`]).
+//! - `wrong-records`: a running cluster serves all records that it has inherited or committed ([`audit`]).
+//! - `no-recovery`: without faults, backups, restores and deletions finish ([`script`]).
 
 mod audit;
 mod cluster;
@@ -267,6 +266,6 @@ impl Disaster {
     }
 
     fn stuck(&self, at: usize, detail: String) -> Anomaly {
-        self.locate(at, Anomaly { code: "L9", name: "no-recovery", detail })
+        self.locate(at, Anomaly { name: "no-recovery", detail })
     }
 }

@@ -1,4 +1,4 @@
-//! Checks every write when it reaches the store (A51).
+//! Checks every write when it reaches the store (`foreign-write`).
 
 use bytes::Bytes;
 
@@ -12,7 +12,7 @@ impl Disaster {
             self.log(format_args!("cluster {} {verb} {}", write.cluster, write.key));
             if let Some(why) = self.find_objection(write.cluster, &write.key, write.content.as_ref()) {
                 let detail = format!("it {verb} {}, {why}", write.key);
-                return Err(self.locate(write.cluster, Anomaly { code: "A51", name: "foreign-write", detail }));
+                return Err(self.locate(write.cluster, Anomaly { name: "foreign-write", detail }));
             }
             if write.content.is_some() {
                 self.writers.insert(write.key.clone(), (write.cluster, self.now));

@@ -1,4 +1,5 @@
-//! Reads restore points when they are new, and again just before they may expire (A50 and A52).
+//! Reads restore points when they are new, and again just before they may expire (`wrong-restore` and
+//! `lost-restore-point`).
 
 use futures_util::TryStreamExt as _;
 use ottla_collections::OrdMap;
@@ -89,7 +90,7 @@ impl Disaster {
 
     fn lost_point(&self, at: usize, selected: At, why: &str) -> Anomaly {
         let detail = format!("{selected:?} cannot be restored: {why}");
-        self.locate(at, Anomaly { code: "A52", name: "lost-restore-point", detail })
+        self.locate(at, Anomaly { name: "lost-restore-point", detail })
     }
 }
 

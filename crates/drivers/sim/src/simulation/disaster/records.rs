@@ -1,4 +1,5 @@
-//! The records of one history, and their comparison with what a restore or a reader returns (A50 and A53).
+//! The records of one history, and their comparison with what a restore or a reader returns (`wrong-restore` and
+//! `commit-ahead`).
 
 use std::ops::Range;
 
@@ -113,13 +114,13 @@ impl Written {
     /// Checks a restore point that was written at `as_of_us`, and claims to have all records from before `complete`.
     pub(super) fn check_restore(&self, contents: &Contents, as_of_us: u64, complete: Moment) -> Checked {
         if let Some(detail) = self.find_difference(contents, as_of_us, complete) {
-            return Err(Anomaly { code: "A50", name: "wrong-restore", detail });
+            return Err(Anomaly { name: "wrong-restore", detail });
         }
         let commits = contents.values().filter(|it| it.topic == OFFSETS_TOPIC).flat_map(|it| it.records.values());
         let us = commits.filter_map(time_of_commit).max().unwrap_or(0);
         if let Some(missing) = self.find_missing(contents, as_of_us, Moment { us, max_wall_ms: 0 }) {
             let detail = format!("it has an offset commit that was sent at {us} us, but {missing}");
-            return Err(Anomaly { code: "A53", name: "commit-ahead", detail });
+            return Err(Anomaly { name: "commit-ahead", detail });
         }
         Ok(())
     }

@@ -62,7 +62,7 @@ fn a_seed_determines_the_whole_disaster() {
 }
 
 #[test]
-fn a51_detects_each_kind_of_foreign_write() {
+fn detects_each_kind_of_foreign_write() {
     let mut disaster = recovered().unwrap();
     let id = disaster.clusters[SOURCE].id.clone();
     let emptied = disaster.add_cluster(Setup { id: id.clone(), ..Setup::default() });
@@ -84,18 +84,18 @@ fn a51_detects_each_kind_of_foreign_write() {
             None => bucket.delete(&key),
         };
         let anomaly = disaster.execute(SECOND_US, write).unwrap_err();
-        assert!(anomaly.code == "A51" && anomaly.detail.contains(reason), "{anomaly}");
+        assert!(anomaly.name == "foreign-write" && anomaly.detail.contains(reason), "{anomaly}");
     }
 }
 
 #[test]
-fn a50_and_a53_detect_wrong_contents() {
+fn detects_wrong_contents() {
     let disaster = recovered().unwrap();
     let cluster = &disaster.clusters[RESTORED];
     let check = |topic, complete, change: fn(&mut Content)| {
         let mut contents = cluster.points.last().unwrap().contents.clone();
         contents.values_mut().filter(|content| content.topic == topic).for_each(change);
-        cluster.written.check_restore(&contents, disaster.now, complete).map_err(|anomaly| anomaly.code)
+        cluster.written.check_restore(&contents, disaster.now, complete).map_err(|anomaly| anomaly.name)
     };
     let empty = |content: &mut Content| {
         content.offsets = Offset::ZERO..Offset::ZERO;
@@ -104,37 +104,40 @@ fn a50_and_a53_detect_wrong_contents() {
     let never = Moment::default();
     for topic in [PLAIN, TIERED, COMPACTED] {
         assert_eq!(check(topic, Moment { us: u64::MAX, max_wall_ms: i64::MAX }, |_| {}), Ok(()));
-        assert_eq!(check(topic, never, |it| it.records.values_mut().for_each(|it| it.value = None)), Err("A50"));
-        assert_eq!(check(topic, never, |it| it.records.clear()), Err("A50"));
-        assert_eq!(check(topic, never, |it| it.offsets.start = it.offsets.end), Err("A50"));
-        assert_eq!(check(topic, never, |it| it.offsets.end = it.offsets.end.next()), Err("A50"));
-        assert_eq!(check(topic, Moment { us: disaster.now, ..never }, empty), Err("A50"));
-        assert_eq!(check(topic, Moment { max_wall_ms: cluster.sim.wall(), ..never }, empty), Err("A50"));
-        assert_eq!(check(topic, never, empty), Err("A53"));
+        assert_eq!(
+            check(topic, never, |it| it.records.values_mut().for_each(|it| it.value = None)),
+            Err("wrong-restore")
+        );
+        assert_eq!(check(topic, never, |it| it.records.clear()), Err("wrong-restore"));
+        assert_eq!(check(topic, never, |it| it.offsets.start = it.offsets.end), Err("wrong-restore"));
+        assert_eq!(check(topic, never, |it| it.offsets.end = it.offsets.end.next()), Err("wrong-restore"));
+        assert_eq!(check(topic, Moment { us: disaster.now, ..never }, empty), Err("wrong-restore"));
+        assert_eq!(check(topic, Moment { max_wall_ms: cluster.sim.wall(), ..never }, empty), Err("wrong-restore"));
+        assert_eq!(check(topic, never, empty), Err("commit-ahead"));
     }
 }
 
 #[test]
-fn a52_a55_and_l9_detect_a_lost_segment() {
+fn detects_a_lost_segment() {
     let mut disaster = recovered().unwrap();
     let key = disaster.segment_of(RESTORED);
     disaster.bucket.store().objects.remove(&key);
-    assert_eq!(disaster.check_retained_points(RESTORED).unwrap_err().code, "A52");
-    assert_eq!(disaster.audit(RESTORED).unwrap_err().code, "A55");
+    assert_eq!(disaster.check_retained_points(RESTORED).unwrap_err().name, "lost-restore-point");
+    assert_eq!(disaster.audit(RESTORED).unwrap_err().name, "wrong-records");
     disaster.clusters[RESTORED].lost_at = Some(0);
     let at = disaster.add_cluster(Setup { source: Some(RESTORED), ..Setup::default() });
-    assert_eq!(disaster.restore(RESTORED, at).unwrap_err().code, "L9");
+    assert_eq!(disaster.restore(RESTORED, at).unwrap_err().name, "no-recovery");
 }
 
 #[test]
-fn a54_detects_each_identifier_of_the_source() {
+fn detects_each_identifier_of_the_source() {
     let mut disaster = recovered().unwrap();
     assert_eq!(disaster.check_identifiers(RESTORED), Ok(()));
     let issued = disaster.clusters[SOURCE].issued.clone();
     assert!(matches!((issued.first(), issued.last()), (Some(Identifier::Epoch(..)), Some(Identifier::Producer(_)))));
     for identifier in issued {
         disaster.clusters[RESTORED].issued = [identifier].into();
-        assert_eq!(disaster.check_identifiers(RESTORED).unwrap_err().code, "A54");
+        assert_eq!(disaster.check_identifiers(RESTORED).unwrap_err().name, "reused-identifier");
     }
 }
 

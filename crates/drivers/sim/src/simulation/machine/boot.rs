@@ -27,7 +27,7 @@ impl Machine {
         self.incarnation += 1;
         self.heal_disk();
         self.forget_damaged_metadata();
-        let startup_failure = |why: String| Some(Anomaly { code: "L5", name: "no-start", detail: why });
+        let startup_failure = |why: String| Some(Anomaly { name: "no-start", detail: why });
         let manager = match self.open_log_dirs() {
             Ok(manager) => manager,
             Err(error) => return startup_failure(error.to_string()),

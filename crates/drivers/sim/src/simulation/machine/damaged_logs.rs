@@ -61,12 +61,12 @@ impl Machine {
         (error.kind == StorageErrorKind::Corrupt).then_some(error)
     }
 
-    /// A36: reports damage that the node has found although its disk was never damaged.
+    /// `false-health`: reports damage that the node has found although its disk was never damaged.
     pub(super) fn check_damage_event(&mut self, part: &PartitionName, change: &DamageChange) {
         let is_explained = self.plan.drops_fsyncs || !self.log_history.damaged.is_empty();
         if !is_explained && matches!(change, DamageChange::Found { .. } | DamageChange::Rebuilt { .. }) {
             let detail = format!("node {} reports damage in the intact log of {part}: {change:?}", self.node_id());
-            self.anomalies.push(Anomaly { code: "A36", name: "false-health", detail });
+            self.anomalies.push(Anomaly { name: "false-health", detail });
         }
     }
 }

@@ -41,7 +41,7 @@ impl Machine {
         Some(report)
     }
 
-    /// Tracks high watermarks and collects truncations below them for check I14.
+    /// Tracks high watermarks and collects truncations below them for `committed-records-truncated`.
     fn track_high_watermark(&mut self, job: &DiskJob) {
         let Some(process) = &mut self.process else { return };
         match job {
@@ -153,7 +153,7 @@ impl Machine {
         }
     }
 
-    /// Runs a compaction round and checks its result (I36).
+    /// Runs a compaction round and checks its result.
     fn clean(&mut self, clean: &LogClean, original: LogId) -> Option<DiskReport> {
         let process = self.process.as_ref()?;
         let before = self.plan.has_workload().then(|| dump::load(&process.manager, clean.log));

@@ -1,4 +1,4 @@
-//! Checks recovery (I5, I7): a reopened log must contain everything it held when its node exited, except for data that
+//! Checks recovery: a reopened log must contain everything it held when its node exited, except for data that
 //! a crash is allowed to lose.
 //!
 //! A log is checked as soon as it is opened, because a follower may truncate and append to it shortly afterwards.
@@ -161,7 +161,7 @@ impl Machine {
             return;
         }
         let is_half_cleaned = self.log_history.half_cleaned.remove(&log);
-        // Recovery may truncate a log at its damage. A35 checks that replication brings the records back.
+        // Recovery may truncate a log at its damage. `unrepaired` checks that replication brings the records back.
         let damaged = self.log_history.damaged.get(&log).copied();
         let before_restart = before_restart.map(|before_restart| {
             let first_lost = self.log_history.recovered(log, before_restart.first_lost, state.log_end_offset);

@@ -55,7 +55,7 @@ impl Machine {
         let scans = process.inbox.iter().any(|input| matches!(input, Input::Tick | Input::Request(_)));
         process.node.step_all(clock, &mut process.inbox.drain(..), &mut effects, &mut events);
         if let Some(detail) = scans.then(|| process.node.find_lost_wakeup()).flatten() {
-            self.on_event(&EventKind::InvariantViolated { name: "L7", detail });
+            self.on_event(&EventKind::InvariantViolated { name: "lost-wakeup", detail });
         }
         events.iter().for_each(|event| self.on_event(&event.kind));
         if self.plan.keeps_events {
@@ -75,7 +75,7 @@ impl Machine {
         match event {
             EventKind::InvariantViolated { name, detail } => {
                 let detail = format!("node {}: {detail}", self.node_id());
-                self.anomalies.push(Anomaly { code: name, name: "invariant-violated", detail });
+                self.anomalies.push(Anomaly { name, detail });
             }
             EventKind::LogDamage { part, change, .. } => self.check_damage_event(part, change),
             EventKind::Metadata(MetadataEventKind::ControllerElected { epoch, .. }) => self.elections.push(*epoch),

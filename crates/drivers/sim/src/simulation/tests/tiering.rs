@@ -314,7 +314,7 @@ fn a_log_without_local_records_keeps_its_producers_if_a_checkpoint_fails() {
     sim.assert_caught_up();
     sim.machines[0].break_disk(sim.now, Operation::Write, "topic-0-");
     sim.stop(0);
-    // I7 compares the producers when the log is opened.
+    // `producers-differ` compares the producers when the log is opened.
     sim.run_until("the node is back", Simulation::is_healthy);
 }
 
@@ -366,10 +366,14 @@ fn readers_cross_the_gaps_of_a_topic_that_was_compacted_before_it_was_tiered() {
     sim.plan = plan;
     sim.run_for(2 * SECOND_US);
     sim.drain();
-    let mut codes: Vec<_> = sim.run().anomalies.iter().map(|it| it.code).collect();
-    codes.sort_unstable();
-    codes.dedup();
-    assert_eq!(codes, ["A26", "A48"], "only the changed config and the segments with gaps are reported");
+    let mut anomalies: Vec<_> = sim.run().anomalies.iter().map(|it| it.name).collect();
+    anomalies.sort_unstable();
+    anomalies.dedup();
+    assert_eq!(
+        anomalies,
+        ["metadata-regress", "wrong-segment"],
+        "only the changed config and the segments with gaps are reported"
+    );
 }
 
 #[test]
@@ -523,7 +527,7 @@ fn a_deleted_topic_stays_restorable_until_it_is_purged() {
     sim.await_absence(Simulation::find_remote_work);
     assert_eq!((sim.count_objects("topic-0"), sim.find_deleted_batch()), (0, None));
     sim.tiering.requests.configs.clear();
-    assert_eq!(sim.check_restores().unwrap().code, "A52", "only the request excuses the loss");
+    assert_eq!(sim.check_restores().unwrap().name, "lost-restore-point", "only the request excuses the loss");
 }
 
 #[test]
@@ -569,15 +573,18 @@ fn each_check_detects_a_bucket_that_was_tampered_with() {
         sim.check_write(&key, content.as_ref(), None),
         sim.check_restores(),
     ];
-    assert_eq!(found.map(|it| it.unwrap().code), ["A47", "A48", "A49", "A49", "A50"]);
+    assert_eq!(
+        found.map(|it| it.unwrap().name),
+        ["remote-gap", "wrong-segment", "unsafe-write", "unsafe-write", "wrong-restore"]
+    );
 
     bucket.store().objects.insert(key, content.unwrap());
-    assert_eq!(sim.check_caches(0).unwrap().code, "I39");
+    assert_eq!(sim.check_caches(0).unwrap().name, "cache-overflow");
     sim.break_store(StoreFault::Outage, None, FOREVER_US);
     let base = sim.produce(Timestamp::new(sim.wall()));
-    assert_eq!(sim.find_remote_work().unwrap().code, "L8");
+    assert_eq!(sim.find_remote_work().unwrap().name, "tiering-behind");
     let committed_at = sim.tiering.commit_times.insert((log, base), 0).unwrap();
-    assert_eq!(sim.check_coverage().unwrap().code, "A50");
+    assert_eq!(sim.check_coverage().unwrap().name, "wrong-restore");
     sim.tiering.commit_times.insert((log, base), committed_at);
 
     // Make the first batch look as if it had been written in another leader epoch.
@@ -585,5 +592,5 @@ fn each_check_detects_a_bucket_that_was_tampered_with() {
     *first = [&first[..12], &99_i32.to_be_bytes(), &first[16..]].concat().into();
     sim.crash_for(0, 10_000);
     sim.run_for(SECOND_US);
-    assert_eq!(sim.anomalies.iter().map(|it| it.code).collect::<Vec<_>>(), ["I7"]);
+    assert_eq!(sim.anomalies.iter().map(|it| it.name).collect::<Vec<_>>(), ["epochs-differ"]);
 }

@@ -93,7 +93,7 @@ fn late_end_txn_tears_a_transaction_of_the_original_protocol() {
     let report = sim.run();
     assert_eq!(report.anomalies, []);
     let unexcused = checkers::check(&History { late_requests: Vec::new(), ..report.history });
-    assert!(unexcused.iter().any(|anomaly| anomaly.code == "A8"), "{unexcused:?}");
+    assert!(unexcused.iter().any(|anomaly| anomaly.name == "torn-transaction"), "{unexcused:?}");
 }
 
 #[test]

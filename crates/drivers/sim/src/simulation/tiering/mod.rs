@@ -1,15 +1,15 @@
 //! Injects faults into the object store, and checks tiered storage and backups against the committed logs.
 //!
-//! | check | property | module |
-//! |---|---|---|
-//! | A47 | every record that is only remote is in a finished segment, whose objects exist | [`segments`] |
-//! | A48 | a segment equals the committed log, and ends below the last stable offset | [`segments`] |
-//! | A49 | no object changes, and none is deleted while it is needed | [`segments`] |
-//! | A50 | a restore gives the committed log up to the time that it shows, without open transactions | [`restore`] |
-//! | A52 | a restore point remains for the retention period, unless it is purged | [`restore`] |
-//! | I7 | a log that starts after remote records has the state of a full replay | [`segments`] |
-//! | I39 | the downloads of a node fit in its cache | this |
-//! | L8 | after the faults, uploads, deletions and backups catch up | [`progress`] |
+//! - `remote-gap`: every record that is only remote is in a finished segment, whose objects exist ([`segments`]).
+//! - `wrong-segment`: a segment equals the committed log, and ends below the last stable offset ([`segments`]).
+//! - `unsafe-write`: no object changes, and none is deleted while it is needed ([`segments`]).
+//! - `wrong-restore`: a restore gives the committed log up to the time that it shows, without open transactions
+//!   ([`restore`]).
+//! - `lost-restore-point`: a restore point remains for the retention period, unless it is purged ([`restore`]).
+//! - `epochs-differ`, `producers-differ`: a log that starts after remote records has the state of a full replay
+//!   ([`segments`]).
+//! - `cache-overflow`: the downloads of a node fit in its cache.
+//! - `tiering-behind`: after the faults, uploads, deletions and backups catch up ([`progress`]).
 
 mod progress;
 mod restore;
@@ -168,7 +168,7 @@ impl Simulation {
         self.history.fault_windows.iter().any(|window| !matches!(window.kind, MachineFault::RemoteReadFailed(_)))
     }
 
-    /// Returns the highest start offset that any replica has had. A29 checks that it is justified.
+    /// Returns the highest start offset that any replica has had. `retention-overreach` checks that it is justified.
     fn highest_start(&self, log: LogId) -> Offset {
         self.machines.iter().filter_map(|it| it.remote.highest_starts.get(&log)).copied().max().unwrap_or_default()
     }
@@ -188,7 +188,7 @@ impl Simulation {
             .into_iter()
             .flatten()
         {
-            if self.anomalies.iter().all(|earlier| earlier.code != anomaly.code) {
+            if self.anomalies.iter().all(|earlier| earlier.name != anomaly.name) {
                 self.anomalies.push(anomaly);
             }
         }
@@ -216,7 +216,7 @@ impl Simulation {
     pub(super) fn check_caches(&self, max_bytes: u64) -> Option<Anomaly> {
         let machine = self.machines.iter().find(|it| it.cached_bytes() > max_bytes)?;
         let detail = format!("node {} holds {} bytes of downloads", machine.node_id(), machine.cached_bytes());
-        Some(Anomaly { code: "I39", name: "cache-overflow", detail })
+        Some(Anomaly { name: "cache-overflow", detail })
     }
 
     /// Makes the requests of one machine, or of all, fail for `us` µs or until the drain phase.

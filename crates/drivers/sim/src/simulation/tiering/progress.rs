@@ -1,4 +1,4 @@
-//! Checks that remote storage catches up once the faults have ended (L8).
+//! Checks that remote storage catches up once the faults have ended (`tiering-behind`).
 
 use ottla_collections::OrdSet;
 use ottla_engine::problem::Problem;
@@ -158,5 +158,5 @@ impl Simulation {
 }
 
 const fn behind(detail: String) -> Anomaly {
-    Anomaly { code: "L8", name: "tiering-behind", detail }
+    Anomaly { name: "tiering-behind", detail }
 }

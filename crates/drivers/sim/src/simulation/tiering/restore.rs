@@ -1,5 +1,5 @@
 //! Restores the workload's partitions from the bucket onto an empty disk, and compares them with the committed logs
-//! (A50 and A52).
+//! (`wrong-restore` and `lost-restore-point`).
 
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ impl Simulation {
                 Ok(point) => points.push(point),
                 Err(error) => {
                     let detail = format!("{seen:?} cannot be restored at {} us: {error}", self.now);
-                    return Some(Anomaly { code: "A52", name: "lost-restore-point", detail });
+                    return Some(Anomaly { name: "lost-restore-point", detail });
                 }
             }
         }
@@ -66,7 +66,7 @@ impl Simulation {
 
     fn wrong(&self, point: &RestorePoint, why: &str) -> Anomaly {
         let detail = format!("restore point {} at {} us: {why}", point.summary().entry, self.now);
-        Anomaly { code: "A50", name: "wrong-restore", detail }
+        Anomaly { name: "wrong-restore", detail }
     }
 
     /// Returns `None` if no node is running, so that the cluster id is unknown.

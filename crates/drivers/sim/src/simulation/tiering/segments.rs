@@ -1,4 +1,4 @@
-//! Compares the remote segments with the committed logs (A47, A48, A49 and I7).
+//! Compares the remote segments with the committed logs.
 
 use bytes::Bytes;
 use ottla_protocol::ids::Offset;
@@ -29,17 +29,17 @@ impl Simulation {
         old: Option<&Bytes>,
         new: Option<&Bytes>,
     ) -> Option<Anomaly> {
-        let anomaly = |code, name, why: &str| Some(Anomaly { code, name, detail: format!("{key} {why}") });
+        let anomaly = |name, why: &str| Some(Anomaly { name, detail: format!("{key} {why}") });
         if old.zip(new).is_some_and(|(old, new)| old != new) && !key.ends_with("/heartbeat") {
-            return anomaly("A49", "unsafe-write", "was overwritten with other bytes");
+            return anomaly("unsafe-write", "was overwritten with other bytes");
         }
-        // A50 checks the objects of the backup.
+        // `wrong-restore` checks the objects of the backup.
         if key.starts_with("ottla/") {
             return None;
         }
         let (stem, suffix) = key.rsplit_once('.')?;
         let Some(listed) = self.tiering.segments.get(stem) else {
-            return anomaly("A49", "unsafe-write", "belongs to no segment in __remote_log_metadata");
+            return anomaly("unsafe-write", "belongs to no segment in __remote_log_metadata");
         };
         let log = listed.segment.log;
         let offsets = listed.segment.offsets.clone();
@@ -52,14 +52,14 @@ impl Simulation {
         };
         match new {
             None if listed.was_finished && is_needed() => {
-                anomaly("A49", "unsafe-write", "was deleted, but has the only remote copy of records in the log")
+                anomaly("unsafe-write", "was deleted, but has the only remote copy of records in the log")
             }
             Some(new) if suffix == "log" && *new != self.tiering.committed(log, offsets.clone()) => {
-                anomaly("A48", "wrong-segment", &format!("differs from the committed batches at {offsets:?}"))
+                anomaly("wrong-segment", &format!("differs from the committed batches at {offsets:?}"))
             }
             // A replica that starts after all batches of a transaction never learns of it.
             Some(_) if self.ledger.has_open_batch(log, self.highest_start(log).get()..offsets.end.get()) => {
-                anomaly("A48", "wrong-segment", "ends above the last stable offset")
+                anomaly("wrong-segment", "ends above the last stable offset")
             }
             _ => None,
         }
@@ -73,7 +73,7 @@ impl Simulation {
         })
     }
 
-    /// A47. A replica may not know yet that another one has deleted records, so those are not required.
+    /// Checks `remote-gap`. A replica may not know yet that another one has deleted records, so those are not required.
     pub(in crate::simulation) fn find_remote_gap(&self) -> Option<Anomaly> {
         self.metadata.partitions().find_map(|(log, ..)| {
             let end = self.machines.iter().filter_map(|machine| machine.local_start_of(log)).max()?;
@@ -92,7 +92,7 @@ impl Simulation {
         }
         (from < end).then(|| {
             let detail = format!("{log}: a replica's files start at {end}, but no remote segment has offset {from}");
-            Anomaly { code: "A47", name: "remote-gap", detail }
+            Anomaly { name: "remote-gap", detail }
         })
     }
 
@@ -116,7 +116,7 @@ impl Simulation {
         [all.into(), local].concat().into()
     }
 
-    /// I7 for a log whose first records are remote, such as a follower's that has skipped them.
+    /// Checks the recovered state of a log whose first records are remote, such as a follower's that has skipped them.
     pub(in crate::simulation) fn check_state_after_remote_records(&mut self, at: usize, log: LogId, state: &LogState) {
         let remote = self.tiering.committed(log, Offset::ZERO..state.local_log_start_offset);
         let bytes = [remote, self.machines[at].dump(log.topic_id, log.partition.get())].concat().into();
