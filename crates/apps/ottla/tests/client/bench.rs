@@ -1,7 +1,7 @@
 //! `ottla bench`.
 
 use crate::harness::Signal;
-use crate::testkit::{Cluster, eventually};
+use crate::testkit::{Cluster, eventually, exit};
 
 #[test]
 fn benchmarks_report_record_counts_and_ascending_percentiles() {
@@ -29,7 +29,7 @@ fn temporary_topic_is_deleted_after_a_failure_or_ctrl_c() {
     let before = list();
     let new_topic =
         || list().lines().find(|it| it.starts_with("ottla-bench-") && !before.contains(*it)).map(str::to_owned);
-    cluster.ottla(&["bench", "produce", "--size", "2MiB"]).failure(1);
+    cluster.ottla(&["bench", "produce", "--size", "2MiB"]).failure(exit::FAILURE);
     assert_eq!(new_topic(), None);
 
     let bench = cluster.spawn(&["bench", "produce", "--rate", "10"]);
@@ -38,6 +38,6 @@ fn temporary_topic_is_deleted_after_a_failure_or_ctrl_c() {
     cluster.ottla(&["consume", &topic, "--limit", "1"]).success();
     bench.signal(Signal::INT);
     let outcome = bench.wait();
-    assert!(outcome.code == 130 && outcome.text().contains("RECORDS/S"), "{outcome:?}");
+    assert!(outcome.code == exit::INTERRUPTED && outcome.text().contains("RECORDS/S"), "{outcome:?}");
     assert_eq!(new_topic(), None);
 }

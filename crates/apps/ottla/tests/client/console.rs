@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::harness::{Running, unique};
-use crate::testkit::{CSRF, Cluster, Console, command, item};
+use crate::testkit::{CSRF, Cluster, Console, command, exit, item};
 
 fn start(cluster: &Cluster) -> (Running, Console) {
     let mut running = cluster.spawn(&["console", "--listen", "127.0.0.1:0", "--allowed-host", "ours.example"]);
@@ -82,7 +82,7 @@ fn cluster_is_described() {
     console.until("transactions", |it| item(&it["open"], "topic", &topic)["status"] == "open");
     console.post(&format!("transactions/abort?confirm={topic}"), &json!({ "transactional_id": topic }));
     console.until("transactions", |it| item(&it["open"], "topic", &topic).is_null());
-    assert_ne!(producer.wait().code, 0);
+    assert_ne!(producer.wait().code, exit::SUCCESS);
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn dns_rebinding_and_remote_changes_are_rejected() {
 
 #[test]
 fn unreachable_cluster_is_reported_at_the_start() {
-    Running::spawn(&mut command(&["console", "-b", "127.0.0.1:1"])).wait().failure(5);
+    Running::spawn(&mut command(&["console", "-b", "127.0.0.1:1"])).wait().failure(exit::CANNOT_CONNECT);
 }
 
 #[test]

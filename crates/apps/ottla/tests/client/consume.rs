@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::consumer::write;
 use crate::harness::{Running, Signal, unique};
-use crate::testkit::{Cluster, Process, command};
+use crate::testkit::{Cluster, Process, command, exit};
 
 /// Runs `ottla consume` with the space-separated `flags`, and returns the printed numbers in ascending order.
 fn numbers(cluster: &Cluster, topic: &str, flags: &str) -> Vec<i32> {
@@ -79,7 +79,7 @@ async fn group_commits_exactly_what_was_printed() {
     (4..10).for_each(|number| assert_eq!(running.read_line(), number.to_string()));
     running.signal(Signal::INT);
     let outcome = running.wait();
-    assert_eq!((outcome.code, outcome.text()), (130, String::new()), "{}", outcome.stderr);
+    assert_eq!((outcome.code, outcome.text()), (exit::INTERRUPTED, String::new()), "{}", outcome.stderr);
     assert_eq!(consume("--exit-at-end"), [0; 0]);
 }
 
@@ -96,7 +96,7 @@ async fn closed_pipe_ends_the_command_without_a_commit() {
         drop(reader);
         let outcome =
             Running::spawn_with_stdout(command(&args).args(["-b", cluster.bootstrap()]), writer.into()).wait();
-        assert_eq!((outcome.code, outcome.stderr.as_str()), (0, ""));
+        assert_eq!((outcome.code, outcome.stderr.as_str()), (exit::SUCCESS, ""));
     }
     assert_eq!(numbers(&cluster, &topic, &format!("--group {group} -e")), [0, 1, 2]);
 }
@@ -119,7 +119,7 @@ fn exclusive_bounded_command_gives_up_on_a_partition_without_a_leader() {
     let cluster = Cluster::exclusive();
     cluster.ottla(&["topic", "create", "single", "--partitions", "3", "--replication-factor", "1"]).success();
     cluster.kill(3);
-    let stderr = cluster.ottla(&["consume", "single", "-e", "--timeout", "8s"]).failure(4);
+    let stderr = cluster.ottla(&["consume", "single", "-e", "--timeout", "8s"]).failure(exit::TIMED_OUT);
     assert!(stderr.contains("cannot read partition single-"), "{stderr}");
 }
 
@@ -129,15 +129,15 @@ fn bad_input_is_explained() {
     let topic = cluster.create_topic(1);
     let misspelled = format!("{topic}x");
     for (args, code, message) in [
-        (&[&*misspelled][..], 3, "did you mean"),
-        (&[&topic, "-p", "1"], 3, "no partition 1"),
-        (&["no-such-.*", "--regex", "-e"], 3, "no topic matches"),
-        (&["(", "--regex"], 2, "invalid topic pattern"),
-        (&[&topic, "-f", "%s"], 2, "%v"),
-        (&[&topic, "-g", "g", "--from", "-2h"], 2, "ottla group seek g"),
-        (&[&topic, "--to", "+5"], 2, "--limit"),
-        (&[&topic, "--from", "5", "--to", "2"], 2, "must not be after"),
-        (&[&topic, "--from", "-1h", "--to", "-2h"], 2, "must not be after"),
+        (&[&*misspelled][..], exit::NOT_FOUND, "did you mean"),
+        (&[&topic, "-p", "1"], exit::NOT_FOUND, "no partition 1"),
+        (&["no-such-.*", "--regex", "-e"], exit::NOT_FOUND, "no topic matches"),
+        (&["(", "--regex"], exit::USAGE, "invalid topic pattern"),
+        (&[&topic, "-f", "%s"], exit::USAGE, "%v"),
+        (&[&topic, "-g", "g", "--from", "-2h"], exit::USAGE, "ottla group seek g"),
+        (&[&topic, "--to", "+5"], exit::USAGE, "--limit"),
+        (&[&topic, "--from", "5", "--to", "2"], exit::USAGE, "must not be after"),
+        (&[&topic, "--from", "-1h", "--to", "-2h"], exit::USAGE, "must not be after"),
     ] {
         let stderr = cluster.ottla(&[&["consume"], args].concat()).failure(code);
         assert!(stderr.contains(message), "{stderr}");
@@ -157,8 +157,8 @@ fn shutdown_is_bounded_by_the_timeout_if_the_cluster_is_down() {
         stop(&mut consume);
         consume.wait().code
     };
-    assert_eq!(exit_code(|consume| consume.signal(Signal::INT)), 130);
-    assert_eq!(exit_code(Running::close_stdout), 0);
+    assert_eq!(exit_code(|consume| consume.signal(Signal::INT)), exit::INTERRUPTED);
+    assert_eq!(exit_code(Running::close_stdout), exit::SUCCESS);
 }
 
 #[test]

@@ -12,7 +12,7 @@ use ottla_client::{
 };
 
 use crate::harness::unique;
-use crate::testkit::{Cluster, TEST_TIMEOUT, eventually};
+use crate::testkit::{Cluster, TEST_TIMEOUT, eventually, exit};
 
 fn builder(cluster: &Cluster) -> ConsumerBuilder {
     Consumer::builder(cluster.bootstrap())
@@ -202,11 +202,12 @@ async fn stalled_member_loses_its_partitions_and_rejoins() {
         let member = builder(&cluster).group_id(&group).group_protocol(protocol).auto_commit(false);
         let mut consumer = subscribed(member.max_poll_interval(Duration::from_millis(500)), &topic);
         assert_eq!(read(&mut consumer, 1).await, [0]);
-        // Stop receiving until the member has left. Also accept exit code 3 (not found), because the coordinator may
+        // Stop receiving until the member has left. Also accept `NOT_FOUND`, because the coordinator may
         // delete an empty group that has no offsets.
         eventually(|| {
             let described = cluster.ottla(&["group", "describe", &group, "-o", "json"]);
-            (described.code == 3 || described.json()["items"][0]["members"] == serde_json::json!([])).then_some(())
+            (described.code == exit::NOT_FOUND || described.json()["items"][0]["members"] == serde_json::json!([]))
+                .then_some(())
         });
         assert_eq!(next_change(&mut consumer).await, Rebalance::Lost(partitions.clone()));
         assert_eq!(next_change(&mut consumer).await, Rebalance::Assigned(partitions.clone()));

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::harness::{Outcome, Running, Signal, unique};
-use crate::testkit::{Cluster, command, wait_until};
+use crate::testkit::{Cluster, command, exit, wait_until};
 
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
@@ -23,7 +23,8 @@ fn parse(line: &str) -> Value {
 
 #[test]
 fn verbose_shows_the_log_of_the_client() {
-    let stderr = |flag: &str| run_without_cluster(&format!("topic list -b 127.0.0.1:1{flag}")).failure(5);
+    let stderr =
+        |flag: &str| run_without_cluster(&format!("topic list -b 127.0.0.1:1{flag}")).failure(exit::CANNOT_CONNECT);
     assert!(stderr(" -v").contains("DEBUG ottla_client"));
     assert!(!stderr("").contains("DEBUG"));
 }
@@ -64,9 +65,9 @@ fn configs_and_moves_can_be_watched() {
             assert_eq!(parse(&watching.read_line())["kind"], kind);
         }
         watching.signal(Signal::INT);
-        assert_eq!(watching.wait().code, 130);
+        assert_eq!(watching.wait().code, exit::INTERRUPTED);
     }
-    run(&cluster, "partition status --watch --wait").failure(2);
+    run(&cluster, "partition status --watch --wait").failure(exit::USAGE);
 }
 
 #[test]
@@ -92,7 +93,7 @@ fn missing_confirmation_is_reported_only_if_confirming_would_help() {
     let topic = cluster.create_topic(1);
     let error_code = |line: &str| {
         let outcome = run(&cluster, &format!("{line} -o json"));
-        assert_eq!(outcome.code, 11, "{}", outcome.stderr);
+        assert_eq!(outcome.code, exit::UNSAFE, "{}", outcome.stderr);
         parse(outcome.stderr.lines().last().unwrap())["error"]["code"].take()
     };
     assert_eq!(error_code(&format!("topic delete {topic}")), "NOT_CONFIRMED");

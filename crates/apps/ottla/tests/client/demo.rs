@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ottla_client::Admin;
 
-use crate::testkit::{Cluster, wait_until};
+use crate::testkit::{Cluster, exit, wait_until};
 
 /// Waits until all members of the demo's groups have joined.
 pub(crate) fn wait_for_groups(cluster: &Cluster) {
@@ -23,7 +23,12 @@ async fn demo_runs_three_producers_and_two_groups_on_a_bounded_topic() {
     assert_eq!(topic.partitions.iter().map(|partition| partition.replicas.len()).collect::<Vec<_>>(), [3, 3, 3]);
     assert!(cluster.ottla(&["topic", "describe", "orders", "-o", "json"]).success().contains("600000"));
     assert_eq!(cluster.ottla(&["schema", "list", "-o", "name"]).success(), "orders-value\n");
-    assert!(cluster.ottla(&["produce", "orders", "not Avro"]).failure(1).contains("the broker rejected record 1"));
+    assert!(
+        cluster
+            .ottla(&["produce", "orders", "not Avro"])
+            .failure(exit::FAILURE)
+            .contains("the broker rejected record 1")
+    );
 
     let mut consume = cluster.spawn(&["consume", "orders", "--from", "@earliest"]);
     let mut events = BTreeSet::new();

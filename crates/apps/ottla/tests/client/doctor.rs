@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::failures::{closed_port, other_server, run};
 use crate::harness::Outcome;
-use crate::testkit::{Cluster, free_port, poll_until, proxy};
+use crate::testkit::{Cluster, exit, free_port, poll_until, proxy};
 
 /// Returns the broker id and the failed step of each address.
 fn failed_steps(outcome: &Outcome) -> Value {
@@ -31,14 +31,14 @@ fn each_bootstrap_address_fails_at_its_own_step() {
     let ids = cluster.ottla(&["broker", "list", "-o", "name"]).success();
     let brokers = ids.lines().map(|id| id.parse::<i32>().unwrap()).map(|id| json!([id, null]));
     let expected: Value = steps.into_iter().chain(brokers).collect();
-    assert_eq!((outcome.code, failed_steps(&outcome)), (10, expected));
+    assert_eq!((outcome.code, failed_steps(&outcome)), (exit::CHECK_FAILED, expected));
 }
 
 #[test]
 fn unreachable_advertised_address_is_blamed_on_its_broker() {
     let advertised = closed_port();
     let cluster = Cluster::own_process(1, &["--set", &format!("advertised.listeners=PLAINTEXT://{advertised}")]);
-    let error = cluster.ottla(&["doctor"]).failure(10);
+    let error = cluster.ottla(&["doctor"]).failure(exit::CHECK_FAILED);
     assert!(error.contains(&format!("broker 1 advertises {advertised}, which does not accept connections")), "{error}");
 }
 
@@ -53,7 +53,7 @@ fn advertised_address_of_another_broker_fails_the_identity_step() {
     let doctor = || run(&["doctor", "-b", first, "-o", "json"]);
     let outcome = poll_until(doctor, |it| failed_steps(it).get(3).is_some());
     let expected = json!([[null, null], [1, null], [2, "identity"], [3, "identity"]]);
-    assert_eq!((outcome.code, failed_steps(&outcome)), (10, expected));
+    assert_eq!((outcome.code, failed_steps(&outcome)), (exit::CHECK_FAILED, expected));
     let message = format!("broker 2 advertises 127.0.0.1:{}, which leads to another broker", port + 1);
     assert!(outcome.stderr.contains(&message), "{}", outcome.stderr);
 }

@@ -12,7 +12,7 @@ use std::sync::Mutex;
 
 use crate::demo::wait_for_groups;
 use crate::harness::{Running, Signal, test_name};
-use crate::testkit::{Cluster, HelpPage, TempDir, environment};
+use crate::testkit::{Cluster, HelpPage, TempDir, environment, exit};
 
 /// How many help pages are tested at once, each on its own cluster. This saves time, because a cluster
 /// mostly waits for elections and rebalances.
@@ -141,6 +141,7 @@ fn run(example: &str, dir: &TempDir, cluster: Option<&Cluster>) {
     }
     let outcome = running.wait();
     let announced = example.split_once("# exits with ").and_then(|(_, rest)| rest.split(' ').next()?.parse().ok());
-    let is_expected = outcome.code == if is_endless { 130 } else { 0 } || Some(outcome.code) == announced;
+    let is_expected =
+        outcome.code == if is_endless { exit::INTERRUPTED } else { exit::SUCCESS } || Some(outcome.code) == announced;
     assert!(is_expected, "`{example}` exited with {}:\n{}{}", outcome.code, outcome.text(), outcome.stderr);
 }

@@ -14,7 +14,7 @@ pub(crate) use rustix::process::Signal;
 use rustix::process::kill_process;
 use serde_json::Value;
 
-use crate::testkit::{CONTROL_SOCKET, Cluster, EXTERNAL_CLUSTER, Process, TEST_TIMEOUT, command, wait_until};
+use crate::testkit::{CONTROL_SOCKET, Cluster, EXTERNAL_CLUSTER, Process, TEST_TIMEOUT, command, exit, wait_until};
 
 impl Cluster {
     /// Returns the external cluster, or starts one node.
@@ -80,7 +80,7 @@ impl Cluster {
     /// leave a partition without an in-sync replica.
     pub(crate) fn restart(&self, node_id: i32) {
         self.start_node(node_id);
-        wait_until(|| self.ottla(&["cluster", "health"]).code == 0);
+        wait_until(|| self.ottla(&["cluster", "health"]).code == exit::SUCCESS);
     }
 
     /// Runs a command with empty input.
@@ -242,7 +242,7 @@ impl Outcome {
     /// Asserts that the command succeeded, and returns its output.
     #[track_caller]
     pub(crate) fn success(&self) -> String {
-        assert_eq!(self.code, 0, "{}{}", self.text(), self.stderr);
+        assert_eq!(self.code, exit::SUCCESS, "{}{}", self.text(), self.stderr);
         self.text()
     }
 

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::harness::{Signal, unique};
-use crate::testkit::{Cluster, TempDir};
+use crate::testkit::{Cluster, TempDir, exit};
 
 fn consume_json(cluster: &Cluster, topic: &str, isolation: &str) -> String {
     let isolation = format!("isolation.level={isolation}");
@@ -64,7 +64,12 @@ fn json_copies_binary_records_between_topics() {
     let headers = json!([{"key": "h", "value": "1"}, {"key": "h", "value": ""}]);
     assert_eq!(copied[0].as_array().unwrap()[..4], [json!(2), json!(null), json!({"base64": "/wA="}), headers]);
 
-    assert!(cluster.ottla_with_input(&["produce", &narrow, "--json"], &dump).failure(3).contains("--repartition"));
+    assert!(
+        cluster
+            .ottla_with_input(&["produce", &narrow, "--json"], &dump)
+            .failure(exit::NOT_FOUND)
+            .contains("--repartition")
+    );
     cluster.ottla_with_input(&["produce", &narrow, "--json", "--repartition"], &dump).success();
 }
 
@@ -73,9 +78,9 @@ fn unknown_topic_is_created_only_on_request() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(1);
     let typo = topic.replace("topic", "tpoic");
-    let error = cluster.ottla(&["produce", &typo, "a"]).failure(3);
+    let error = cluster.ottla(&["produce", &typo, "a"]).failure(exit::NOT_FOUND);
     assert!(error.contains(&format!("did you mean \"{topic}\"?")), "{error}");
-    cluster.ottla(&["topic", "describe", &typo]).failure(3);
+    cluster.ottla(&["topic", "describe", &typo]).failure(exit::NOT_FOUND);
     cluster.ottla(&["produce", &typo, "a", "--create"]).success();
     assert_eq!(records(&cluster, &typo, &["value"]), json!([["a"]]));
 }
@@ -85,14 +90,14 @@ fn oversized_record_names_its_line_and_the_limit() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(1);
     let large = "x".repeat(2 << 20);
-    let error = cluster.ottla_with_input(&["produce", &topic], &large).failure(1);
+    let error = cluster.ottla_with_input(&["produce", &topic], &large).failure(exit::FAILURE);
     assert!(error.contains("line 1 of standard input (2.0 MiB)") && error.contains("max.request.size"), "{error}");
 
     let raised = ["produce", &topic, "-X", "max.request.size=4000000"];
-    let error = cluster.ottla_with_input(&raised, &large).failure(1);
+    let error = cluster.ottla_with_input(&raised, &large).failure(exit::FAILURE);
     assert!(error.contains("MESSAGE_TOO_LARGE") && error.contains("max.message.bytes"), "{error}");
 
-    let error = cluster.ottla_with_input(&["produce", &topic], format!("a\n{large}\nb\n")).failure(9);
+    let error = cluster.ottla_with_input(&["produce", &topic], format!("a\n{large}\nb\n")).failure(exit::PARTIAL);
     assert!(error.contains("Produced 1 record") && error.contains("line 2"), "{error}");
     assert_eq!(records(&cluster, &topic, &["value"]), json!([["a"]]));
 }
@@ -102,12 +107,13 @@ fn invalid_input_stops_the_command_and_aborts_its_transaction() {
     let cluster = Cluster::start();
     let topic = cluster.create_topic(1);
     let id = unique("txn");
-    cluster.ottla(&["produce", &topic, "--file", "missing.txt"]).failure(3);
-    cluster.ottla(&["produce", &topic, "--json", "{"]).failure(2);
+    cluster.ottla(&["produce", &topic, "--file", "missing.txt"]).failure(exit::NOT_FOUND);
+    cluster.ottla(&["produce", &topic, "--json", "{"]).failure(exit::USAGE);
     let produce = ["produce", &topic, "-K", ":", "--transactional-id", &id];
-    let error = cluster.ottla_with_input(&produce, "k:aborted\nno separator\n").failure(2);
+    let error = cluster.ottla_with_input(&produce, "k:aborted\nno separator\n").failure(exit::USAGE);
     assert!(error.contains("line 2 of standard input"), "{error}");
-    let error = cluster.ottla_with_input(&produce, format!("k:aborted\nk:{}", "x".repeat(2 << 20))).failure(1);
+    let error =
+        cluster.ottla_with_input(&produce, format!("k:aborted\nk:{}", "x".repeat(2 << 20))).failure(exit::FAILURE);
     assert!(error.contains("line 2 of standard input"), "{error}");
     cluster.ottla_with_input(&produce, "k:committed\n").success();
     let mut consume =
@@ -118,7 +124,7 @@ fn invalid_input_stops_the_command_and_aborts_its_transaction() {
 #[test]
 fn signal_ends_the_input_and_reports_what_was_delivered() {
     let cluster = Cluster::start();
-    for (signal, code) in [(Signal::INT, 130), (Signal::TERM, 143)] {
+    for (signal, code) in [(Signal::INT, exit::INTERRUPTED), (Signal::TERM, exit::TERMINATED)] {
         let topic = cluster.create_topic(1);
         let mut produce = cluster.spawn(&["produce", &topic]);
         produce.write("a\nb\nunfinished");
@@ -141,7 +147,7 @@ fn lost_cluster_fails_the_command_while_its_input_is_open() {
     cluster.ottla(&["consume", &topic, "--from", "@earliest", "--limit", "1"]).success();
     drop(cluster);
     produce.write("b\n");
-    let error = produce.wait_with_open_input().failure(9);
+    let error = produce.wait_with_open_input().failure(exit::PARTIAL);
     assert!(error.contains("line 2 of standard input (1 B) was not acknowledged"), "{error}");
 }
 
@@ -164,7 +170,9 @@ fn rejected_batch_names_the_likely_cause() {
         let topic = unique("topic");
         cluster.ottla(&["topic", "create", &topic, "-p", "1", "-c", config]).success();
         // The records share one batch, which is sent at the end of the input.
-        cluster.ottla_with_input(&["produce", &topic, "-X", "linger.ms=10000"], "1\n".repeat(500)).failure(1)
+        cluster
+            .ottla_with_input(&["produce", &topic, "-X", "linger.ms=10000"], "1\n".repeat(500))
+            .failure(exit::FAILURE)
     };
     let too_large = error("max.message.bytes=2000");
     assert!(too_large.contains("its batch was too large") && too_large.contains("-X batch.size="), "{too_large}");
@@ -182,6 +190,6 @@ fn fenced_command_does_not_warn_that_its_transaction_stays_open() {
     cluster.ottla(&["consume", &topic, "--limit", "1"]).success();
     cluster.ottla(&["txn", "abort", &id, "--yes"]).success();
     produce.write("b\n");
-    let error = produce.wait().failure(8);
+    let error = produce.wait().failure(exit::CONFLICT);
     assert!(!error.contains("cannot abort"), "{error}");
 }

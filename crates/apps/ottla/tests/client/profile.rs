@@ -1,7 +1,7 @@
 //! Profiles, and the order in which a command looks for its cluster.
 
 use crate::harness::{Outcome, Running};
-use crate::testkit::{TempDir, command};
+use crate::testkit::{TempDir, command, exit};
 
 fn run(home: &TempDir, variables: &[(&str, &str)], line: &str) -> Outcome {
     let mut command = command(&line.split(' ').collect::<Vec<_>>());
@@ -12,14 +12,14 @@ fn run(home: &TempDir, variables: &[(&str, &str)], line: &str) -> Outcome {
 fn profiles_are_saved_changed_and_deleted() {
     let home = TempDir::new("profiles");
     let ottla = |line| run(&home, &[], line);
-    ottla("profile set staging -X client.id=ann").failure(2);
-    ottla("profile set ../staging -b a").failure(2);
+    ottla("profile set staging -X client.id=ann").failure(exit::USAGE);
+    ottla("profile set ../staging -b a").failure(exit::USAGE);
     ottla("profile set staging -b a -X client.id=ann -X acks=1").success();
     ottla("profile set staging -X linger.ms=7 --unset acks").success();
     let properties = "PROPERTY\tVALUE\nbootstrap.servers\ta:9092\nclient.id\tann\nlinger.ms\t7\n";
     assert_eq!(ottla("profile describe staging -o tsv").success(), properties);
 
-    assert!(ottla("profile use stagign").failure(3).contains("did you mean \"staging\"?"));
+    assert!(ottla("profile use stagign").failure(exit::NOT_FOUND).contains("did you mean \"staging\"?"));
     ottla("profile use staging").success();
     assert_eq!(ottla("profile list -o json").json()["items"][0]["is_current"], true);
     ottla("profile delete staging").success();
@@ -38,7 +38,7 @@ fn flags_override_the_environment_which_overrides_the_current_profile() {
         [" --profile named", " --config client.properties", " -X bootstrap.servers=127.0.0.1:5", " -b 127.0.0.1:6"];
     for port in 1..=6_usize {
         let line = format!("topic list{}", flags[..port.saturating_sub(2)].concat());
-        let error = run(&home, &variables[..usize::from(port > 1)], &line).failure(5);
+        let error = run(&home, &variables[..usize::from(port > 1)], &line).failure(exit::CANNOT_CONNECT);
         assert!(error.contains(&format!("reachable at 127.0.0.1:{port}\n")), "{error}");
     }
 }

@@ -4,7 +4,7 @@
 use serde_json::{Value, json};
 
 use crate::harness::Outcome;
-use crate::testkit::{Cluster, TempDir, wait_until};
+use crate::testkit::{Cluster, TempDir, exit, wait_until};
 
 const AVRO: &str = r#"{"type":"record","name":"Order","fields":[{"name":"total","type":"int"}]}"#;
 const PROTOBUF: &str = "syntax = \"proto3\"; message Other { string a = 1; } message Order { int32 total = 1; }";
@@ -26,7 +26,7 @@ impl Fixture {
         }
         it.run("topic create t -p 1").success();
         // Wait for the topic, because the broker may respond before it has applied the change.
-        wait_until(|| it.run("config get --topic t").code == 0);
+        wait_until(|| it.run("config get --topic t").code == exit::SUCCESS);
         it
     }
 
@@ -65,12 +65,12 @@ fn versions_are_registered_listed_printed_and_deleted() {
     let text = it.run("schema get a/b:1").success();
     assert!(text.lines().count() > 1 && parse(&text) == parse(AVRO), "{text}");
 
-    it.run("schema delete a/b:1").failure(11);
+    it.run("schema delete a/b:1").failure(exit::UNSAFE);
     it.run("schema delete a/b:1 --yes").success();
-    it.run("schema get a/b:1").failure(3);
+    it.run("schema get a/b:1").failure(exit::NOT_FOUND);
     assert_eq!(it.item("schema get --id 1")["schema"], AVRO);
     assert_eq!(it.item("schema delete a/b --permanent --yes")["versions"], json!([1, 2]));
-    it.run("schema get --id 1").failure(3);
+    it.run("schema get --id 1").failure(exit::NOT_FOUND);
 }
 
 #[test]
@@ -79,10 +79,10 @@ fn check_and_register_explain_an_incompatibility() {
     assert!(it.run("schema check ./order.avsc -s s").stderr.contains("has no versions"));
     it.run("schema register ./order.avsc -s s").success();
     it.run("schema check ./wider.avsc -s s").success();
-    it.pipe("schema check - --format avro -s s", "{").failure(2);
+    it.pipe("schema check - --format avro -s s", "{").failure(exit::USAGE);
     for verb in ["check", "register"] {
         let outcome = it.run(&format!("schema {verb} ./text.avsc -s s"));
-        outcome.failure(10);
+        outcome.failure(exit::CHECK_FAILED);
         for part in ["Order.total", "TYPE_MISMATCH", "BACKWARD", "int", "string", "Fix"] {
             assert!(outcome.text().contains(part), "{part} is not in {}", outcome.text());
         }
@@ -112,7 +112,7 @@ fn settings_are_inherited_changed_and_reset() {
     assert_eq!(config("--compatibility FULL"), inherited);
     let own = config("s --compatibility none --mode readonly");
     assert!(own.ends_with("compatibility\tNONE\tsubject\nmode\tREADONLY\tsubject\n"), "{own}");
-    it.run("schema register ./order.avsc -s s").failure(8);
+    it.run("schema register ./order.avsc -s s").failure(exit::CONFLICT);
     assert_eq!(config("s --reset"), inherited);
     assert!(config("--reset").contains("BACKWARD"));
 }
@@ -123,8 +123,10 @@ fn registry_urls_fail_over_and_may_have_a_path() {
     let url = it.cluster.registry().unwrap();
     it.run(&format!("schema register ./order.avsc -s s --registry {UNREACHABLE},{url}/contexts/.c")).success();
     assert_eq!(it.run("schema list -o name").success(), ":.c:s\n");
-    assert!(it.run(&format!("schema list --registry {UNREACHABLE}")).failure(5).contains(UNREACHABLE));
-    assert!(it.run("schema list --registry ftp://a").failure(2).contains("expected a URL"));
+    assert!(
+        it.run(&format!("schema list --registry {UNREACHABLE}")).failure(exit::CANNOT_CONNECT).contains(UNREACHABLE)
+    );
+    assert!(it.run("schema list --registry ftp://a").failure(exit::USAGE).contains("expected a URL"));
 }
 
 #[test]
@@ -138,7 +140,7 @@ fn all_formats_are_encoded_and_decoded() {
         ("json", "./order.json", "00000000037b22746f74616c223a31327d"),
     ] {
         let produce = format!("produce {topic} --create --schema {schema}");
-        let error = it.pipe(&produce, format!("{ORDER}\n{{\"total\":\"many\"}}\n")).failure(9);
+        let error = it.pipe(&produce, format!("{ORDER}\n{{\"total\":\"many\"}}\n")).failure(exit::PARTIAL);
         assert!(error.contains("line 2") && error.contains("total"), "{error}");
         let output = it.run(&format!("consume {topic} -e --decode always -f %v{{hex}}=%v")).success();
         assert_eq!(output, format!("{stored}={ORDER}"));
@@ -174,7 +176,7 @@ fn undecodable_data_causes_a_warning_or_an_error_and_only_printed_records_are_co
         assert_eq!(outcome.success(), format!("{first}\n{unknown_ids}"));
         assert_eq!(outcome.stderr.matches("warning:").count(), 1, "{}", outcome.stderr);
     }
-    assert!(it.run("consume t -e -g g --decode always").failure(3).contains("offset 1 of partition t"));
+    assert!(it.run("consume t -e -g g --decode always").failure(exit::NOT_FOUND).contains("offset 1 of partition t"));
     assert_eq!(it.run("consume t -e -g g --decode never").success(), unknown_ids);
 }
 
@@ -190,7 +192,7 @@ fn formats_and_filters_agree_with_what_is_printed() {
     let raw = it.run("consume t -e -f %k --filter key=7");
     assert_eq!((&*raw.success(), raw.stderr.contains("warning")), ("\0\0\0\0\0\0\0\u{7}", false));
     assert!(it.run("consume t -e --filter value.total>1").stderr.contains("no record has value.total"));
-    assert!(it.run("consume t -e --filter total>1").failure(2).contains("value.FIELD"));
+    assert!(it.run("consume t -e --filter total>1").failure(exit::USAGE).contains("value.FIELD"));
 
     it.run("schema register ./order.avsc -s order").success();
     it.run("produce bare --create --value-format hex 18").success();
@@ -217,7 +219,8 @@ fn broker_names_the_record_and_the_field_of_a_poison_pill() {
     it.run("topic create strict -p 1 -c ottla.value.payload.validation=true").success();
     it.run(&format!("produce strict --schema ./order.avsc {ORDER}")).success();
     // The second record has a valid schema id but no payload. Lingering puts both records into one batch.
-    let error = it.pipe("produce strict -X linger.ms=10000", "\0\0\0\0\u{1}\u{18}\n\0\0\0\0\u{1}\n").failure(1);
+    let error =
+        it.pipe("produce strict -X linger.ms=10000", "\0\0\0\0\u{1}\u{18}\n\0\0\0\0\u{1}\n").failure(exit::FAILURE);
     assert!(error.contains("the broker rejected line 2") && error.contains("total"), "{error}");
     assert_eq!(it.run("consume strict -e").success(), format!("{ORDER}\n"));
 }

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::harness::Outcome;
-use crate::testkit::{Cluster, poll_until, wait_until};
+use crate::testkit::{Cluster, exit, poll_until, wait_until};
 
 const SETTINGS: [&str; 7] = [
     "listeners=SASL_PLAINTEXT://127.0.0.1:9092",
@@ -47,21 +47,23 @@ fn until(code: i32, command: impl Fn() -> Outcome) -> Outcome {
 fn only_the_current_password_of_an_existing_user_is_accepted() {
     let it = Secured::start();
     let alice = |password: &str, line| it.run("SCRAM-SHA-512", "alice", password, line);
-    it.admin("user create alice").failure(2);
+    it.admin("user create alice").failure(exit::USAGE);
     it.admin("user create alice --password-stdin").success();
-    until(0, || alice("alice-secret", "topic list"));
-    it.admin("user create alice --generate").failure(8);
+    until(exit::SUCCESS, || alice("alice-secret", "topic list"));
+    it.admin("user create alice --generate").failure(exit::CONFLICT);
 
     let changed = it.admin("user password alice --generate -o json").json();
     let generated = changed["items"][0]["password"].as_str().unwrap();
-    until(0, || alice(generated, "topic list"));
-    let error = alice("alice-secret", "topic list").failure(6);
+    until(exit::SUCCESS, || alice(generated, "topic list"));
+    let error = alice("alice-secret", "topic list").failure(exit::AUTHENTICATION);
     assert!(!error.contains("no broker is reachable") && !error.contains("alice-secret"), "{error}");
-    assert!(alice("alice-secret", "doctor").failure(10).contains("does not accept this client's login"));
+    assert!(
+        alice("alice-secret", "doctor").failure(exit::CHECK_FAILED).contains("does not accept this client's login")
+    );
 
-    it.admin("user delete alice").failure(11);
+    it.admin("user delete alice").failure(exit::UNSAFE);
     it.admin("user delete alice --yes").success();
-    until(6, || alice(generated, "topic list"));
+    until(exit::AUTHENTICATION, || alice(generated, "topic list"));
 }
 
 #[test]
@@ -71,19 +73,19 @@ fn acl_check_agrees_with_the_broker_and_suggests_commands_that_grant_access() {
     let check = || it.admin("acl check --principal bob --topic orders --operation write");
     it.admin("topic create orders").success();
     it.admin("acl add --principal bob --topic ord --prefix --operation write --deny").success();
-    assert!(produce().failure(7).contains("ottla acl check"));
+    assert!(produce().failure(exit::NOT_AUTHORIZED).contains("ottla acl check"));
 
     let advice = poll_until(|| check().text(), |text| text.contains("ottla acl remove")).replace('\'', "");
     let fixes: Vec<_> = advice.lines().filter_map(|line| line.trim().strip_prefix("ottla ")).collect();
     let [remove, add] = fixes[..] else { panic!("{advice}") };
     it.admin(&format!("{remove} --yes")).success();
     it.admin(add).success();
-    until(0, check);
+    until(exit::SUCCESS, check);
     produce().success();
 
     it.admin("acl remove --principal bob --topic orders --yes").success();
-    until(10, check);
-    produce().failure(7);
+    until(exit::CHECK_FAILED, check);
+    produce().failure(exit::NOT_AUTHORIZED);
     it.admin("acl check --principal admin --cluster --operation all").success();
 }
 
@@ -97,9 +99,9 @@ fn quotas_are_set_listed_and_deleted() {
     it.admin("quota set --ip 192.0.2.7 --connections 5").success();
     it.admin("quota set --user bob --produce 1MiB --mutations 10").success();
     await_quotas(json!([quota("controller_mutation_rate", 10.0), quota("producer_byte_rate", 1_048_576.0)]));
-    it.admin("quota delete --user bob produce").failure(11);
+    it.admin("quota delete --user bob produce").failure(exit::UNSAFE);
     it.admin("quota delete --user bob produce --yes").success();
     await_quotas(json!([quota("controller_mutation_rate", 10.0)]));
-    it.admin("quota delete --user bob fetch").failure(3);
-    it.admin("quota set --user bob --connections 5").failure(2);
+    it.admin("quota delete --user bob fetch").failure(exit::NOT_FOUND);
+    it.admin("quota set --user bob --connections 5").failure(exit::USAGE);
 }

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use crate::consumer::{in_time, write};
 use crate::harness::{Running, Signal, unique};
-use crate::testkit::{Cluster, command};
+use crate::testkit::{Cluster, command, exit};
 
 /// Returns the name of a new group that starts at the beginning of its topics.
 fn group(cluster: &Cluster) -> String {
@@ -101,13 +101,13 @@ async fn command_accepts_exactly_what_was_printed() {
 
     let (reader, writer) = std::io::pipe().unwrap();
     drop(reader);
-    assert_eq!(Running::spawn_with_stdout(&mut command(&args), writer.into()).wait().code, 0);
+    assert_eq!(Running::spawn_with_stdout(&mut command(&args), writer.into()).wait().code, exit::SUCCESS);
 
     let mut running = cluster.spawn(&args);
     assert_eq!([(); 2].map(|()| parse(&running.read_line()).0), [2, 3]);
     running.signal(Signal::INT);
     let outcome = running.wait();
-    assert_eq!((outcome.code, outcome.text()), (130, String::new()), "{}", outcome.stderr);
+    assert_eq!((outcome.code, outcome.text()), (exit::INTERRUPTED, String::new()), "{}", outcome.stderr);
     write(&cluster, &topic, 1, 4..5).await;
     assert_eq!(take_one(), (4, 1));
 }
@@ -120,11 +120,11 @@ fn command_explains_what_does_not_fit_a_share_group() {
     cluster.ottla(&["produce", &topic, "a"]).success();
     cluster.ottla(&["consume", &topic, "--group", &group, "--exit-at-end"]).success();
     for (flags, code, message) in [
-        (&["--from", "@earliest"][..], 2, "share.auto.offset.reset=earliest"),
-        (&["--filter", "a"], 2, "taken from the queue"),
-        (&["--exit-at-end"], 2, "--limit"),
-        (&["--group", "g"], 2, "cannot be used with"),
-        (&[], 8, "another type"),
+        (&["--from", "@earliest"][..], exit::USAGE, "share.auto.offset.reset=earliest"),
+        (&["--filter", "a"], exit::USAGE, "taken from the queue"),
+        (&["--exit-at-end"], exit::USAGE, "--limit"),
+        (&["--group", "g"], exit::USAGE, "cannot be used with"),
+        (&[], exit::CONFLICT, "another type"),
     ] {
         let stderr = cluster.ottla(&[&["consume", &topic, "--share-group", &group], flags].concat()).failure(code);
         assert!(stderr.contains(message), "{stderr}");

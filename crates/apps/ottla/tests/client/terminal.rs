@@ -9,7 +9,7 @@ use std::thread;
 use std::time::Instant;
 
 use crate::harness::Signal;
-use crate::testkit::{Cluster, Process, TEST_TIMEOUT, TempDir, command, open_terminal, wait_until};
+use crate::testkit::{Cluster, Process, TEST_TIMEOUT, TempDir, command, exit, open_terminal, wait_until};
 
 /// A command whose input and output are a pseudo-terminal.
 struct Terminal {
@@ -73,9 +73,9 @@ fn terminal_shows_colours_progress_and_prompts() {
     let file = dir.join("records");
 
     let doctor = ["doctor", "--no-progress"];
-    let coloured = Terminal::spawn(&cluster, &doctor, &[]).finish(0);
+    let coloured = Terminal::spawn(&cluster, &doctor, &[]).finish(exit::SUCCESS);
     assert!(coloured.contains("\x1b[32mok"), "{coloured:?}");
-    let plain = Terminal::spawn(&cluster, &doctor, &[("NO_COLOR", "1")]).finish(0);
+    let plain = Terminal::spawn(&cluster, &doctor, &[("NO_COLOR", "1")]).finish(exit::SUCCESS);
     assert!(plain.contains("ok") && !plain.contains('\x1b'), "{plain:?}");
 
     // At this rate, the command outlasts the test.
@@ -86,13 +86,13 @@ fn terminal_shows_colours_progress_and_prompts() {
     drop(produce);
 
     // The second run prompts only if the topic still exists, which proves that "n" did not delete it.
-    for (reply, code) in [("n", 11), ("y", 0)] {
+    for (reply, code) in [("n", exit::UNSAFE), ("y", exit::SUCCESS)] {
         let mut delete = Terminal::spawn(&cluster, &["topic", "delete", &topic], &[]);
         delete.wait_for("[y/N] ");
         writeln!(delete.keyboard, "{reply}").unwrap();
         delete.finish(code);
     }
-    wait_until(|| cluster.ottla(&["topic", "describe", &topic]).code == 3);
+    wait_until(|| cluster.ottla(&["topic", "describe", &topic]).code == exit::NOT_FOUND);
 }
 
 #[test]

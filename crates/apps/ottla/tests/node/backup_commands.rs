@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::testkit::{Node, TempDir, command, run_json, wait_until};
+use crate::testkit::{Node, TempDir, command, exit, run_json, wait_until};
 
 /// Runs a command, and checks its exit code and that its output contains `text`.
 #[track_caller]
@@ -25,33 +25,33 @@ fn requests_return_once_they_are_served_and_otherwise_name_the_obstacle() {
     let client = |line: &str, code, text| expect(&format!("{line} -b {}", node.kafka), code, text);
     let plan = format!("restore {} --dry-run", store.0.display());
     for line in ["backup", "backup status", "backup now", "backup purge --yes"] {
-        client(line, 10, "backups are off");
+        client(line, exit::CHECK_FAILED, "backups are off");
     }
-    client("config set --cluster ottla.backup.interval.ms=1h", 0, "");
+    client("config set --cluster ottla.backup.interval.ms=1h", exit::SUCCESS, "");
     for topic in ["first", "second"] {
-        client(&format!("produce {topic} x --create"), 0, "");
-        client("backup now", 0, "Complete up to");
-        expect(&plan, 0, topic);
+        client(&format!("produce {topic} x --create"), exit::SUCCESS, "");
+        client("backup now", exit::SUCCESS, "Complete up to");
+        expect(&plan, exit::SUCCESS, topic);
     }
     let (code, status) = run_json(&["backup", "-b", &node.kafka.to_string()]);
-    assert_eq!(code, 0);
+    assert_eq!(code, exit::SUCCESS);
     let earlier = format!("{plan} --at @{}", status[0]["latest_at_ms"]);
-    client("topic delete first --yes", 0, "");
-    client("backup purge", 11, "--yes");
-    client("backup purge --dry-run", 0, "nothing was changed");
-    client("backup now", 0, "");
-    expect(&earlier, 0, "first");
-    client("backup purge --yes", 0, "");
-    expect(&earlier, 1, "earliest time");
+    client("topic delete first --yes", exit::SUCCESS, "");
+    client("backup purge", exit::UNSAFE, "--yes");
+    client("backup purge --dry-run", exit::SUCCESS, "nothing was changed");
+    client("backup now", exit::SUCCESS, "");
+    expect(&earlier, exit::SUCCESS, "first");
+    client("backup purge --yes", exit::SUCCESS, "");
+    expect(&earlier, exit::FAILURE, "earliest time");
 
     let other_store = TempDir::new("store");
     let _second = start(&other_store, &["--data", &data.join("2"), "--join", &node.join_address()]);
-    client("config set --cluster ottla.backup.interval.ms=500", 0, "");
+    client("config set --cluster ottla.backup.interval.ms=500", exit::SUCCESS, "");
     wait_until(|| {
         let (code, status) = run_json(&["backup", "-b", &node.kafka.to_string()]);
-        code == 10 && status[0]["obstacles"].to_string().contains("broker 2 does not write")
+        code == exit::CHECK_FAILED && status[0]["obstacles"].to_string().contains("broker 2 does not write")
     });
-    client("backup now --max-wait 100ms", 4, "broker");
+    client("backup now --max-wait 100ms", exit::TIMED_OUT, "broker");
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn only_the_first_static_voter_is_restored_and_only_once() {
         &store,
         &["--data", &data.join("source"), "--set=ottla.cluster.id=old", "--set=ottla.backup.interval.ms=500"],
     );
-    wait_until(|| run_json(&["backup", "now", "-b", &source.kafka.to_string()]).0 == 0);
+    wait_until(|| run_json(&["backup", "now", "-b", &source.kafka.to_string()]).0 == exit::SUCCESS);
     source.kill();
     let settings = "controller.quorum.voters=0@a:9093,1@b:9093,2@c:9093\n\
                     listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
@@ -72,13 +72,13 @@ fn only_the_first_static_voter_is_restored_and_only_once() {
         let node = format!("--config {} --set node.id={id} --data {}", data.join("settings"), data.join(dir));
         expect(&format!("restore {} {node} --cluster-id old --source-is-gone {flags}", store.0.display()), code, text);
     };
-    restore(1, "1", "", 1, "restore only node 0");
-    restore(1, "1", "--init", 0, "Nothing to restore");
-    restore(1, "source", "--init", 1, "in use");
-    restore(0, "0", "--init --set ottla.cluster.id=old", 1, "id of its own");
-    restore(0, "0", "", 1, "--set ottla.cluster.id=");
-    restore(0, "0", "--init", 0, "Restored as the cluster new");
-    restore(0, "0", "", 1, "already restored");
+    restore(1, "1", "", exit::FAILURE, "restore only node 0");
+    restore(1, "1", "--init", exit::SUCCESS, "Nothing to restore");
+    restore(1, "source", "--init", exit::FAILURE, "in use");
+    restore(0, "0", "--init --set ottla.cluster.id=old", exit::FAILURE, "id of its own");
+    restore(0, "0", "", exit::FAILURE, "--set ottla.cluster.id=");
+    restore(0, "0", "--init", exit::SUCCESS, "Restored as the cluster new");
+    restore(0, "0", "", exit::FAILURE, "already restored");
     fs::remove_dir_all(store.join("ottla")).unwrap();
-    restore(0, "0", "--init", 0, "Nothing to restore");
+    restore(0, "0", "--init", exit::SUCCESS, "Nothing to restore");
 }

@@ -7,7 +7,7 @@ use ottla_protocol::messages::{
 };
 
 use super::explorer::Socket;
-use crate::testkit::{Client, Cluster, Node, Process, TempDir, batch, call, socket_address, wait_until};
+use crate::testkit::{Client, Cluster, Node, Process, TempDir, batch, call, exit, socket_address, wait_until};
 
 /// Short broker sessions, so that failed brokers are fenced quickly.
 pub(crate) const SHORT_SESSION: [&str; 4] =
@@ -64,7 +64,7 @@ fn broker_accepts_writes_and_shuts_down_after_the_controller_stops() {
     let second = join(&first, &dir, "2");
     let mut client = Client::connect(second.kafka);
     create_topic(&mut client, "orders", &[1, 2]);
-    assert_eq!(first.stop().code(), Some(0));
+    assert_eq!(first.stop().code(), Some(exit::SUCCESS));
     assert_eq!(
         client.produce("orders", batch(&["a"])).unwrap(),
         Ok(0),
@@ -73,7 +73,7 @@ fn broker_accepts_writes_and_shuts_down_after_the_controller_stops() {
 
     second.signal(rustix::process::Signal::TERM);
     assert!(second.lines.find("handover.failed").is_some(), "shutdown must not wait for a stopped controller");
-    assert_eq!(second.wait().code(), Some(0));
+    assert_eq!(second.wait().code(), Some(exit::SUCCESS));
 
     let alone = Node::start_on(&dir.join("1"), &[]);
     let warning = alone.lines.find("ctrl.unreachable").unwrap().to_string();
@@ -93,7 +93,7 @@ fn broker_with_empty_disk_replicates_all_records_again() {
 
     let second = join(&first, &dir, "2");
     wait_for_isr(&mut client, "orders", 2);
-    assert_eq!(first.stop().code(), Some(0));
+    assert_eq!(first.stop().code(), Some(exit::SUCCESS));
     let values = Client::connect(second.kafka).fetch_all("orders").unwrap();
     assert_eq!(values.iter().map(|(_, value)| &value[..]).collect::<Vec<_>>(), [b"a", b"b"]);
 }
@@ -126,8 +126,8 @@ fn unregistered_broker_logs_the_reason_and_exits() {
     let request = RequestBody::from(UnregisterBrokerRequest { broker_id: 2, ..Default::default() });
     Client::connect(first.kafka).request(0, &request).unwrap();
     assert!(second.lines.find("unregistered it").is_some());
-    assert_eq!(second.wait().code(), Some(1));
-    assert_eq!(join(&first, &dir, "2").stop().code(), Some(0));
+    assert_eq!(second.wait().code(), Some(exit::FAILURE));
+    assert_eq!(join(&first, &dir, "2").stop().code(), Some(exit::SUCCESS));
 }
 
 /// Without authentication, any client that reaches the controller port can claim to be a voter in any epoch.
@@ -161,8 +161,8 @@ fn vote_from_unknown_node_does_not_disrupt_the_controller() {
 fn joined_broker_requires_join_flag_on_restart() {
     let dir = TempDir::new("without-join");
     let first = start_first_node(&dir);
-    assert_eq!(join(&first, &dir, "2").stop().code(), Some(0));
-    Process::start(&["--data", &dir.join("2")]).assert_fails(1, "add --join");
+    assert_eq!(join(&first, &dir, "2").stop().code(), Some(exit::SUCCESS));
+    Process::start(&["--data", &dir.join("2")]).assert_fails(exit::FAILURE, "add --join");
 }
 
 /// Waits until the metadata quorum has at least `count` voters.
@@ -210,6 +210,6 @@ fn in_process_cluster_kills_and_starts_nodes_on_stdin_commands() {
         while !clients.iter_mut().any(|client| client.produce("orders", batch(&["a"])).unwrap().is_ok()) {}
         cluster.start_node(2);
         wait_for_isr(&mut clients[0], "orders", 3);
-        assert_eq!(cluster.process().stop().code(), Some(0));
+        assert_eq!(cluster.process().stop().code(), Some(exit::SUCCESS));
     }
 }

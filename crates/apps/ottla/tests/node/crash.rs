@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::mpsc::{Sender, channel};
 use std::time::Duration;
 
-use crate::testkit::{Client, Node, TempDir, batch};
+use crate::testkit::{Client, Node, TempDir, batch, exit};
 
 const KILLS: usize = 50;
 const TOPIC: &str = "numbered";
@@ -89,7 +89,7 @@ fn acknowledged_records_survive_fifty_kills() {
         let log = read(node.kafka);
         producer.check(&log);
     }
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 }
 
 fn read(address: SocketAddr) -> Vec<(i64, u64)> {

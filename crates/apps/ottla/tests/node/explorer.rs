@@ -7,7 +7,7 @@ use std::net::{SocketAddr, TcpStream};
 use serde_json::{Value, json};
 use tungstenite::{ClientRequestBuilder, Error, HandshakeError, Message, WebSocket};
 
-use crate::testkit::{Client, Node, TempDir, batch, http};
+use crate::testkit::{Client, Node, TempDir, batch, exit, http};
 
 /// The browser's end of a simulation WebSocket.
 pub(crate) struct Socket(WebSocket<TcpStream>);
@@ -165,7 +165,7 @@ fn seventeenth_simulation_evicts_the_least_recently_used() {
     sockets.push(Socket::open(node.http));
     assert_eq!(sockets.remove(1).close_code(), 4000);
     sockets.iter_mut().for_each(Socket::assert_responds);
-    assert_eq!(node.stop().code(), Some(0), "open simulations must not block shutdown");
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS), "open simulations must not block shutdown");
 }
 
 #[test]

@@ -10,7 +10,9 @@ use ottla_protocol::messages::metadata_request::MetadataRequestTopic;
 use ottla_protocol::messages::{InitProducerIdRequest, MetadataRequest, ResponseBody};
 use serde_json::{Value, json};
 
-use crate::testkit::{Client, Process, TEST_TIMEOUT, batch, command, eventually, http, produce_request, run_json};
+use crate::testkit::{
+    Client, Process, TEST_TIMEOUT, batch, command, eventually, exit, http, produce_request, run_json,
+};
 
 struct TestCluster {
     process: Process,
@@ -46,7 +48,7 @@ impl TestCluster {
     /// Returns the first item of the output.
     fn fault(&self, line: &str) -> Value {
         let (code, items) = self.try_fault(line);
-        assert_eq!(code, 0, "{line}");
+        assert_eq!(code, exit::SUCCESS, "{line}");
         items[0].clone()
     }
 
@@ -130,9 +132,9 @@ fn mistakes_are_explained_and_only_test_mode_has_the_api() {
     }
     // A web page could send this one.
     assert_eq!(cluster.http("POST /reset", &["Content-Type: text/plain"], "{}").0, 400);
-    assert_eq!(cluster.try_fault("add delay").0, 2);
+    assert_eq!(cluster.try_fault("add delay").0, exit::USAGE);
     let normal = ["start", "--ephemeral", "--log-format=json", "--fault-port=0"];
-    Process::spawn(&mut command(&normal)).assert_fails(2, "only test mode has a fault API");
+    Process::spawn(&mut command(&normal)).assert_fails(exit::USAGE, "only test mode has a fault API");
 }
 
 #[test]
@@ -220,7 +222,7 @@ fn leaders_and_coordinators_move_and_nodes_return_with_their_data() {
         assert_eq!(deleted["message"], format!("orders-0 starts at offset {start}."));
     }
     cluster.fault("kill-node 1");
-    assert_ne!(cluster.try_fault("move-leader orders 0 --node 1").0, 0);
+    assert_ne!(cluster.try_fault("move-leader orders 0 --node 1").0, exit::SUCCESS);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -257,8 +259,8 @@ async fn members_and_producers_notice_the_actions() {
         expect(None, is_assigned).await;
         consumer.close().await.unwrap();
         let seek = ["group", "seek", group, "--to", "@latest", "--topic", "orders", "--yes", "--bootstrap", servers];
-        assert_eq!(run_json(&seek).0, 0);
+        assert_eq!(run_json(&seek).0, exit::SUCCESS);
         cluster.fault(&format!("expire-offsets {group}"));
-        assert_ne!(cluster.try_fault(&format!("expire-offsets {group}")).0, 0);
+        assert_ne!(cluster.try_fault(&format!("expire-offsets {group}")).0, exit::SUCCESS);
     }
 }

@@ -4,12 +4,12 @@ use ottla_protocol::ErrorCode;
 use serde_json::{Value, json};
 
 use super::cluster::{create_topic, join, start_first_node};
-use crate::testkit::{Client, Node, TempDir, batch, command, error_codes, fetch_request, run_json, wait_until};
+use crate::testkit::{Client, Node, TempDir, batch, command, error_codes, exit, fetch_request, run_json, wait_until};
 
 /// Returns one check of `ottla cluster health`, which must fail.
 fn failed_check(node: &Node, name: &str) -> Value {
     let (code, checks) = run_json(&["cluster", "health", "-b", &node.kafka.to_string()]);
-    assert_eq!(code, 10, "{checks}");
+    assert_eq!(code, exit::CHECK_FAILED, "{checks}");
     let check = checks.as_array().unwrap().iter().find(|it| it["check"] == name);
     check.unwrap_or_else(|| panic!("no check {name} in {checks}")).clone()
 }
@@ -53,8 +53,8 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
     for values in [["a", "b"], ["damaged", "d"], ["e", "f"], ["rotten", "h"], ["i", "j"]] {
         client.produce("orders", batch(&values)).unwrap().unwrap();
     }
-    assert_eq!(run_json(&["log", "verify", &data]).0, 8, "the node holds the lock");
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(run_json(&["log", "verify", &data]).0, exit::CONFLICT, "the node holds the lock");
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
     assert_eq!(run_json(&["log", "verify", &data]), (0, json!([])));
     let segment = dir.join("data/orders-0/00000000000000000000.log");
     let mut bytes = std::fs::read(&segment).unwrap();
@@ -77,28 +77,28 @@ fn records_without_an_intact_copy_are_reported_until_they_are_given_up() {
     assert_eq!(error_codes(&response), [ErrorCode::CorruptMessage.code()]);
     assert_eq!(run_json(&["topic", "list", "-b", &node.kafka.to_string()]).1[0]["impaired_partitions"], 1);
     assert_eq!(node.get("/readyz").1, "ready\n", "the other partitions must stay reachable");
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 
     for (command, expected) in [
-        (&["verify"][..], 10),
-        (&["repair", "--yes"], 11),
-        (&["repair", "--offset=4", "--yes"], 11),
-        (&["repair", "--offset=3"], 11),
-        (&["repair", "--offset=3", "--dry-run"], 0),
+        (&["verify"][..], exit::CHECK_FAILED),
+        (&["repair", "--yes"], exit::UNSAFE),
+        (&["repair", "--offset=4", "--yes"], exit::UNSAFE),
+        (&["repair", "--offset=3"], exit::UNSAFE),
+        (&["repair", "--offset=3", "--dry-run"], exit::SUCCESS),
     ] {
         let (code, ranges) = run_json(&[&["log"], command, &[&data]].concat());
         assert_eq!((code, &ranges[0]["first_offset"], &ranges[0]["last_offset"]), (expected, &json!(2), &json!(3)));
         assert_eq!(std::fs::read(&segment).unwrap(), bytes, "{command:?} must change nothing");
     }
-    assert_eq!(run_json(&["log", "repair", &data, "--offset=7", "--yes"]).0, 0);
+    assert_eq!(run_json(&["log", "repair", &data, "--offset=7", "--yes"]).0, exit::SUCCESS);
     let (_, left) = run_json(&["log", "verify", &data]);
     assert_eq!((left.as_array().unwrap().len(), &left[0]["first_offset"]), (1, &json!(2)));
-    assert_eq!(run_json(&["log", "repair", &data, "--yes"]).0, 0);
-    assert_eq!(run_json(&["log", "verify", &segment]).0, 0);
+    assert_eq!(run_json(&["log", "repair", &data, "--yes"]).0, exit::SUCCESS);
+    assert_eq!(run_json(&["log", "verify", &segment]).0, exit::SUCCESS);
     let node = Node::start_on(&data, &[]);
     assert_eq!(Client::connect(node.kafka).fetch_all("orders").unwrap().len(), 6);
     // The node first rebuilds the partition's producer state, which it reports as a repair in progress.
-    wait_until(|| run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0 == 0);
+    wait_until(|| run_json(&["cluster", "health", "-b", &node.kafka.to_string()]).0 == exit::SUCCESS);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use ottla_protocol::messages::metadata_request::{MetadataRequest, MetadataRequestTopic};
 use ottla_protocol::messages::{CreateAclsRequest, DescribeConfigsRequest};
 
-use crate::testkit::{Client, Node, Process, TempDir, call, socket_address, wait_until};
+use crate::testkit::{Client, Node, Process, TempDir, call, exit, socket_address, wait_until};
 
 const FOREVER: &str = "--set=log.retention.hours=-1";
 
@@ -65,10 +65,10 @@ fn new_broker_is_rejected_if_its_defaults_differ_or_cannot_be_compared() {
     let join = format!("--join={}", first.kafka);
     // The first attempt leaves a metadata log, which must not make the node count as a member.
     Process::start(&[&data, "--join", &controller, "--set=node.id=2"])
-        .assert_fails(1, "Point --join at a running broker, such as");
-    Process::start(&[&data, "--join=no..name:9092"]).assert_fails(1, "Point --join at a running broker");
+        .assert_fails(exit::FAILURE, "Point --join at a running broker, such as");
+    Process::start(&[&data, "--join=no..name:9092"]).assert_fails(exit::FAILURE, "Point --join at a running broker");
     Process::start(&[&data, &join, "--set=log.retention.hours=1"])
-        .assert_fails(1, "log.retention.ms is 3600000 on this node, but -1");
+        .assert_fails(exit::FAILURE, "log.retention.ms is 3600000 on this node, but -1");
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn new_broker_is_rejected_if_it_may_not_read_the_defaults() {
     let creations = [Operation::Describe, Operation::ClusterAction].map(allow).into();
     Client::connect(first.kafka).request(3, &CreateAclsRequest { creations, ..Default::default() }.into()).unwrap();
     Process::start(&["--data", &dir.join("2"), "--join", &first.kafka.to_string()])
-        .assert_fails(1, "allow it DescribeConfigs");
+        .assert_fails(exit::FAILURE, "allow it DescribeConfigs");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::fs;
 
 use super::cluster::{join, start_first_node};
-use crate::testkit::{Node, Process, TempDir};
+use crate::testkit::{Node, Process, TempDir, exit};
 
 const NO_CONTROLLER: &str = "knows none of its controllers";
 
@@ -30,7 +30,7 @@ fn a_controller_that_advertises_the_address_of_the_only_voter_exits() {
     ];
     let first = Node::start_on(&dir.join("1"), &shared);
     Process::start(&[&shared[..], &["--data", &dir.join("2"), &format!("--join={}", first.kafka)]].concat())
-        .assert_fails(1, NO_CONTROLLER);
+        .assert_fails(exit::FAILURE, NO_CONTROLLER);
 }
 
 #[test]
@@ -47,7 +47,7 @@ fn an_interrupted_join_continues_only_with_the_flag() {
         }
     }
     for flag in ["--no-registry", "--controller-port=0", "--set=controller.quorum.voters=2@localhost:1"] {
-        Process::start(&["--data", &dir.join("2"), "--set=node.id=2", flag]).assert_fails(1, "--join");
+        Process::start(&["--data", &dir.join("2"), "--set=node.id=2", flag]).assert_fails(exit::FAILURE, "--join");
     }
     join(&first, &dir, "2");
 }
@@ -57,10 +57,10 @@ fn the_only_voter_of_another_quorum_exits_even_if_the_cluster_ids_are_equal() {
     let dir = TempDir::new("own-quorum");
     let shared = ["--set=ottla.cluster.id=MkU3OEVBNTcwNTJENDM2Qg", "--controller-port=0"];
     let first = Node::start_on(&dir.join("1"), &shared);
-    assert_eq!(Node::start_on(&dir.join("2"), &shared).stop().code(), Some(0));
+    assert_eq!(Node::start_on(&dir.join("2"), &shared).stop().code(), Some(exit::SUCCESS));
     for address in [&first.kafka.to_string(), "no..name:9092"] {
         Process::start(&[&shared[..], &["--data", &dir.join("2"), "--join", address]].concat())
-            .assert_fails(1, "would run a cluster of its own");
+            .assert_fails(exit::FAILURE, "would run a cluster of its own");
     }
     Node::start_on(&dir.join("2"), &shared);
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use crate::testkit::{
-    Client, FETCH_VERSION, Node, Process, TempDir, batch, fetch_request, node_command, start_command,
+    Client, FETCH_VERSION, Node, Process, TempDir, batch, exit, fetch_request, node_command, start_command,
 };
 
 #[test]
@@ -33,7 +33,7 @@ fn records_survive_a_clean_restart() {
     assert_eq!(written["http"], node.http.to_string());
     assert_eq!(written["node_id"], 1);
     assert_eq!(written["cluster_id"].as_str().unwrap().len(), 22);
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 
     // The restart also finds a stray log, which it must report and keep.
     let stray_name = "old-0.0123456789abcdef0123456789abcdef-stray";
@@ -65,7 +65,7 @@ fn shutdown_completes_pending_requests() {
         let frame = client.read_frame().unwrap();
         (frame.len(), client.wait_for_close())
     });
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
     assert!(reader.join().unwrap().0 > 0);
     assert_eq!(idle.wait_for_close(), 0);
 }
@@ -75,11 +75,11 @@ fn log_dir_is_locked_by_one_node() {
     let dir = TempDir::new("lock");
     let node = Node::start_on(&dir.join("data"), &[]);
     let second = Process::start(&["--data", &dir.join("data")]);
-    let error = second.assert_fails(1, "in use");
+    let error = second.assert_fails(exit::FAILURE, "in use");
     assert!(second.lines.find("Node is ready").is_none());
     assert!(error.contains(&dir.join("data")), "{error}");
     drop(node);
-    assert_eq!(Node::start_on(&dir.join("data"), &[]).stop().code(), Some(0));
+    assert_eq!(Node::start_on(&dir.join("data"), &[]).stop().code(), Some(exit::SUCCESS));
 }
 
 #[test]
@@ -96,12 +96,12 @@ fn records_survive_reordered_and_missing_log_dirs() {
         client.create_topic(topic, &[]);
         assert_eq!(client.produce(topic, batch(&[topic])).unwrap(), Ok(0));
     }
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
     for (list, reason) in [(vec![&b, &a], "metadata.log.dir"), (vec![&b], "__cluster_metadata-0")] {
-        Process::start(&["--set", &dirs(&list)]).assert_fails(1, reason);
+        Process::start(&["--set", &dirs(&list)]).assert_fails(exit::FAILURE, reason);
     }
     // With one log directory missing, the node starts and that directory's partitions are offline.
-    assert_eq!(Node::start(&["--set", &dirs(&[&a])]).stop().code(), Some(0));
+    assert_eq!(Node::start(&["--set", &dirs(&[&a])]).stop().code(), Some(exit::SUCCESS));
     let node = Node::start(&["--set", &dirs(&[&a, &b])]);
     let mut client = Client::connect(node.kafka);
     for topic in topics {
@@ -128,7 +128,7 @@ fn port_in_use_is_reported() {
     let node = Node::start_on(&dir.join("a"), &[]);
     let port = node.kafka.port().to_string();
     let second = Process::spawn(&mut start_command(&["--data", &dir.join("b"), "--port", &port, "--http-port", "0"]));
-    second.assert_fails(1, &format!(":{port}"));
+    second.assert_fails(exit::FAILURE, &format!(":{port}"));
     second.lines.expect("--port 0");
 }
 
@@ -138,14 +138,14 @@ fn invalid_value_is_an_error_and_unknown_key_is_a_warning() {
     let file = dir.join("server.properties");
     let data = dir.join("data");
     std::fs::write(&file, format!("log.dirs={data}\nlog.retension.ms=1\nnum.partitions=none\n")).unwrap();
-    let error = Process::start(&["--config", &file]).assert_fails(2, "num.partitions");
+    let error = Process::start(&["--config", &file]).assert_fails(exit::USAGE, "num.partitions");
     assert!(error.contains("server.properties line 3"), "{error}");
 
     std::fs::write(&file, format!("log.dirs={data}\nlog.retension.ms=1\nnum.partitions=3\n")).unwrap();
     let node = Node::start(&["--config", &file]);
     let warning = node.lines.find("log.retension.ms").unwrap().to_string();
     assert!(warning.contains("line 2") && warning.contains("log.retention.ms?"), "{warning}");
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 }
 
 #[test]
@@ -154,7 +154,7 @@ fn an_ephemeral_node_leaves_nothing_behind() {
     let left = || std::fs::read_dir(&dir.0).unwrap().count();
     let node = Node::spawn(node_command(&["--ephemeral"]).env("TMPDIR", &dir.0));
     assert_eq!(left(), 1);
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
     assert_eq!(left(), 0);
     // Also send the signal during startup, including before the signal handlers are installed.
     for delay_ms in 0..20 {

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
 use ottla_protocol::messages::{ResponseBody, VoteRequest};
 use rustix::io::Errno;
 
-use crate::testkit::{Client, Node, Process, TempDir, http, socket_address, start_command};
+use crate::testkit::{Client, Node, Process, TempDir, exit, http, socket_address, start_command};
 
 /// A local address other than `localhost`, used in place of an external interface.
 const EXTERNAL_IP: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
@@ -105,17 +105,17 @@ fn controller_and_broker_listeners_serve_separate_apis() {
     assert!(matches!(Client::connect(controller).request(2, &vote).unwrap(), ResponseBody::Vote(_)));
     assert!(Client::connect(controller).metadata().is_err(), "Metadata is a broker API");
     assert!(Client::connect(node.kafka).request(2, &vote).is_err(), "Vote is a controller API");
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 }
 
 #[test]
 fn join_flag_requires_host_and_port() {
-    Process::spawn(&mut start_command(&["--join", "node-1"])).assert_fails(2, "HOST:PORT");
+    Process::spawn(&mut start_command(&["--join", "node-1"])).assert_fails(exit::USAGE, "HOST:PORT");
 }
 
 #[test]
 fn listen_flag_rejects_a_port() {
-    Process::spawn(&mut start_command(&["--listen", "0.0.0.0:9092"])).assert_fails(2, "--port");
+    Process::spawn(&mut start_command(&["--listen", "0.0.0.0:9092"])).assert_fails(exit::USAGE, "--port");
 }
 
 #[test]
@@ -131,9 +131,9 @@ fn missing_listener_is_fatal_for_a_new_broker_and_a_warning_for_a_registered_one
     // Try twice. The first attempt leaves a metadata log on disk, and the second attempt must still be rejected.
     for _ in 0..2 {
         Process::start(&["--data", &data, &join])
-            .assert_fails(1, "lacks listeners that all other brokers have: EXTERNAL.");
+            .assert_fails(exit::FAILURE, "lacks listeners that all other brokers have: EXTERNAL.");
     }
-    assert_eq!(Node::start_on(&data, &[&BOTH[..], &[&join]].concat()).stop().code(), Some(0));
+    assert_eq!(Node::start_on(&data, &[&BOTH[..], &[&join]].concat()).stop().code(), Some(exit::SUCCESS));
 
     let warning = Node::start_on(&data, &[&join]).lines.find("listeners.missing").unwrap();
     assert!(warning["level"] == "WARN" && warning.to_string().contains("EXTERNAL"), "{warning}");

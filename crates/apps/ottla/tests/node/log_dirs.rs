@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use super::cluster::wait_for_isr;
-use crate::testkit::{Client, Node, Process, TempDir, batch};
+use crate::testkit::{Client, Node, Process, TempDir, batch, exit};
 
 #[test]
 fn partition_moved_by_hand_is_served_even_if_its_old_log_dir_is_removed() {
@@ -40,6 +40,6 @@ fn rejected_takeover_changes_no_file() {
     fs::write(path.join("t-0/00000000000000000000.log"), v0_message).unwrap();
     let modified = || [path, &path.join("__cluster_metadata-0")].map(|dir| dir.metadata().unwrap().modified().unwrap());
     let before = modified();
-    Process::start(&["--data", &data]).assert_fails(1, "message format v0 or v1");
+    Process::start(&["--data", &data]).assert_fails(exit::FAILURE, "message format v0 or v1");
     assert_eq!(modified(), before);
 }

@@ -6,7 +6,7 @@ use ottla_protocol::messages::{
     AlterConfigsRequest, IncrementalAlterConfigsRequest, ResponseBody, alter_configs_request,
 };
 
-use crate::testkit::{Client, Node, batch, error_codes, free_port, run_json};
+use crate::testkit::{Client, Node, batch, error_codes, exit, free_port, run_json};
 
 const TOPIC: i8 = 2;
 const LOGGER: i8 = 8;
@@ -36,7 +36,7 @@ fn alter(client: &mut Client, resources: &[AlterConfigsResource], validate_only:
 fn run(node: &Node, command: &str) -> String {
     let command = format!("{command} --bootstrap {}", node.kafka);
     let (code, output) = run_json(&Vec::from_iter(command.split(' ')));
-    assert_eq!(code, 0, "{output}");
+    assert_eq!(code, exit::SUCCESS, "{output}");
     output.to_string()
 }
 

@@ -1,6 +1,6 @@
 //! Log output on standard error: a full pipe, dropped lines, and log level filters.
 
-use crate::testkit::{Client, Process, TempDir, batch, http, node_command, socket_address, start_command};
+use crate::testkit::{Client, Process, TempDir, batch, exit, http, node_command, socket_address, start_command};
 
 /// Starts a node with an unread log pipe, and creates topics until both the pipe and the log queue have overflowed.
 fn node_with_overflowing_log(dir: &TempDir) -> Process {
@@ -25,7 +25,7 @@ fn node_with_overflowing_log(dir: &TempDir) -> Process {
 #[test]
 fn a_node_serves_and_exits_while_its_log_pipe_is_full() {
     let dir = TempDir::new("blocked-log");
-    assert_eq!(node_with_overflowing_log(&dir).stop().code(), Some(0));
+    assert_eq!(node_with_overflowing_log(&dir).stop().code(), Some(exit::SUCCESS));
 }
 
 #[test]
@@ -41,7 +41,7 @@ fn dropped_lines_are_reported_once_the_log_is_read_again() {
 fn mistyped_log_level_is_a_usage_error() {
     for filter in ["warning", "info,verbose", "ottla=loud"] {
         let output = start_command(&["--ephemeral"]).env("OTTLA_LOG", filter).output().unwrap();
-        assert_eq!(output.status.code(), Some(2), "{filter}");
+        assert_eq!(output.status.code(), Some(exit::USAGE), "{filter}");
         assert!(String::from_utf8_lossy(&output.stderr).contains(filter), "{output:?}");
     }
 }

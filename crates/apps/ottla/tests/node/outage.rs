@@ -7,7 +7,7 @@ use ottla_protocol::messages::{EndTxnRequest, ResponseBody};
 use rustix::process::Signal;
 
 use super::cluster::{create_topic, wait_for_isr};
-use crate::testkit::{Client, Node, TempDir, batch, call, fetch_request, retry, wait_until};
+use crate::testkit::{Client, Node, TempDir, batch, call, exit, fetch_request, retry, wait_until};
 
 const RECORDS: usize = 100;
 
@@ -93,7 +93,7 @@ fn records_survive_if_the_last_leader_loses_its_log_after_a_clean_shutdown() {
         create_topic(&mut observer, "orders", &[2, 3]);
         let mut producer = Client::connect(brokers[0].kafka);
         assert_eq!(produce(&mut producer, &["a"; RECORDS]), 0);
-        brokers.into_iter().rev().for_each(|broker| assert_eq!(broker.stop().code(), Some(0)));
+        brokers.into_iter().rev().for_each(|broker| assert_eq!(broker.stop().code(), Some(exit::SUCCESS)));
         let log = Path::new(&dir.join("2")).join("orders-0");
         if removes_directory {
             std::fs::remove_dir_all(log).unwrap();

@@ -1,7 +1,7 @@
 //! Changes to the metadata quorum, and recovery of a voter that lost its log.
 
 use super::cluster::{create_topic, join_as, start_first_node, wait_for_isr, wait_for_voters};
-use crate::testkit::{Client, Node, Process, TempDir, batch, free_port, start_command};
+use crate::testkit::{Client, Node, Process, TempDir, batch, exit, free_port, start_command};
 
 const CONTROLLER: [&str; 2] = ["--controller-port", "0"];
 
@@ -15,7 +15,7 @@ fn a_voter_that_lost_its_metadata_log_recovers_and_votes_again() {
     create_topic(&mut client, "orders", &[3]);
     let mut producer = Client::connect(third.kafka);
     while producer.produce("orders", batch(&["a"])).unwrap().is_err() {}
-    assert_eq!(third.stop().code(), Some(0));
+    assert_eq!(third.stop().code(), Some(exit::SUCCESS));
     std::fs::remove_dir_all(dir.join("3/__cluster_metadata-0")).unwrap();
 
     let third = join_as(&CONTROLLER, &first, &dir, "3");
@@ -48,7 +48,7 @@ fn static_voters_grow_from_one_to_three_without_forming_a_second_quorum() {
     let start = |id, count| Node::start(&args(id, count).each_ref().map(String::as_str));
     let first = start(1, 1);
     create_topic(&mut Client::connect(first.kafka), "orders", &[1]);
-    assert_eq!(first.stop().code(), Some(0));
+    assert_eq!(first.stop().code(), Some(exit::SUCCESS));
 
     // Nodes 2 and 3 are a majority of the new voter list. They must not form their own quorum while node 1, the only
     // node with the metadata, is down.

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::testkit::{Client, Node, Process, TempDir, batch, command, eventually, run_json, wait_until};
+use crate::testkit::{Client, Node, Process, TempDir, batch, command, eventually, exit, run_json, wait_until};
 
 /// The test records have old timestamps, which must not roll a segment.
 const TIERED: &[(&str, &str)] = &[
@@ -211,10 +211,10 @@ fn a_restored_cluster_has_the_same_offsets_and_modifies_the_store_only_once_the_
     source.kill();
     let objects = site.objects();
 
-    assert_eq!(site.restore("restored", &["--dry-run"]).0, 0);
+    assert_eq!(site.restore("restored", &["--dry-run"]).0, exit::SUCCESS);
     assert!(!Path::new(&site.0.join("restored")).exists());
     let (code, output) = site.restore("restored", &["--brokers=2"]);
-    assert_eq!(code, 0, "{output}");
+    assert_eq!(code, exit::SUCCESS, "{output}");
     assert!(site.restore("restored", &[]).1.contains("the data directory is in use"));
     let node = site.start("restored", &["--controller-port=0", "--set=ottla.backup.interval.ms=200"]);
     let _second = site.start("second", &["--join", &node.join_address()]);
@@ -246,7 +246,7 @@ fn a_restore_names_lost_records_and_finishes_only_if_their_loss_is_accepted() {
     fs::rename(site.0.join("bucket/ottla"), site.0.join("deleted")).unwrap();
     source.signal(Signal::CONT);
     await_backup(&source);
-    wait_until(|| site.restore("restored", &["--dry-run"]).0 == 0);
+    wait_until(|| site.restore("restored", &["--dry-run"]).0 == exit::SUCCESS);
     source.kill();
 
     // Topics share packs, but only their first records consist of zeros.
@@ -257,14 +257,14 @@ fn a_restore_names_lost_records_and_finishes_only_if_their_loss_is_accepted() {
     }
     assert!(site.on_store(&["backup", "verify"], &[]).1.contains("Damaged: "));
     let (code, output) = site.restore("restored", &[]);
-    assert!(code == 1 && output.contains("Lost: plain-0, offsets 0 to 29"), "{output}");
-    Process::start(&["--data", &site.0.join("restored")]).assert_fails(1, "unfinished restore");
+    assert!(code == exit::FAILURE && output.contains("Lost: plain-0, offsets 0 to 29"), "{output}");
+    Process::start(&["--data", &site.0.join("restored")]).assert_fails(exit::FAILURE, "unfinished restore");
 
     fs::remove_file(&site.logs("/tiered-")[0]).unwrap();
     let (code, output) = site.restore("restored", &["--dry-run"]);
-    assert!(code == 1 && output.contains("Lost: tiered-0, offsets 0 to 9"), "{output}");
-    assert_eq!(site.restore("restored", &["--accept-loss"]).0, 0);
-    Process::start(&["--data", &site.0.join("restored")]).assert_fails(1, "no authorizer is set");
+    assert!(code == exit::FAILURE && output.contains("Lost: tiered-0, offsets 0 to 9"), "{output}");
+    assert_eq!(site.restore("restored", &["--accept-loss"]).0, exit::SUCCESS);
+    Process::start(&["--data", &site.0.join("restored")]).assert_fails(exit::FAILURE, "no authorizer is set");
     fs::remove_file(site.0.join("restored/ottla.restricted")).unwrap();
     let node = site.start("restored", &[]);
     assert_eq!(describe(&node, "tiered")["log_start_offset"], 10);

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::testkit::{Client, Node, Process, TempDir, command, node_command};
+use crate::testkit::{Client, Node, Process, TempDir, command, exit, node_command};
 
 /// A directory for data directories and profiles, so that no test touches the profiles of the real user.
 struct Home(TempDir);
@@ -28,7 +28,7 @@ impl Home {
 
     #[track_caller]
     fn assert_rejected(&self, data: &str, args: &[&str], message: &str) {
-        Process::spawn(&mut self.command(data, args)).assert_fails(2, message);
+        Process::spawn(&mut self.command(data, args)).assert_fails(exit::USAGE, message);
     }
 
     /// Runs a command with the current profile, unless `args` name a cluster.
@@ -68,7 +68,7 @@ fn only_the_generated_credentials_give_access_and_they_survive_a_restart() {
     assert_eq!(mode(&dir), 0o700);
     fs::read_dir(&dir).unwrap().for_each(|entry| assert_eq!(mode(&entry.unwrap().path()), 0o600));
 
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
     node.lines.expect("Shutdown complete");
     let published = Value::from(node.lines.all()).to_string() + &home.read("ready.json");
     let bundle: Value = serde_json::from_str(&home.read("data/security/join.bundle")).unwrap();
@@ -98,7 +98,7 @@ fn second_node_joins_with_the_bundle_and_restarts_without_it() {
     let second = home.start("2", &["--secure", "--join", &address, "--join-bundle", &bundle]);
     assert!(!home.0.0.join("2/security/admin.password").exists());
     assert!(second.lines.find("Using the cluster's default log.retention.ms=-1").is_some());
-    assert_eq!(second.stop().code(), Some(0));
+    assert_eq!(second.stop().code(), Some(exit::SUCCESS));
     let _second = home.start("2", &["--secure", "--join", &address]);
     home.assert_replicates(2);
 }
@@ -117,7 +117,7 @@ fn existing_node_can_be_secured_only_without_peers_and_an_unrelated_profile_is_k
     let home = Home::new();
     let open = home.start("data", &[]);
     home.success(&["produce", "orders", "hello", "--create", "-b", &open.kafka.to_string()]);
-    assert_eq!(open.stop().code(), Some(0));
+    assert_eq!(open.stop().code(), Some(exit::SUCCESS));
     home.assert_rejected("data", &["--secure", "--controller-port", "0"], "docs/security.md");
 
     home.success(&["profile", "set", "secure", "-b", "other.example:9092"]);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use crate::testkit::{
-    Client, FETCH_VERSION, Node, Process, TempDir, batch, fetch_request, node_command, open_terminal,
+    Client, FETCH_VERSION, Node, Process, TempDir, batch, exit, fetch_request, node_command, open_terminal,
 };
 
 /// A response of this size does not fit in the socket buffers.
@@ -39,7 +39,7 @@ fn repeated_signals_without_a_terminal_shut_down_gracefully() {
             node.signal(again);
         }
         assert!(client.wait_for_close() > RESPONSE_BYTES / 2);
-        assert_eq!(node.wait().code(), Some(0));
+        assert_eq!(node.wait().code(), Some(exit::SUCCESS));
         assert!(node.lines.find("Shutdown complete").is_some());
     }
 }
@@ -58,7 +58,7 @@ fn sighup_shuts_down_gracefully_unless_ignored() {
             assert_eq!(node.get("/readyz").1, "ready\n");
             node.signal(Signal::TERM);
         }
-        assert_eq!(node.wait().code(), Some(0));
+        assert_eq!(node.wait().code(), Some(exit::SUCCESS));
         assert!(node.lines.find(if is_ignored { "Received SIGTERM" } else { "Received SIGHUP" }).is_some());
         assert!(node.lines.find("Shutdown complete").is_some());
     }
@@ -71,7 +71,7 @@ fn node_survives_a_closed_log_pipe() {
     let node = Process::spawn_unread(&mut node_command(&["--data", &dir.join("data"), "--ready-file", &ready]));
     drop(node.child().stderr.take());
     node.ready_file(&ready);
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 }
 
 #[test]
@@ -88,5 +88,5 @@ fn second_ctrl_c_at_a_terminal_exits_immediately() {
         std::thread::sleep(Duration::from_millis(10));
     }
     assert!(node.lines.find("exiting immediately").is_some());
-    assert_eq!(node.wait().code(), Some(130));
+    assert_eq!(node.wait().code(), Some(exit::INTERRUPTED));
 }

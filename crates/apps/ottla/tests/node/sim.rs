@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::explorer::Socket;
-use crate::testkit::{Node, TempDir, command};
+use crate::testkit::{Node, TempDir, command, exit};
 
 /// Runs `ottla sim`, asserts that it exits with `code`, and returns its standard output and standard error.
 #[track_caller]
@@ -42,15 +42,15 @@ fn spec() -> Value {
 fn a_spec_is_played_and_checked_in_each_variant() {
     let dir = TempDir::new("spec");
     let file = save(&dir, spec());
-    let [events, summary] = sim(&["run", &file, "--events"], 0);
+    let [events, summary] = sim(&["run", &file, "--events"], exit::SUCCESS);
     assert!(
         summary.contains("3 are safe.") && summary.contains("passed: All arrive.") && !summary.contains('\u{1b}'),
         "{summary}"
     );
     let events = events.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     assert_eq!(events.filter(|event| event["kind"] == "producer.send").count(), 3);
-    sim(&["run", &file, "--variant", "short"], 1);
-    let [report, _] = sim(&["check", &file], 1);
+    sim(&["run", &file, "--variant", "short"], exit::FAILURE);
+    let [report, _] = sim(&["check", &file], exit::FAILURE);
     for part in ["FAILED: All arrive.", "The scenario did not finish", "3 checked, 2 failed"] {
         assert!(report.contains(part), "{report}");
     }
@@ -64,17 +64,17 @@ fn saved_run_replays_to_the_same_digest_unless_modified() {
     socket.request(json!({ "op": "init", "run": { "v": 1, "spec": spec() } }));
     socket.request(json!({ "op": "go", "t_us": 500_000 }));
     let mut run = socket.request(json!({ "op": "command", "cmd": { "type": "send", "prod": "Shop" } }))["run"].take();
-    sim(&["replay", &save(&dir, &run)], 0);
+    sim(&["replay", &save(&dir, &run)], exit::SUCCESS);
     run["commands"][0]["cmd"]["key"] = json!("another");
-    assert!(sim(&["replay", &save(&dir, &run)], 1)[0].contains("The digest differs"));
+    assert!(sim(&["replay", &save(&dir, &run)], exit::FAILURE)[0].contains("The digest differs"));
 }
 
 #[test]
 fn scenarios_and_seeds_need_no_file() {
-    assert!(sim(&["list"], 0)[0].contains("acks-1"));
-    assert!(sim(&["check", "kafka-101"], 0)[0].contains("1 checked, 0 failed"));
-    assert!(sim(&["run", "--seed", "1"], 0)[1].contains("0 anomalies"));
-    sim(&["run"], 2);
+    assert!(sim(&["list"], exit::SUCCESS)[0].contains("acks-1"));
+    assert!(sim(&["check", "kafka-101"], exit::SUCCESS)[0].contains("1 checked, 0 failed"));
+    assert!(sim(&["run", "--seed", "1"], exit::SUCCESS)[1].contains("0 anomalies"));
+    sim(&["run"], exit::USAGE);
 }
 
 #[test]
@@ -87,10 +87,10 @@ fn invalid_file_is_rejected_with_a_reason() {
         (r#"{"v":2,"scenario":"kafka-101"}"#, "version 2"),
         (&spec.replace(r#""brokers":1"#, r#""brokers":1000000"#), "brokers"),
     ] {
-        let [_, error] = sim(&["run", &save(&dir, content)], 1);
+        let [_, error] = sim(&["run", &save(&dir, content)], exit::FAILURE);
         assert!(error.contains(why), "{error}");
     }
-    assert!(sim(&["run", "/dev/zero"], 1)[1].contains("1 MiB"));
-    assert!(sim(&["run", "kafka-102"], 1)[1].contains("ottla sim list"));
-    assert!(sim(&["replay", "kafka-101"], 1)[1].contains("no saved state"));
+    assert!(sim(&["run", "/dev/zero"], exit::FAILURE)[1].contains("1 MiB"));
+    assert!(sim(&["run", "kafka-102"], exit::FAILURE)[1].contains("ottla sim list"));
+    assert!(sim(&["replay", "kafka-101"], exit::FAILURE)[1].contains("no saved state"));
 }

@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 
 use super::cluster::{create_topic, join, join_as, start_first_node, wait_for_voters};
-use crate::testkit::{Client, Cluster, Node, Process, TempDir, batch, node_command};
+use crate::testkit::{Client, Cluster, Node, Process, TempDir, batch, exit, node_command};
 
 #[test]
 fn broker_restarts_using_newer_voters_if_its_join_node_is_down() {
@@ -18,8 +18,8 @@ fn broker_restarts_using_newer_voters_if_its_join_node_is_down() {
     create_topic(&mut Client::connect(broker.kafka), "orders", &[4]);
     while Client::connect(broker.kafka).produce("orders", batch(&["a"])).unwrap().is_err() {}
     let address = first.kafka.to_string();
-    assert_eq!(broker.stop().code(), Some(0));
-    assert_eq!(first.stop().code(), Some(0));
+    assert_eq!(broker.stop().code(), Some(exit::SUCCESS));
+    assert_eq!(first.stop().code(), Some(exit::SUCCESS));
 
     let broker = Node::start_on(&dir.join("4"), &["--join", &address]);
     assert_eq!(broker.lines.find("Node is ready").unwrap()["node_id"], 4);
@@ -32,8 +32,9 @@ fn a_broker_of_a_static_quorum_restarts_without_its_join_node() {
     let dir = TempDir::new("static-join-node-down");
     let cluster = Cluster::launch(3, &["--data", &dir.join("cluster")]);
     let address = cluster.bootstrap().split(',').next().unwrap();
-    assert_eq!(Node::start_on(&dir.join("4"), &["--join", address]).stop().code(), Some(0));
-    Process::start(&["--data", &dir.join("4"), "--set=node.id=4"]).assert_fails(1, "knows none of its controllers");
+    assert_eq!(Node::start_on(&dir.join("4"), &["--join", address]).stop().code(), Some(exit::SUCCESS));
+    Process::start(&["--data", &dir.join("4"), "--set=node.id=4"])
+        .assert_fails(exit::FAILURE, "knows none of its controllers");
 
     let unresponsive = TcpListener::bind("127.0.0.1:0").unwrap();
     let broker = Node::start_on(&dir.join("4"), &["--join", &unresponsive.local_addr().unwrap().to_string()]);
@@ -58,7 +59,7 @@ fn new_node_retries_unresolvable_names_until_stopped() {
         let node = Process::start(&[&["--ephemeral"], args].concat());
         let warning = node.lines.expect("will retry");
         assert!(warning.to_string().contains("no..name"), "{warning}");
-        assert_eq!(node.stop().code(), Some(0), "{args:?}");
+        assert_eq!(node.stop().code(), Some(exit::SUCCESS), "{args:?}");
     }
 }
 
@@ -76,7 +77,7 @@ fn kafka_image_env_vars_are_applied_and_logged_by_name() {
     assert!(node.lines.find("Applied environment").unwrap().to_string().contains("KAFKA_NODE_ID"));
     assert!(node.lines.find("Ignored environment").unwrap().to_string().contains("KAFKA_PORT"));
     assert!(node.lines.all().iter().all(|line| !line.to_string().contains("hunter2")));
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 }
 
 #[test]
@@ -86,8 +87,8 @@ fn only_broker_1_of_a_zookeeper_setup_starts() {
         command.env("KAFKA_ZOOKEEPER_CONNECT", "zookeeper:2181").env("KAFKA_BROKER_ID", id);
         command
     };
-    assert_eq!(Node::spawn(&mut start("1")).stop().code(), Some(0));
+    assert_eq!(Node::spawn(&mut start("1")).stop().code(), Some(exit::SUCCESS));
     for id in ["0", "2", "-1"] {
-        Process::spawn(&mut start(id)).assert_fails(2, "would form a cluster of its own");
+        Process::spawn(&mut start(id)).assert_fails(exit::USAGE, "would form a cluster of its own");
     }
 }

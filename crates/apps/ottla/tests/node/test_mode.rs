@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::testkit::{Process, TempDir, command, environment, wait_until};
+use crate::testkit::{Process, TempDir, command, environment, exit, wait_until};
 
 const ORDER: &str = r#"{"type":"record","name":"Order","fields":[{"name":"total","type":"int"}]}"#;
 
@@ -73,9 +73,9 @@ fn invalid_contents_and_settings_are_explained_and_leave_nothing_behind() {
         Process::spawn(&mut start(&dir, &[arg])).assert_fails(code, message);
         assert_eq!(count_directories(&dir), 0);
     };
-    fails("--data=real", 2, "cannot use --data");
-    fails("--set=log.dirs=real", 2, "remove log.dirs");
-    fails(&write_init(&dir, r#"{"topic": []}"#), 2, "unknown field `topic`");
+    fails("--data=real", exit::USAGE, "cannot use --data");
+    fails("--set=log.dirs=real", exit::USAGE, "remove log.dirs");
+    fails(&write_init(&dir, r#"{"topic": []}"#), exit::USAGE, "unknown field `topic`");
     for (topic, message) in [
         (r#"{"name": "t", "replication_factor": 3}"#, "cannot create the topic"),
         (r#"{"name": "t", "records": [{}, {"partition": 1}]}"#, "record 2 of the topic"),
@@ -84,7 +84,7 @@ fn invalid_contents_and_settings_are_explained_and_leave_nothing_behind() {
         (r#"{"name": "orders", "records": [{"value": {"total": "many"}}]}"#, "does not match the schema"),
     ] {
         let schemas = r#""schemas": [{"subject": "orders-value", "file": "order.avsc"}]"#;
-        fails(&write_init(&dir, &format!(r#"{{{schemas}, "topics": [{topic}]}}"#)), 1, message);
+        fails(&write_init(&dir, &format!(r#"{{{schemas}, "topics": [{topic}]}}"#)), exit::FAILURE, message);
     }
 }
 

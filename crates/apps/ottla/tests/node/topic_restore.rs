@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use ottla_client::{AutoOffsetReset, Consumer, Producer, Record};
 use serde_json::Value;
 
-use crate::testkit::{Cluster, Process, TempDir, command, eventually, run_json, wait_until};
+use crate::testkit::{Cluster, Process, TempDir, command, eventually, exit, run_json, wait_until};
 
 struct Site {
     cluster: Cluster,
@@ -55,7 +55,7 @@ impl Site {
 
     #[track_caller]
     fn run(&self, line: &str) -> String {
-        self.expect(0, line)
+        self.expect(exit::SUCCESS, line)
     }
 
     fn json(&self, line: &str) -> Value {
@@ -127,9 +127,9 @@ fn an_interrupted_restore_stays_hidden_and_continues_after_a_failover() {
     let original = site.contents("orders");
     assert_eq!(original.0.len(), 9);
     site.await_backup();
-    assert!(site.expect(1, "restore --topic orders").contains("never overwrites"));
-    assert!(site.expect(1, "restore --topic __consumer_offsets --as copy").contains("is internal"));
-    assert!(site.expect(1, "restore --topic missing").contains("no restore point"));
+    assert!(site.expect(exit::FAILURE, "restore --topic orders").contains("never overwrites"));
+    assert!(site.expect(exit::FAILURE, "restore --topic __consumer_offsets --as copy").contains("is internal"));
+    assert!(site.expect(exit::FAILURE, "restore --topic missing").contains("no restore point"));
     site.run("topic delete orders --yes");
     assert!(site.run("restore --topic orders --dry-run -c retention.ms=1h").contains("-c retention.ms=-1"));
     assert!(!site.run("restore --topic orders --dry-run").contains("Warning"));
@@ -143,7 +143,7 @@ fn an_interrupted_restore_stays_hidden_and_continues_after_a_failover() {
     let (partial, _) = site.contents("partial");
     assert!((1..9).contains(&partial.len()) && partial.iter().all(|record| original.0.contains(record)));
     let interrupt = || {
-        assert!(site.expect(1, "restore --topic orders").contains("Run the command again"));
+        assert!(site.expect(exit::FAILURE, "restore --topic orders").contains("Run the command again"));
         assert!(site.is_unfinished());
         assert!(!site.run("topic list").contains("orders"));
         // The next attempt must not mistake the backup of this one for the topic.

@@ -3,6 +3,8 @@
 mod client;
 mod cluster;
 mod console;
+#[allow(dead_code, reason = "only the client tests use some of the codes")]
+pub(crate) mod exit;
 mod help;
 pub(crate) mod http;
 mod ports;

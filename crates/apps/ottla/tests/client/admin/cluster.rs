@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::column;
-use crate::testkit::{Cluster, eventually, wait_until};
+use crate::testkit::{Cluster, eventually, exit, wait_until};
 
 /// Waits until exactly the `expected` checks of `cluster health` have findings, and the command exits with `code`.
 fn wait_for_findings(cluster: &Cluster, expected: &[&str], code: i32) {
@@ -33,7 +33,7 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     let single = cluster.topic_with("-p 3 -r 1");
     let replicated = cluster.topic_with("-p 3 -r 3 -c min.insync.replicas=3");
     cluster.run(&format!("group seek billing --to 0 -t {single} --create --yes")).success();
-    wait_for_findings(&cluster, &[], 0);
+    wait_for_findings(&cluster, &[], exit::SUCCESS);
     let leaders = cluster.partitions(&replicated, "leader");
 
     // The commands run right after the kill, so they have to retry until the controller, the partition leaders and the
@@ -42,7 +42,7 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
     cluster.kill(victim);
     cluster.run("topic create after-failure -r 2").success();
     cluster.run(&format!("group seek audit --to @latest -t {replicated} --create --yes")).success();
-    wait_for_findings(&cluster, &["brokers", "offline_partitions", "min_isr", "replication"], 10);
+    wait_for_findings(&cluster, &["brokers", "offline_partitions", "min_isr", "replication"], exit::CHECK_FAILED);
     cluster.await_metadata();
     let lag = &cluster.items("group lag billing")[0];
     assert_eq!((&lag["verdict"], &lag["lag_records"]), (&json!("partition_offline"), &json!(null)));
@@ -54,5 +54,5 @@ async fn exclusive_commands_report_a_dead_broker_and_its_recovery() {
         cluster.run("partition elect").success();
         (cluster.partitions(&replicated, "leader") == leaders).then_some(())
     });
-    wait_until(|| cluster.run("cluster health").code == 0);
+    wait_until(|| cluster.run("cluster health").code == exit::SUCCESS);
 }

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::harness::unique;
-use crate::testkit::{Cluster, poll_until};
+use crate::testkit::{Cluster, exit, poll_until};
 
 #[test]
 fn a_config_is_set_explained_and_restored() {
@@ -32,16 +32,16 @@ fn a_config_is_set_explained_and_restored() {
         .into_iter()
         .chain([format!("set -t {topic} retention.sm=1")])
     {
-        let error = cluster.run(&format!("config {command}")).failure(3);
+        let error = cluster.run(&format!("config {command}")).failure(exit::NOT_FOUND);
         assert!(error.contains("did you mean \"retention.ms\"?"), "{error}");
     }
-    cluster.run(&format!("config set -t {topic} cleanup.policy=never")).failure(2);
-    cluster.run(&format!("config get -t {topic}x")).failure(3);
+    cluster.run(&format!("config set -t {topic} cleanup.policy=never")).failure(exit::USAGE);
+    cluster.run(&format!("config get -t {topic}x")).failure(exit::NOT_FOUND);
 
     for broker in cluster.run("broker list -o name").success().lines() {
         assert_eq!(cluster.items(&format!("config get --broker {broker} node.id"))[0]["value"], broker);
     }
-    cluster.run("config get --broker 99").failure(3);
+    cluster.run("config get --broker 99").failure(exit::NOT_FOUND);
 }
 
 #[test]
@@ -64,7 +64,7 @@ fn destructive_changes_show_their_impact_and_ask() {
     ] {
         let outcome = cluster.run(&command);
         let plan = rewrite(outcome.text());
-        assert_eq!(outcome.code, 11, "{command}: {}", outcome.stderr);
+        assert_eq!(outcome.code, exit::UNSAFE, "{command}: {}", outcome.stderr);
         assert!(plan.contains(summary) && plan.ends_with(&format!("UNREAD-RECORDS {groups}")), "{command}: {plan}");
     }
     assert_eq!(cluster.items(&format!("config get -t {topic} retention.ms"))[0]["source"], "default");

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::column;
 use crate::harness::unique;
-use crate::testkit::{Cluster, poll_until};
+use crate::testkit::{Cluster, exit, poll_until};
 
 fn describe(cluster: &Cluster, group: &str) -> Value {
     cluster.items(&format!("group describe {group}"))[0].take()
@@ -23,21 +23,21 @@ async fn seek_moves_the_offsets_and_lag_follows() {
     let committed = || column(&describe(&cluster, &group)["partitions"], "committed_offset");
     let seek = |flags: &str| cluster.run(&format!("group seek {group} {flags}"));
 
-    seek(&format!("--to @earliest -t {topic} --yes")).failure(3);
+    seek(&format!("--to @earliest -t {topic} --yes")).failure(exit::NOT_FOUND);
     seek(&format!("--to @earliest -t {topic} --create --yes")).success();
     cluster.await_metadata();
-    cluster.run("topic add-partitions __consumer_offsets --add 1 --dry-run").failure(11);
+    cluster.run("topic add-partitions __consumer_offsets --add 1 --dry-run").failure(exit::UNSAFE);
     let lag = &cluster.items(&format!("group lag {group}"))[0];
     assert_eq!((&lag["lag_records"], &lag["verdict"]), (&json!(4), &json!("no_members")));
     assert!(lag["lag_ms"].as_u64().unwrap() > 1_000_000_000_000, "the records are from 1970: {lag}");
     cluster.run(&format!("group lag {group} --max-lag 4")).success();
-    cluster.run(&format!("group lag {group} --max-lag 3")).failure(10);
+    cluster.run(&format!("group lag {group} --max-lag 3")).failure(exit::CHECK_FAILED);
 
     assert_eq!(
         column(&cluster.items(&format!("group seek {group} --to @2000 --dry-run")), "new_offset"),
         json!([1, 1])
     );
-    seek("--to @2000").failure(11);
+    seek("--to @2000").failure(exit::UNSAFE);
     assert_eq!(committed(), json!([0, 0]));
     let moved = seek("--to +2 --yes");
     moved.success();
@@ -46,7 +46,7 @@ async fn seek_moves_the_offsets_and_lag_follows() {
     cluster.run(&format!("{undo} --yes")).success();
     assert_eq!(committed(), json!([0, 0]));
 
-    let error = cluster.run(&format!("group lag {group}x")).failure(3);
+    let error = cluster.run(&format!("group lag {group}x")).failure(exit::NOT_FOUND);
     assert!(error.contains(&format!("did you mean \"{group}\"?")), "{error}");
     assert!(column(&cluster.items("group lag"), "group").as_array().unwrap().contains(&json!(group)));
     cluster.run(&format!("group delete {group} --yes")).success();
@@ -71,8 +71,8 @@ async fn active_group_of_either_protocol_can_be_described_but_not_reset_or_delet
         assert_eq!(column(&described["partitions"], "verdict"), json!([null, "caught_up"]));
 
         cluster.run(&format!("group seek {group} --to @latest --dry-run")).success();
-        cluster.run(&format!("group seek {group} --to @latest --yes")).failure(8);
-        cluster.run(&format!("group delete {group} --yes")).failure(8);
+        cluster.run(&format!("group seek {group} --to @latest --yes")).failure(exit::CONFLICT);
+        cluster.run(&format!("group delete {group} --yes")).failure(exit::CONFLICT);
         consumer.close().await.unwrap();
         let explanation = cluster.run(&format!("group explain {group}")).success();
         assert!(explanation.contains("is 1 record behind") && explanation.contains("no_members"), "{explanation}");

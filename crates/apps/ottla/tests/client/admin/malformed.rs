@@ -7,7 +7,7 @@ use std::thread;
 use ottla_protocol::random::split_mix;
 
 use crate::failures::closed_port;
-use crate::testkit::{Cluster, proxy, wait_until};
+use crate::testkit::{Cluster, exit, proxy, wait_until};
 
 const SEEDS_PER_COMMAND: usize = 8;
 const COMMANDS_PER_THREAD: usize = 3;
@@ -102,16 +102,16 @@ fn no_command_panics_or_hangs() {
     wait_until(|| cluster.run("txn list --open -o name").text().contains("checkout"));
 
     let check = |index: usize, command: &str| {
-        // With intact responses, the command works. Exit code 10 only means that a check found a problem.
+        // With intact responses, the command works. `CHECK_FAILED` only means that a check found a problem.
         let intact = cluster.run(&format!("{command} -b {address}"));
-        assert!(matches!(intact.code, 0 | 10), "`{command}`: {}", intact.stderr);
+        assert!(matches!(intact.code, exit::SUCCESS | exit::CHECK_FAILED), "`{command}`: {}", intact.stderr);
         for seed in index * SEEDS_PER_COMMAND..(index + 1) * SEEDS_PER_COMMAND {
             let command = command.replace("SEED", &seed.to_string());
             let line = format!("{command} -b {address} --timeout 400ms -X client.id={seed}");
             // The harness panics if the command aborts or hangs.
             let outcome = catch_unwind(AssertUnwindSafe(|| cluster.run(&line)));
             let outcome = outcome.unwrap_or_else(|_| panic!("seed {seed}: `{line}` crashed or hung"));
-            let has_panicked = outcome.code == 101 || outcome.stderr.contains("panicked");
+            let has_panicked = outcome.code == exit::PANICKED || outcome.stderr.contains("panicked");
             assert!(!has_panicked, "seed {seed}: `{line}` panicked: {}", outcome.stderr);
         }
     };

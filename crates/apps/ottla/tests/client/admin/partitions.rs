@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::column;
 use crate::harness::Signal;
-use crate::testkit::{Cluster, eventually, wait_until};
+use crate::testkit::{Cluster, eventually, exit, wait_until};
 
 fn sorted(values: &Value) -> Vec<i64> {
     let mut values: Vec<_> = values.as_array().unwrap().iter().filter_map(Value::as_i64).collect();
@@ -22,8 +22,8 @@ async fn partitions_are_moved_and_balanced_with_their_records() {
     cluster.append(&topic, 0, [1000, 2000]).await;
     let a = brokers[0];
     let b = brokers[1];
-    cluster.run(&format!("partition move {topic} -p 0 --to {a},99 --yes")).failure(3);
-    cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b}")).failure(11);
+    cluster.run(&format!("partition move {topic} -p 0 --to {a},99 --yes")).failure(exit::NOT_FOUND);
+    cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b}")).failure(exit::UNSAFE);
     cluster.run(&format!("partition move {topic} -p 0,1,2 --to {a},{b} --yes")).success();
     wait_until(|| cluster.partitions(&topic, "leader") == json!([a, a, a]));
     wait_until(|| cluster.partitions(&topic, "replicas") == json!([[a, b], [a, b], [a, b]]));
@@ -42,12 +42,12 @@ fn exclusive_dead_broker_is_drained() {
     let cluster = Cluster::exclusive_and_empty();
     let topic = cluster.topic_with("-p 3 -r 2");
     let full = cluster.topic_with("-p 1 -r 3");
-    assert!(cluster.run("broker drain 3 --yes").failure(8).contains(&full));
+    assert!(cluster.run("broker drain 3 --yes").failure(exit::CONFLICT).contains(&full));
     cluster.run(&format!("topic delete {full} --yes")).success();
     cluster.kill(3);
     wait_until(|| cluster.items("broker list")[2]["state"] == "down");
     cluster.await_metadata();
-    cluster.run("partition balance --yes").failure(8);
+    cluster.run("partition balance --yes").failure(exit::CONFLICT);
     cluster.run("broker drain 3 --yes").success();
     let is_drained = || cluster.partitions(&topic, "isr").as_array().unwrap().iter().all(|isr| sorted(isr) == [1, 2]);
     wait_until(is_drained);
@@ -67,14 +67,14 @@ fn exclusive_move_outlives_its_command_until_it_is_cancelled() {
     assert_eq!((&running["from"], &running["to"]), (&json!([3]), &json!([2])));
     moving.signal(Signal::INT);
     let interrupted = moving.wait();
-    assert_eq!(interrupted.code, 130);
+    assert_eq!(interrupted.code, exit::INTERRUPTED);
     assert!(interrupted.stderr.contains("has to wait for a broker that is down"), "{}", interrupted.stderr);
-    cluster.run("broker drain 3 --yes").failure(8);
+    cluster.run("broker drain 3 --yes").failure(exit::CONFLICT);
 
     let mut waiting = cluster.spawn(&["partition", "status", "--wait"]);
     waiting.read_line();
     cluster.run("partition cancel --yes").success();
-    waiting.wait().failure(9);
+    waiting.wait().failure(exit::PARTIAL);
     cluster.await_metadata();
     assert_eq!(cluster.partitions(&topic, "replicas"), json!([[3]]));
 
@@ -160,5 +160,5 @@ async fn drain_fails_if_a_topic_is_created_meanwhile() {
     let late = cluster.topic_with("-p 1 -r 3");
     cluster.await_metadata();
     cluster.run("partition throttle 1GiB/s").success();
-    assert!(draining.wait().failure(9).contains(&late));
+    assert!(draining.wait().failure(exit::PARTIAL).contains(&late));
 }

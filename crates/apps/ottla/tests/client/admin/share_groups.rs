@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::column;
 use crate::harness::unique;
-use crate::testkit::{Cluster, poll_until, wait_until};
+use crate::testkit::{Cluster, exit, poll_until, wait_until};
 
 /// A share group at the start of a topic with one partition.
 struct Queue {
@@ -87,7 +87,7 @@ async fn backlog_follows_acknowledgements_and_seeks() {
     let mut worker = queue.worker().await;
     let _held = worker.recv().await.unwrap();
     finish_next(&mut worker, AcknowledgeType::Accept).await;
-    cluster.run(&format!("group seek {group} --to @latest --yes")).failure(8);
+    cluster.run(&format!("group seek {group} --to @latest --yes")).failure(exit::CONFLICT);
     worker.close().await.unwrap();
     assert_eq!(queue.await_verdict("no_members")["lag_records"], 2);
     let impact = cluster.run(&format!("topic delete {} --dry-run", queue.topic)).success();
@@ -100,7 +100,7 @@ async fn backlog_follows_acknowledgements_and_seeks() {
     assert!(admin.delete_share_group_offsets(group, [queue.topic.clone()]).await[&queue.topic].is_ok());
     assert!(admin.list_share_group_offsets([group.clone()]).await[group].as_ref().unwrap().is_empty());
     cluster.run(&format!("group delete {group} --yes")).success();
-    cluster.run(&format!("group describe {group}")).failure(3);
+    cluster.run(&format!("group describe {group}")).failure(exit::NOT_FOUND);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
@@ -122,7 +122,7 @@ async fn a_poison_record_is_diagnosed_and_comes_back_once_with_its_headers() {
     queue.await_verdict("caught_up");
 
     queue.redrive("--dry-run").success();
-    queue.redrive("--limit 5").failure(11);
+    queue.redrive("--limit 5").failure(exit::UNSAFE);
     assert_eq!(column(&queue.dead_letters(""), "delivery_count"), json!([3]));
     for _ in 0..2 {
         queue.redrive("--yes").success();
@@ -227,7 +227,7 @@ fn a_dead_letter_that_has_outlived_the_progress_of_redrives_needs_all() {
     let line = format!("produce {} --timestamp=-8d -H __dlq.errors.group={} x", queue.dead_letters, queue.group);
     queue.cluster.run(&format!("config set --topic {} retention.ms=-1", queue.dead_letters)).success();
     queue.cluster.run(&line).success();
-    assert!(queue.redrive("--yes").failure(11).contains("may have been sent back before"));
+    assert!(queue.redrive("--yes").failure(exit::UNSAFE).contains("may have been sent back before"));
     queue.redrive("--all --yes").success();
     queue.redrive("--yes").success();
 }

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::harness::unique;
-use crate::testkit::Cluster;
+use crate::testkit::{Cluster, exit};
 
 #[test]
 fn a_topic_is_created_grown_and_deleted() {
@@ -17,25 +17,25 @@ fn a_topic_is_created_grown_and_deleted() {
         cluster.run(&create).success(),
         format!("Created topic {topic} with 2 partitions and replication factor 3.\n")
     );
-    cluster.run(&create).failure(8);
+    cluster.run(&create).failure(exit::CONFLICT);
     assert_eq!(cluster.items(&format!("{create} --if-not-exists"))[0]["is_created"], false);
 
     let described = &cluster.items(&format!("topic describe {topic}"))[0];
     assert_eq!((&described["replication_factor"], &described["offsets"]), (&json!(3), &json!(0)));
     assert_eq!(described["configs"], json!({ "retention.ms": "7200000" }));
 
-    cluster.run(&format!("topic add-partitions {topic} --total 1 --yes")).failure(8);
+    cluster.run(&format!("topic add-partitions {topic} --total 1 --yes")).failure(exit::CONFLICT);
     cluster.run(&format!("topic add-partitions {topic} --add 1 --yes")).success();
     assert_eq!(cluster.partitions(&topic, "partition"), json!([0, 1, 2]));
     assert_eq!(cluster.items(&format!("topic which-partition {topic} --key user-42"))[0]["partition"], 1);
 
-    let error = cluster.run(&format!("topic delete {topic}x --yes")).failure(3);
+    let error = cluster.run(&format!("topic delete {topic}x --yes")).failure(exit::NOT_FOUND);
     assert!(error.contains(&format!("did you mean \"{topic}\"?")), "{error}");
-    cluster.run(&format!("topic delete {topic}")).failure(11);
+    cluster.run(&format!("topic delete {topic}")).failure(exit::UNSAFE);
     assert!(exists());
     cluster.run(&format!("topic delete {topic} {topic}x --if-exists --yes")).success();
     assert!(!exists());
-    cluster.run(&format!("topic create {topic} -r 99")).failure(2);
+    cluster.run(&format!("topic create {topic} -r 99")).failure(exit::USAGE);
 }
 
 #[tokio::test]
@@ -49,10 +49,10 @@ async fn trim_deletes_records_by_time_by_count_and_by_offset() {
         cluster.partitions(&topic, "log_start_offset")
     };
     assert_eq!(trim("--before @latest --dry-run"), json!([0, 0]));
-    cluster.run(&format!("topic trim {topic} --before +0 --yes")).failure(2);
+    cluster.run(&format!("topic trim {topic} --before +0 --yes")).failure(exit::USAGE);
     assert_eq!(trim("--before -3 --yes"), json!([1, 0]));
-    cluster.run(&format!("topic trim {topic} --before 2 --yes")).failure(2);
-    cluster.run(&format!("topic trim {topic} --before 2 -p 2 --yes")).failure(3);
+    cluster.run(&format!("topic trim {topic} --before 2 --yes")).failure(exit::USAGE);
+    cluster.run(&format!("topic trim {topic} --before 2 -p 2 --yes")).failure(exit::NOT_FOUND);
     assert_eq!(trim("--before 2 -p 0 --yes"), json!([2, 0]));
     assert_eq!(trim("--before @3500 --yes"), json!([3, 1]));
 }

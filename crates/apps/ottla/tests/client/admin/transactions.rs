@@ -8,7 +8,7 @@ use ottla_client::{Producer, Record, Target, Timestamp};
 use serde_json::json;
 
 use crate::harness::unique;
-use crate::testkit::{Cluster, poll_until, wait_until};
+use crate::testkit::{Cluster, exit, poll_until, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
@@ -19,16 +19,16 @@ async fn an_open_transaction_blocks_a_group_until_it_is_aborted() {
     cluster.run(&format!("group seek {group} --to 0 -t {topic} --create --yes")).success();
     let producer = Producer::builder(cluster.bootstrap()).transactional_id(&id).connect().await.unwrap();
     producer.init_transactions().await.unwrap();
-    cluster.run(&format!("txn abort {id} --yes")).failure(8);
+    cluster.run(&format!("txn abort {id} --yes")).failure(exit::CONFLICT);
     producer.begin_transaction().unwrap();
     producer.send(Record::new(&topic).value("v")).await.unwrap().await.unwrap();
 
     assert!(cluster.run("txn list --open -o name").success().lines().any(|line| line == id));
     let described = &cluster.items(&format!("txn describe {id}"))[0];
     assert_eq!((&described["state"], &described["partitions"]), (&json!("Ongoing"), &json!({ &topic: [0] })));
-    assert!(cluster.run(&format!("txn describe {id}x")).failure(3).contains("did you mean"));
+    assert!(cluster.run(&format!("txn describe {id}x")).failure(exit::NOT_FOUND).contains("did you mean"));
     assert!(!cluster.run("txn list --hanging").success().contains(&topic));
-    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 0 --yes")).failure(11);
+    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 0 --yes")).failure(exit::UNSAFE);
 
     let mut consumer = cluster.member(&group, "classic", &topic).await;
     tokio::spawn(async move { consumer.recv().await });
@@ -79,8 +79,8 @@ async fn exclusive_hanging_transaction_is_found_and_aborted() {
 
     let hanging = &cluster.items("txn list --hanging")[0];
     assert_eq!((&hanging["producer_id"], &hanging["first_offset"]), (&json!(77), &json!(0)));
-    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 1 --yes")).failure(3);
-    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 0 --yes")).failure(11);
+    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 1 --yes")).failure(exit::NOT_FOUND);
+    cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 0 --yes")).failure(exit::UNSAFE);
     cluster.run(&format!("txn abort -t {topic} -p 0 --start-offset 0 --yes --force")).success();
     assert_eq!(cluster.items("txn list --hanging"), json!([]));
     assert_eq!(cluster.partitions(&topic, "last_stable_offset"), json!([2]));

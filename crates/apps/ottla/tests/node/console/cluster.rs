@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::cluster::{create_topic, join, join_as, start_first_node};
 use crate::members::SoleMember;
 use crate::testkit::{
-    CSRF, Client, Console, Node, Process, TempDir, batch, command, free_port, item, proxy, retry, run_json,
+    CSRF, Client, Console, Node, Process, TempDir, batch, command, exit, free_port, item, proxy, retry, run_json,
 };
 
 /// Asserts that a command gives up with the exit code of a timeout, and names `cause`. Returns its output.
@@ -18,7 +18,7 @@ fn assert_gives_up(node: &Node, line: &str, cause: &str) -> String {
     let output = command(&Vec::from_iter(line.split(' '))).args(["-b", &node.kafka.to_string()]).output().unwrap();
     let stderr = String::from_utf8(output.stderr).unwrap();
     assert!(
-        output.status.code() == Some(4) && stderr.contains(cause) && !stderr.contains("timed out"),
+        output.status.code() == Some(exit::TIMED_OUT) && stderr.contains(cause) && !stderr.contains("timed out"),
         "{line}: {stderr}"
     );
     String::from_utf8(output.stdout).unwrap()

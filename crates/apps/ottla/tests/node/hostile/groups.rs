@@ -20,7 +20,7 @@ use crate::members::{
     CONSUMER_HEARTBEAT_VERSION, SoleMember, commit, committed, consumer_heartbeat, expect_join_response,
     find_coordinator, heartbeat, join, offset_fetch, sync,
 };
-use crate::testkit::{Client, Node, TempDir, call, request_frame, wait_until};
+use crate::testkit::{Client, Node, TempDir, call, exit, request_frame, wait_until};
 
 /// Short timeouts, so that groups rebalance and expire members quickly.
 const SETTINGS: [&str; 14] = [
@@ -283,7 +283,7 @@ fn groups_reload_after_corrupted_and_replayed_requests() {
     assert_eq!(committed(&mut client, "well"), Ok(committed_last));
     let names = |groups: Vec<(String, String)>| groups.into_iter().map(|(id, _)| id).collect::<Vec<_>>();
     assert_eq!(names(list_groups(&mut client)), names(before));
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 }
 
 #[test]

@@ -16,7 +16,7 @@ use ottla_protocol::records::{BatchBuilder, Compression, NewRecord, Records};
 use ottla_protocol::wire::{Message as _, Reader};
 
 use super::{BASE_MIB, CREATED_TOPICS_MIB, Harness};
-use crate::testkit::{Client, FETCH_VERSION, Node, batch, fetch_request, produce_request, request_frame};
+use crate::testkit::{Client, FETCH_VERSION, Node, batch, exit, fetch_request, produce_request, request_frame};
 
 const MIB: usize = 1024 * 1024;
 
@@ -151,7 +151,7 @@ fn client_that_does_not_read_is_backpressured() {
     for _ in 0..30 {
         assert!(non_reading.read_frame().unwrap().len() > 8_000_000);
     }
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 }
 
 fn bomb(codec: Compression, value: &[u8]) -> Bytes {

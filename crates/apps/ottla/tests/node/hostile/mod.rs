@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-use crate::testkit::{Client, Node, batch};
+use crate::testkit::{Client, Node, batch, exit};
 
 /// The memory allowed in addition to request memory: the process itself, its responses, and allocator overhead.
 /// The allowance is lower on Linux, where the measurement excludes the large debug executable.
@@ -70,7 +70,7 @@ impl Harness {
         assert!(report.rounds > 0);
         assert!(peak <= max_memory_mib, "{name}: {peak} MiB");
         assert_eq!(self.node.get("/healthz").0, 200);
-        assert_eq!(self.node.stop().code(), Some(0));
+        assert_eq!(self.node.stop().code(), Some(exit::SUCCESS));
     }
 }
 

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use serde_json::json;
 
 use super::harness::{leader, record, schema, start, start_process};
-use crate::testkit::{Client, Process, TempDir, eventually, wait_until};
+use crate::testkit::{Client, Process, TempDir, eventually, exit, wait_until};
 
 #[test]
 fn only_a_write_creates_the_topic() {
@@ -55,7 +55,7 @@ fn taken_explicit_port_is_an_error() {
     let port = held.local_addr().unwrap().port().to_string();
     let node = Process::start(&["--data", &dir.join("data"), "--registry-port", &port]);
     assert_eq!(node.lines.find("Node is ready"), None);
-    node.assert_fails(1, &format!(":{port}"));
+    node.assert_fails(exit::FAILURE, &format!(":{port}"));
 }
 
 #[test]

@@ -17,7 +17,7 @@ use serde_json::json;
 use super::harness::{TOPIC, record, record_text, start, start_process};
 use crate::members::{JOIN_VERSION, SYNC_VERSION, expect_join_response, find_coordinator, join, sync};
 use crate::testkit::{
-    Client, FETCH_VERSION, Node, PRODUCE_VERSION, TempDir, call, command, error_codes, eventually, fetch_request,
+    Client, FETCH_VERSION, Node, PRODUCE_VERSION, TempDir, call, command, error_codes, eventually, exit, fetch_request,
     produce_request, wait_until,
 };
 
@@ -85,7 +85,7 @@ fn a_trimmed_topic_with_retention_is_loaded_but_not_written_until_it_is_fixed() 
     }
     client.produce(TOPIC, batch.build()).unwrap().unwrap();
     run(&node, "topic trim _schemas --before 1 --yes");
-    assert_eq!(node.stop().code(), Some(0));
+    assert_eq!(node.stop().code(), Some(exit::SUCCESS));
 
     let (node, Some(registry)) = start_process(&dir, &[]) else { panic!("no registry") };
     let (status, error) = registry.send(REGISTER, &record("New"));

@@ -7,7 +7,7 @@ use ottla_protocol::ids::{ProducerEpoch, ProducerId, Sequence, Timestamp};
 use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch};
 
 use super::{RECORDS, Site, TIERED, await_backup, count_records, describe, failed_checks, run};
-use crate::testkit::{Client, Node, batch, wait_until};
+use crate::testkit::{Client, Node, batch, exit, wait_until};
 
 const BACKUPS: &str = "--set=ottla.backup.interval.ms=200";
 
@@ -32,7 +32,7 @@ fn a_backup_outlasts_an_empty_restart_and_an_abandoned_restore_until_it_is_delet
     assert!(site.restore("abandoned", &[&same_id]).1.contains("needs an id of its own"));
 
     // This attempt writes other records at the same offsets, and then deletes all that it can.
-    assert_eq!(site.restore("abandoned", &replace).0, 0);
+    assert_eq!(site.restore("abandoned", &replace).0, exit::SUCCESS);
     let abandoned = site.start("abandoned", &["--set=ottla.backup.retention.ms=0"]);
     let mut client = Client::connect(abandoned.kafka);
     (0..RECORDS).for_each(|_| _ = client.produce("tiered", batch(&[vec![0; 100_000]])).unwrap().unwrap());
@@ -42,17 +42,17 @@ fn a_backup_outlasts_an_empty_restart_and_an_abandoned_restore_until_it_is_delet
     abandoned.kill();
 
     // This node lacks the source's unlimited retention, and its records are years old.
-    assert_eq!(site.restore("restored", &replace).0, 0);
+    assert_eq!(site.restore("restored", &replace).0, exit::SUCCESS);
     let restored = site.start("restored", &["--set=log.retention.ms=1000"]);
     await_backup(&restored);
     let (code, output) = site.on_store(&["backup", "delete", "--yes"], &["--cluster-id", &id]);
-    assert_eq!(code, 0, "{output}");
+    assert_eq!(code, exit::SUCCESS, "{output}");
     assert!(site.objects().keys().all(|path| !path.to_str().unwrap().contains(&id)));
     assert_eq!(["tiered", "plain"].map(|topic| count_records(&restored, topic)), [RECORDS; 2]);
 
     let own = ["--cluster-id", &cluster_id(&restored)];
     assert!(site.on_store(&["backup", "delete", "--yes"], &own).1.contains("may be the only copy"));
-    assert_eq!(site.on_store(&["backup", "verify"], &own).0, 0);
+    assert_eq!(site.on_store(&["backup", "verify"], &own).0, exit::SUCCESS);
     let segment = &site.logs("/tiered-")[0];
     let mut content = fs::read(segment).unwrap();
     content[5000] ^= 1;
@@ -76,7 +76,7 @@ fn a_running_source_is_not_replaced_but_an_earlier_time_can_be_restored() {
     assert!(site.restore("restored", &["--source-is-gone"]).1.contains("is not gone"));
     assert!(!site.restore("restored", &["--dry-run"]).1.contains("plain"));
     assert!(site.restore("restored", &["--at=-1h"]).1.contains("The earliest time"));
-    assert_eq!(site.restore("restored", &[&before]).0, 0);
+    assert_eq!(site.restore("restored", &[&before]).0, exit::SUCCESS);
     let restored = site.start("restored", &[]);
     wait_until(|| describe(&restored, "tiered")["uploaded_end_offset"].is_i64());
     assert_eq!(["tiered", "plain"].map(|topic| count_records(&restored, topic)), [RECORDS; 2]);
@@ -86,7 +86,7 @@ fn a_running_source_is_not_replaced_but_an_earlier_time_can_be_restored() {
 fn a_graceful_stop_backs_up_the_last_records_and_offsets_whatever_their_producer_id() {
     let site = Site::new();
     let source = site.start("source", &["--set=ottla.backup.interval.ms=86400000"]);
-    wait_until(|| site.restore("restored", &["--dry-run"]).0 == 0);
+    wait_until(|| site.restore("restored", &["--dry-run"]).0 == exit::SUCCESS);
     let mut client = Client::connect(source.kafka);
     client.create_topic("plain", &[]);
     client.produce("plain", batch(&[[0], [1]])).unwrap().unwrap();
@@ -98,7 +98,7 @@ fn a_graceful_stop_backs_up_the_last_records_and_offsets_whatever_their_producer
     assert_eq!(run(&source, &["group", "seek", "g", "--create", "--topic", "plain", "--to", "1", "--yes"]).0, 0);
     assert!(source.stop().success());
 
-    assert_eq!(site.restore("restored", &[]).0, 0);
+    assert_eq!(site.restore("restored", &[]).0, exit::SUCCESS);
     let restored = site.start("restored", &[]);
     assert_eq!(run(&restored, &["group", "lag", "g"]).1[0]["lag_records"], 2);
     assert_eq!(run(&restored, &["produce", "plain", "new", "-Xenable.idempotence=true"]).0, 0);

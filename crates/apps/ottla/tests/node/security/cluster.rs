@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::credentials::{AUDIENCE, ISSUER, SigningKey, basic, issue, key_store, password, tls_config};
 use super::login::SCRAM;
 use crate::testkit::{
-    Client, Process, TempDir, batch, eventually, free_port, http, poll_until, socket_address, start_command,
+    Client, Process, TempDir, batch, eventually, exit, free_port, http, poll_until, socket_address, start_command,
     wait_until, with_open_file_limit,
 };
 
@@ -78,7 +78,7 @@ impl Secured {
     pub(super) fn respawn(&mut self, extra_args: &[&str]) {
         let args: Vec<&str> = self.args.iter().map(String::as_str).chain(extra_args.iter().copied()).collect();
         if self.process.is_running() {
-            assert_eq!(self.process.stop().code(), Some(0));
+            assert_eq!(self.process.stop().code(), Some(exit::SUCCESS));
         }
         self.process = spawn(&args);
     }

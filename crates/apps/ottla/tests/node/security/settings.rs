@@ -9,7 +9,7 @@ use ottla_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use super::cluster::{KEY_STORE, READY_FILE, Secured};
 use super::credentials::{SigningKey, basic, password};
 use super::login::{Failure, PLAIN, REJECTED, SCRAM};
-use crate::testkit::{Client, TempDir, call, eventually, free_port};
+use crate::testkit::{Client, TempDir, call, eventually, exit, free_port};
 
 const BROKER_RESOURCE: i8 = 4;
 
@@ -34,7 +34,7 @@ fn unsupported_settings_stop_startup() {
     for (key, value) in cases {
         let cluster = Secured::spawn(&[&format!("--set={key}={value}")]);
         assert_eq!(cluster.process.lines.find("Node is ready"), None, "{key}");
-        assert!(matches!(cluster.process.wait().code(), Some(1 | 2)), "{key}");
+        assert!(matches!(cluster.process.wait().code(), Some(exit::FAILURE | exit::USAGE)), "{key}");
         let error = cluster.process.lines.all().into_iter().find(|line| line["level"] == "ERROR").unwrap().to_string();
         assert!(error.contains(key.trim_start_matches("listener.name.client.plain.")), "{key}: {error}");
     }
@@ -61,7 +61,7 @@ fn secrets_appear_in_no_output() {
     assert!(configs.contains("ssl.key.password"), "{configs}");
     let metrics = cluster.metrics();
     let ready_file = fs::read_to_string(cluster.dir.join(READY_FILE)).unwrap();
-    assert_eq!(cluster.process.stop().code(), Some(0));
+    assert_eq!(cluster.process.stop().code(), Some(exit::SUCCESS));
     // Wait for the end of the log by searching for a line that does not exist.
     assert_eq!(cluster.process.lines.find("no line contains this"), None);
     let log: String = cluster.process.lines.all().iter().map(|line| format!("{line}\n")).collect();
