@@ -23,6 +23,9 @@ pub(super) struct ApiError {
     message: String,
     /// What to try.
     hints: Vec<String>,
+    /// Whether `message` already names the missing permission.
+    #[serde(skip)]
+    names_permission: bool,
 }
 
 /// The body of an error response.
@@ -55,11 +58,15 @@ pub(super) enum Code {
 impl ApiError {
     /// `message` starts in lower case and has no full stop.
     pub(super) fn new(code: Code, message: impl Into<String>) -> Self {
-        Self { code, message: message.into(), hints: Vec::new() }
+        Self { code, message: message.into(), hints: Vec::new(), names_permission: false }
     }
 
     pub(super) fn invalid(message: impl Into<String>) -> Self {
         Self::new(Code::Invalid, message)
+    }
+
+    pub(super) fn missing_permission(permission: impl fmt::Display) -> Self {
+        Self { names_permission: true, ..Self::new(Code::Forbidden, format!("this needs {permission}")) }
     }
 
     pub(super) fn no_controller(message: String) -> Self {
@@ -73,8 +80,9 @@ impl ApiError {
 
     /// If this is a denial, names the missing permission, which brokers do not report.
     pub(super) fn needs(mut self, permission: impl fmt::Display) -> Self {
-        if self.code == Code::Forbidden && !self.message.starts_with("this needs ") {
+        if self.code == Code::Forbidden && !self.names_permission {
             self.message = format!("this needs {permission}: {}", self.message);
+            self.names_permission = true;
         }
         self
     }
@@ -157,7 +165,7 @@ impl From<failure::Error> for ApiError {
             failure::Error::Rejected(rejection) => *rejection,
         };
         let message = why.into_iter().fold(message, |message, why| format!("{message}: {why}"));
-        Self { code: failure.into(), message, hints: Vec::from_iter(hint) }
+        Self { hints: Vec::from_iter(hint), ..Self::new(failure.into(), message) }
     }
 }
 

@@ -162,7 +162,7 @@ impl User {
         if self.sender.as_ref().is_none_or(|sender| sender.authorize(operation, ResourceType::Cluster, CLUSTER_NAME)) {
             return Ok(());
         }
-        Err(ApiError::new(Code::Forbidden, format!("this needs {operation} on the cluster")))
+        Err(ApiError::missing_permission(format_args!("{operation} on the cluster")))
     }
 
     /// Must succeed before a response includes the contents of records.
