@@ -64,12 +64,24 @@ fn random_requests_never_panic() {
 
 #[test]
 fn huge_declared_lengths_do_not_allocate() {
+    /// Enough for the few elements that fit in the input.
+    const ALLOCATED_BYTES_MAX: u64 = 4096;
     // These inputs declare arrays with billions of elements. The `kafka-protocol` crate tries to allocate 480 GiB for
     // such an array and aborts the process.
     for message in schema::ALL {
         for version in message.versions.0..=message.versions.1 {
             for bytes in [&b"\x7f\xff\xff\xff\x7f\xff\xff\xff"[..], b"\xff\xff\xff\xff\x0f\xff\xff\xff\xff\x0f"] {
-                let _ = (message.recode)(&mut Reader::new(Bytes::from_static(bytes)), &mut Writer::new(), version);
+                // Without a budget, only the check of the length itself can prevent the allocation.
+                let mut reader = Reader::with_budget(Bytes::from_static(bytes), usize::MAX);
+                let allocated = allocation_counter::measure(|| {
+                    // The bytes are a valid message if it has only numbers, so either result is fine.
+                    let _ = (message.recode)(&mut reader, &mut Writer::new(), version);
+                });
+                assert!(
+                    allocated.bytes_total <= ALLOCATED_BYTES_MAX,
+                    "{} version {version}: {allocated:?}",
+                    message.name
+                );
             }
         }
     }
