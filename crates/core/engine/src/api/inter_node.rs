@@ -5,8 +5,8 @@ use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::FIRST_BATCHED_ADD_PARTITIONS;
-use crate::input::Request;
-use crate::peer::is_repair;
+use crate::interface::input::Request;
+use crate::interface::peer::is_repair;
 
 /// Returns whether a request on a broker listener claims to come from another broker. Client quotas do not apply to
 /// such a request, unless it [is denied](is_inter_node_denial).

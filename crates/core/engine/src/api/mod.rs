@@ -6,6 +6,7 @@
 //! and the route's handler matches on that enum exhaustively. A row without both implementations or without a handler
 //! therefore fails to compile.
 
+pub mod authorization;
 mod descriptors;
 mod inter_node;
 mod lists;
@@ -33,7 +34,7 @@ pub(crate) use permissions::{Amendment, Check, topology_topics};
 pub use split::{ENTRIES_PER_STEP, RequestParts, Split, exceeds_step, split_request};
 pub use table::{ListenerType, byte_quota, consumed_bytes};
 
-pub(crate) use crate::api_error::{ApiError, truncate_message};
+pub(crate) use crate::primitives::api_error::{ApiError, truncate_message};
 pub(crate) use table::{
     ControllerBody, GroupBody, MetadataBody, QuorumBody, ReplicaBody, Route, ShareStateBody, TransactionBody,
 };

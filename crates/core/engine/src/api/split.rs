@@ -17,8 +17,8 @@ use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use super::parts::{Parts, Plan, SplitOptions};
 use super::table;
-use crate::effect::Response;
-use crate::input::Request;
+use crate::interface::effect::Response;
+use crate::interface::input::Request;
 
 /// The number of entries (such as topics, partitions or groups) of a splittable request that are served per step.
 pub const ENTRIES_PER_STEP: usize = 1000;

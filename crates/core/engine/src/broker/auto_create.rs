@@ -20,7 +20,7 @@ use crate::config::NodeConfig;
 use crate::config::share_partition::DEAD_LETTERS_ALLOWED;
 use crate::context::Context;
 use crate::describe;
-use crate::input::{Request, RequestId};
+use crate::interface::input::{Request, RequestId};
 use crate::metadata::{CoordinatorTopic, MetadataCause, MetadataEvent, MetadataEventKind, names};
 
 /// The topics being created, and the requests waiting for them.

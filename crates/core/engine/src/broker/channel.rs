@@ -8,8 +8,8 @@ use ottla_collections::OrdMap;
 use ottla_protocol::messages::RequestBody;
 
 use crate::controller::{ControllerRequest, Requester};
-use crate::event::Caller;
-use crate::input::Request;
+use crate::interface::event::Caller;
+use crate::interface::input::Request;
 use crate::metadata::MetadataCause;
 
 /// Identifies the handler for the response to one of the broker's own requests.

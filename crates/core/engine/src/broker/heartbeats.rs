@@ -14,7 +14,7 @@ use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
 use crate::context::{Context, Timer};
 use crate::metadata::MetadataCause;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// The delay before the next heartbeat while the broker is not caught up, or waits for permission to shut down.
 const FAST_HEARTBEAT_INTERVAL_MS: i64 = 20;

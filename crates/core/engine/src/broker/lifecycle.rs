@@ -30,10 +30,10 @@ use super::log_dirs::LogDirs;
 use super::shared::{BrokerState, Shared};
 use crate::config::{Listener, NodeConfig};
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::event::{Cause, EventKind};
+use crate::interface::effect::Effect;
+use crate::interface::event::{Cause, EventKind};
 use crate::metadata::{FEATURES, Feature, MetadataCause};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// The backoff between registration attempts.
 const REGISTRATION_RETRY_MS: i64 = 500;

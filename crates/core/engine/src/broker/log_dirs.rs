@@ -10,7 +10,7 @@ use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 
 use crate::config::cordoned;
 use crate::context::Context;
-use crate::event::{Cause, EventKind};
+use crate::interface::event::{Cause, EventKind};
 use crate::replica::{DiskFull, Replicas};
 
 /// The space that a failed write of unknown size is assumed to need: one file system block. A smaller append may fit

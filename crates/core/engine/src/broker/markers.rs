@@ -13,10 +13,10 @@ use ottla_protocol::records::{EndTxn, TransactionResult};
 
 use crate::api::Api as _;
 use crate::context::{Context, PartialResponses, Timer};
-use crate::input::{Request, RequestId};
+use crate::interface::input::{Request, RequestId};
 use crate::metadata::{TopicRef, locate};
+use crate::primitives::time::Mono;
 use crate::replica::{Marker, MarkerSlot};
-use crate::time::Mono;
 
 /// How long a request waits for its markers to be replicated. The timeout is short because the coordinator sends this
 /// broker no other markers until it has the response.

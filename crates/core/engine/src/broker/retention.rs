@@ -9,9 +9,9 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{DiskJob, LogId};
 
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
+use crate::primitives::time::Mono;
 use crate::replica::Replicas;
-use crate::time::Mono;
 
 /// The number of replicas that one step visits.
 const SLICE_REPLICAS: usize = 500;

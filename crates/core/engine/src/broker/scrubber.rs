@@ -8,9 +8,9 @@ use ottla_protocol::log::{DiskJob, LogScrub, ScrubReport, StorageError};
 
 use super::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::event::{Cause, EventKind};
-use crate::time::Mono;
+use crate::interface::effect::Effect;
+use crate::interface::event::{Cause, EventKind};
+use crate::primitives::time::Mono;
 
 /// The size of a step of the background pass, in bytes. Short steps keep the disk available for other requests.
 const STEP_BYTES: u64 = 1 << 20;

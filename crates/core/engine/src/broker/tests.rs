@@ -34,9 +34,9 @@ use ottla_protocol::messages::{
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
-use crate::input::{Input, RequestId};
+use crate::interface::input::{Input, RequestId};
+use crate::interface::peer::Call;
 use crate::metadata::tests::driver::Disk;
-use crate::peer::Call;
 
 /// Node 1 with one replica of `orders`, whose log end offset is 10.
 struct Fixture {

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use ottla_collections::OrdMap;
 
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// The minimum time between two warnings about the same subject.
 const REPEAT_INTERVAL_MS: i64 = 600_000;

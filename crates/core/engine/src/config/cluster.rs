@@ -11,7 +11,7 @@ use super::error::ConfigError;
 use super::listener::{Listener, host_and_port};
 use super::reader::Reader;
 use super::value::RACK_AWARE;
-use crate::peer::Endpoint;
+use crate::primitives::endpoint::Endpoint;
 
 /// Whether a controller may start as the only voter of its quorum. Such a controller elects itself, so if its cluster
 /// runs elsewhere, there would be two clusters with one id.

@@ -10,7 +10,7 @@ use ottla_access::SecurityProtocol;
 
 use super::error::ConfigError;
 use super::layers::Properties;
-use crate::peer::host_with_port;
+use crate::primitives::endpoint::host_with_port;
 
 /// Binds to localhost, so that a node accepts only local connections by default.
 pub(super) const DEFAULT_LISTENER: &str = "PLAINTEXT://localhost:9092";

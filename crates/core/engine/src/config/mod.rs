@@ -64,7 +64,7 @@ pub use throttled_replicas::ThrottledReplicas;
 pub use transactions::TransactionsConfig;
 pub use value::ConfigValue;
 
-pub use crate::peer::host_with_port;
+pub use crate::primitives::endpoint::host_with_port;
 pub use topic_config::{ElectionConfig, TopicConfig};
 
 /// Maximum length of a config value, in bytes.

@@ -11,13 +11,13 @@ use ottla_access::acl::GrantCache;
 use ottla_protocol::log::Ticket;
 use ottla_protocol::messages::ResponseBody;
 
-use crate::authorization::Access;
+use crate::api::authorization::Access;
 use crate::config::NodeConfig;
-use crate::effect::{Effect, Effects, Response};
-use crate::event::Events;
-use crate::input::RequestId;
+use crate::interface::effect::{Effect, Effects, Response};
+use crate::interface::event::Events;
+use crate::interface::input::RequestId;
 use crate::metadata::Image;
-use crate::time::Now;
+use crate::primitives::time::Now;
 
 pub(crate) use requests::{LocalMessage, Requests};
 pub(crate) use responses::PartialResponses;

@@ -10,10 +10,10 @@ use ottla_protocol::messages::incremental_alter_configs_response::AlterConfigsRe
 use ottla_protocol::messages::{RequestBody, ResponseBody};
 
 use crate::api::Amendment;
-use crate::effect::Response;
-use crate::id_map::IdMap;
-use crate::input::{Origin, RequestId};
-use crate::peer::CallId;
+use crate::interface::effect::Response;
+use crate::interface::input::{Origin, RequestId};
+use crate::interface::peer::CallId;
+use crate::primitives::id_map::IdMap;
 
 /// The ids of local requests start here, far above the ids that a driver assigns.
 const FIRST_LOCAL_ID: u64 = 1 << 63;

@@ -3,9 +3,9 @@
 use ottla_collections::OrdSet;
 use ottla_protocol::log::LogId;
 
-use crate::input::RequestId;
-use crate::peer::FetcherId;
-use crate::time::Mono;
+use crate::interface::input::RequestId;
+use crate::interface::peer::FetcherId;
+use crate::primitives::time::Mono;
 
 /// The action to take when a timer fires.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,11 +7,11 @@ use ottla_protocol::messages::AbortTransactionRecord;
 
 use super::Controller;
 use super::requests::{Batches, to_api_error};
-use crate::effect::Effects;
+use crate::interface::effect::Effects;
 use crate::metadata::MetadataCause;
-use crate::publisher::Publisher;
-use crate::raft::Raft;
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
+use crate::quorum::publisher::Publisher;
+use crate::quorum::raft::Raft;
 
 impl Controller {
     /// Activates this controller: aborts an open metadata transaction, bootstraps a new cluster, and registers this

@@ -23,7 +23,7 @@ use super::partition_change::Preference;
 use crate::api::{Api as _, ApiError};
 use crate::config::{ElectionConfig, RebalanceConfig};
 use crate::metadata::{Partition, Topic};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// Maximum number of leader changes per rebalance round, so that clients and brokers can keep up.
 const MAX_CHANGES: usize = 1000;

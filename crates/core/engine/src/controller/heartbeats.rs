@@ -24,7 +24,7 @@ use ottla_protocol::messages::{
 
 use super::{Controller, Operation};
 use crate::metadata::Broker;
-use crate::time::Now;
+use crate::primitives::time::Now;
 
 /// The state that a heartbeat moves a broker to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

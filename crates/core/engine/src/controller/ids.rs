@@ -4,7 +4,7 @@ use alloc::format;
 
 use ottla_protocol::ids::Uuid;
 
-use crate::random::Random;
+use crate::primitives::random::Random;
 
 /// A stream of UUIDs.
 #[derive(Debug)]

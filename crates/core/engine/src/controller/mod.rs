@@ -50,9 +50,9 @@ use ottla_protocol::messages::voters_record::Voter;
 use crate::api::{ApiError, MAX_RECORDS_PER_OPERATION};
 use crate::config::{Layers, NodeConfig};
 use crate::metadata::{self, Image, ReplayError};
-use crate::raft::Raft;
-use crate::raft::batches::VersionedRecord;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
+use crate::quorum::raft::Raft;
+use crate::quorum::raft::batches::VersionedRecord;
 
 pub(crate) use configs::{BrokerUpdate, broker_updates};
 pub(crate) use recovery::LogRequest;

@@ -7,7 +7,7 @@ use ottla_protocol::messages::RequestBody;
 use super::{Controller, ControllerRequest};
 use crate::api::ApiError;
 use crate::metadata::{CoordinatorTopic, MetadataCause};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// The mutation quota as it applies to one request.
 #[derive(Debug)]

@@ -29,7 +29,7 @@ use super::leadership::RESERVED_DIRECTORY_IDS;
 use super::{Controller, Operation};
 use crate::config::{Listener, NodeConfig};
 use crate::metadata::{Broker, FEATURES, Feature, KRAFT_VERSION};
-use crate::raft::Raft;
+use crate::quorum::raft::Raft;
 
 impl Controller {
     /// Handles BrokerRegistration. A new incarnation is fenced until a heartbeat unfences it.

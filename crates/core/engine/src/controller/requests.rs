@@ -9,12 +9,12 @@ use ottla_protocol::messages::{EnvelopeResponse, RequestBody, ResponseBody};
 
 use super::{Controller, Operation};
 use crate::api::{self, ApiError, ControllerBody, MAX_RECORDS_PER_OPERATION};
-use crate::effect::Effects;
-use crate::input::RequestId;
+use crate::interface::effect::Effects;
+use crate::interface::input::RequestId;
 use crate::metadata::{Image, MetadataCause};
-use crate::raft::VoterChange;
-use crate::raft::{AppendError, Raft};
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
+use crate::quorum::raft::VoterChange;
+use crate::quorum::raft::{AppendError, Raft};
 
 /// The origin of a request, which determines where the response goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,7 +6,7 @@
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset};
 
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// Minimum time between two session expirations, in ms, unless a broker is marked dead in between. After the controller
 /// itself has stalled, all sessions appear expired even though heartbeats may be queued. The interval gives the

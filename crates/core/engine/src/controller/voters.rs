@@ -10,11 +10,11 @@ use ottla_protocol::messages::{
 
 use super::{Controller, ControllerRequest, ControllerResponse};
 use crate::api::ApiError;
-use crate::effect::Effects;
-use crate::raft::Raft;
-use crate::raft::VoterChange;
-use crate::raft::voter_changes::VoterChangeError;
-use crate::time::Now;
+use crate::interface::effect::Effects;
+use crate::primitives::time::Now;
+use crate::quorum::raft::Raft;
+use crate::quorum::raft::VoterChange;
+use crate::quorum::raft::voter_changes::VoterChangeError;
 
 /// Requests waiting for the outcome of a voter change.
 #[derive(Debug, Default)]

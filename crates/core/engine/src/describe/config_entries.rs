@@ -6,7 +6,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use crate::config::{ConfigKey, ConfigMap, ConfigType, LayerValue, Layers, Source, broker, format_value, topic};
-use crate::event::Logger;
+use crate::interface::event::Logger;
 
 /// One config of a resource, with its effective value.
 #[derive(Debug, Clone, PartialEq)]

@@ -21,7 +21,7 @@ use crate::api::{ApiError, MAX_DESCRIBED_CONFIGS, too_many_configs};
 use crate::config::{
     CLIENT_METRICS, ConfigKey, ConfigMap, GROUP, Layers, Source, UpdateMode, broker, topic, unprefixed,
 };
-use crate::event::Loggers;
+use crate::interface::event::Loggers;
 use crate::metadata::image::{ConfigResource, ResourceType};
 use crate::metadata::{layers, names};
 

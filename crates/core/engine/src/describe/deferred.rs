@@ -8,11 +8,11 @@ use ottla_protocol::messages::RequestBody;
 
 use super::metadata::exceeds_step;
 use super::{View, handle_read_request};
-use crate::authorization::Access;
+use crate::api::authorization::Access;
 use crate::config::NodeConfig;
 use crate::context::Context;
-use crate::effect::{Deferred, Effect, Response};
-use crate::input::Request;
+use crate::interface::effect::{Deferred, Effect, Response};
+use crate::interface::input::Request;
 
 /// Completes a request with [`Effect::RespondLater`] if its response is too large to build in a step. Returns whether
 /// it did so. The response reflects the current metadata and ACLs.

@@ -25,8 +25,8 @@ pub(crate) use self::deferred::try_defer;
 pub(crate) use self::metadata::topics_by_name;
 use crate::api::{Api as _, MetadataBody, is_invalid_metadata_request};
 use crate::config::NodeConfig;
-use crate::event::Loggers;
-use crate::input::Request;
+use crate::interface::event::Loggers;
+use crate::interface::input::Request;
 use crate::metadata::image::{Broker, Image, Partition};
 
 /// The value of an authorized operations field that the client did not request.

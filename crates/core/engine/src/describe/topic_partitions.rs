@@ -13,8 +13,8 @@ use ottla_protocol::messages::describe_topic_partitions_response::{
 };
 
 use super::{ALL_TOPIC_OPERATIONS, View};
+use crate::api::authorization::Access;
 use crate::api::{Api as _, has_invalid_cursor};
-use crate::authorization::Access;
 use crate::metadata::image::{Partition, Topic, node_ids_to_wire};
 use crate::metadata::{TopicRef, Viewer, names};
 

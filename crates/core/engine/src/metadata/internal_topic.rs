@@ -9,8 +9,8 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::log::LogConfig;
 
 use super::coordinator_topics::CoordinatorTopic;
-use crate::api_error::ApiError;
 use crate::config::{ConfigMap, Layers, NodeConfig, Source, format_value, topic};
+use crate::primitives::api_error::ApiError;
 
 /// The name and the value of a topic config.
 type Setting = (&'static str, &'static str);

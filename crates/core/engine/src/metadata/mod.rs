@@ -35,4 +35,4 @@ pub use partition_changes::PartitionChanges;
 pub(crate) use share_partition_key::SharePartitionKey;
 pub use viewer::Viewer;
 
-pub use crate::event::metadata::{MetadataCause, MetadataEvent, MetadataEventKind};
+pub use crate::interface::event::metadata::{MetadataCause, MetadataEvent, MetadataEventKind};

@@ -6,7 +6,7 @@ use alloc::string::String;
 use ottla_collections::OrdSet;
 use ottla_protocol::ErrorCode;
 
-use crate::api_error::ApiError;
+use crate::primitives::api_error::ApiError;
 
 /// The name of the metadata topic, and the prefix of its directory name.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";

@@ -2,7 +2,7 @@
 
 use super::Image;
 use crate::config::topic::restore::RESTORE_ID_PREFIX;
-use crate::input::Request;
+use crate::interface::input::Request;
 
 /// The sender of a request, as far as that decides which topics exist for it. ACLs apply in addition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

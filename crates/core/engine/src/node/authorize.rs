@@ -6,10 +6,10 @@ use alloc::sync::Arc;
 use ottla_protocol::messages::{ApiKey, RequestBody};
 
 use super::{Io, Node};
+use crate::api::authorization::{Access, Guard};
 use crate::api::{self, Check, ListenerType};
-use crate::authorization::{Access, Guard};
-use crate::effect::Response;
-use crate::input::Request;
+use crate::interface::effect::Response;
+use crate::interface::input::Request;
 use crate::metadata::Viewer;
 
 impl Node {

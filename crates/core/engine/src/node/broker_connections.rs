@@ -20,10 +20,10 @@ use alloc::vec::Vec;
 use ottla_collections::OrdMap;
 use ottla_protocol::ids::NodeId;
 
-use crate::effect::{Effect, Effects};
-use crate::input::ConnectionId;
-use crate::peer::{self, Call, CallId, Endpoint, Link};
-use crate::time::Mono;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::input::ConnectionId;
+use crate::interface::peer::{self, Call, CallId, Endpoint, Link};
+use crate::primitives::time::Mono;
 
 /// The timeout for one probe.
 const TIMEOUT_MS: i64 = 1000;

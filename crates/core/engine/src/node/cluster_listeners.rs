@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use super::{Io, Node};
 use crate::metadata::MetadataEventKind;
-use crate::raft::Fatal;
+use crate::quorum::raft::Fatal;
 
 impl Node {
     /// Warns if this broker lacks a listener that all other registered brokers have. This is normally not an error:

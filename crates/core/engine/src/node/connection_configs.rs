@@ -16,8 +16,8 @@ use crate::api::{self, ApiError};
 use crate::config::cordoned::{self, CORDONED_LOG_DIRS};
 use crate::config::{ConfigMap, DYNAMIC_SECURITY, Layers, is_connection_property};
 use crate::controller::{BrokerUpdate, Requester, broker_updates};
-use crate::effect::{Effect, Effects, SecurityChange};
-use crate::input::{Request, RequestId};
+use crate::interface::effect::{Effect, Effects, SecurityChange};
+use crate::interface::input::{Request, RequestId};
 use crate::metadata::{self, ConfigResource};
 
 /// What the node has sent to its driver.

@@ -14,7 +14,7 @@ use ottla_protocol::messages::{DefaultPrincipalData, EnvelopeRequest, EnvelopeRe
 use ottla_protocol::wire::{Message as _, Reader, Writer};
 
 use crate::controller::Forwarded;
-use crate::input::{Origin, Request};
+use crate::interface::input::{Origin, Request};
 
 /// Returns the request inside an envelope, with the client's identity.
 ///

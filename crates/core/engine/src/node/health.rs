@@ -3,10 +3,10 @@
 use ottla_protocol::ids::Offset;
 
 use super::Node;
-use crate::event::PartitionName;
+use crate::interface::event::PartitionName;
+use crate::interface::problem::Problem;
 use crate::metadata::{Broker, PartitionChanges, PartitionCounts};
-use crate::problem::Problem;
-use crate::raft::QuorumStatus;
+use crate::quorum::raft::QuorumStatus;
 
 /// Cluster-wide counts. The active controller reports them, because a leaderless partition or a fenced broker cannot
 /// be relied on to report itself.

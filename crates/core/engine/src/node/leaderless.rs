@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::{Io, Node};
 use crate::metadata::MetadataEventKind;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// How long the quorum may be leaderless before a warning. This is longer than a normal election takes.
 const WARN_AFTER_MS: i64 = 5000;

@@ -5,8 +5,8 @@ use ottla_protocol::messages::ResponseBody;
 
 use super::{Io, Node};
 use crate::controller::LogRequest;
-use crate::effect::Effect;
-use crate::peer::{Call, CallId};
+use crate::interface::effect::Effect;
+use crate::interface::peer::{Call, CallId};
 
 /// The timeout for one request. It is short because brokers serve these requests from memory.
 const TIMEOUT_MS: i64 = 5000;

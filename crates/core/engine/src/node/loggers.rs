@@ -17,8 +17,8 @@ use ottla_protocol::messages::{IncrementalAlterConfigsResponse, RequestBody};
 
 use super::{Io, Node};
 use crate::api::ApiError;
-use crate::event::{Caller, LogLevel, Logger, Loggers};
-use crate::input::Request;
+use crate::interface::event::{Caller, LogLevel, Logger, Loggers};
+use crate::interface::input::Request;
 use crate::metadata::ResourceType;
 
 impl Node {

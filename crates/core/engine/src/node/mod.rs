@@ -47,24 +47,24 @@ use crate::broker::Broker;
 use crate::config::NodeConfig;
 use crate::context::{Context, Requests, Tickets, Timers};
 use crate::controller::Controller;
-use crate::effect::{Effect, Effects, Response};
-use crate::event::{self, Events, Observer};
-use crate::group::GroupReport;
-use crate::input::{ConnectionId, Input, Origin, RequestId, VerifiedResponse};
+use crate::coordinators::group::GroupReport;
+use crate::interface::effect::{Effect, Effects, Response};
+use crate::interface::event::{self, Events, Observer};
+use crate::interface::input::{ConnectionId, Input, Origin, RequestId, VerifiedResponse};
 use crate::metadata::Image;
-use crate::raft::{Fatal, Raft, RaftSetup};
-use crate::share::SharePartitionStatus;
-use crate::time::{Mono, Now};
+use crate::partitions::share::SharePartitionStatus;
+use crate::primitives::time::{Mono, Now};
+use crate::quorum::raft::{Fatal, Raft, RaftSetup};
 
-use crate::publisher::Publisher;
+use crate::quorum::publisher::Publisher;
 use broker_connections::BrokerConnections;
 use connection_configs::ConnectionConfigs;
 use leaderless::Leaderless;
 use remote_controller::RemoteController;
 
 pub use crate::broker::{BackupStatus, RemoteCounters, RemoteStatus, TieredPartition};
+pub use crate::coordinators::transaction::TransactionReport;
 pub use crate::replica::{LeaderReport, ReplicaReport, ReplicationReport};
-pub use crate::transaction::TransactionReport;
 pub use catch_up::{CatchUp, CatchUpStatus};
 pub use health::{ClusterHealth, MetadataStatus};
 

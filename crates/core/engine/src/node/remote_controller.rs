@@ -20,11 +20,11 @@ use ottla_protocol::messages::{EnvelopeRequest, EnvelopeResponse, RequestBody, R
 
 use crate::api::ApiError;
 use crate::controller::{ControllerRequest, ControllerResponse, Requester};
-use crate::effect::{Effect, Effects};
-use crate::input::RequestId;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::input::RequestId;
+use crate::interface::peer::{Call, CallId, Endpoint, Link};
 use crate::metadata::{MetadataCause, is_internal};
-use crate::peer::{Call, CallId, Endpoint, Link};
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
 
 /// The backoff after a failed request. It is short because it adds to the delay that clients see after a controller
 /// failover.

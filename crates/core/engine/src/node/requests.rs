@@ -14,11 +14,11 @@ use crate::context::LocalMessage;
 use crate::controller::{ControllerRequest, Requester};
 use crate::describe;
 use crate::describe::View;
-use crate::effect::Response;
-use crate::event::Caller;
-use crate::input::Request;
+use crate::interface::effect::Response;
+use crate::interface::event::Caller;
+use crate::interface::input::Request;
 use crate::metadata::MetadataCause;
-use crate::raft::{Fatal, Raft};
+use crate::quorum::raft::{Fatal, Raft};
 
 impl Node {
     /// Handles a request from a connection.

@@ -10,15 +10,15 @@ use ottla_protocol::messages::ResponseBody;
 use super::{Io, Node, envelope};
 use crate::api::ApiError;
 use crate::controller::{Controller, ControllerRequest, ControllerResponse, Requester};
-use crate::effect::{Deferred, Effect, Response};
-use crate::event::{self, Events};
-use crate::input::Input;
+use crate::interface::effect::{Deferred, Effect, Response};
+use crate::interface::event::{self, Events};
+use crate::interface::input::Input;
+use crate::interface::peer::{CallId, Link};
 use crate::metadata::{self, Change, Image, MetadataCause, MetadataEvent, MetadataEventKind};
-use crate::peer::{CallId, Link};
-use crate::raft::batches::{Batch, VersionedRecord};
-use crate::raft::{Fatal, Raft, RaftEvent, snapshot_file};
-use crate::snapshot_id::SnapshotId;
-use crate::time::Mono;
+use crate::primitives::snapshot_id::SnapshotId;
+use crate::primitives::time::Mono;
+use crate::quorum::raft::batches::{Batch, VersionedRecord};
+use crate::quorum::raft::{Fatal, Raft, RaftEvent, snapshot_file};
 
 impl Node {
     /// Handles an input, then passes any resulting events and requests between the roles. Produce and Fetch requests

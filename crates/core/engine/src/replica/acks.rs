@@ -7,8 +7,8 @@ use ottla_protocol::ErrorCode;
 use ottla_protocol::ids::{Offset, Timestamp};
 use ottla_protocol::log::LogId;
 
-use crate::event::Cause;
-use crate::input::RequestId;
+use crate::interface::event::Cause;
+use crate::interface::input::RequestId;
 
 /// The capacity that an empty queue keeps after a burst of appends.
 const RETAINED_CAPACITY: usize = 32;

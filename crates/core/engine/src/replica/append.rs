@@ -12,9 +12,9 @@ use super::Replica;
 use super::acks::{Acked, Acks, AppendError, Completion, Waiter};
 use super::progress::{Advance, WrittenAppend};
 use super::transactions::{Marker, TransactionCheck};
-use crate::effect::{Effect, Effects};
-use crate::event::{Cause, EventKind, Events};
-use crate::time::Now;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::event::{Cause, EventKind, Events};
+use crate::primitives::time::Now;
 
 /// An append whose result the storage has not reported yet.
 #[derive(Debug, Clone, Copy)]

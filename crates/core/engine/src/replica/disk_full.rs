@@ -10,8 +10,8 @@ use ottla_protocol::log::{DiskJob, StorageError};
 use super::acks::{AppendError, Completion};
 use super::reopen::ReopenReason;
 use super::{Replica, State};
-use crate::effect::{Effect, Effects};
-use crate::event::{Cause, Events};
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::event::{Cause, Events};
 
 /// An append that failed because the disk is full.
 #[derive(Debug, Clone, Copy)]

@@ -11,9 +11,9 @@ use ottla_protocol::log::{DiskJob, FlushReport, StorageError};
 use super::Replica;
 use super::acks::Completion;
 use super::progress::Advance;
-use crate::effect::{Effect, Effects};
-use crate::event::{Cause, EventKind, Events};
-use crate::time::{Mono, Now};
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::event::{Cause, EventKind, Events};
+use crate::primitives::time::{Mono, Now};
 
 impl Replica {
     /// Returns the `flush.ms` deadline, or `None` if everything is flushed, a flush is in flight, or `flush.ms` is not

@@ -14,9 +14,9 @@ use super::Replica;
 use super::acks::Completion;
 use super::append::InFlight;
 use super::progress::Advance;
-use crate::effect::{Effect, Effects};
-use crate::event::{Cause, Events};
-use crate::time::Now;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::event::{Cause, Events};
+use crate::primitives::time::Now;
 
 /// The position that a follower sends in a Fetch request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,7 +64,7 @@ impl Replica {
     }
 
     /// Appends batches fetched from the leader. A partial batch at the end is dropped. The batches must come from a
-    /// [`VerifiedResponse`](crate::input::VerifiedResponse), because their checksums are not verified here.
+    /// [`VerifiedResponse`](crate::interface::input::VerifiedResponse), because their checksums are not verified here.
     ///
     /// Batches from an epoch later than the current leader epoch are dropped too. They might not be a continuation of
     /// this log: between validating the fetch and reading the records, the leader was deposed and may have truncated

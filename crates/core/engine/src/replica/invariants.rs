@@ -9,7 +9,7 @@ use ottla_protocol::ids::Offset;
 
 use super::acks::Completion;
 use super::{Replica, State};
-use crate::event::{Cause, EventKind, Events};
+use crate::interface::event::{Cause, EventKind, Events};
 
 impl Replica {
     /// Returns a description of the violation if the offsets are out of order (invariant I6 in docs/simulator.md). This

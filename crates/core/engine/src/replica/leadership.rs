@@ -17,7 +17,7 @@ use ottla_collections::OrdMap;
 use ottla_protocol::ids::{BrokerEpoch, NodeId, Offset};
 use ottla_protocol::log::LogId;
 
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// A follower's state, as reported by its fetch request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -10,9 +10,9 @@ use super::acks::Completion;
 use super::leadership::{FollowerPosition, JoinCondition};
 use super::progress::Advance;
 use super::{Leadership, Replica};
-use crate::effect::Effects;
-use crate::event::{Cause, Events};
-use crate::time::Now;
+use crate::interface::effect::Effects;
+use crate::interface::event::{Cause, Events};
+use crate::primitives::time::Now;
 
 /// An ISR change for the leader to send in AlterPartition.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::DiskJob;
 
 use super::Replica;
-use crate::effect::{Effect, Effects};
+use crate::interface::effect::{Effect, Effects};
 
 /// The log start offset that a replica has to reach.
 #[derive(Debug, Default)]

@@ -64,10 +64,10 @@ use ottla_protocol::log::{DerivedState, LogConfig, LogId, LogOpen, LogState, Sto
 use ottla_protocol::remote::Lineage;
 
 use crate::config::TopicConfig;
-use crate::effect::Effects;
-use crate::event::{Cause, DamageChange, EventKind, Events, Isolation, PartitionName};
+use crate::interface::effect::Effects;
+use crate::interface::event::{Cause, DamageChange, EventKind, Events, Isolation, PartitionName};
 use crate::metadata::HostedPartition;
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
 
 pub(crate) use acks::{Acked, Acks, AppendError, Completion, MarkerSlot, ProduceSlot, Waiter};
 pub(crate) use append::Append;

@@ -6,8 +6,8 @@ use ottla_collections::OrdMap;
 use ottla_protocol::log::LogId;
 
 use super::{Advance, FetchIsolation};
-use crate::id_map::IdMap;
-use crate::input::RequestId;
+use crate::interface::input::RequestId;
+use crate::primitives::id_map::IdMap;
 
 #[derive(Debug, Default)]
 pub(crate) struct ParkedReads {

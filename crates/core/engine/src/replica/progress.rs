@@ -5,9 +5,9 @@ use ottla_protocol::log::DiskJob;
 
 use super::Replica;
 use super::acks::Completion;
-use crate::effect::{Effect, Effects};
-use crate::event::{Cause, EventKind, Events, ExpiryReason, Isolation};
-use crate::time::Now;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::event::{Cause, EventKind, Events, ExpiryReason, Isolation};
+use crate::primitives::time::Now;
 
 /// A written append that is not committed yet.
 #[derive(Debug, Clone, Copy)]

@@ -6,7 +6,7 @@
 
 use ottla_protocol::ids::Offset;
 
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// A record is recent for at most this long, and for at least half as long.
 const RECENT_MS: i64 = 1000;

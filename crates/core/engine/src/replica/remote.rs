@@ -12,7 +12,7 @@ use ottla_protocol::log::{DiskJob, LogPrefix, LogRead, LogRestart, OffsetQuery, 
 use ottla_protocol::remote::{Lineage, RemoteJob, RemoteSegment};
 
 use super::Replica;
-use crate::effect::{Effect, Effects};
+use crate::interface::effect::{Effect, Effects};
 
 impl Replica {
     pub(crate) fn is_tiered(&self) -> bool {

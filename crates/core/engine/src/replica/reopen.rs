@@ -14,9 +14,9 @@ use ottla_protocol::log::{DiskJob, LogState};
 use super::Replica;
 use super::acks::Completion;
 use super::progress::Advance;
-use crate::effect::{Effect, Effects};
-use crate::event::{Cause, EventKind, Events};
-use crate::time::Now;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::event::{Cause, EventKind, Events};
+use crate::primitives::time::Now;
 
 /// The reason why the log is being reopened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,9 +7,9 @@ use ottla_protocol::ids::{NodeId, Offset};
 use ottla_protocol::log::LogId;
 
 use super::Replica;
-use crate::event::PartitionName;
+use crate::interface::event::PartitionName;
 use crate::metadata::Image;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// The leader's view of one partition.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -13,8 +13,8 @@ use ottla_protocol::records::batches;
 use super::Replica;
 use super::acks::{Acked, Acks, AppendError, Completion, Waiter};
 use super::append::InFlight;
-use crate::effect::{Effect, Effects};
-use crate::time::Now;
+use crate::interface::effect::{Effect, Effects};
+use crate::primitives::time::Now;
 
 /// No real log gets this far. The limit keeps all later arithmetic on offsets from overflowing.
 const MAX_END_OFFSET: Offset = Offset::new(1 << 62);

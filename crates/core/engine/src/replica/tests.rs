@@ -17,11 +17,11 @@ use ottla_protocol::records::{BatchSummary, CheckedBatch, Compression, ProducerB
 
 use super::{Acks, Advance, Completion, ProduceSlot, Replica, Waiter};
 use crate::config::TopicConfig;
-use crate::effect::{Effect, Effects};
-use crate::event::{Cause, Event, Events, ExpiryReason};
-use crate::input::RequestId;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::event::{Cause, Event, Events, ExpiryReason};
+use crate::interface::input::RequestId;
 use crate::metadata::HostedPartition;
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
 
 const ME: NodeId = NodeId::new(1);
 const NOW: Now = Now { mono: Mono::from_micros(1_000_000), wall: Timestamp::new(1000) };
@@ -274,7 +274,7 @@ fn loss_of_flushed_records_is_reported() {
     let state = LogState { log_end_offset: Offset::new(4), lost_below: Some(Offset::new(9)), ..empty_log() };
     let b = Harness::new(None, state);
     let reported = b.events.iter().find(|event| event.kind.name() == "loss.detected").unwrap();
-    assert_eq!((reported.kind.level(), reported.cause), (crate::event::Level::Alarm, Cause::Storage));
+    assert_eq!((reported.kind.level(), reported.cause), (crate::interface::event::Level::Alarm, Cause::Storage));
     assert_eq!(alloc::string::ToString::to_string(&reported.kind), "loss.detected rep:orders/0@1 expected=9 got=4");
     assert!(b.replica.is_online(), "the replica serves the remaining records");
 }

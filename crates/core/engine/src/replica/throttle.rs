@@ -4,7 +4,7 @@ use ottla_access::quota::TokenBucket;
 
 use super::Replica;
 use crate::config::ThrottledReplicas;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// The burst size of an idle throttle, as seconds of traffic at the configured rate.
 const BURST_SECONDS: f64 = 1.0;

@@ -14,7 +14,7 @@ use ottla_protocol::records::{BatchSummary, EndTxn, ProducerBatch, TransactionRe
 
 use super::Replica;
 use super::acks::AppendError;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// How long a verification is kept if it does not lead to an append.
 const VERIFICATION_EXPIRY_MS: i64 = 10 * 60 * 1000;

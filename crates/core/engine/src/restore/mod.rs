@@ -26,11 +26,11 @@ use crate::config::{
     BACKUP_REQUEST, NodeConfig, PURGE_REQUEST, Properties, REMOTE_STORAGE_READ_ONLY, RegistryConfig, cluster_defaults,
 };
 use crate::metadata::{ConfigResource, Image, NO_LEADER, ResourceType, Topic, has_backup, topic_config};
-use crate::raft::batches::{Content, VersionedRecord};
-use crate::raft::peers::ReplicaKey;
-use crate::raft::snapshot_file;
-use crate::raft::voters::Voters;
-use crate::snapshot_id::SnapshotId;
+use crate::primitives::snapshot_id::SnapshotId;
+use crate::quorum::raft::batches::{Content, VersionedRecord};
+use crate::quorum::raft::peers::ReplicaKey;
+use crate::quorum::raft::snapshot_file;
+use crate::quorum::raft::voters::Voters;
 
 /// The broker epoch with which the restored log directories must be marked as cleanly shut down.
 pub const BROKER_EPOCH: i64 = 0;

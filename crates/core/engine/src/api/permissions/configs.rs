@@ -7,7 +7,7 @@ use ottla_protocol::messages::{AlterConfigsRequest, DescribeConfigsRequest, Incr
 use super::lists::each;
 use super::{Authorize, Check, Verdict};
 use crate::api::ListenerType;
-use crate::authorization::Guard;
+use crate::api::authorization::Guard;
 use crate::metadata::ResourceType;
 
 macro_rules! config_apis {

@@ -12,8 +12,8 @@ use ottla_protocol::messages::{
 
 use super::lists::{each, remove_denied};
 use super::{Authorize, Check, Rejection, Verdict, amend};
+use crate::api::authorization::Access;
 use crate::api::join_error_response;
-use crate::authorization::Access;
 
 macro_rules! member_apis {
     ($($request:ident),*) => {

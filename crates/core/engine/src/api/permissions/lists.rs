@@ -7,8 +7,8 @@ use ottla_protocol::ErrorCode;
 
 use super::{Check, Rejection, Verdict, amend};
 use crate::api::Api;
+use crate::api::authorization::Guard;
 use crate::api::lists::List;
-use crate::authorization::Guard;
 
 /// The results for the denied entries of a list, each with the entry's position.
 ///

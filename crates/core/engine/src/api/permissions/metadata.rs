@@ -11,8 +11,8 @@ use ottla_protocol::messages::{
 
 use super::lists::{Denied, each};
 use super::{Authorize, Check, Verdict, amend};
+use crate::api::authorization::{Access, Guard};
 use crate::api::{ListenerType, is_invalid_metadata_request};
-use crate::authorization::{Access, Guard};
 use crate::metadata::TopicRef;
 
 impl Authorize for MetadataRequest {

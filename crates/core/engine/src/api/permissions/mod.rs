@@ -39,7 +39,7 @@ use ottla_protocol::messages::ResponseBody;
 pub(crate) use streams_groups::topology_topics;
 
 use super::{Api, ListenerType, Request};
-use crate::authorization::{Access, Guard};
+use crate::api::authorization::{Access, Guard};
 
 /// The part of an API's descriptor that declares its permissions.
 pub(crate) trait Authorize: Request {

@@ -13,7 +13,7 @@ use ottla_protocol::messages::{OffsetCommitRequest, OffsetDeleteRequest, OffsetF
 
 use super::lists::{Denied, each, remove_denied};
 use super::{Authorize, Check, Verdict, amend};
-use crate::authorization::Guard;
+use crate::api::authorization::Guard;
 use crate::metadata::TopicIds;
 
 impl Authorize for OffsetCommitRequest {

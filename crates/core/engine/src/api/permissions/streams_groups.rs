@@ -11,7 +11,7 @@ use ottla_protocol::messages::{StreamsGroupDescribeRequest, StreamsGroupHeartbea
 
 use super::lists::remove_denied;
 use super::{Authorize, Check, Verdict, amend};
-use crate::authorization::Access;
+use crate::api::authorization::Access;
 
 /// Returns the name of every topic in a topology, with repetitions.
 pub(crate) fn topology_topics(topology: &Topology) -> impl Iterator<Item = &str> {

@@ -14,7 +14,7 @@ use ottla_protocol::messages::{CreatePartitionsRequest, CreateTopicsRequest, Del
 use super::lists::{Denied, each, remove_denied};
 use super::{Authorize, Check, Rejection, Verdict, amend};
 use crate::api::ListenerType;
-use crate::authorization::Guard;
+use crate::api::authorization::Guard;
 use crate::metadata::{TopicRef, names};
 
 impl Authorize for CreateTopicsRequest {

@@ -8,8 +8,8 @@ use super::Cleaner;
 use crate::broker::retention;
 use crate::broker::shared::Shared;
 use crate::context::Context;
-use crate::effect::Effect;
-use crate::event::{Cause, EventKind};
+use crate::interface::effect::Effect;
+use crate::interface::event::{Cause, EventKind};
 use crate::replica::Replicas;
 
 /// The lower bound for `log.cleaner.backoff.ms`. Prevents a busy loop while cleaning waits for a flush.

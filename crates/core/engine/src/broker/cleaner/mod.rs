@@ -26,8 +26,8 @@ use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::LogId;
 
 use crate::context::{Timer, Timers};
+use crate::primitives::time::Mono;
 use crate::replica::Throttle;
-use crate::time::Mono;
 
 /// Decides the order in which logs are compacted.
 #[derive(Debug, Default)]

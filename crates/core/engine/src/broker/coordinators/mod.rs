@@ -13,12 +13,12 @@ use ottla_protocol::log::{LogId, StorageError};
 use super::shared::Shared;
 use crate::api::{Api as _, TransactionBody};
 use crate::context::Context;
-use crate::group::coordinator::GroupCoordinator;
-use crate::input::{Request, RequestId};
+use crate::coordinators::group::coordinator::GroupCoordinator;
+use crate::coordinators::share_state::ShareCoordinator;
+use crate::coordinators::transaction::TransactionCoordinator;
+use crate::interface::input::{Request, RequestId};
+use crate::primitives::time::Mono;
 use crate::replica::{Acked, AppendError, Replicas};
-use crate::share_state::ShareCoordinator;
-use crate::time::Mono;
-use crate::transaction::TransactionCoordinator;
 
 pub(super) use producer_ids::request_producer_ids;
 

@@ -13,7 +13,7 @@ use crate::api::init_producer_id_response;
 use crate::broker::channel::Purpose;
 use crate::broker::shared::Shared;
 use crate::context::Context;
-use crate::input::{Request, RequestId};
+use crate::interface::input::{Request, RequestId};
 use crate::metadata::MetadataCause;
 
 impl Coordinators {

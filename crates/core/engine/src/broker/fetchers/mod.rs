@@ -36,10 +36,10 @@ use ottla_protocol::messages::{ListOffsetsRequest, RequestBody};
 use super::shared::Shared;
 use crate::config::ReplicationConfig;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::peer::{Call, CallId, FetcherId, Link};
+use crate::interface::effect::Effect;
+use crate::interface::peer::{Call, CallId, FetcherId, Link};
+use crate::primitives::time::Mono;
 use crate::replica::{FetchPosition, Replicas, Throttle};
-use crate::time::Mono;
 
 pub(super) use responses::LeaderProgress;
 

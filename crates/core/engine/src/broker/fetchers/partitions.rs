@@ -10,7 +10,7 @@ use ottla_protocol::messages::RequestBody;
 
 use super::Fetcher;
 use crate::context::{Context, Timer};
-use crate::peer::FetcherId;
+use crate::interface::peer::FetcherId;
 use crate::replica::{FetchPosition, Replica, Replicas, Throttle};
 
 impl Fetcher {

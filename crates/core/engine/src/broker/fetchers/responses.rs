@@ -10,8 +10,8 @@ use ottla_protocol::messages::{FetchResponse, ListOffsetsResponse, ResponseBody}
 use super::partitions::is_throttled;
 use super::{Backoff, BoundQuery, Fetcher, Fetchers, InFlight, LogBound};
 use crate::context::Context;
-use crate::event::{Cause, EventKind};
-use crate::peer::{CallId, FetcherId};
+use crate::interface::event::{Cause, EventKind};
+use crate::interface::peer::{CallId, FetcherId};
 use crate::replica::{Replica, Replicas};
 
 /// How long a new replica tries to skip the remote records that its leader still has, before it copies them.

@@ -9,7 +9,7 @@
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::LogId;
 
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// How long a fetch waits for the disk jobs triggered by the previous response.
 const GRACE_MS: i64 = 20;

@@ -10,7 +10,7 @@
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::log::LogId;
 
-use crate::event::PartitionName;
+use crate::interface::event::PartitionName;
 
 /// For each partition name, the log being deleted and the log waiting to be opened.
 #[derive(Debug, Default)]

@@ -13,8 +13,8 @@ use ottla_protocol::messages::ResponseBody;
 
 use crate::config::TopicConfig;
 use crate::context::Context;
-use crate::effect::Effect;
-use crate::input::RequestId;
+use crate::interface::effect::Effect;
+use crate::interface::input::RequestId;
 use crate::metadata::HostedPartition;
 use crate::replica::{Replica, Replicas};
 

@@ -7,8 +7,8 @@ use ottla_protocol::log::{DiskJob, LogId, LogMove, MoveReport, MoveStep, Storage
 use super::{Moves, Phase};
 use crate::broker::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::event::MoveChange;
+use crate::interface::effect::Effect;
+use crate::interface::event::MoveChange;
 use crate::replica::Replicas;
 
 /// The bounds of the bytes that a step copies. A step ends with an fsync, so the upper bound also limits the target's

@@ -29,11 +29,11 @@ use ottla_protocol::ids::Uuid;
 use ottla_protocol::log::{LogId, MoveProgress, MoveStep, ScannedFuture, StorageError};
 
 use crate::context::Context;
-use crate::event::{Cause, EventKind, MoveChange, PartitionName};
+use crate::interface::event::{Cause, EventKind, MoveChange, PartitionName};
 use crate::metadata::LOST_DIRECTORY;
-use crate::query::FutureReplica;
+use crate::partitions::query::FutureReplica;
+use crate::primitives::time::Mono;
 use crate::replica::{Replica, Replicas, Throttle};
-use crate::time::Mono;
 
 /// The moves of one broker.
 #[derive(Debug, Default)]

@@ -11,7 +11,7 @@ use super::{Directory, Moves};
 use crate::api::map_replica_moves;
 use crate::broker::shared::{BrokerState, Shared};
 use crate::context::Context;
-use crate::event::PartitionName;
+use crate::interface::event::PartitionName;
 use crate::metadata::{TopicRef, Viewer, locate_for};
 
 /// The longest `<topic>-<partition>` that leaves room for `.<32 hex digits>-future` in a file name.

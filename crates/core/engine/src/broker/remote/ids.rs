@@ -8,7 +8,7 @@ use ottla_protocol::remote::{HistoryId, REMOTE_LOG_METADATA_TOPIC, RemoteJob, Re
 
 use crate::context::Context;
 use crate::metadata::Image;
-use crate::random::Random;
+use crate::primitives::random::Random;
 
 const HAS_HISTORY: &str = "nothing is uploaded or listed before __remote_log_metadata exists";
 

@@ -12,7 +12,7 @@ use ottla_protocol::remote::{RemoteJob, RemoteReport, RemoteSegment};
 use super::ids::Ids;
 use super::start;
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// How long a deletion waits, as a multiple of `remote.log.manager.task.interval.ms`. That is two minutes by default.
 const DELAY_INTERVALS: i64 = 4;

@@ -42,11 +42,11 @@ use self::topic::MetadataTopic;
 use self::uploads::Upload;
 use crate::config::RemoteStorageConfig;
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::effect::Effect;
-use crate::event::{Cause, EventKind, PartitionName, RemoteChange};
-use crate::peer::CallId;
+use crate::interface::effect::Effect;
+use crate::interface::event::{Cause, EventKind, PartitionName, RemoteChange};
+use crate::interface::peer::CallId;
+use crate::primitives::time::Mono;
 use crate::replica::{Replica, Replicas, Throttle};
-use crate::time::Mono;
 
 /// The number of touched partitions that one step handles.
 const PARTITIONS_PER_STEP: usize = 200;

@@ -9,7 +9,7 @@ use ottla_collections::OrdSet;
 use ottla_protocol::log::LogId;
 
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 const INITIAL_BACKOFF_MS: i64 = 100;
 

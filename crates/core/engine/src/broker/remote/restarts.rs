@@ -16,7 +16,7 @@ use super::queue::Backoff;
 use super::status::report;
 use super::{Remote, start};
 use crate::context::{Context, RemoteTimer};
-use crate::event::RemoteChange;
+use crate::interface::event::RemoteChange;
 use crate::replica::{Replica, Replicas};
 
 /// The number of downloads that run at a time.

@@ -13,8 +13,8 @@ use super::queue::Backoff;
 use super::{Remote, start, warn};
 use crate::config::REMOTE_STORAGE_URL;
 use crate::context::{Context, RemoteTimer};
-use crate::event::{Cause, EventKind, PartitionName, RemoteChange};
-use crate::problem::Problem;
+use crate::interface::event::{Cause, EventKind, PartitionName, RemoteChange};
+use crate::interface::problem::Problem;
 use crate::replica::{Replica, Replicas};
 
 /// A broker's use of remote storage.

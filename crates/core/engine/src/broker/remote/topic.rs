@@ -28,9 +28,9 @@ use ottla_protocol::remote::{
 use super::segments::Segments;
 use crate::config::NodeConfig;
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::leader_calls::{CallItem, LeaderCalls};
+use crate::coordinators::leader_calls::{CallItem, LeaderCalls};
+use crate::interface::peer::{CallId, Link};
 use crate::metadata::Image;
-use crate::peer::{CallId, Link};
 
 /// The size limit of a request or a response. It bounds the work of one step.
 const MAX_BYTES: i32 = 256 << 10;

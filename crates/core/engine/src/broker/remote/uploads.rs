@@ -20,7 +20,7 @@ use super::queue::Backoff;
 use super::status::{Operation, has_store_failed};
 use super::{Remote, start};
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
 use crate::replica::{Replica, Replicas};
 
 /// The number of lookups, and of uploads, that run at a time.

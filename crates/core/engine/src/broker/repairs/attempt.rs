@@ -19,9 +19,9 @@ use ottla_protocol::records::{BatchHeader, batches};
 use super::{Repairs, report_damage};
 use crate::broker::shared::Shared;
 use crate::context::Context;
-use crate::effect::Effect;
-use crate::event::DamageChange;
-use crate::peer::{Call, CallId, Link};
+use crate::interface::effect::Effect;
+use crate::interface::event::DamageChange;
+use crate::interface::peer::{Call, CallId, Link};
 use crate::replica::Replica;
 
 /// The maximum size of one fetch, in bytes.

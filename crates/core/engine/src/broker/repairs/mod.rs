@@ -20,10 +20,10 @@ use ottla_protocol::log::{LogDamage, LogId};
 use self::attempt::Attempt;
 use super::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::event::{Cause, DamageChange, EventKind};
-use crate::problem::{DamageProblem, Outlook};
+use crate::interface::event::{Cause, DamageChange, EventKind};
+use crate::interface::problem::{DamageProblem, Outlook};
+use crate::primitives::time::Mono;
 use crate::replica::Replicas;
-use crate::time::Mono;
 
 /// How long a leader tries to repair its log before it hands the partition over.
 const HANDOVER_MS: i64 = 1_000;

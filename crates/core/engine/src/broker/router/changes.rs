@@ -12,8 +12,8 @@ use crate::broker::shared::BrokerState;
 use crate::broker::tiered;
 use crate::config::TopicConfig;
 use crate::context::Context;
-use crate::effect::{Effect, SecurityChange};
-use crate::event::{Cause, EventKind};
+use crate::interface::effect::{Effect, SecurityChange};
+use crate::interface::event::{Cause, EventKind};
 use crate::metadata::{Change, HostedPartition, TopicConfigs};
 use crate::replica::Advance;
 

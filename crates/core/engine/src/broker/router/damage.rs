@@ -7,7 +7,7 @@ use ottla_protocol::log::{LogId, ScrubReport, StorageError, StorageErrorKind};
 use super::Broker;
 use crate::broker::repairs::{Finding, report_damage};
 use crate::context::Context;
-use crate::event::DamageChange;
+use crate::interface::event::DamageChange;
 use crate::replica::Replica;
 
 impl Broker {

@@ -41,16 +41,16 @@ use super::warning_limiter::WarningLimiter;
 use super::withdrawals::{WithdrawalHandle, Withdrawals};
 use crate::config::NodeConfig;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::fetch::Fetches;
+use crate::coordinators::persister::{Persister, StateRequester};
+use crate::coordinators::verifier::{Verifier, WriteRequest};
+use crate::interface::effect::Effect;
 use crate::metadata::CoordinatorTopic;
-use crate::persister::{Persister, StateRequester};
-use crate::produce::Produces;
-use crate::query::Queries;
+use crate::partitions::fetch::Fetches;
+use crate::partitions::produce::Produces;
+use crate::partitions::query::Queries;
+use crate::partitions::share::Shares;
+use crate::primitives::time::Mono;
 use crate::replica::Replica;
-use crate::share::Shares;
-use crate::time::Mono;
-use crate::verifier::{Verifier, WriteRequest};
 
 /// The broker of one node.
 #[derive(Debug)]

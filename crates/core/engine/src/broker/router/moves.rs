@@ -6,7 +6,7 @@ use ottla_protocol::log::{LogDirUsage, LogId, MoveReport, StorageError, Ticket};
 
 use super::Broker;
 use crate::context::Context;
-use crate::query::{self, LogDirsRequest};
+use crate::partitions::query::{self, LogDirsRequest};
 
 impl Broker {
     /// Completes a DescribeLogDirs or AlterReplicaLogDirs request with the state of the log directories.

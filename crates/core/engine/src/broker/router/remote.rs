@@ -11,9 +11,9 @@ use ottla_protocol::wire::EncodeError;
 use super::Broker;
 use crate::broker::shared::BrokerState;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
+use crate::interface::peer::CallId;
 use crate::metadata::CoordinatorTopic;
-use crate::peer::CallId;
 
 impl Broker {
     pub(crate) fn on_remote_report(&mut self, mut report: RemoteReport, cx: &mut Context<'_>) {

@@ -12,8 +12,8 @@ use ottla_protocol::records::{CheckedBatch, ValidationError};
 
 use super::Broker;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::event::{Cause, ExpiryReason};
+use crate::interface::effect::Effect;
+use crate::interface::event::{Cause, ExpiryReason};
 use crate::metadata::{HostedPartition, topic_config};
 use crate::replica::{Advance, Replica};
 

@@ -16,10 +16,10 @@ use crate::context::Context;
 use crate::controller::{ControllerRequest, Requester};
 use crate::describe;
 use crate::describe::View;
-use crate::event::Cause;
-use crate::input::{ConnectionId, Request, RequestId};
+use crate::interface::event::Cause;
+use crate::interface::input::{ConnectionId, Request, RequestId};
 use crate::metadata::{Image, OFFSETS_TOPIC};
-use crate::query::{self, LogDirsRequest};
+use crate::partitions::query::{self, LogDirsRequest};
 use crate::replica::{Acks, Marker, MarkerSlot, Replica, Waiter};
 
 const SAME_ROUTE: &str = "the API table routes a request only to a handler that accepts it";

@@ -15,9 +15,9 @@ use crate::broker::shared::BrokerState;
 use crate::broker::withdrawals::Reason;
 use crate::context::Context;
 use crate::controller::{ControllerRequest, ControllerResponse, Requester};
-use crate::event::{Cause, EventKind};
-use crate::input::RequestId;
-use crate::peer::CallId;
+use crate::interface::event::{Cause, EventKind};
+use crate::interface::input::RequestId;
+use crate::interface::peer::CallId;
 use crate::replica::Advance;
 
 impl Broker {

@@ -12,14 +12,14 @@ use super::Broker;
 use crate::broker::remote::RemoteStatus;
 use crate::broker::shared::BrokerState;
 use crate::config::NodeConfig;
-use crate::fetch::View;
-use crate::group::GroupReport;
+use crate::coordinators::group::GroupReport;
+use crate::coordinators::transaction::TransactionReport;
+use crate::interface::problem::{Outlook, Problem, ReplicaProblem};
 use crate::metadata::Image;
-use crate::problem::{Outlook, Problem, ReplicaProblem};
+use crate::partitions::fetch::View;
+use crate::partitions::share::SharePartitionStatus;
+use crate::primitives::time::Mono;
 use crate::replica::{LeaderReport, Replica, ReplicaReport};
-use crate::share::SharePartitionStatus;
-use crate::time::Mono;
-use crate::transaction::TransactionReport;
 
 /// The maximum number of replicas that are listed per kind of problem. This bounds how long the core lock is held.
 const MAX_PER_KIND: usize = 1000;

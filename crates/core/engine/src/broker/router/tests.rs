@@ -15,11 +15,11 @@ use crate::config::{NodeConfig, Properties};
 use crate::context::{Context, Requests, Tickets, Timers};
 use crate::controller::tests::cluster::Cluster;
 use crate::controller::{ControllerRequest, ControllerResponse};
-use crate::event::{Cause, Event, Events};
+use crate::interface::event::{Cause, Event, Events};
 use crate::metadata::tests::driver::Disk;
 use crate::metadata::{HostedPartition, Image};
+use crate::primitives::time::{Mono, Now};
 use crate::replica::FollowerPosition;
-use crate::time::{Mono, Now};
 
 /// A broker without a controller. It leads one partition, and has proposed to add broker 2 to the ISR. It has also
 /// reported that its log is in a different directory than the metadata says.

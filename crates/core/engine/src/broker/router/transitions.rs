@@ -7,8 +7,8 @@ use crate::broker::coordinators::request_producer_ids;
 use crate::broker::lifecycle;
 use crate::broker::shared::BrokerState;
 use crate::context::{Context, Timer};
-use crate::effect::{Effect, Response};
-use crate::event::{Cause, EventKind};
+use crate::interface::effect::{Effect, Response};
+use crate::interface::event::{Cause, EventKind};
 use crate::metadata::HostedPartition;
 use crate::replica::Replica;
 

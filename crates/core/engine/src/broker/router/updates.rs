@@ -8,8 +8,8 @@ use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 
 use super::Broker;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::fetch::{Fetches, View};
+use crate::interface::effect::Effect;
+use crate::partitions::fetch::{Fetches, View};
 use crate::replica::{Advance, Completion, Replica, Replicas, Waiter};
 
 /// The result of an action on a replica.

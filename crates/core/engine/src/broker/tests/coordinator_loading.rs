@@ -14,10 +14,10 @@ use ottla_protocol::records::{BatchBuilder, NewRecord, patch};
 
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
 use crate::controller::tests::elections::{PREFERRED, elect};
-use crate::input::Input;
+use crate::interface::input::Input;
+use crate::interface::problem::Problem;
 use crate::metadata::OFFSETS_TOPIC;
 use crate::metadata::tests::driver::Disk;
-use crate::problem::Problem;
 
 /// The number of groups to load. The log holds one batch per group, and each read returns one batch.
 const GROUPS: i64 = 3;

@@ -7,8 +7,8 @@ use ottla_protocol::ids::LeaderEpoch;
 use ottla_protocol::log::{DamagedRange, DerivedStateWriter, FlushReport, LogDamage};
 
 use super::*;
-use crate::peer::Link;
-use crate::problem::{Outlook, Problem};
+use crate::interface::peer::Link;
+use crate::interface::problem::{Outlook, Problem};
 
 const DAMAGED: Range<Offset> = Offset::new(4)..Offset::new(6);
 

@@ -10,7 +10,7 @@ use ottla_protocol::messages::{FetchRequest, ResponseBody};
 
 use super::Fixture;
 use crate::controller::tests::cluster::{Cluster, create_topics_request};
-use crate::input::RequestId;
+use crate::interface::input::RequestId;
 
 /// Sends a Fetch from broker 2. Each entry is a partition, its fetch offset and its current leader epoch.
 fn fetch(cluster: &mut Cluster, session: (i32, i32), topic_id: TopicId, requested: &[(i32, i64, i32)]) -> RequestId {

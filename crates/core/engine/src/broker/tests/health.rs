@@ -8,10 +8,10 @@ use ottla_protocol::log::{DiskReport, LogId, StorageError, StorageErrorKind};
 use ottla_protocol::messages::DeleteTopicsRequest;
 
 use crate::controller::tests::cluster::Cluster;
-use crate::input::Input;
+use crate::interface::input::Input;
+use crate::interface::problem::Problem;
 use crate::metadata::{PartitionChanges, PartitionCounts};
 use crate::node::ClusterHealth;
-use crate::problem::Problem;
 
 #[test]
 fn controller_counts_partitions_by_state_until_they_are_deleted() {

@@ -11,8 +11,8 @@ use ottla_protocol::messages::{FetchRequest, FetchResponse, RequestBody};
 use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
 use super::{Fixture, fetch_as, partition_data};
+use crate::interface::peer::Call;
 use crate::metadata::tests::driver::Disk;
-use crate::peer::Call;
 
 impl Fixture {
     /// Reports that the storage has emptied the log and restarted it at `offset`.

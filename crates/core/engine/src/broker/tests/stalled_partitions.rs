@@ -9,7 +9,7 @@ use ottla_protocol::records::{BatchBuilder, NewRecord, Records};
 
 use super::{Fixture, partition_data};
 use crate::controller::tests::cluster::create_topics_request;
-use crate::peer::Call;
+use crate::interface::peer::Call;
 
 /// Node 1 follows broker 2 for two topics. An append to `orders` is pending.
 fn with_pending_append() -> Fixture {

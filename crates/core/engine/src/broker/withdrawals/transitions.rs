@@ -14,8 +14,8 @@ use crate::broker::moves::Moves;
 use crate::broker::repairs::Repairs;
 use crate::broker::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::event::{Cause, EventKind};
+use crate::interface::effect::Effect;
+use crate::interface::event::{Cause, EventKind};
 use crate::metadata::LOST_DIRECTORY;
 use crate::replica::Replica;
 

@@ -30,9 +30,9 @@ use super::Controller;
 use super::leadership::Excluded;
 use super::partition_change::Preference;
 use crate::config::ElectionConfig;
+use crate::interface::peer::CallId;
 use crate::metadata::{MetadataEventKind, Partition, Topic};
-use crate::peer::CallId;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 use partition::{Next, PartitionRecovery};
 pub(crate) use queries::LogRequest;

@@ -10,7 +10,7 @@ use ottla_protocol::ids::{BrokerEpoch, LeaderEpoch, NodeId};
 use super::choice::{Candidate, Choice, LogEnd, ReplicaLog, choose};
 use crate::controller::leadership::can_lead;
 use crate::metadata::{ELR_VERSION, Image, Partition};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// What a recovery does next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,7 +1,7 @@
 //! The OffsetForLeaderEpoch requests with which the controller inspects the logs of leaderless partitions.
 //!
 //! Each broker has at most one request in flight, for all of its partitions. See
-//! [`offset_for_leader_epoch`](crate::query::offset_for_leader_epoch) for the broker's side.
+//! [`offset_for_leader_epoch`](crate::partitions::query::offset_for_leader_epoch) for the broker's side.
 
 use alloc::string::ToString as _;
 use alloc::sync::Arc;
@@ -17,8 +17,8 @@ use ottla_protocol::messages::offset_for_leader_epoch_response::EpochEndOffset;
 use ottla_protocol::messages::{OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse};
 
 use super::choice::{LogEnd, ReplicaLog};
-use crate::peer::{COMMITTED_END_TAG, CallId, Link};
-use crate::time::Mono;
+use crate::interface::peer::{COMMITTED_END_TAG, CallId, Link};
+use crate::primitives::time::Mono;
 
 /// The initial backoff, in ms. A query usually fails because the broker's metadata lags briefly.
 const MIN_BACKOFF_MS: i64 = 10;

@@ -19,7 +19,7 @@ use ottla_protocol::messages::{
 
 use crate::metadata::tests::driver::Node;
 use crate::metadata::{FEATURES, Partition};
-use crate::raft::batches::{Content, decode};
+use crate::quorum::raft::batches::{Content, decode};
 
 /// The name of the controller listener.
 pub(crate) const CONTROLLER: &str = "CONTROLLER";

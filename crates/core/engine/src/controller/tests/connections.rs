@@ -9,8 +9,8 @@ use ottla_protocol::messages::{
 };
 
 use super::cluster::{CONTROLLER, Cluster};
-use crate::input::{ConnectionId, Input};
-use crate::peer::CallId;
+use crate::interface::input::{ConnectionId, Input};
+use crate::interface::peer::CallId;
 
 /// Builds the registration of an incarnation of broker 2 that listens on `port`.
 fn registration(incarnation: u128, port: u16) -> BrokerRegistrationRequest {

@@ -8,7 +8,7 @@ use ottla_protocol::ids::{NodeId, Uuid};
 use ottla_protocol::messages::{BrokerHeartbeatRequest, BrokerRegistrationRequest, MetadataRecord};
 
 use super::cluster::{Cluster, log_dir};
-use crate::input::Input;
+use crate::interface::input::Input;
 
 /// Returns a short label for each record of a batch.
 fn summarize(batch: &[MetadataRecord]) -> Vec<&'static str> {

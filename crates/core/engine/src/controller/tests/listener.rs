@@ -19,8 +19,8 @@ use ottla_protocol::messages::{
 
 use super::cluster::{CONTROLLER, Cluster, log_dir};
 use crate::api::ListenerType;
-use crate::effect::Response;
-use crate::input::Input;
+use crate::interface::effect::Response;
+use crate::interface::input::Input;
 use crate::metadata::tests::driver::{Disk, Node};
 use crate::metadata::{MetadataCause, MetadataEventKind, ResourceType};
 

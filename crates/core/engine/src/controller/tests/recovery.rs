@@ -17,9 +17,9 @@ use ottla_protocol::messages::{
 };
 
 use super::cluster::{Cluster, listener, log_dir};
-use crate::input::Input;
+use crate::interface::input::Input;
+use crate::interface::peer::Link;
 use crate::metadata::{ELR_VERSION, LOST_DIRECTORY, MetadataEventKind};
-use crate::peer::Link;
 
 const ORDERS: [[i32; 3]; 6] = [[2, 3, 4], [2, 4, 3], [3, 2, 4], [3, 4, 2], [4, 2, 3], [4, 3, 2]];
 const TIMEOUT_MS: u64 = 30_000;

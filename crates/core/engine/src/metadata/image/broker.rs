@@ -8,7 +8,7 @@ use ottla_protocol::ids::{BrokerEpoch, Uuid};
 use ottla_protocol::messages::RegisterBrokerRecord;
 use ottla_protocol::messages::register_broker_record::{BrokerEndpoint, BrokerFeature};
 
-use crate::peer;
+use crate::interface::peer;
 
 /// A broker's advertised address for one listener.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -21,14 +21,14 @@ use ottla_protocol::wire::Message;
 
 use crate::api;
 use crate::config::{NodeConfig, Properties, TopicConfig};
-use crate::effect::{Effect, Effects, Response, SecurityChange};
-use crate::event::{Event, EventKind};
-use crate::input::{ConnectionId, Input, Origin, Request, RequestId};
+use crate::interface::effect::{Effect, Effects, Response, SecurityChange};
+use crate::interface::event::{Event, EventKind};
+use crate::interface::input::{ConnectionId, Input, Origin, Request, RequestId};
+use crate::interface::peer::Call;
 use crate::metadata::{HostedPartition, Image, MetadataCause, MetadataEvent, MetadataEventKind, layers, topic_config};
 use crate::node::NodeSetup;
-use crate::peer::Call;
-pub(crate) use crate::raft::tests::disk::{Disk, LOG_DIR};
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
+pub(crate) use crate::quorum::raft::tests::disk::{Disk, LOG_DIR};
 
 /// A node under test. Its partition logs accept appends but never return records.
 pub(crate) struct Node {

@@ -13,7 +13,7 @@ use super::driver::{Disk, Node};
 use super::lifecycle::create;
 use crate::metadata::image::Partition;
 use crate::metadata::{ConfigResource, Image};
-use crate::raft::batches::{Content, VersionedRecord, decode, encode_records};
+use crate::quorum::raft::batches::{Content, VersionedRecord, decode, encode_records};
 
 const LOG: &[u8] = include_bytes!("../../../testdata/cluster_metadata/00000000000000000000.log");
 const FORMAT: &[u8] = include_bytes!("../../../testdata/cluster_metadata/00000000000000000000-0000000000.checkpoint");

@@ -15,13 +15,13 @@ use ottla_protocol::messages::{
 };
 
 use super::driver::{Disk, LOG_DIR, Node, batch_count};
-use crate::effect::Response;
-use crate::input::Input;
+use crate::interface::effect::Response;
+use crate::interface::input::Input;
 use crate::metadata::{MetadataCause, MetadataEventKind};
-use crate::publisher::Publisher;
-use crate::raft::batches::{Batch, Content, Control, Entry, decode};
-use crate::raft::snapshot_file;
-use crate::snapshot_id::SnapshotId;
+use crate::primitives::snapshot_id::SnapshotId;
+use crate::quorum::publisher::Publisher;
+use crate::quorum::raft::batches::{Batch, Content, Control, Entry, decode};
+use crate::quorum::raft::snapshot_file;
 
 pub(crate) fn create(name: &str, partitions: i32) -> CreateTopicsRequest {
     let topic =

@@ -21,7 +21,7 @@ use ottla_protocol::messages::{FindCoordinatorRequest, ResponseBody};
 
 use super::driver::{Node, encodes};
 use super::lifecycle::{create, init};
-use crate::input::RequestId;
+use crate::interface::input::RequestId;
 use crate::metadata::{MetadataCause, MetadataEventKind};
 
 fn api_versions(node: &mut Node, version: i16, edit: impl FnOnce(&mut ApiVersionsRequest)) -> ApiVersionsResponse {

@@ -22,12 +22,12 @@ use proptest::prelude::*;
 
 use super::driver::Node;
 use super::lifecycle::{create, init};
-use crate::input::RequestId;
+use crate::interface::input::RequestId;
 use crate::metadata::{Image, MetadataCause};
-use crate::publisher::Publisher;
-use crate::raft::batches;
-use crate::raft::snapshot_file;
-use crate::snapshot_id::SnapshotId;
+use crate::primitives::snapshot_id::SnapshotId;
+use crate::quorum::publisher::Publisher;
+use crate::quorum::raft::batches;
+use crate::quorum::raft::snapshot_file;
 
 const NAMES: [&str; 4] = ["a", "b", "c.d", "c_d"];
 

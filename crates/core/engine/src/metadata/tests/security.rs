@@ -25,9 +25,9 @@ use super::create;
 use super::driver::Node;
 use crate::api::MAX_RECORDS_PER_OPERATION;
 use crate::config::STANDARD_AUTHORIZER;
-use crate::effect::SecurityChange;
+use crate::interface::effect::SecurityChange;
 use crate::metadata::{Change, Image, MetadataCause, MetadataEventKind};
-use crate::publisher::snapshot_changes::changes_between;
+use crate::quorum::publisher::snapshot_changes::changes_between;
 
 const OK: i16 = 0;
 

@@ -16,8 +16,8 @@ use ottla_protocol::messages::{
 use super::driver::Node;
 use crate::check_takeover;
 use crate::controller::tests::cluster::Cluster;
-use crate::raft::batches::{Content, VersionedRecord, encode_records};
-use crate::raft::snapshot_file;
+use crate::quorum::raft::batches::{Content, VersionedRecord, encode_records};
+use crate::quorum::raft::snapshot_file;
 
 fn config(resource_type: i8, resource_name: &str, name: &str, value: &str) -> MetadataRecord {
     let (resource_name, name, value) = (resource_name.into(), name.into(), Some(value.into()));

@@ -15,7 +15,7 @@ use ottla_protocol::messages::{
 };
 
 use crate::controller::tests::cluster::Cluster;
-use crate::input::Input;
+use crate::interface::input::Input;
 use crate::metadata::tests::create;
 use crate::metadata::tests::driver::{LOG_DIR, alter_config_request};
 

@@ -20,7 +20,7 @@ use super::driver::TestNode;
 use super::groups::{heartbeat, join_of, joined};
 use super::{produce, produced};
 use crate::config::STANDARD_AUTHORIZER;
-use crate::effect::Response;
+use crate::interface::effect::Response;
 
 /// Returns a node with the topics `open` and `closed`. The client's only permission is to write to `open`.
 fn node() -> TestNode {

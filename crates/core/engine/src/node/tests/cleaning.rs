@@ -11,7 +11,7 @@ use ottla_protocol::records::{BatchBuilder, NewRecord};
 
 use super::driver::{TestNode, batch};
 use super::{produce, produced};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
 
 const COMPACTED: &[(&str, &str)] = &[("cleanup.policy", "compact")];
 /// The default of `log.cleaner.backoff.ms`.

@@ -17,7 +17,7 @@ use super::driver::TestNode;
 use super::groups::{
     assign_all, code_of, commit_of, committed, delete, deleted, heartbeat, join_of, joined, stable_single_member,
 };
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
 use crate::metadata::tests::driver::alter_config_request;
 
 fn test_node() -> TestNode {

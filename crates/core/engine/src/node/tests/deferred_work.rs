@@ -13,7 +13,7 @@ use super::driver::TestNode;
 use crate::api::ENTRIES_PER_STEP;
 use crate::config::STANDARD_AUTHORIZER;
 use crate::metadata::MetadataCause;
-use crate::raft::batches::{Batch, Content, Entry};
+use crate::quorum::raft::batches::{Batch, Content, Entry};
 
 const WIDE: usize = ENTRIES_PER_STEP + 1;
 

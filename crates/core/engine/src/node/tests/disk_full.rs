@@ -14,11 +14,11 @@ use ottla_protocol::records::ProducerBatch;
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce, produced};
-use crate::effect::Effect;
-use crate::event::Cause;
-use crate::input::Input;
-use crate::problem::Problem;
-use crate::raft::tests::disk::LOG_DIR;
+use crate::interface::effect::Effect;
+use crate::interface::event::Cause;
+use crate::interface::input::Input;
+use crate::interface::problem::Problem;
+use crate::quorum::raft::tests::disk::LOG_DIR;
 
 const STORAGE_ERROR: i16 = ErrorCode::KafkaStorageError as i16;
 

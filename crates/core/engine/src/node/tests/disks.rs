@@ -11,7 +11,7 @@ use ottla_protocol::log::{
     RemovalReason, RemovedSegments, ScannedLog, ScrubReport, StartupScan, StorageError, StorageErrorKind,
 };
 
-use crate::raft::tests::disk::{Disk, LOG_DIR, end_of};
+use crate::quorum::raft::tests::disk::{Disk, LOG_DIR, end_of};
 
 /// The state that survives a restart.
 #[derive(Debug, Default)]

@@ -21,12 +21,12 @@ use ottla_protocol::records::{BatchBuilder, NewRecord, ProducerBatch, check};
 use super::disks::Disks;
 use crate::api;
 use crate::config::NodeConfig;
-use crate::effect::{Effect, Effects, Response};
-use crate::event::Event;
-use crate::input::{ConnectionId, Input, Origin, Request, RequestId};
+use crate::interface::effect::{Effect, Effects, Response};
+use crate::interface::event::Event;
+use crate::interface::input::{ConnectionId, Input, Origin, Request, RequestId};
 use crate::metadata::tests::driver::{Disk, alter_config_request, config, node};
 use crate::node::Node;
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
 
 const CLIENT: ConnectionId = ConnectionId(1);
 

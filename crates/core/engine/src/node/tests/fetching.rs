@@ -12,8 +12,8 @@ use ottla_protocol::messages::{CreateAclsRequest, FetchRequest};
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce};
 use crate::config::STANDARD_AUTHORIZER;
-use crate::effect::Effect;
-use crate::input::{ConnectionId, Input};
+use crate::interface::effect::Effect;
+use crate::interface::input::{ConnectionId, Input};
 
 fn with_records(partitions: i32, values: &[&str]) -> TestNode {
     let mut m = TestNode::new();

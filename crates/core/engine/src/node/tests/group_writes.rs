@@ -13,7 +13,7 @@ use super::driver::TestNode;
 use super::groups::{
     code, code_of, commit_of, committed, delete, deleted, heartbeat, join_of, joined, stable_single_member,
 };
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
 
 fn test_node(properties: &[(&str, &str)]) -> TestNode {
     let always = [("offsets.topic.num.partitions", "1"), ("group.initial.rebalance.delay.ms", "0")];

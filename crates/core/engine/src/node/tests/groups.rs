@@ -23,8 +23,8 @@ use ottla_protocol::wire::{Message, Writer};
 
 use super::driver::{TestNode, batch};
 use super::{fetch, produce};
-use crate::effect::Effect;
-use crate::input::{Input, RequestId};
+use crate::interface::effect::Effect;
+use crate::interface::input::{Input, RequestId};
 
 const PROPERTIES: [(&str, &str); 2] =
     [("offsets.topic.num.partitions", "3"), ("group.initial.rebalance.delay.ms", "0")];

@@ -8,9 +8,9 @@ use ottla_protocol::messages::{ApiVersionsRequest, CreateDelegationTokenRequest,
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce, produced};
-use crate::effect::{Effect, Response};
-use crate::input::Input;
-use crate::raft::tests::disk::Disk;
+use crate::interface::effect::{Effect, Response};
+use crate::interface::input::Input;
+use crate::quorum::raft::tests::disk::Disk;
 
 #[test]
 fn records_survive_restart() {

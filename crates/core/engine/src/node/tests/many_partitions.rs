@@ -9,7 +9,7 @@ use ottla_protocol::log::{DiskJob, LogId};
 
 use super::driver::{TestNode, batch};
 use super::produce;
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
 
 /// Advances the clock, and returns the logs for which retention jobs were started meanwhile.
 fn retention_jobs(node: &mut TestNode, ms: u64) -> Vec<LogId> {

@@ -17,9 +17,9 @@ use proptest::prelude::*;
 
 use super::driver::{TestNode, batch, values};
 use super::{bytes, fetch, fetched, partitions, produce, produced};
-use crate::effect::Response;
-use crate::event::EventKind;
-use crate::input::{ConnectionId, Input, RequestId};
+use crate::interface::effect::Response;
+use crate::interface::event::EventKind;
+use crate::interface::input::{ConnectionId, Input, RequestId};
 
 const PARTITIONS: i32 = 2;
 

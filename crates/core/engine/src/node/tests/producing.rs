@@ -7,8 +7,8 @@ use ottla_protocol::records::ProducerBatch;
 
 use super::driver::{TestNode, batch, values};
 use super::{produce, produced};
-use crate::effect::{Effect, Response};
-use crate::input::{ConnectionId, Input};
+use crate::interface::effect::{Effect, Response};
+use crate::interface::input::{ConnectionId, Input};
 
 fn producer_batch(sequence: i32) -> Option<ProducerBatch> {
     Some(ProducerBatch {
@@ -55,10 +55,10 @@ fn produce_emits_events_with_causes() {
     assert_eq!(
         causes,
         [
-            ("log.appended", crate::event::Cause::Request(id)),
-            ("hw.advanced", crate::event::Cause::Event(appended)),
-            ("lso.advanced", crate::event::Cause::Event(appended + 1)),
-            ("producer.acked", crate::event::Cause::Request(id)),
+            ("log.appended", crate::interface::event::Cause::Request(id)),
+            ("hw.advanced", crate::interface::event::Cause::Event(appended)),
+            ("lso.advanced", crate::interface::event::Cause::Event(appended + 1)),
+            ("producer.acked", crate::interface::event::Cause::Request(id)),
         ]
     );
 }

@@ -25,7 +25,7 @@ use super::driver::{TestNode, batch};
 use super::groups::{code, code_of, commit_of, delete, deleted, join_of, joined};
 use super::produce;
 use super::share_state::{GROUP, read, run, write};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
 use crate::metadata::tests::driver::alter_config_request;
 use crate::metadata::{OFFSETS_TOPIC, SHARE_STATE_TOPIC};
 
@@ -333,7 +333,7 @@ fn a_crash_at_any_step_of_the_first_join_is_recovered() {
     for steps in 0.. {
         let mut m = start(&[]);
         m.request(6, FindCoordinatorRequest { key_type: 2, ..Default::default() });
-        m.send_on(crate::input::ConnectionId(1), 1, request("a", 0));
+        m.send_on(crate::interface::input::ConnectionId(1), 1, request("a", 0));
         let is_unfinished = (0..steps).all(|_| m.run_one(0));
         m.restart();
         assert_eq!(Member::join(&mut m, "a").assigned, [0, 1], "after {steps} steps");

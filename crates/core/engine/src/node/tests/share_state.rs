@@ -12,12 +12,12 @@ use ottla_protocol::messages::FindCoordinatorRequest;
 use super::driver::{TestNode, batch};
 use super::groups::code;
 use super::{produce, produced};
-use crate::effect::Effect;
-use crate::input::RequestId;
+use crate::coordinators::share_state::DeliveryState::{Acknowledged, Archived, Available};
+use crate::coordinators::share_state::messages::{StateApi, parse_response};
+use crate::coordinators::share_state::{DeliveryState, ShareState, StateBatch, StateOperation};
+use crate::interface::effect::Effect;
+use crate::interface::input::RequestId;
 use crate::metadata::SHARE_STATE_TOPIC;
-use crate::share_state::DeliveryState::{Acknowledged, Archived, Available};
-use crate::share_state::messages::{StateApi, parse_response};
-use crate::share_state::{DeliveryState, ShareState, StateBatch, StateOperation};
 
 pub(super) const GROUP: &str = "readers";
 const INTERVAL_MS: u64 = 300_000;

@@ -46,8 +46,8 @@ use super::consumer_groups::join_heartbeat_request;
 use super::driver::{TestNode, batch, origin};
 use super::{fetched, partitions, produce};
 use crate::api::{ENTRIES_PER_STEP, RequestParts, Split, entries, split_request};
-use crate::effect::Response;
-use crate::input::{Request, RequestId};
+use crate::interface::effect::Response;
+use crate::interface::input::{Request, RequestId};
 
 const MANY: i32 = 3500;
 const PAGE: u32 = 2000;

@@ -10,7 +10,7 @@ use super::driver::{TestNode, batch};
 use super::groups::code;
 use super::{produce, produced};
 use crate::metadata::MetadataCause;
-use crate::raft::batches::{Batch, Content, Entry};
+use crate::quorum::raft::batches::{Batch, Content, Entry};
 
 #[test]
 fn replica_goes_offline_when_its_topic_becomes_tiered() {

@@ -26,10 +26,10 @@ use super::groups::{code, code_of, commit_of, committed, stable_single_member};
 use super::{bytes, fetch, partitions, produce, produced};
 use crate::config::STANDARD_AUTHORIZER;
 use crate::config::topic::restore::{PREVIOUS_END_TAG, RESTORE_ID};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
+use crate::interface::problem::Problem;
 use crate::metadata::tests::driver::{alter_config_request, config};
 use crate::metadata::topic_config;
-use crate::problem::Problem;
 
 const RESTORE: &str = "ottla-restore:1";
 const UNKNOWN: ErrorCode = ErrorCode::UnknownTopicOrPartition;

@@ -8,7 +8,7 @@ use ottla_protocol::log::{DerivedStateWriter, EpochCache, LogState, ProducerTabl
 use ottla_protocol::records::{BatchSummary, EndTxn, ProducerBatch};
 
 use super::{Advance, Harness, ME, NOW, empty_log, hosted, summary};
-use crate::event::{Events, Isolation};
+use crate::interface::event::{Events, Isolation};
 use crate::replica::FetchIsolation;
 
 const ID: ProducerId = ProducerId::new(7);

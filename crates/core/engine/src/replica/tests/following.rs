@@ -12,9 +12,9 @@ use ottla_protocol::records::{BatchBuilder, NewRecord};
 use proptest::prelude::*;
 
 use super::{Harness, ME, NOW, empty_log, hosted};
-use crate::effect::Effect;
-use crate::event::Events;
-use crate::time::Now;
+use crate::interface::effect::Effect;
+use crate::interface::event::Events;
+use crate::primitives::time::Now;
 
 const OTHER: NodeId = NodeId::new(2);
 

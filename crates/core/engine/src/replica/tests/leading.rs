@@ -10,10 +10,10 @@ use ottla_protocol::ids::{
 use ottla_protocol::records::ProducerBatch;
 
 use super::{Advance, Harness, ME, empty_log, hosted, summary};
-use crate::event::{Cause, Events};
+use crate::interface::event::{Cause, Events};
 use crate::metadata::HostedPartition;
+use crate::primitives::time::{Mono, Now};
 use crate::replica::{FollowerPosition, IsrOutcome, ReplicationReport};
-use crate::time::{Mono, Now};
 
 const LEADER_EPOCH: i32 = 3;
 

@@ -6,7 +6,7 @@ use ottla_protocol::ids::Offset;
 use ottla_protocol::log::{StorageError, StorageErrorKind};
 
 use super::{Advance, Harness, NOW, empty_log};
-use crate::event::{Cause, EventKind, Events, ExpiryReason};
+use crate::interface::event::{Cause, EventKind, Events, ExpiryReason};
 
 type Report = fn(&mut Harness);
 

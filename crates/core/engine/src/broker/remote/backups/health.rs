@@ -14,7 +14,7 @@ use super::super::warn;
 use super::{interval_ms, is_first_broker};
 use crate::config::REMOTE_STORAGE_URL;
 use crate::context::Context;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// A broker that has never backed anything up reports that after this many failures, without waiting for the interval.
 const MAX_FIRST_FAILURES: u32 = 5;

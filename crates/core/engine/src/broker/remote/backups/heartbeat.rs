@@ -7,7 +7,7 @@ use super::super::ids::Ids;
 use super::super::start;
 use super::{interval_ms, is_first_broker};
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 #[derive(Debug, Default)]
 pub(super) struct Heartbeat {

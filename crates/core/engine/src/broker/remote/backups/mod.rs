@@ -32,9 +32,9 @@ use super::ids::Ids;
 use super::queue::Backoff;
 use super::{start, warn};
 use crate::context::{Context, RemoteTimer, Timer};
-use crate::event::PartitionName;
+use crate::interface::event::PartitionName;
+use crate::primitives::time::Mono;
 use crate::replica::{Replicas, Throttle};
-use crate::time::Mono;
 
 /// The groups' offsets are up to two rounds old, and a broker learns that up to one round later.
 const ROUNDS_PER_INTERVAL: i64 = 4;

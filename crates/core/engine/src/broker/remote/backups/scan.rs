@@ -11,13 +11,13 @@ use ottla_protocol::wire::EncodeError;
 
 use crate::config::{Properties, cluster_defaults};
 use crate::context::Context;
-use crate::effect::{Deferred, Effect};
-use crate::input::Input;
+use crate::interface::effect::{Deferred, Effect};
+use crate::interface::input::Input;
 use crate::metadata::{Image, has_backup, layers};
-use crate::raft::batches::VersionedRecord;
-use crate::raft::snapshot_file;
+use crate::primitives::snapshot_id::SnapshotId;
+use crate::quorum::raft::batches::VersionedRecord;
+use crate::quorum::raft::snapshot_file;
 use crate::replica::{Replica, Replicas};
-use crate::snapshot_id::SnapshotId;
 
 /// The number of replicas that one step scans.
 const REPLICAS_PER_STEP: usize = 500;

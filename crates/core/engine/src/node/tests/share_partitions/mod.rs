@@ -24,12 +24,12 @@ use super::driver::{TestNode, batch, values};
 use super::groups::code;
 use super::share_state::GROUP;
 use super::{produce, produced, share_state};
-use crate::effect::Effect;
-use crate::input::{ConnectionId, Input, RequestId};
+use crate::coordinators::share_state::StateOperation;
+use crate::interface::effect::Effect;
+use crate::interface::input::{ConnectionId, Input, RequestId};
+use crate::interface::problem::Problem;
 use crate::metadata::tests::driver::alter_config_request;
-use crate::problem::Problem;
-use crate::share::SharePartitionStatus;
-use crate::share_state::StateOperation;
+use crate::partitions::share::SharePartitionStatus;
 
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;

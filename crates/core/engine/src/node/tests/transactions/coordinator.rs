@@ -14,7 +14,7 @@ use super::{
     PROTOCOLS, Producer, Protocol, TIMEOUT_MS, TestNode, added, code, init_request, is_marker_append, is_state_append,
     last_stable_offset, log, outcome, produce_code, state, test_node,
 };
-use crate::event::{EventKind, TransactionChange};
+use crate::interface::event::{EventKind, TransactionChange};
 
 #[test]
 fn transactions_end_with_a_marker_in_each_partition() {

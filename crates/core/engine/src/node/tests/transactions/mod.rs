@@ -22,7 +22,7 @@ use ottla_protocol::records::{BatchBuilder, BatchView, ControlType, NewRecord, P
 use super::driver::TestNode;
 use super::groups::code;
 use super::{fetch, fetched, partitions, produce, produced};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
 
 const ID: &str = "payments";
 const TIMEOUT_MS: i32 = 10_000;

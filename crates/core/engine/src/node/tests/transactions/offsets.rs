@@ -12,7 +12,7 @@ use ottla_protocol::messages::{AddOffsetsToTxnRequest, OffsetFetchRequest, TxnOf
 
 use super::super::groups::{code_of, commit_of, committed, delete, deleted, stable_single_member};
 use super::{ID, PROTOCOLS, Producer, Protocol, TestNode, code, is_marker_append, log, test_node};
-use crate::effect::Effect;
+use crate::interface::effect::Effect;
 
 const GROUP: &str = "readers";
 

@@ -10,8 +10,8 @@ use super::{
     ID, PROTOCOLS, Producer, Protocol, init_request, is_marker_append, is_state_append, log, outcome, produce_code,
     state, test_node,
 };
-use crate::effect::Effect;
-use crate::input::Input;
+use crate::interface::effect::Effect;
+use crate::interface::input::Input;
 use crate::metadata::TRANSACTION_TOPIC;
 
 #[test]

@@ -1,0 +1,30 @@
+//! Decodes the members' assignments.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use ottla_protocol::messages::ConsumerProtocolAssignment;
+use ottla_protocol::messages::consumer_protocol_assignment::TopicPartition;
+
+use super::{ClassicGroup, State};
+use crate::coordinators::group::embedded;
+
+impl ClassicGroup {
+    /// Returns each member's id and partitions, if the group is stable and its protocol type is `consumer`. The
+    /// assignments of other protocol types are opaque to the broker.
+    pub fn assigned(&self) -> impl Iterator<Item = (&str, Vec<TopicPartition>)> {
+        let is_readable = self.state == State::Stable && self.protocol_type() == Some("consumer");
+        let members = self.members.iter().filter(move |_| is_readable);
+        members.filter_map(|member| Some((member.id.as_str(), partitions(&member.assignment)?)))
+    }
+
+    /// Returns the number of members.
+    #[must_use]
+    pub fn size(&self) -> usize {
+        self.members.len()
+    }
+}
+
+fn partitions(assignment: &Bytes) -> Option<Vec<TopicPartition>> {
+    Some(embedded::decode::<ConsumerProtocolAssignment>(assignment)?.1.assigned_partitions)
+}

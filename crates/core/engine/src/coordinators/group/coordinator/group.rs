@@ -1,0 +1,69 @@
+//! The coordinator's state for one group.
+
+use super::members::{Listing, Members};
+use crate::coordinators::group::history::{History, Owners};
+use crate::coordinators::group::offsets::Offsets;
+use crate::primitives::time::{Mono, Now};
+
+/// A group's members and committed offsets.
+#[derive(Debug)]
+pub(super) struct Group {
+    pub(super) members: Members,
+    pub(super) offsets: Offsets,
+    /// The number of the group's offset records that are not yet committed to the log.
+    pub(super) pending_commits: u32,
+    /// The number of records that the modern group has applied, but that are not yet committed to the log.
+    pub(super) uncommitted_changes: u32,
+    /// The ListGroups entry for the group's last committed state. ListGroups returns this entry while the group has
+    /// uncommitted changes. `None` if the group's creation is not committed yet.
+    pub(super) committed_listing: Option<Listing>,
+    /// The owner of each partition after the last classic rebalance, used to count the partitions that the next
+    /// rebalance moves.
+    pub(super) owners: Owners,
+    pub(super) history: History,
+    /// The bytes charged to the coordinator's [`memory`](super::memory) budget for this group.
+    pub(super) held_bytes: usize,
+    /// When a member last showed that it [may be a schema registry](super::registries).
+    pub(super) registry_seen_at: Option<Mono>,
+}
+
+impl Group {
+    pub(super) fn new(id: &str, now: Now) -> Self {
+        Self {
+            members: Members::empty(id, now),
+            offsets: Offsets::default(),
+            pending_commits: 0,
+            uncommitted_changes: 0,
+            committed_listing: None,
+            owners: Owners::new(),
+            history: History::default(),
+            held_bytes: 0,
+            registry_seen_at: Some(now.mono),
+        }
+    }
+
+    /// Returns the members, or `None` for a deleted group that is kept only until its tombstones are committed.
+    pub(super) fn existing_members(&self) -> Option<&Members> {
+        Some(&self.members).filter(|members| !members.is_dead())
+    }
+
+    /// Returns how ListGroups shows the group, or `None` if its creation is not committed yet.
+    pub(super) fn listing(&self) -> Option<Listing> {
+        if self.uncommitted_changes > 0 { self.committed_listing.clone() } else { Some(self.members.listing()) }
+    }
+
+    /// Updates `committed_listing` unless the group has uncommitted changes. Must be called before changing the group.
+    pub(super) fn remember_listing(&mut self) {
+        if self.uncommitted_changes == 0 {
+            self.committed_listing = (!self.is_unused()).then(|| self.members.listing());
+        }
+    }
+
+    /// Returns whether the group has no members, offsets or records, and can therefore be dropped.
+    pub(super) fn is_unused(&self) -> bool {
+        self.members.is_unused()
+            && self.offsets.is_empty()
+            && self.pending_commits == 0
+            && self.uncommitted_changes == 0
+    }
+}

@@ -1,0 +1,149 @@
+//! Handlers for OffsetCommit, OffsetFetch and OffsetDelete.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::PartitionId;
+use ottla_protocol::messages::offset_delete_response::{OffsetDeleteResponsePartition, OffsetDeleteResponseTopic};
+use ottla_protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
+use ottla_protocol::messages::{
+    OffsetCommitKey, OffsetCommitRequest, OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest,
+};
+
+use super::completion::Completion;
+use super::reads::Visibility;
+use super::{GroupCoordinator, Groups};
+use crate::context::Context;
+use crate::coordinators::group::offsets::{self, Admission, Offsets};
+use crate::coordinators::group::share::Share;
+use crate::interface::event::Cause;
+use crate::interface::input::Request;
+use crate::metadata::{Image, TopicRef, Viewer, locate};
+
+/// The first OffsetCommit version that supports member epochs (KIP-848).
+const FIRST_VERSION_WITH_EPOCHS: i16 = 9;
+
+impl GroupCoordinator {
+    pub(super) fn commit_offsets(&mut self, request: &Request, body: &OffsetCommitRequest, cx: &mut Context<'_>) {
+        // Bypass `serve`, because OffsetCommit accepts an empty group id.
+        if let Err(code) = self.execute(&body.group_id, cx, |groups, cx| groups.commit_offsets(request, body, cx)) {
+            self.reject(request, body, &body.group_id, code, cx);
+        }
+    }
+
+    pub(super) fn fetch_offsets(&mut self, request: &Request, body: &OffsetFetchRequest, cx: &mut Context<'_>) {
+        let build = |coordinator: &Self, visibility, cx: &Context<'_>| {
+            let offsets = |group: &_| coordinator.offsets_of(group, visibility, cx.image);
+            offsets::fetch_response(body.clone(), request.version, cx.image, offsets).into()
+        };
+        // Wait for pending writes only in the groups that reject the request, because a rejection may be based on
+        // records that are still in flight. Returned offsets always come from replicated records.
+        let rejected = body.groups.iter().filter(|group| self.offsets_of(group, Visibility::Latest, cx.image).is_err());
+        let rejected: Vec<&str> = rejected.map(|group| group.group_id.as_str()).collect();
+        self.respond_when_committed(request.id, rejected, build, cx);
+    }
+
+    fn offsets_of(
+        &self,
+        requested: &OffsetFetchRequestGroup,
+        visibility: Visibility,
+        image: &Image,
+    ) -> Result<Option<&Offsets>, ErrorCode> {
+        let Some(group) = self.group(&requested.group_id, visibility, image)? else { return Ok(None) };
+        group.members.check_fetch(requested.member_id.as_deref(), requested.member_epoch)?;
+        Ok(Some(&group.offsets))
+    }
+}
+
+impl Groups<'_> {
+    fn commit_offsets(
+        &mut self,
+        request: &Request,
+        body: &OffsetCommitRequest,
+        cx: &mut Context<'_>,
+    ) -> Result<(), ErrorCode> {
+        let viewer = Viewer::of(request);
+        // A restore does not compete with the group's members, because they cannot see its topic yet.
+        if !viewer.is_restore() || self.share_group_mut(&body.group_id).is_some() {
+            self.check_commit(request.version, body, cx)?;
+        }
+        let max_metadata = cx.config.groups.offset_metadata_max_bytes;
+        let Admission { response, records } =
+            offsets::admit(body, request.version, viewer, cx.image, max_metadata, cx.now.wall);
+        if records.is_empty() {
+            cx.respond(request.id, response.into());
+        } else {
+            let completion = Completion::OffsetCommit(request.id, Box::new(response));
+            self.write(&body.group_id, records, Some(completion), Cause::Request(request.id), cx);
+        }
+        Ok(())
+    }
+
+    fn check_commit(&mut self, version: i16, body: &OffsetCommitRequest, cx: &Context<'_>) -> Result<(), ErrorCode> {
+        match self.state.groups.get_mut(body.group_id.as_str()) {
+            Some(group) => group.members.check_commit(version, body, cx),
+            None if body.generation_id_or_member_epoch < 0 => Ok(()),
+            None if version >= FIRST_VERSION_WITH_EPOCHS => Err(ErrorCode::GroupIdNotFound),
+            None => Err(ErrorCode::IllegalGeneration),
+        }
+    }
+}
+
+/// Handles OffsetDelete.
+pub(super) fn delete(
+    groups: &mut Groups<'_>,
+    request: &Request,
+    body: &OffsetDeleteRequest,
+    cx: &mut Context<'_>,
+) -> Result<(), ErrorCode> {
+    let group = groups.state.groups.get(body.group_id.as_str()).ok_or(ErrorCode::GroupIdNotFound)?;
+    if group.members.get::<Share>().is_some() {
+        return Err(ErrorCode::GroupIdNotFound);
+    }
+    if group.members.classic().is_some() && !group.members.is_empty() && group.members.protocol_type() != "consumer" {
+        return Err(ErrorCode::NonEmptyGroup);
+    }
+    let mut response = OffsetDeleteResponse::default();
+    let mut records = Vec::new();
+    let may_subscribe = group.members.subscription_filter();
+    for topic in &body.topics {
+        let is_subscribed = may_subscribe(&topic.name);
+        let partitions = topic.partitions.iter().map(|partition| {
+            let index = partition.partition_index;
+            let is_known = locate(cx.image, TopicRef::Name(&topic.name), index).is_ok();
+            let code = match (is_known, is_subscribed) {
+                (false, _) => ErrorCode::UnknownTopicOrPartition,
+                (true, true) => ErrorCode::GroupSubscribedToTopic,
+                (true, false) => ErrorCode::None,
+            };
+            let partition = PartitionId::new(index);
+            let is_stored = group.offsets.get(&topic.name, None, partition).is_some()
+                || group.offsets.is_pending(&topic.name, partition);
+            if code == ErrorCode::None && (is_stored || group.pending_commits > 0) {
+                let key = OffsetCommitKey {
+                    group: body.group_id.clone(),
+                    topic: topic.name.clone(),
+                    partition: index,
+                    ..Default::default()
+                };
+                records.push(GroupRecord::OffsetCommit(key, None));
+            }
+            OffsetDeleteResponsePartition { partition_index: index, error_code: code.code(), ..Default::default() }
+        });
+        response.topics.push(OffsetDeleteResponseTopic {
+            name: topic.name.clone(),
+            partitions: partitions.collect(),
+            ..Default::default()
+        });
+    }
+    drop(may_subscribe);
+    if records.is_empty() && group.uncommitted_changes == 0 {
+        cx.respond(request.id, response.into());
+    } else {
+        let completion = Completion::OffsetDelete(request.id, Box::new(response));
+        groups.write(&body.group_id, records, Some(completion), Cause::Request(request.id), cx);
+    }
+    Ok(())
+}

@@ -1,0 +1,131 @@
+//! A shard: one partition of `__consumer_offsets`, and the groups in it.
+
+use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
+
+use bytes::Bytes;
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::group::GroupRecord;
+use ottla_protocol::ids::ProducerId;
+use ottla_protocol::wire::EncodeError;
+
+use super::completion::Completion;
+use super::group::Group;
+use super::members::ReplayedMembers;
+use super::{GroupCoordinator, Groups, Shared};
+use crate::config::NodeConfig;
+use crate::context::Context;
+use crate::coordinators::group::classic::{self, ClassicGroup};
+use crate::coordinators::shard::{LogEntry, Record, Shard, WriteOptions};
+use crate::interface::event::Cause;
+use crate::metadata::OFFSETS_TOPIC;
+use crate::primitives::time::Now;
+
+/// The groups in one partition of `__consumer_offsets`.
+#[derive(Debug, Default)]
+pub(crate) struct GroupShard {
+    pub(super) groups: OrdMap<Arc<str>, Group>,
+    /// The groups that have pending offsets in each producer's open transaction.
+    pub(super) transactions: OrdMap<ProducerId, OrdSet<Arc<str>>>,
+    /// The members of each group according to the records replayed so far. Empty once the shard is loaded.
+    pub(super) replayed: OrdMap<String, ReplayedMembers>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Timer {
+    /// The next deadline of this group's members.
+    Group(Arc<str>),
+    /// `offsets.retention.check.interval.ms`.
+    ExpireOffsets,
+}
+
+impl GroupShard {
+    /// Returns a group and its shared id, creating an empty classic group if there is none.
+    pub(super) fn get_or_create(&mut self, id: &str, now: Now) -> (Arc<str>, &mut Group) {
+        let id = self.groups.get_key_value(id).map_or_else(|| id.into(), |(id, _)| id.clone());
+        let group = self.groups.entry(id.clone()).or_insert_with(|| Group::new(&id, now));
+        (id, group)
+    }
+
+    /// Returns a group's members if it is a classic group.
+    pub(super) fn classic_mut(&mut self, id: &str) -> Option<&mut ClassicGroup> {
+        self.groups.get_mut(id)?.members.classic_mut()
+    }
+}
+
+impl Shard for GroupShard {
+    type Record = GroupRecord;
+    type Completion = Completion;
+    type Timer = Timer;
+    type Shared = Shared;
+
+    const TOPIC: &'static str = OFFSETS_TOPIC;
+
+    fn write_options(config: &NodeConfig) -> WriteOptions {
+        let groups = &config.groups;
+        WriteOptions { compression: groups.offsets_topic_compression, timeout_ms: groups.offsets_commit_timeout_ms }
+    }
+
+    fn replay(&mut self, entry: LogEntry<GroupRecord>, now: Now) {
+        self.replay_entry(entry, now);
+    }
+
+    fn on_loaded(groups: &mut Groups<'_>, took_us: u64, cx: &mut Context<'_>) {
+        groups.activate(took_us, cx);
+    }
+
+    fn on_committed(groups: &mut Groups<'_>, entry: LogEntry<GroupRecord>, cause: Cause, cx: &mut Context<'_>) {
+        groups.commit_entry(entry, cause, cx);
+    }
+
+    fn on_discarded(groups: &mut Groups<'_>, record: GroupRecord, _cx: &mut Context<'_>) {
+        groups.discard(&record);
+    }
+
+    fn on_write_complete(
+        groups: &mut Groups<'_>,
+        completion: Completion,
+        result: Result<(), ErrorCode>,
+        cx: &mut Context<'_>,
+    ) {
+        groups.complete(completion, result, cx);
+    }
+
+    fn on_timer(groups: &mut Groups<'_>, timer: Timer, cx: &mut Context<'_>) {
+        match timer {
+            Timer::Group(id) => groups.tick_group(&id, cx),
+            Timer::ExpireOffsets => groups.expire_offsets(cx),
+        }
+    }
+
+    fn on_unloaded(groups: &mut Groups<'_>, cx: &mut Context<'_>) {
+        groups.cancel_changes(cx);
+        let mut out = classic::Outcome::default();
+        for mut group in core::mem::take(groups.state).groups.into_values() {
+            groups.shared.memory.update(&mut group.held_bytes, 0);
+            if let Some(group) = group.members.classic_mut() {
+                group.unload(ErrorCode::NotCoordinator, &mut out);
+            }
+        }
+        for (request, body) in out.replies {
+            groups.shared.parked.remove(&request);
+            cx.respond(request, body);
+        }
+    }
+
+    fn check_invariants(coordinator: &GroupCoordinator) {
+        let groups = coordinator.shards().flat_map(|(_, shard)| shard.groups.values());
+        assert_eq!(coordinator.shared.memory.held_bytes(), groups.map(|group| group.held_bytes).sum::<usize>());
+    }
+}
+
+impl Record for GroupRecord {
+    fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+        self.to_key_value()
+    }
+
+    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, String> {
+        Self::from_key_value(key, value).map_err(|error| error.to_string())
+    }
+}

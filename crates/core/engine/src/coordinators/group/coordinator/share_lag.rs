@@ -1,0 +1,255 @@
+//! DescribeShareGroupOffsets (API key 90, versions 0-1): the start offset of each share-partition, and its lag.
+//!
+//! The lag is the high watermark, minus the start offset, minus the records above it that are done (KIP-1226). The
+//! state is read first, from the share coordinator, and then the high watermark, from the partition's leader.
+
+use alloc::collections::VecDeque;
+use alloc::string::ToString as _;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::ErrorCode;
+use ottla_protocol::fetch::{CONSUMER_REPLICA_ID, LATEST_TIMESTAMP};
+use ottla_protocol::ids::{PartitionId, TopicId};
+use ottla_protocol::log::LogId;
+use ottla_protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use ottla_protocol::messages::describe_share_group_offsets_response::{
+    DescribeShareGroupOffsetsResponseGroup as GroupResult,
+    DescribeShareGroupOffsetsResponsePartition as PartitionResult,
+    DescribeShareGroupOffsetsResponseTopic as TopicResult,
+};
+use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use ottla_protocol::messages::{
+    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ListOffsetsRequest, RequestBody, ResponseBody,
+};
+
+use super::GroupCoordinator;
+use super::reads::Visibility;
+use super::share::check_enabled;
+use crate::api::ENTRIES_PER_STEP;
+use crate::config::NodeConfig;
+use crate::context::{Context, PartialResponses, Timer};
+use crate::coordinators::group::share::{Share, ShareGroup};
+use crate::coordinators::leader_calls::{CallItem, LeaderCalls};
+use crate::coordinators::persister::{OffsetsEntry, SharePartitionKey, StateOperation, StateOutcome, StateRequester};
+use crate::interface::input::{Request, RequestId};
+use crate::interface::peer::{CallId, Link};
+use crate::metadata::Image;
+use crate::primitives::time::Mono;
+
+/// How long a query is retried while the partition's leadership is moving.
+const RETRY_TIMEOUT_MS: i64 = 500;
+
+/// The requests in progress.
+#[derive(Debug, Default)]
+pub(super) struct LagQueries {
+    responses: PartialResponses<RequestId, DescribeShareGroupOffsetsResponse>,
+    calls: LeaderCalls<EndOffsetQuery>,
+}
+
+/// A share-partition that waits for its partition's high watermark.
+#[derive(Debug)]
+struct EndOffsetQuery {
+    entry: OffsetsEntry,
+    log: LogId,
+    topic: Arc<str>,
+    /// The result, without its lag.
+    result: PartitionResult,
+    delivery_complete_count: i32,
+    deadline: Mono,
+}
+
+impl GroupCoordinator {
+    pub(super) fn describe_share_offsets(
+        &mut self,
+        request: &Request,
+        body: &DescribeShareGroupOffsetsRequest,
+        cx: &mut Context<'_>,
+    ) {
+        if !check_enabled(request, body, cx) {
+            return;
+        }
+        let (mut response, mut reads) = (DescribeShareGroupOffsetsResponse::default(), Vec::new());
+        for (group_index, requested) in body.groups.iter().enumerate() {
+            let found = self.group(&requested.group_id, Visibility::Latest, cx.image);
+            let group = found.ok().flatten().and_then(|group| group.members.get::<Share>());
+            let topics = found.map(|_| unknown_offsets(requested, group, cx.image)).unwrap_or_default();
+            let id: Arc<str> = requested.group_id.as_str().into();
+            for (topic_index, topic) in topics.iter().enumerate() {
+                let Some(initialized) = group.and_then(|group| group.initialized_of(topic.topic_id)) else { continue };
+                for (index, result) in topic.partitions.iter().enumerate() {
+                    let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(result.partition_index) };
+                    if initialized.contains(&log.partition) {
+                        let entry = OffsetsEntry { request: request.id, position: [group_index, topic_index, index] };
+                        let key = SharePartitionKey { group: id.clone(), log };
+                        reads.push((StateRequester::Offsets(entry), key, StateOperation::ReadSummary));
+                    }
+                }
+            }
+            let (group_id, error_code) = (requested.group_id.clone(), found.err().map_or(0, ErrorCode::code));
+            response.groups.push(GroupResult { group_id, topics, error_code, ..Default::default() });
+        }
+        if let Some(response) = self.shared.lag.responses.insert(request.id, response, reads.len()) {
+            cx.respond(request.id, response.into());
+        }
+        self.shared.share_changes.unsubmitted.append(&mut reads);
+    }
+
+    /// Handles the summary of a share-partition's state.
+    pub(crate) fn on_state_summary(&mut self, entry: OffsetsEntry, outcome: StateOutcome, cx: &mut Context<'_>) {
+        let (lag, log) = (&mut self.shared.lag, outcome.key.log);
+        let mut result = unknown_offset(log.partition.get());
+        let state = match outcome.result {
+            Ok(state) => state,
+            // Clients retry only after an error of the whole group.
+            Err(ErrorCode::CoordinatorNotAvailable) => {
+                let fail = |group: &mut GroupResult| group.error_code = ErrorCode::CoordinatorLoadInProgress.code();
+                return lag.update(entry, fail, cx);
+            }
+            Err(code) => return lag.complete(entry, result, Err(code), cx),
+        };
+        (result.start_offset, result.leader_epoch) =
+            (state.start_offset.map_or(-1, |it| it.get()), outcome.leader_epoch.get());
+        let delivery_complete_count = state.delivery_complete_count;
+        match cx.image.topics.by_id(log.topic_id).filter(|_| result.start_offset >= 0 && delivery_complete_count >= 0) {
+            Some(topic) => {
+                let (topic, deadline) = (topic.name.clone(), cx.now.mono.plus_ms(RETRY_TIMEOUT_MS));
+                lag.calls.push(EndOffsetQuery { entry, log, topic, result, delivery_complete_count, deadline });
+            }
+            None => lag.complete(entry, result, Ok(-1), cx),
+        }
+    }
+
+    /// Sends the queued queries for high watermarks.
+    pub(crate) fn send_lag_queries(&mut self, cx: &mut Context<'_>) {
+        if self.shared.lag.calls.has_unsent() {
+            for query in self.shared.lag.calls.send(cx) {
+                self.shared.lag.complete(query.entry, query.result, Err(ErrorCode::LeaderNotAvailable), cx);
+            }
+        }
+    }
+
+    /// Handles a leader's ListOffsets response, or the request's failure (`None`).
+    pub(crate) fn on_end_offsets(&mut self, call: CallId, body: Option<&ResponseBody>, cx: &mut Context<'_>) {
+        let mut ends = OrdMap::new();
+        if let Some(ResponseBody::ListOffsets(response)) = body {
+            for topic in &response.topics {
+                ends.extend(topic.partitions.iter().map(|it| ((topic.name.as_str(), it.partition_index), it)));
+            }
+        }
+        let lag = &mut self.shared.lag;
+        for query in lag.calls.complete(call) {
+            let end = ends.get(&(&*query.topic, query.log.partition.get()));
+            let code = end.and_then(|end| ErrorCode::from_code(end.error_code)).unwrap_or(ErrorCode::NetworkException);
+            if let Some(end) = end.filter(|_| code == ErrorCode::None) {
+                let done = query.result.start_offset.saturating_add(query.delivery_complete_count.into());
+                lag.complete(query.entry, query.result, Ok(end.offset.saturating_sub(done).max(0)), cx);
+            } else if code.is_retriable() && cx.now.mono < query.deadline {
+                lag.calls.retry(query, cx);
+            } else {
+                lag.complete(query.entry, query.result, Err(code), cx);
+            }
+        }
+    }
+
+    pub(crate) fn on_lag_timer(&mut self, cx: &mut Context<'_>) {
+        self.shared.lag.calls.on_timer(cx);
+    }
+}
+
+impl LagQueries {
+    fn complete(
+        &mut self,
+        entry: OffsetsEntry,
+        result: PartitionResult,
+        lag: Result<i64, ErrorCode>,
+        cx: &mut Context<'_>,
+    ) {
+        let result =
+            PartitionResult { lag: lag.unwrap_or(-1), error_code: lag.err().map_or(0, ErrorCode::code), ..result };
+        let [_, topic, partition] = entry.position;
+        self.update(entry, |group| group.topics[topic].partitions[partition] = result, cx);
+    }
+
+    /// Records the outcome for one partition, and responds if it was the last.
+    fn update(&mut self, entry: OffsetsEntry, record: impl FnOnce(&mut GroupResult), cx: &mut Context<'_>) {
+        if let Some(mut response) =
+            self.responses.add_result(&entry.request, |it| record(&mut it.groups[entry.position[0]]))
+        {
+            response.groups.iter_mut().filter(|group| group.error_code != 0).for_each(|group| group.topics.clear());
+            cx.respond(entry.request, response.into());
+        }
+    }
+}
+
+/// Returns a result without an offset for each requested partition. No topics stands for all that the group has.
+fn unknown_offsets(
+    requested: &DescribeShareGroupOffsetsRequestGroup,
+    group: Option<&ShareGroup>,
+    image: &Image,
+) -> Vec<TopicResult> {
+    let topic = |name: &str, topic_id: TopicId, partitions| TopicResult {
+        topic_name: name.to_string(),
+        topic_id,
+        partitions,
+        ..Default::default()
+    };
+    match &requested.topics {
+        Some(topics) => {
+            let topics = topics.iter().map(|it| {
+                let id = image.topics.by_name(&it.topic_name).map(|known| known.id).unwrap_or_default();
+                topic(&it.topic_name, id, it.partitions.iter().copied().map(unknown_offset).collect())
+            });
+            topics.collect()
+        }
+        None => {
+            let topics = group.into_iter().flat_map(ShareGroup::initialized).filter_map(|(id, partitions)| {
+                let partitions = partitions.iter().map(|partition| unknown_offset(partition.get()));
+                Some(topic(&image.topics.by_id(id)?.name, id, partitions.collect()))
+            });
+            topics.collect()
+        }
+    }
+}
+
+fn unknown_offset(partition_index: i32) -> PartitionResult {
+    PartitionResult { partition_index, start_offset: -1, lag: -1, ..Default::default() }
+}
+
+impl CallItem for EndOffsetQuery {
+    const LINK: Link = Link::ShareLag;
+    const TIMER: Timer = Timer::ShareLag;
+    const TIMEOUT_MS: i64 = 5_000;
+
+    fn retry_backoff_ms(_config: &NodeConfig) -> i64 {
+        100
+    }
+
+    fn log(&self, _image: &Image) -> Option<LogId> {
+        Some(self.log)
+    }
+
+    fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
+        queue.drain(..queue.len().min(ENTRIES_PER_STEP)).collect()
+    }
+
+    /// Lists each partition once, however many groups consume it.
+    fn request(batch: &[Self]) -> RequestBody {
+        let mut topics = OrdMap::<&str, OrdSet<i32>>::new();
+        for query in batch {
+            topics.entry(&query.topic).or_default().insert(query.log.partition.get());
+        }
+        let latest =
+            ListOffsetsPartition { current_leader_epoch: -1, timestamp: LATEST_TIMESTAMP, ..Default::default() };
+        let topics = topics.into_iter().map(|(name, partitions)| ListOffsetsTopic {
+            name: name.to_string(),
+            partitions: partitions
+                .into_iter()
+                .map(|partition_index| ListOffsetsPartition { partition_index, ..latest.clone() })
+                .collect(),
+            ..Default::default()
+        });
+        ListOffsetsRequest { replica_id: CONSUMER_REPLICA_ID, topics: topics.collect(), ..Default::default() }.into()
+    }
+}

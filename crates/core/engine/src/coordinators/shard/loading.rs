@@ -1,0 +1,130 @@
+//! Replays a shard's log, one chunk at a time.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+
+use bytes::Bytes;
+use ottla_collections::entry::Entry;
+use ottla_protocol::log::{DiskJob, LogId, StorageError};
+use ottla_protocol::records::{BatchView, ControlType, RecordIter, TransactionResult, batches};
+
+use super::runtime::{Loader, PendingRead, Phase, Slot};
+use super::{LogEntry, Record as _, Runtime, Shard};
+use crate::context::Context;
+use crate::interface::effect::Effect;
+use crate::interface::event::{Cause, EventKind};
+use crate::primitives::time::{Mono, Now};
+use crate::replica::{Replica, Replicas};
+
+/// The size of each read of the log, in bytes. It limits how much one step replays, because all other requests wait
+/// while a step runs.
+const LOAD_BUFFER_BYTES: u32 = 1024 * 1024;
+
+/// The maximum decompressed size of a batch, in bytes.
+const MAX_BATCH_BYTES: u64 = 256 * 1024 * 1024;
+
+pub(super) fn replay_batch<S: Shard>(batch: &BatchView<'_>, state: &mut S, now: Now) -> Result<(), String> {
+    batch.check_crc().map_err(|error| error.to_string())?;
+    let header = batch.header();
+    let transaction = header.producer_id.filter(|_| header.attributes.is_transactional());
+    let body = batch.decompressed(MAX_BATCH_BYTES).map_err(|error| error.to_string())?;
+    for record in RecordIter::new(header, &body) {
+        let record = record.map_err(|error| error.to_string())?;
+        let (Some(key), offset) = (record.key, record.offset) else { continue };
+        let entry = if header.attributes.is_control() {
+            let result = ControlType::from_key(key).and_then(TransactionResult::of_marker);
+            transaction.zip(result).map(|(producer_id, result)| LogEntry::Marker { producer_id, result })
+        } else {
+            let decoded = S::Record::decode(Bytes::copy_from_slice(key), record.value.map(Bytes::copy_from_slice));
+            let decoded = decoded.map_err(|error| format!("offset {offset}: {error}"))?;
+            decoded.map(|record| LogEntry::Record { record, offset, transaction })
+        };
+        if let Some(entry) = entry {
+            state.replay(entry, now);
+        }
+    }
+    Ok(())
+}
+
+impl<S: Shard> Runtime<S> {
+    /// Starts a shard's newly created loader.
+    pub(super) fn start_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        if let Some(read) = self.reads.get_mut(&log) {
+            *read = PendingRead::Stale;
+        }
+        self.continue_loading(log, replicas, cx);
+    }
+
+    /// Reads the next chunk of a shard's log, or activates the shard if the whole log is read and committed. Must be
+    /// called when the high watermark advances or the log is truncated.
+    pub(crate) fn continue_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
+        let Some(slot) = self.slots.get_mut(&log).filter(|_| !self.is_stopping) else { return };
+        let Phase::Loading(Loader { next, end, started_at }) = slot.phase else { return };
+        if next < end {
+            if let Entry::Vacant(read) = self.reads.entry(log) {
+                read.insert(PendingRead::Current);
+                cx.effects.push(Effect::Disk(DiskJob::LoadRecords { log, from: next, max_bytes: LOAD_BUFFER_BYTES }));
+            }
+            return;
+        }
+        // The end offset may include appends that failed for lack of disk space after loading began. Those will never
+        // be committed, so do not wait for them.
+        if replicas.get(log).is_some_and(|replica| replica.high_watermark() >= end.min(replica.next_offset())) {
+            slot.phase = Phase::Active;
+            self.visit(log, cx, |shard, cx| S::on_loaded(shard, cx.now.mono.since_us(started_at), cx));
+            if cfg!(debug_assertions) {
+                S::check_invariants(self);
+            }
+        }
+    }
+
+    /// Handles a completed read. The broker passes each result to every coordinator, and a coordinator ignores the
+    /// result if it did not issue the read.
+    pub(crate) fn on_records_loaded(
+        &mut self,
+        log: LogId,
+        result: &Result<Bytes, StorageError>,
+        replicas: &Replicas,
+        cx: &mut Context<'_>,
+    ) {
+        if self.reads.remove(&log) != Some(PendingRead::Current) {
+            return self.continue_loading(log, replicas, cx);
+        }
+        let Some(Slot { phase, state, .. }) = self.slots.get_mut(&log) else { return };
+        let Phase::Loading(loader) = phase else { unreachable!("a reload marks the pending read as stale") };
+        let bytes = result.as_ref().map_err(|error| error.detail.clone());
+        match bytes.and_then(|bytes| loader.replay(bytes, state, cx.now)) {
+            Ok(()) => self.continue_loading(log, replicas, cx),
+            Err(reason) => {
+                (*phase, *state) = (Phase::Failed(reason.clone()), S::default());
+                let part = replicas
+                    .get(log)
+                    .map(|replica| replica.name.clone())
+                    .expect("a shard is unloaded when its replica is deleted");
+                cx.events.report(Cause::Storage, || EventKind::CoordinatorLoadFailed { part, reason });
+            }
+        }
+    }
+}
+
+impl Loader {
+    /// Creates a loader for the whole log, including in-flight appends and uncommitted records.
+    pub(super) const fn new(replica: &Replica, now: Mono) -> Self {
+        Self { next: replica.log_start_offset(), end: replica.next_offset(), started_at: now }
+    }
+
+    /// Replays the batches in `bytes`. Returns an error message if a batch cannot be decoded.
+    fn replay<S: Shard>(&mut self, bytes: &[u8], state: &mut S, now: Now) -> Result<(), String> {
+        if bytes.is_empty() {
+            // Compaction or retention has removed all remaining records.
+            self.next = self.end;
+        }
+        for batch in batches(bytes) {
+            let batch = batch.map_err(|error| error.to_string())?;
+            let next = batch.header().next_offset();
+            replay_batch(&batch, state, now).map_err(|why| format!("batch before offset {next}: {why}"))?;
+            self.next = next;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,75 @@
+//! The share coordinator (KIP-932), which stores the delivery state of the share-partitions in every
+//! `__share_group_state` partition that this node leads. It runs on the [coordinator runtime](crate::coordinators::shard).
+//!
+//! Its clients are brokers, through their [persister](crate::coordinators::persister). The group coordinator initializes and deletes
+//! the state of a share-partition, and the partition's leader reads and writes it. A new *state epoch* fences the
+//! leader's cached state when the offsets are reset, and a new *leader epoch* fences the previous leader.
+
+mod batches;
+mod cleanup;
+pub(crate) mod messages;
+mod record;
+mod shard;
+mod values;
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::LogId;
+
+use crate::api::ShareStateBody;
+use crate::context::{Context, PartialResponses};
+use crate::coordinators::shard::Runtime;
+use crate::interface::input::RequestId;
+use crate::metadata::SharePartitionKey;
+
+pub(crate) use values::{DeliveryState, ShareState, StateBatch, StateOperation, StoredState};
+
+use messages::PartitionResult;
+use shard::{Completion, ShareShard};
+
+/// The state of all share-partitions that this node coordinates.
+pub(crate) type ShareCoordinator = Runtime<ShareShard>;
+
+impl ShareCoordinator {
+    pub(crate) fn new() -> Self {
+        Self::with_shared(shard::Shared { responses: PartialResponses::default(), prunable: Vec::new() })
+    }
+
+    /// Handles a request of one of the five persister APIs. Its partitions may belong to different shards.
+    pub(crate) fn handle(&mut self, request: RequestId, body: ShareStateBody, cx: &mut Context<'_>) {
+        let (api, group, operations) = messages::parse_request(body);
+        let results: Vec<PartitionResult> = operations.iter().map(|it| (it.0, Ok(StoredState::default()))).collect();
+        if let Some((api, results)) = self.shared.responses.insert(request, (api, results), operations.len()) {
+            cx.respond(request, api.response(&results));
+        }
+        for (index, (log, operation)) in operations.into_iter().enumerate() {
+            let key = SharePartitionKey { group: group.clone(), log };
+            let operation = operation.filter(|_| !group.is_empty() && log.partition.get() >= 0);
+            let result = operation.ok_or(ErrorCode::InvalidRequest).and_then(|operation| {
+                self.execute(&key.coordinator_key(), cx, |shard, cx| {
+                    cx.image.partition(log).ok_or(ErrorCode::UnknownTopicOrPartition)?;
+                    shard.start(Completion { request, index, key, api, error: None }, operation, cx);
+                    Ok(())
+                })
+            });
+            if let Err(code) = result {
+                self.shared.respond(request, index, Err(code), cx);
+            }
+        }
+    }
+
+    /// Deletes the state of the share-partitions whose topic no longer exists.
+    pub(crate) fn on_topic_deleted(&mut self, cx: &mut Context<'_>) {
+        for log in self.shards().map(|(log, _)| log).collect::<Vec<_>>() {
+            // Ignore the error: the node is stopping, and the shard's next leader deletes the state when it loads.
+            let _ = self.execute_on(log, cx, |shard, cx| shard.delete_orphans(cx));
+        }
+    }
+
+    /// Takes the logs to prune, each with its new log start offset.
+    pub(crate) fn take_prunable(&mut self) -> Vec<(LogId, Offset)> {
+        core::mem::take(&mut self.shared.prunable)
+    }
+}

@@ -1,0 +1,58 @@
+//! The transaction coordinator (KIP-98, KIP-360, KIP-890), which manages the transactional ids in every
+//! `__transaction_state` partition that this node leads. It runs on the [coordinator runtime](crate::coordinators::shard).
+//!
+//! A transaction ends in two phases. Once its *prepare* record is committed, the result is final and the producer gets
+//! its response. The coordinator then sends a marker to each partition of the transaction ([`markers`]), and finally
+//! writes the *complete* record. A new coordinator resumes from the prepare record.
+//!
+//! While an id's state or markers are being written, Kafka rejects requests for that id with CONCURRENT_TRANSACTIONS at
+//! once. Ottla instead parks such a request briefly ([`execution`]). The next transaction can therefore start as soon
+//! as the last marker is acknowledged, without waiting for the client's retry backoff. The cost is that a parked
+//! verification also delays the other verifications in the same AddPartitionsToTxn request.
+
+mod admin;
+mod execution;
+mod markers;
+mod operation;
+mod producer_ids;
+mod record;
+mod report;
+mod requests;
+mod shard;
+mod state;
+#[cfg(test)]
+mod tests;
+
+use ottla_protocol::messages::AddPartitionsToTxnResponse;
+
+use crate::context::PartialResponses;
+use crate::coordinators::leader_calls::LeaderCalls;
+use crate::coordinators::shard::{Runtime, ShardHandle};
+use crate::interface::input::RequestId;
+
+pub use report::TransactionReport;
+
+use markers::PendingMarker;
+use producer_ids::ProducerIdPool;
+use shard::TransactionShard;
+
+/// The state of all transactional ids that this node coordinates.
+pub(crate) type TransactionCoordinator = Runtime<TransactionShard>;
+
+/// The transactional ids of one shard, during an operation.
+type Transactions<'a> = ShardHandle<'a, TransactionShard>;
+
+/// The state that is not specific to a shard.
+#[derive(Debug, Default)]
+pub(crate) struct Shared {
+    pub(crate) producer_ids: ProducerIdPool,
+    markers: LeaderCalls<PendingMarker>,
+    /// The AddPartitionsToTxn requests in progress. From version 4, one request can have several transactions.
+    additions: PartialResponses<RequestId, AddPartitionsToTxnResponse>,
+}
+
+impl TransactionCoordinator {
+    pub(crate) fn new() -> Self {
+        Self::with_shared(Shared::default())
+    }
+}

@@ -1,0 +1,87 @@
+//! Converts the state of a transactional id to and from Kafka's record format.
+
+use alloc::format;
+use alloc::string::{String, ToString as _};
+use alloc::sync::Arc;
+
+use bytes::Bytes;
+use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp};
+use ottla_protocol::messages::TransactionLogValue;
+use ottla_protocol::messages::transaction_log_value::PartitionsSchema;
+use ottla_protocol::transaction::{TransactionState, decode_record, encode_record};
+use ottla_protocol::wire::EncodeError;
+
+use super::state::Transaction;
+use crate::coordinators::shard::Record;
+
+/// A record of `__transaction_state`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct TransactionRecord {
+    pub(super) id: Arc<str>,
+    /// `None` if the id has expired.
+    pub(super) transaction: Option<Transaction>,
+    /// Whether to write value version 1, which needs `transaction.version` 1. Version 0 lacks the fields of KIP-890.
+    pub(super) is_flexible: bool,
+}
+
+impl Record for TransactionRecord {
+    fn encode(&self) -> Result<(Bytes, Option<Bytes>), EncodeError> {
+        let value = self.transaction.as_ref().map(|transaction| to_value(transaction, self.is_flexible));
+        encode_record(&self.id, value.as_ref(), self.is_flexible.into())
+    }
+
+    fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self>, String> {
+        let Some((id, value)) = decode_record(key, value).map_err(|error| error.to_string())? else { return Ok(None) };
+        Ok(Some(Self { id: id.into(), transaction: value.map(from_value).transpose()?, is_flexible: true }))
+    }
+}
+
+fn to_value(transaction: &Transaction, is_flexible: bool) -> TransactionLogValue {
+    let topics = transaction.partitions.iter().map(|(topic, ids)| PartitionsSchema {
+        topic: topic.to_string(),
+        partition_ids: ids.iter().map(|id| id.get()).collect(),
+        ..Default::default()
+    });
+    let tagged_id = |id: Option<ProducerId>| id.filter(|_| is_flexible).map_or(-1, ProducerId::get);
+    TransactionLogValue {
+        producer_id: transaction.producer.id.get(),
+        producer_epoch: transaction.producer.epoch.get(),
+        previous_producer_id: tagged_id(transaction.previous_producer_id),
+        next_producer_id: tagged_id(transaction.next_producer_id),
+        next_producer_epoch: transaction.next_producer_epoch.filter(|_| is_flexible).map_or(-1, ProducerEpoch::get),
+        transaction_timeout_ms: transaction.timeout_ms,
+        transaction_status: transaction.state as i8,
+        transaction_partitions: (transaction.state != TransactionState::Empty).then(|| topics.collect()),
+        transaction_last_update_timestamp_ms: transaction.updated_at.get(),
+        transaction_start_timestamp_ms: transaction.started_at.map_or(-1, Timestamp::get),
+        client_transaction_version: if is_flexible { transaction.version } else { 0 },
+        ..Default::default()
+    }
+}
+
+fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
+    let status = value.transaction_status;
+    let state = TransactionState::from_code(status).ok_or_else(|| format!("unknown transaction status {status}"))?;
+    let has_partitions = state == TransactionState::Ongoing || state.prepared_result().is_some();
+    let topics = value.transaction_partitions.into_iter().flatten().filter(|_| has_partitions);
+    let next_producer_epoch = (value.next_producer_epoch >= 0).then(|| ProducerEpoch::new(value.next_producer_epoch));
+    let has_next_producer = state.prepared_result().is_some() || (has_partitions && next_producer_epoch.is_some());
+    Ok(Transaction {
+        state,
+        producer: ProducerIdAndEpoch {
+            id: ProducerId::new(value.producer_id),
+            epoch: ProducerEpoch::new(value.producer_epoch),
+        },
+        previous_producer_id: ProducerId::from_wire(value.previous_producer_id),
+        next_producer_id: ProducerId::from_wire(value.next_producer_id).filter(|_| has_next_producer),
+        next_producer_epoch: next_producer_epoch.filter(|_| has_next_producer),
+        last_producer: None,
+        timeout_ms: value.transaction_timeout_ms,
+        partitions: topics
+            .map(|it| (it.topic.into(), it.partition_ids.into_iter().map(PartitionId::new).collect()))
+            .collect(),
+        started_at: Timestamp::from_wire(value.transaction_start_timestamp_ms),
+        updated_at: Timestamp::new(value.transaction_last_update_timestamp_ms),
+        version: value.client_transaction_version,
+    })
+}

@@ -1,0 +1,7 @@
+//! The values that the engine exchanges with its driver.
+
+pub mod effect;
+pub mod event;
+pub mod input;
+pub mod peer;
+pub mod problem;

@@ -1,0 +1,181 @@
+//! Builds Fetch responses.
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::log::{LogId, ReadSlice};
+use ottla_protocol::messages::FetchResponse;
+use ottla_protocol::messages::fetch_response::{
+    AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
+};
+use ottla_protocol::records::Records;
+
+use super::idle::idle_log;
+use super::partition::Redirect;
+use super::plan::View;
+use super::requester::FetchRequester;
+use super::session::Visit;
+use super::session_cache::SessionCache;
+use super::{Fetch, PartitionRequest, Slot, TopicKey};
+use crate::api::push_unique;
+use crate::context::Context;
+use crate::interface::event::{Cause, EventKind, Isolation, PartitionName};
+use crate::interface::input::RequestId;
+use crate::metadata::{Image, LeaderHint, Viewer, locate_for};
+use crate::primitives::time::Mono;
+
+/// The first version that returns the current leader's endpoint (KIP-951).
+const FIRST_VERSION_WITH_ENDPOINTS: i16 = 16;
+
+impl Fetch {
+    /// Builds the response. An incremental response omits the partitions that have not changed (KIP-227).
+    pub(super) fn into_response(self, sessions: &mut SessionCache, view: View<'_>, now: Mono) -> FetchResponse {
+        let Self { requester, session: used, slots, arrived, max_wait_ms, .. } = self;
+        let mut response = FetchResponse { session_id: used.id(), ..Default::default() };
+        let is_expired = arrived.plus_ms(max_wait_ms) <= now;
+        let mut session = sessions.session_of(used);
+        let mut visited = Vec::with_capacity(session.as_ref().map_or(0, |_| slots.len()));
+        for slot in slots {
+            let mut data = partition_data(&slot, requester.isolation);
+            if let Some(session) = &mut session {
+                visited.push((slot.request.key(), Visit::of(&slot)));
+                let has_changed = session.record_result(&slot.request, &data);
+                let is_waiting = slot.awaits.is_some() && !is_expired;
+                if used.is_incremental() && (is_waiting || !has_changed) {
+                    continue;
+                }
+            }
+            if let Err(code) = slot.lookup {
+                data = with_leader(data, code, &slot.request, &requester, &mut response, view.image);
+            }
+            push(&mut response.responses, slot.request.topic, data);
+        }
+        sessions.finish(used, visited, |requester, partition| idle_log(requester, partition, view));
+        response
+    }
+
+    /// Emits an event for each partition that was read for a consumer.
+    pub(super) fn report(&self, id: RequestId, cx: &mut Context<'_>) {
+        let wait_us = cx.now.mono.as_micros().saturating_sub(self.arrived.as_micros());
+        for slot in &self.slots {
+            let (Ok(found), Some(read)) = (&slot.lookup, &slot.read) else { continue };
+            let image = cx.image;
+            cx.events.report(Cause::Request(id), || EventKind::FetchCompleted {
+                part: name_of(image, found.log),
+                offset: found.from,
+                next_offset: read.next_offset,
+                bytes: read.records.size_bytes() as u64,
+                isolation: self.requester.isolation,
+                wait_us,
+            });
+        }
+    }
+}
+
+fn name_of(image: &Image, log: LogId) -> PartitionName {
+    let topic = image.topics.by_id(log.topic_id).map(|topic| topic.name.clone()).unwrap_or_default();
+    PartitionName { topic, partition: log.partition }
+}
+
+fn partition_data(slot: &Slot, isolation: Isolation) -> PartitionData {
+    let base = PartitionData { partition_index: slot.request.partition, ..Default::default() };
+    match &slot.lookup {
+        Err(code) => PartitionData {
+            error_code: code.code(),
+            // A follower whose log ends within the damage may have the only intact copy of some records. It serves them
+            // for a repair only once it knows that they are committed.
+            high_watermark: slot.before_damage.as_ref().map_or(-1, |found| found.high_watermark.get()),
+            last_stable_offset: -1,
+            log_start_offset: slot.before_damage.as_ref().map_or(-1, |found| found.log_start_offset.get()),
+            // For an unknown or denied partition, Kafka returns an empty list here. For other errors it returns null.
+            aborted_transactions: if slot.denial.is_some()
+                || matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId)
+            {
+                base.aborted_transactions
+            } else {
+                None
+            },
+            records: Some(Records::EMPTY),
+            partition_index: base.partition_index,
+            ..Default::default()
+        },
+        Ok(found) => PartitionData {
+            high_watermark: found.high_watermark.get(),
+            last_stable_offset: found.last_stable_offset.get(),
+            log_start_offset: found.log_start_offset.get(),
+            aborted_transactions: match isolation {
+                Isolation::ReadUncommitted => None,
+                Isolation::ReadCommitted => Some(slot.read.as_ref().map(aborted).unwrap_or_default()),
+            },
+            records: Some(slot.read.as_ref().map_or(Records::EMPTY, |read| read.records.clone())),
+            preferred_read_replica: match found.redirect {
+                Some(Redirect::PreferredReplica(node)) => node.get(),
+                Some(Redirect::Diverging(_)) | None => base.preferred_read_replica,
+            },
+            diverging_epoch: match found.redirect {
+                Some(Redirect::Diverging(found)) => EpochEndOffset {
+                    epoch: found.leader_epoch.get(),
+                    end_offset: found.end_offset.get(),
+                    ..Default::default()
+                },
+                Some(Redirect::PreferredReplica(_)) | None => base.diverging_epoch,
+            },
+            ..base
+        },
+    }
+}
+
+fn aborted(read: &ReadSlice) -> Vec<AbortedTransaction> {
+    let wire = |one: &ottla_protocol::log::AbortedTransaction| AbortedTransaction {
+        producer_id: one.producer_id.get(),
+        first_offset: one.first_offset.get(),
+        ..Default::default()
+    };
+    read.aborted.iter().map(wire).collect()
+}
+
+/// Adds the current leader and its endpoint to a `NOT_LEADER_OR_FOLLOWER` or `FENCED_LEADER_EPOCH` error (KIP-951).
+fn with_leader(
+    mut data: PartitionData,
+    code: ErrorCode,
+    request: &PartitionRequest,
+    requester: &FetchRequester,
+    response: &mut FetchResponse,
+    image: &Image,
+) -> PartitionData {
+    let is_redirect = matches!(code, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch);
+    if !is_redirect || requester.version < FIRST_VERSION_WITH_ENDPOINTS {
+        return data;
+    }
+    // Followers get endpoints from the metadata, not from the response.
+    let listener = if requester.follower.is_none() { &*requester.origin.listener } else { "" };
+    let hint = locate_for(Viewer::Broker, image, request.topic.to_ref(), request.partition)
+        .ok()
+        .and_then(|log| LeaderHint::of(image, log, listener));
+    if let Some(hint) = hint {
+        data.current_leader =
+            LeaderIdAndEpoch { leader_id: hint.leader_id, leader_epoch: hint.leader_epoch, ..Default::default() };
+        if let Some((host, port, rack)) = hint.endpoint {
+            let endpoint = NodeEndpoint { node_id: hint.leader_id, host, port, rack, ..Default::default() };
+            push_unique(&mut response.node_endpoints, endpoint);
+        }
+    }
+    data
+}
+
+/// Appends a partition to the response. Consecutive partitions of one topic share a topic entry.
+fn push(topics: &mut Vec<FetchableTopicResponse>, key: TopicKey, data: PartitionData) {
+    let (name, id) = match &key {
+        TopicKey::Name(name) => (&**name, ottla_protocol::ids::Uuid::ZERO),
+        TopicKey::Id(id) => ("", *id),
+    };
+    match topics.last_mut() {
+        Some(topic) if topic.topic == name && topic.topic_id == id => topic.partitions.push(data),
+        _ => topics.push(FetchableTopicResponse {
+            topic: name.into(),
+            topic_id: id,
+            partitions: alloc::vec![data],
+            ..Default::default()
+        }),
+    }
+}

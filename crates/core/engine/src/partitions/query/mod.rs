@@ -1,0 +1,198 @@
+//! Requests that inspect logs (ListOffsets, OffsetForLeaderEpoch, DescribeLogDirs, DescribeProducers), plus
+//! DeleteRecords.
+//!
+//! A request that needs the disk is parked here until all its partitions have a result.
+
+mod delete_records;
+mod leader_epoch;
+mod list_offsets;
+mod log_dirs;
+mod producers;
+
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use ottla_collections::OrdMap;
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{DiskJob, LogId, StorageError, Ticket, TimestampAndOffset};
+use ottla_protocol::messages::{AlterReplicaLogDirsRequest, DescribeLogDirsRequest, ResponseBody};
+
+use crate::context::{Context, PartialResponses, Timer};
+use crate::interface::input::RequestId;
+use crate::primitives::time::Mono;
+
+pub(crate) use leader_epoch::offset_for_leader_epoch;
+pub(crate) use log_dirs::{FutureReplica, describe_log_dirs};
+pub(crate) use producers::describe_producers;
+
+use delete_records::Deletion;
+use list_offsets::Search;
+
+/// A partly built response that waits for the disk or for followers.
+#[derive(Debug)]
+struct PendingQuery {
+    body: ResponseBody,
+    /// When the request times out.
+    deadline: Option<Mono>,
+}
+
+/// A request that needs the state of the log directories.
+#[derive(Debug)]
+pub(crate) enum LogDirsRequest {
+    Describe(DescribeLogDirsRequest),
+    Alter(AlterReplicaLogDirsRequest),
+}
+
+/// The position of an entry in a response: the index in the topic list, then in the partition list.
+type ResponseIndex = (usize, usize);
+
+/// All parked queries.
+#[derive(Debug, Default)]
+pub(crate) struct Queries {
+    waiting: PartialResponses<RequestId, PendingQuery>,
+    searches: OrdMap<Ticket, (RequestId, Search)>,
+    /// For each log, the in-flight jobs that advance its log start offset, oldest first.
+    pending_log_starts: OrdMap<LogId, VecDeque<Deletion>>,
+    /// For each log, the deletions that are complete on the leader and are waiting for followers.
+    awaiting_followers: OrdMap<LogId, Vec<Deletion>>,
+    log_dir_requests: OrdMap<Ticket, (RequestId, LogDirsRequest)>,
+}
+
+impl Queries {
+    /// Handles the result of a timestamp lookup.
+    pub(crate) fn on_offset_found(
+        &mut self,
+        ticket: Ticket,
+        result: Result<Option<TimestampAndOffset>, StorageError>,
+        cx: &mut Context<'_>,
+    ) {
+        self.complete_search(ticket, result.map_err(|error| list_offsets::error_code(&error)), cx);
+    }
+
+    /// Times out a request.
+    pub(crate) fn on_timeout(&mut self, id: RequestId, cx: &mut Context<'_>) {
+        self.on_delete_records_timeout(id, cx);
+        self.fail_remote_searches(|request| request == id, ErrorCode::RequestTimedOut, cx);
+    }
+
+    /// Fails the searches that wait for remote storage, so that they do not delay a shutdown.
+    pub(crate) fn stop(&mut self, cx: &mut Context<'_>) {
+        self.fail_remote_searches(|_| true, ErrorCode::NotLeaderOrFollower, cx);
+    }
+
+    fn fail_remote_searches(&mut self, is_affected: impl Fn(RequestId) -> bool, code: ErrorCode, cx: &mut Context<'_>) {
+        let affected = self.searches.iter().filter(|(_, (id, search))| search.is_remote && is_affected(*id));
+        for ticket in affected.map(|(ticket, _)| *ticket).collect::<Vec<_>>() {
+            self.complete_search(ticket, Err(code), cx);
+        }
+    }
+
+    fn complete_search(
+        &mut self,
+        ticket: Ticket,
+        result: Result<Option<TimestampAndOffset>, ErrorCode>,
+        cx: &mut Context<'_>,
+    ) {
+        let Some((id, search)) = self.searches.remove(&ticket) else { return };
+        self.complete_partition(id, cx, |body| {
+            let ResponseBody::ListOffsets(response) = body else { unreachable!("only ListOffsets searches") };
+            search.set_result(result, response);
+        });
+    }
+
+    /// Handles the result of advancing a log start offset. `lowest` is the partition's low watermark.
+    ///
+    /// There may be no DeleteRecords request waiting for the result: this replica may have started the job as a
+    /// follower and become the leader before the job completed.
+    pub(crate) fn on_log_start_advanced(
+        &mut self,
+        log: LogId,
+        result: Result<Offset, ErrorCode>,
+        lowest: Offset,
+        cx: &mut Context<'_>,
+    ) {
+        let Some(advances) = self.pending_log_starts.get_mut(&log) else { return };
+        let is_unrelated = |deletion: &Deletion| result.is_ok_and(|to| to < deletion.to);
+        if advances.front().is_some_and(is_unrelated) {
+            return;
+        }
+        let deletion = advances.pop_front().expect("an empty queue is removed");
+        if advances.is_empty() {
+            self.pending_log_starts.remove(&log);
+        }
+        match result {
+            Ok(to) if to > lowest && cx.now.mono >= deletion.deadline => {
+                self.complete_deletion(deletion, Err(ErrorCode::RequestTimedOut), cx);
+            }
+            Ok(to) if to > lowest => self.awaiting_followers.entry(log).or_default().push(Deletion { to, ..deletion }),
+            result => self.complete_deletion(deletion, result, cx),
+        }
+    }
+
+    /// Fails the pending deletions of a log that was deleted, went offline or lost leadership.
+    pub(crate) fn fail_deletions(&mut self, log: LogId, code: ErrorCode, cx: &mut Context<'_>) {
+        let awaiting_followers = self.awaiting_followers.remove(&log).unwrap_or_default();
+        for deletion in self.pending_log_starts.remove(&log).unwrap_or_default().into_iter().chain(awaiting_followers) {
+            self.complete_deletion(deletion, Err(code), cx);
+        }
+    }
+
+    fn complete_deletion(&mut self, deletion: Deletion, result: Result<Offset, ErrorCode>, cx: &mut Context<'_>) {
+        self.complete_partition(deletion.request, cx, |body| {
+            let ResponseBody::DeleteRecords(response) = body else { unreachable!("only DeleteRecords deletes") };
+            delete_records::set_result(response, deletion.position, result);
+        });
+    }
+
+    /// Returns the DescribeLogDirs or AlterReplicaLogDirs request for which the log directories were described.
+    pub(crate) fn take_log_dirs_request(&mut self, ticket: Ticket) -> Option<(RequestId, LogDirsRequest)> {
+        self.log_dir_requests.remove(&ticket)
+    }
+
+    /// Serves a request once the storage has described the log directories (KIP-113, KIP-827).
+    pub(crate) fn log_dirs(&mut self, id: RequestId, body: LogDirsRequest, cx: &mut Context<'_>) {
+        let ticket = cx.tickets.next();
+        self.log_dir_requests.insert(ticket, (id, body));
+        cx.effects.push(crate::Effect::Disk(DiskJob::DescribeLogDirs(ticket)));
+    }
+
+    /// Drops the request of a disconnected client.
+    pub(crate) fn forget(&mut self, id: RequestId, cx: &mut Context<'_>) {
+        if let Some(query) = self.waiting.remove(&id) {
+            query.cancel_timer(id, cx);
+        }
+    }
+
+    /// Parks a response until `remaining` partitions have a result. Responds immediately if `remaining` is zero.
+    fn wait(
+        &mut self,
+        id: RequestId,
+        body: ResponseBody,
+        remaining: usize,
+        deadline: Option<Mono>,
+        cx: &mut Context<'_>,
+    ) {
+        if let Some(query) = self.waiting.insert(id, PendingQuery { body, deadline }, remaining) {
+            cx.respond(id, query.body);
+        } else if let Some(deadline) = deadline {
+            cx.timers.set(deadline, Timer::Query(id));
+        }
+    }
+
+    /// Records the result of one partition, and responds after the last one.
+    fn complete_partition(&mut self, id: RequestId, cx: &mut Context<'_>, record: impl FnOnce(&mut ResponseBody)) {
+        if let Some(query) = self.waiting.add_result(&id, |query| record(&mut query.body)) {
+            query.cancel_timer(id, cx);
+            cx.respond(id, query.body);
+        }
+    }
+}
+
+impl PendingQuery {
+    fn cancel_timer(&self, id: RequestId, cx: &mut Context<'_>) {
+        if let Some(deadline) = self.deadline {
+            cx.timers.cancel(deadline, Timer::Query(id));
+        }
+    }
+}

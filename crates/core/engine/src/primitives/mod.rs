@@ -1,0 +1,10 @@
+//! Small types and algorithms without Kafka state.
+
+pub(crate) mod api_error;
+pub(crate) mod deadlines;
+pub(crate) mod endpoint;
+pub(crate) mod id_map;
+pub(crate) mod random;
+pub(crate) mod regex;
+pub(crate) mod snapshot_id;
+pub mod time;

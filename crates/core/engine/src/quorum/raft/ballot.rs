@@ -1,0 +1,121 @@
+//! Vote requests and vote counting, shared by the prospective and candidate roles.
+
+use ottla_collections::{OrdMap, OrdSet};
+use ottla_protocol::ids::Offset;
+use ottla_protocol::messages::VoteResponse;
+
+use super::messages::{self, Candidacy};
+use super::peers::{ReplicaKey, RequestState};
+use super::{Raft, Role};
+use crate::interface::effect::Effects;
+use crate::interface::peer::CallId;
+use crate::primitives::time::{Mono, Now};
+
+/// The state of one election or pre-vote.
+#[derive(Debug)]
+pub(super) struct Ballot {
+    requests: OrdMap<ReplicaKey, RequestState>,
+    pub(super) granted: OrdSet<ReplicaKey>,
+    rejected: OrdSet<ReplicaKey>,
+    pub(super) deadline: Mono,
+}
+
+impl Ballot {
+    pub(super) fn next_deadline(&self) -> Option<Mono> {
+        self.requests.values().filter_map(|request| request.due()).chain([self.deadline]).min()
+    }
+}
+
+impl Raft {
+    /// Creates a ballot with this member's own vote granted and a request due for every other voter.
+    pub(super) fn new_ballot(&mut self, now: Now) -> Ballot {
+        let me = self.me();
+        let others = self.voters.current().iter().filter(|voter| !voter.key.matches(me));
+        Ballot {
+            requests: others.map(|voter| (voter.key, RequestState::Due(now.mono))).collect(),
+            granted: OrdSet::from([me]),
+            rejected: OrdSet::new(),
+            deadline: self.random_election_deadline(now),
+        }
+    }
+
+    pub(super) fn tick_ballot(&mut self, now: Now, effects: &mut Effects) {
+        let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &self.role else {
+            unreachable!("`tick` has matched the role")
+        };
+        if ballot.deadline > now.mono {
+            self.send_vote_requests(now);
+        } else if matches!(self.role, Role::Candidate(_)) {
+            // The election timed out. Run a pre-vote before bumping the epoch again.
+            self.become_prospective(now, effects);
+        } else {
+            self.abandon_pre_vote(now, effects);
+        }
+    }
+
+    /// Sends the Vote requests that are due.
+    pub(super) fn send_vote_requests(&mut self, now: Now) {
+        let (candidate, log_end, epoch) = (self.me(), self.claimed_log_end(), self.leader_and_epoch.epoch);
+        let is_pre_vote = matches!(self.role, Role::Prospective(_));
+        let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else {
+            unreachable!("the caller holds a ballot")
+        };
+        for (key, request) in ballot.requests.iter_mut().filter(|(_, request)| request.is_due(now.mono)) {
+            let Some(endpoint) = self.voters.endpoint_of(*key) else {
+                *request = RequestState::Done;
+                continue;
+            };
+            let candidacy = Candidacy { candidate, epoch, log_end, is_pre_vote };
+            *request = RequestState::Sent(
+                self.calls.send(endpoint, messages::build_vote_request(&self.setup.cluster_id, *key, candidacy)),
+            );
+        }
+    }
+
+    /// Returns the number of votes needed to win the current ballot, including this member's own.
+    ///
+    /// A voter with an empty log must win its pre-vote unanimously. Otherwise, a majority of voters with empty
+    /// logs could bootstrap a second quorum while the voters that have the log are unreachable
+    /// (docs/adr/0010-voter-identity.md).
+    fn votes_needed(&self) -> usize {
+        let is_bootstrapping = matches!(self.role, Role::Prospective(_)) && self.log.end_offset() == Offset::ZERO;
+        if is_bootstrapping { self.voters.current().len() } else { self.majority() }
+    }
+
+    /// Handles a Vote response, or a failed request (`None`).
+    pub(super) fn on_vote_response(
+        &mut self,
+        now: Now,
+        id: CallId,
+        response: Option<&VoteResponse>,
+        effects: &mut Effects,
+    ) {
+        let needed = self.votes_needed();
+        let retry_at = now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms);
+        let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else { return };
+        let Some((voter, request)) =
+            ballot.requests.iter_mut().find(|(_, request)| **request == RequestState::Sent(id))
+        else {
+            return;
+        };
+        let Some(response) = response else {
+            *request = RequestState::Due(retry_at);
+            return;
+        };
+        *request = RequestState::Done;
+        if messages::is_granted(response) {
+            ballot.granted.insert(*voter);
+        } else {
+            ballot.rejected.insert(*voter);
+        }
+        let is_won = ballot.granted.len() >= needed;
+        let is_lost = ballot.rejected.len() > ballot.requests.len() + 1 - needed;
+        // A candidate that has lost waits for the election timeout or for the winner's BeginQuorumEpoch.
+        match matches!(self.role, Role::Prospective(_)) {
+            true if is_won => self.become_candidate(now, effects),
+            true if is_lost => self.abandon_pre_vote(now, effects),
+            false if is_won => self.on_election_won(now, effects),
+            true | false => {}
+        }
+    }
+}

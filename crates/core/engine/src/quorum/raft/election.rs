@@ -1,0 +1,170 @@
+//! Epoch and role transitions, and the election state that is persisted in `quorum-state`.
+
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::{NodeId, Offset};
+use ottla_protocol::log::DiskJob;
+
+use super::messages::LeaderAndEpoch;
+use super::state_file::QuorumState;
+use super::unattached::Unattached;
+use super::{Raft, RaftEvent, Role};
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::peer::Endpoint;
+use crate::primitives::time::{Mono, Now};
+
+impl Raft {
+    /// Applies the leader and epoch reported in a request or response. Returns whether this member changed state.
+    ///
+    /// Reports of an older epoch, or of a second leader in the current epoch, are ignored. A sole voter ignores all
+    /// reports, because no other node can have been elected.
+    pub(super) fn maybe_transition(&mut self, now: Now, reported: LeaderAndEpoch, effects: &mut Effects) -> bool {
+        if self.is_only_voter() {
+            return false;
+        }
+        let is_later = reported.epoch > self.leader_and_epoch.epoch;
+        let leader = reported.leader.filter(|leader| *leader != self.setup.node);
+        if !is_later && (reported.epoch < self.leader_and_epoch.epoch || leader.is_none()) {
+            return false;
+        }
+        match leader {
+            None => {
+                let election_at = self.current_election_deadline(now);
+                self.become_unattached(now, reported.epoch, election_at, effects);
+            }
+            Some(leader) => {
+                let known = reported.endpoint.as_ref().or(self.leader_and_epoch.endpoint.as_ref());
+                let is_reachable = known.is_some() || self.endpoint_of(leader).is_some();
+                let is_rediscovered = self.leader_and_epoch.leader == Some(leader)
+                    && matches!(self.role, Role::Unattached(_))
+                    && is_reachable;
+                if !is_later && self.leader_and_epoch.leader.is_some() && !is_rediscovered {
+                    if self.leader_and_epoch.leader == Some(leader) {
+                        self.update_leader_endpoint(reported.endpoint);
+                    }
+                    return false;
+                }
+                self.become_follower(now, reported.epoch, leader, reported.endpoint, effects);
+            }
+        }
+        true
+    }
+
+    /// Switches to the leader endpoint that another node has reported. A prospective member always switches. A follower
+    /// switches only if no fetch from its current endpoint has succeeded yet.
+    fn update_leader_endpoint(&mut self, endpoint: Option<Endpoint>) {
+        let Some(endpoint) = endpoint else { return };
+        if let Role::Follower(it) = &mut self.role
+            && !it.has_fetched
+        {
+            it.endpoint = endpoint.clone();
+            self.leader_and_epoch.endpoint = Some(endpoint);
+        } else if matches!(self.role, Role::Prospective(_)) {
+            self.leader_and_epoch.endpoint = Some(endpoint);
+        }
+    }
+
+    /// Becomes unattached in the current or a later epoch. A voter starts an election at `election_at`.
+    pub(super) fn become_unattached(&mut self, now: Now, epoch: i32, election_at: Mono, effects: &mut Effects) {
+        self.enter_epoch(epoch);
+        self.transition_to(Role::Unattached(Unattached::new(election_at, now.mono)), effects);
+    }
+
+    /// Returns the election deadline to use after an epoch bump. An existing deadline is kept, because resetting it on
+    /// every bump could livelock the quorum.
+    fn current_election_deadline(&mut self, now: Now) -> Mono {
+        match &self.role {
+            Role::Unattached(it) => it.election_at,
+            Role::Prospective(ballot) | Role::Candidate(ballot) => ballot.deadline,
+            Role::Starting | Role::Follower(_) | Role::Leader(_) | Role::Resigned(_) => {
+                self.random_election_deadline(now)
+            }
+        }
+    }
+
+    /// Moves to `epoch` if it is newer, clearing the leader and the vote.
+    pub(super) fn enter_epoch(&mut self, epoch: i32) {
+        if epoch > self.leader_and_epoch.epoch {
+            self.leader_and_epoch = LeaderAndEpoch { epoch, leader: None, endpoint: None };
+            self.voted = None;
+        }
+    }
+
+    /// Switches roles and persists the election state. A former leader fails its parked fetches and reports the loss of
+    /// leadership.
+    pub(super) fn transition_to(&mut self, role: Role, effects: &mut Effects) {
+        // Do not set `was_voter` while the log is empty. At that point, only the configuration lists this member as a
+        // voter, and the voter set in the leader's log may not include it.
+        self.was_voter |= self.is_voter() && self.log.end_offset() > Offset::ZERO;
+        if let Role::Leader(leader) = core::mem::replace(&mut self.role, role) {
+            self.reject_fetches(leader.parked);
+            if leader.is_announced {
+                self.events.push_back(RaftEvent::LeadershipLost);
+            }
+        }
+        self.persist_quorum_state(effects);
+    }
+
+    /// Writes `quorum-state` if the election state has changed.
+    pub(super) fn persist_quorum_state(&mut self, effects: &mut Effects) {
+        let previous = self.persisted_state.as_ref();
+        // A joining member writes this file before it has read `kraft.version` from the log, so the file's version may
+        // have to increase later. The version never decreases.
+        let data_version =
+            i16::from(self.voters.latest().kraft_version() > 0).max(previous.map_or(0, |f| f.data_version));
+        let next = QuorumState {
+            leader_epoch: self.leader_and_epoch.epoch,
+            leader: self.leader_and_epoch.leader,
+            voted: self.voted.map(|voted| (voted.id, voted.directory)),
+            data_version,
+            recovering: self.recovery.as_ref().map(|recovery| recovery.lost_end),
+        };
+        if previous != Some(&next) {
+            self.persisted_file = next.to_json(&self.voter_ids().collect::<Vec<_>>());
+            self.persisted_state = Some(next);
+            self.write_quorum_state(effects);
+        }
+    }
+
+    pub(super) fn write_quorum_state(&mut self, effects: &mut Effects) {
+        self.pending_state_writes += 1;
+        effects.push(Effect::Disk(DiskJob::WriteQuorumState(self.persisted_file.clone())));
+    }
+
+    /// Returns whether this member is in the voter set and counts toward a majority in the current epoch.
+    pub(super) fn is_voter(&self) -> bool {
+        self.is_in_voter_set() && self.is_trusted_in(self.epoch())
+    }
+
+    pub(super) fn is_in_voter_set(&self) -> bool {
+        let me = self.me();
+        self.voters.current().iter().any(|voter| voter.key.matches(me))
+    }
+
+    /// Returns whether this member may start a pre-vote.
+    pub(super) fn can_be_candidate(&self) -> bool {
+        self.is_in_voter_set() && !self.is_shutting_down
+    }
+
+    /// Returns whether this member is the only voter.
+    pub(super) fn is_only_voter(&self) -> bool {
+        self.voters.current().len() == 1 && self.is_voter()
+    }
+
+    /// Returns the size of a majority of the voter set.
+    pub(super) fn majority(&self) -> usize {
+        self.voters.current().len() / 2 + 1
+    }
+
+    /// Returns the deadline for an election that starts now. It is randomized to avoid repeated split votes.
+    pub(super) fn random_election_deadline(&mut self, now: Now) -> Mono {
+        let spread = u64::try_from(self.setup.timeouts.election_ms.max(1)).unwrap_or(1);
+        let jitter_ms = i64::try_from(self.random.next_u64() % spread).unwrap_or(0);
+        now.mono.plus_ms(self.setup.timeouts.election_ms + jitter_ms)
+    }
+
+    /// Returns a node's endpoint from the current voter set.
+    pub(super) fn endpoint_of(&self, node: NodeId) -> Option<Endpoint> {
+        self.voters.current().iter().find(|voter| voter.key.id == node)?.endpoint.clone()
+    }
+}

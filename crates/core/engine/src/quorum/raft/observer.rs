@@ -1,0 +1,21 @@
+//! Observers: brokers, and controllers that are not voters yet. They replicate the log but never start an election.
+
+use super::{Raft, Role};
+use crate::primitives::time::Now;
+
+impl Raft {
+    /// Restarts the election timer when this member cannot be a candidate. The member continues leader discovery.
+    pub(super) fn defer_election(&mut self, now: Now) {
+        let later = self.random_election_deadline(now);
+        if let Role::Unattached(it) = &mut self.role {
+            it.election_at = later;
+        }
+    }
+
+    /// Returns whether appended records must be flushed before the next fetch. A voter must flush, because the leader
+    /// counts its fetch offset toward the high watermark. A recovering member must also flush, because its fetch offset
+    /// counts as soon as the recovery ends.
+    pub(super) fn must_flush(&self) -> bool {
+        self.is_voter() || self.is_recovering()
+    }
+}

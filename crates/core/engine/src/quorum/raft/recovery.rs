@@ -1,0 +1,116 @@
+//! Recovery of a controller that may have lost votes or acknowledged records (docs/adr/0010-voter-identity.md).
+//!
+//! The other voters still treat the member as the same replica. Until it has recovered, it grants no votes, does not
+//! become a candidate, and fetches without a replica id so that no leader counts it toward a majority.
+//!
+//! Recovery ends when the member has a committed record that was appended after this process started. The leader was
+//! therefore not stale, and this member's log now has everything that was committed earlier. By then, any vote that
+//! this member cast before the loss is harmless: the candidate that got the vote lacks the new record, so the majority
+//! that has the record rejects that candidate.
+//!
+//! If the other voters cannot elect a leader by themselves, they all send Vote requests, which reveal where their logs
+//! end. Once the member has received one from every other voter, it takes part again, but only in later epochs and only
+//! to elect a log that is as up to date as all of theirs and as its own was.
+
+use ottla_collections::OrdMap;
+use ottla_protocol::ids::{NodeId, Offset};
+
+use super::messages::Candidacy;
+use super::{Raft, RaftEvent};
+use crate::interface::effect::Effects;
+
+/// The last epoch and the end offset of an empty log.
+pub(super) const EMPTY_LOG: (i32, Offset) = (0, Offset::ZERO);
+
+/// The state of a recovery.
+#[derive(Debug, Default)]
+pub(super) struct Recovery {
+    /// A last epoch and end offset that this member's log had reached, or `EMPTY_LOG` if no record is known to be lost.
+    pub(super) lost_end: (i32, Offset),
+    /// The log end in each other voter's latest Vote request to this incarnation.
+    log_ends: OrdMap<NodeId, (i32, Offset)>,
+    /// The highest epoch among each voter's first Vote request. This member cannot have voted in a later epoch.
+    last_uncertain_epoch: i32,
+}
+
+impl Raft {
+    /// Returns whether this member is recovering from the loss of votes or records.
+    #[must_use]
+    pub const fn is_recovering(&self) -> bool {
+        self.recovery.is_some()
+    }
+
+    /// Starts recovery, or raises the `lost_end` of the one in progress. The caller persists the quorum state.
+    pub(super) fn begin_recovery(&mut self, lost_end: (i32, Offset)) {
+        if self.setup.is_controller {
+            let recovery = self.recovery.get_or_insert_default();
+            recovery.lost_end = recovery.lost_end.max(lost_end);
+        }
+    }
+
+    /// Starts recovery if this voter has an empty log although the quorum already exists. The voter cannot tell whether
+    /// it is new or has lost its disk, because static voters are not identified by their directory ids.
+    pub(super) fn recover_if_empty(&mut self, effects: &mut Effects) {
+        if self.log.end() == EMPTY_LOG && self.setup.is_controller && self.is_in_voter_set() && !self.is_recovering() {
+            self.begin_recovery(EMPTY_LOG);
+            self.persist_quorum_state(effects);
+            self.events.push_back(RaftEvent::Recovering);
+        }
+    }
+
+    /// Returns whether this member has helped `leader` to found the quorum, and so has had nothing to lose.
+    pub(super) fn has_founded_with(&self, leader: NodeId) -> bool {
+        self.voted.is_some_and(|voted| voted.id == leader) || (self.epoch() == 1 && self.founders.contains(&leader))
+    }
+
+    /// Records what a Vote request reveals about its sender.
+    pub(super) fn observe_candidacy(&mut self, it: Candidacy, effects: &mut Effects) {
+        if it.log_end != EMPTY_LOG {
+            self.recover_if_empty(effects);
+        }
+        if !self.voter_ids().any(|id| id == it.candidate.id) {
+            return;
+        }
+        if it.epoch == 0 {
+            self.founders.insert(it.candidate.id);
+        }
+        if let Some(recovery) = &mut self.recovery
+            && recovery.log_ends.insert(it.candidate.id, it.log_end).is_none()
+        {
+            recovery.last_uncertain_epoch = recovery.last_uncertain_epoch.max(it.epoch);
+        }
+    }
+
+    /// Returns whether this member may vote, and count toward a majority, in `epoch`.
+    pub(super) fn is_trusted_in(&self, epoch: i32) -> bool {
+        self.recovery.as_ref().is_none_or(|recovery| {
+            let mut others = self.voter_ids().filter(|id| *id != self.setup.node).peekable();
+            others.peek().is_some()
+                && others.all(|id| recovery.log_ends.contains_key(&id))
+                && epoch > recovery.last_uncertain_epoch
+        })
+    }
+
+    /// Returns the log end that this member reports in a pre-vote. It includes the lost records, so that other
+    /// recovering voters do not elect a log without them.
+    pub(super) fn claimed_log_end(&self) -> (i32, Offset) {
+        self.log.end().max(self.recovery.as_ref().map_or(EMPTY_LOG, |recovery| recovery.lost_end))
+    }
+
+    /// Returns the log end that a candidate, including this member, needs for this member's vote.
+    pub(super) fn required_log_end(&self) -> (i32, Offset) {
+        let others = self.recovery.iter().flat_map(|recovery| recovery.log_ends.values().copied());
+        others.fold(self.claimed_log_end(), Ord::max)
+    }
+
+    /// Ends recovery if the log is durable up to `end_offset`. The caller must have seen a committed record below
+    /// `end_offset` that was appended after this process started. Returns whether recovery has ended.
+    pub fn finish_recovery(&mut self, end_offset: Offset, effects: &mut Effects) -> bool {
+        let is_finished = self.is_recovering() && self.is_persisted(end_offset);
+        if is_finished {
+            (self.recovery, self.salvage) = (None, Default::default());
+            self.persist_quorum_state(effects);
+        }
+        is_finished
+    }
+}

@@ -1,0 +1,253 @@
+//! Dispatches Raft requests and responses, and handles Vote, BeginQuorumEpoch and EndQuorumEpoch.
+
+use ottla_protocol::ErrorCode;
+use ottla_protocol::ids::Uuid;
+use ottla_protocol::messages::{
+    BeginQuorumEpochRequest, EndQuorumEpochRequest, RequestBody, ResponseBody, VoteRequest,
+};
+
+use super::messages::{self, Candidacy, LeaderAndEpoch};
+use super::peers::ReplicaKey;
+use super::{Fatal, Raft, Role};
+use crate::api::QuorumBody;
+use crate::interface::effect::Effects;
+use crate::interface::input::RequestId;
+use crate::interface::peer::{CallId, Endpoint};
+use crate::primitives::time::Now;
+
+/// The largest epoch jump that a request may cause.
+const MAX_EPOCH_JUMP: i32 = 1 << 20;
+
+impl Raft {
+    /// Returns whether a request must be passed to [`Self::on_request`].
+    #[must_use]
+    pub fn serves(body: &RequestBody) -> bool {
+        if let RequestBody::Fetch(body) = body {
+            return body.topics.iter().any(|topic| topic.topic_id == Uuid::METADATA_TOPIC);
+        }
+        QuorumBody::of(body).is_some()
+    }
+
+    /// Handles a request from another member. The response is returned by [`Self::take_responses`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the epoch has reached its maximum value.
+    pub fn on_request(
+        &mut self,
+        now: Now,
+        request: RequestId,
+        body: &RequestBody,
+        effects: &mut Effects,
+    ) -> Result<(), Fatal> {
+        if matches!(self.role, Role::Starting) {
+            // Defer the request until the persisted vote and the log are loaded.
+            self.deferred_requests.push((request, body.clone()));
+            return Ok(());
+        }
+        if let Some(response) = messages::reject_foreign_cluster(body, &self.setup.cluster_id) {
+            self.responses.push((request, response));
+            return Ok(());
+        }
+        // Match Fetch separately, because the API table lists it under the partition replicas and not under the quorum.
+        if let RequestBody::Fetch(body) = body {
+            self.on_fetch_request(now, request, body, effects);
+        } else if let Some(body) = QuorumBody::of(body) {
+            match body {
+                QuorumBody::Vote(body) => self.on_vote_request(now, request, body, effects),
+                QuorumBody::BeginQuorumEpoch(body) => self.on_begin_epoch_request(now, request, body, effects),
+                QuorumBody::EndQuorumEpoch(body) => self.on_end_epoch_request(now, request, body, effects),
+                QuorumBody::FetchSnapshot(body) => self.on_fetch_snapshot_request(now, request, body, effects),
+            }
+        }
+        self.check_epoch()
+    }
+
+    /// Handles a response from another member, or a failed request (`None`).
+    ///
+    /// # Errors
+    ///
+    /// Fails if the leader belongs to another cluster, lacks committed records or sent corrupt data, or if the epoch
+    /// has reached its maximum value.
+    pub fn on_response(
+        &mut self,
+        now: Now,
+        id: CallId,
+        response: Option<ResponseBody>,
+        effects: &mut Effects,
+    ) -> Result<(), Fatal> {
+        if let Some(reported) = response.as_ref().and_then(LeaderAndEpoch::from_response) {
+            self.maybe_transition(now, reported, effects);
+        }
+        self.on_discovery_response(now, id);
+        let fetched = if let Some(ResponseBody::Fetch(body)) = &response { Some(body) } else { None };
+        self.on_salvage_response(now, id, fetched, effects)?;
+        match response {
+            Some(ResponseBody::Vote(body)) => self.on_vote_response(now, id, Some(&body), effects),
+            Some(ResponseBody::BeginQuorumEpoch(_)) => self.on_begin_epoch_response(now, id, true),
+            Some(ResponseBody::EndQuorumEpoch(_)) => self.on_end_epoch_response(now, id, true),
+            Some(ResponseBody::Fetch(body)) => self.on_fetch_response(now, id, Some(body), effects)?,
+            Some(ResponseBody::FetchSnapshot(body)) => self.on_fetch_snapshot_response(now, id, Some(body), effects)?,
+            Some(ResponseBody::ApiVersions(body)) => self.on_probe_response(now, id, Some(&body), effects),
+            Some(ResponseBody::AddRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
+            Some(ResponseBody::RemoveRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
+            Some(ResponseBody::UpdateRaftVoter(body)) => self.on_voter_response(now, id, body.error_code == 0),
+            Some(_) | None => {
+                self.on_probe_response(now, id, None, effects);
+                self.on_voter_response(now, id, false);
+                self.on_vote_response(now, id, None, effects);
+                self.on_begin_epoch_response(now, id, false);
+                self.on_end_epoch_response(now, id, false);
+                self.on_fetch_response(now, id, None, effects)?;
+                self.on_fetch_snapshot_response(now, id, None, effects)?;
+            }
+        }
+        self.tick(now, effects);
+        self.check_epoch()
+    }
+
+    /// Handles a request that failed because the connection was refused.
+    ///
+    /// # Errors
+    ///
+    /// See [`Self::on_response`].
+    pub fn on_connection_refused(&mut self, now: Now, id: CallId, effects: &mut Effects) -> Result<(), Fatal> {
+        self.on_leader_connection_refused(now, id);
+        self.on_response(now, id, None, effects)
+    }
+
+    fn on_vote_request(&mut self, now: Now, request: RequestId, body: &VoteRequest, effects: &mut Effects) {
+        let response = match messages::parse_vote_request(body) {
+            None => messages::build_vote_response(ErrorCode::UnknownTopicOrPartition, &self.leader_and_epoch, false),
+            Some((it, _)) if it.epoch < self.leader_and_epoch.epoch => {
+                messages::build_vote_response(ErrorCode::FencedLeaderEpoch, &self.leader_and_epoch, false)
+            }
+            Some((it, _)) if self.is_implausible_epoch(it.epoch) => {
+                messages::build_vote_response(ErrorCode::InvalidRequest, &self.leader_and_epoch, false)
+            }
+            Some((_, directory)) if !self.is_addressed_to_me(body.voter_id, directory) => {
+                messages::build_vote_response(ErrorCode::InvalidVoterKey, &self.leader_and_epoch, false)
+            }
+            Some((it, _)) => {
+                self.maybe_transition(now, LeaderAndEpoch { epoch: it.epoch, leader: None, endpoint: None }, effects);
+                self.observe_candidacy(it, effects);
+                let is_granted = self.can_grant_vote(it);
+                if is_granted && !it.is_pre_vote && self.voted.is_none() {
+                    self.voted = Some(it.candidate);
+                    self.reset_election_timeout(now);
+                    self.persist_quorum_state(effects);
+                }
+                messages::build_vote_response(ErrorCode::None, &self.leader_and_epoch, is_granted)
+            }
+        };
+        self.responses.push((request, response.into()));
+    }
+
+    /// Returns whether `epoch` is too far ahead to result from real elections. Accepting it could exhaust the quorum's
+    /// epochs.
+    const fn is_implausible_epoch(&self, epoch: i32) -> bool {
+        epoch.saturating_sub(self.leader_and_epoch.epoch) > MAX_EPOCH_JUMP
+    }
+
+    /// Returns whether a request's voter key matches this replica. A request without a voter id matches.
+    fn is_addressed_to_me(&self, id: i32, directory: Uuid) -> bool {
+        let named = ReplicaKey { id: ottla_protocol::ids::NodeId::new(id), directory };
+        id < 0 || named.matches(self.me())
+    }
+
+    /// Returns whether this member grants a vote or pre-vote.
+    ///
+    /// The candidate's log must be at least as up to date as this member's, or committed records could be lost. A
+    /// member votes for one candidate per epoch, and casts no new vote once the epoch has a leader. A follower that is
+    /// fetching successfully rejects pre-votes. A leader grants neither votes nor pre-votes.
+    fn can_grant_vote(&self, it: Candidacy) -> bool {
+        let is_up_to_date = it.log_end >= self.required_log_end();
+        match &self.role {
+            _ if !self.is_trusted_in(it.epoch.saturating_add(it.is_pre_vote.into())) => false,
+            Role::Starting | Role::Leader(_) => false,
+            Role::Candidate(_) | Role::Resigned(_) if it.is_pre_vote => is_up_to_date,
+            Role::Follower(follower) if it.is_pre_vote => is_up_to_date && !follower.has_fetched,
+            Role::Unattached(_) | Role::Prospective(_) if it.is_pre_vote => is_up_to_date,
+            Role::Unattached(_) | Role::Prospective(_) | Role::Candidate(_) | Role::Follower(_) | Role::Resigned(_) => {
+                match self.voted {
+                    Some(voted) => voted.matches(it.candidate),
+                    None => self.leader_and_epoch.leader.is_none() && is_up_to_date,
+                }
+            }
+        }
+    }
+
+    /// Restarts the election timer after granting a vote, to give the candidate time to win.
+    fn reset_election_timeout(&mut self, now: Now) {
+        let later = self.random_election_deadline(now);
+        if let Role::Unattached(it) = &mut self.role {
+            it.election_at = later;
+        }
+    }
+
+    fn on_begin_epoch_request(
+        &mut self,
+        now: Now,
+        request: RequestId,
+        body: &BeginQuorumEpochRequest,
+        effects: &mut Effects,
+    ) {
+        let code = match messages::parse_begin_epoch(body) {
+            None => ErrorCode::UnknownTopicOrPartition,
+            Some(reported) if reported.epoch < self.leader_and_epoch.epoch => ErrorCode::FencedLeaderEpoch,
+            Some(reported) if self.is_implausible_epoch(reported.epoch) => ErrorCode::InvalidRequest,
+            Some(mut reported) => {
+                if let Some(it) = body.leader_endpoints.iter().find(|it| it.name == self.setup.listener) {
+                    reported.endpoint = Some(Endpoint { host: it.host.clone(), port: it.port });
+                }
+                self.maybe_transition(now, reported, effects);
+                ErrorCode::None
+            }
+        };
+        self.responses.push((request, messages::build_begin_epoch_response(code, &self.leader_and_epoch).into()));
+    }
+
+    fn on_end_epoch_request(
+        &mut self,
+        now: Now,
+        request: RequestId,
+        body: &EndQuorumEpochRequest,
+        effects: &mut Effects,
+    ) {
+        let code = match messages::parse_end_epoch(body) {
+            None => ErrorCode::UnknownTopicOrPartition,
+            Some((reported, _)) if reported.epoch < self.leader_and_epoch.epoch => ErrorCode::FencedLeaderEpoch,
+            Some((reported, _)) if self.is_implausible_epoch(reported.epoch) => ErrorCode::InvalidRequest,
+            Some((reported, candidates)) => {
+                let leader = reported.leader;
+                self.maybe_transition(now, reported, effects);
+                if self.leader_and_epoch.leader == leader {
+                    self.schedule_successor_election(now, &candidates);
+                }
+                ErrorCode::None
+            }
+        };
+        self.responses.push((request, messages::build_end_epoch_response(code, &self.leader_and_epoch).into()));
+    }
+
+    /// Schedules an election after the leader has resigned. The first preferred successor starts immediately, and the
+    /// others back off exponentially by rank.
+    fn schedule_successor_election(&mut self, now: Now, candidates: &[ReplicaKey]) {
+        let me = self.me();
+        let rank = candidates.iter().position(|candidate| candidate.matches(me));
+        let timeouts = self.setup.timeouts;
+        let wait_ms = match rank {
+            Some(0) => 0,
+            Some(rank) => {
+                let first = timeouts.request_ms >> (candidates.len() - 1).min(62);
+                (first << (rank - 1).min(20)).min(timeouts.election_backoff_max_ms)
+            }
+            None => timeouts.election_backoff_max_ms,
+        };
+        if let Role::Follower(it) = &mut self.role {
+            // The leader has resigned, so clear the flag that makes this member reject pre-votes.
+            it.has_fetched = false;
+            it.deadline = it.deadline.min(now.mono.plus_ms(wait_ms));
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Restores a recovering voter's log while the quorum has no leader (docs/adr/0020-metadata-repair.md).
+//!
+//! If a majority of the voters is damaged, none of them may have a complete log, although every batch is intact on one
+//! of them. Each voter keeps the intact batches from beyond its damage. It fetches the missing batches from any other
+//! voter with the debugging replica id, and then continues with its own.
+//!
+//! A batch is appended only if it is known to follow the log's last epoch and end offset. The log therefore always
+//! remains a prefix of some leader's log, as Raft requires.
+
+use bytes::Bytes;
+use ottla_protocol::fetch::DEBUGGING_REPLICA_ID;
+use ottla_protocol::ids::{LeaderEpoch, Offset};
+use ottla_protocol::messages::{FetchRequest, FetchResponse};
+use ottla_protocol::records::{Records, batches};
+
+use super::follower::FetchState;
+use super::log::{LOAD_BYTES, LoadPurpose};
+use super::messages::{self, FetchPosition, FetchResult};
+use super::peers::RequestState;
+use super::{Fatal, Raft, Role};
+use crate::interface::effect::Effects;
+use crate::interface::input::RequestId;
+use crate::interface::peer::CallId;
+use crate::primitives::time::{Mono, Now};
+
+/// The pause after a fetch that returned nothing, in ms.
+const RETRY_MS: i64 = 100;
+
+/// The intact batches from beyond this member's damage, and its search for the missing ones.
+#[derive(Debug)]
+pub(super) struct Salvage {
+    pub(super) batches: Bytes,
+    request: RequestState,
+    /// The log end in the latest fetch.
+    requested_from: (i32, Offset),
+    /// The number of fetches so far, which selects the next voter.
+    attempts: usize,
+}
+
+impl Default for Salvage {
+    fn default() -> Self {
+        let request = RequestState::Due(Mono::default());
+        Self { batches: Bytes::new(), request, requested_from: Default::default(), attempts: 0 }
+    }
+}
+
+impl Salvage {
+    /// Returns the contiguous batches that are known to continue a log with this last epoch and end offset.
+    fn continuation(&self, (epoch, end_offset): (i32, Offset)) -> Bytes {
+        let (mut from, mut to, mut previous) = (0, 0, None);
+        for view in batches(&self.batches).map_while(Result::ok) {
+            let (header, size) = (view.header(), view.bytes().len());
+            let batch_epoch = header.leader_epoch.map_or(0, LeaderEpoch::get);
+            let is_first =
+                header.base_offset == end_offset && (batch_epoch == epoch || previous == Some((epoch, end_offset)));
+            let is_next =
+                previous.is_some_and(|(_, next)| next == header.base_offset) && to - from < LOAD_BYTES as usize;
+            if from == to && !is_first {
+                from += size;
+            } else if from < to && !is_next {
+                break;
+            }
+            (to, previous) = (to + size, Some((batch_epoch, header.next_offset())));
+        }
+        self.batches.slice(from..to)
+    }
+}
+
+impl Raft {
+    /// Returns when [`Self::tick_salvage`] is next due.
+    pub(super) fn salvage_deadline(&self) -> Option<Mono> {
+        self.salvage.request.due().filter(|_| self.needs_salvage())
+    }
+
+    fn needs_salvage(&self) -> bool {
+        let is_leaderless = match &self.role {
+            Role::Unattached(_) | Role::Prospective(_) => true,
+            Role::Follower(it) => !it.has_fetched && matches!(it.fetch_state, FetchState::Due(_) | FetchState::Sent(_)),
+            Role::Starting | Role::Candidate(_) | Role::Leader(_) | Role::Resigned(_) => false,
+        };
+        is_leaderless && self.log.end() < self.claimed_log_end() && self.log.check_appends().is_ok()
+    }
+
+    /// Extends the log with this member's own salvaged batches, or else fetches from the next voter.
+    pub(super) fn tick_salvage(&mut self, now: Now, effects: &mut Effects) {
+        if !self.salvage.request.is_due(now.mono) || !self.needs_salvage() {
+            return;
+        }
+        self.salvage.request = RequestState::Due(now.mono.plus_ms(RETRY_MS));
+        let own = self.salvage.continuation(self.log.end());
+        // Batches that cannot be decoded are fetched like missing ones. Nothing is appended in that case.
+        if !own.is_empty() && self.append_fetched(now, &Records::Memory(own), effects).is_ok() {
+            return;
+        }
+        let peers = self.peer_endpoints();
+        if let Some(to) = self.salvage.attempts.checked_rem(peers.len()).and_then(|at| peers.get(at)) {
+            let position = FetchPosition { replica: None, max_wait_ms: 0, ..self.fetch_position() };
+            let mut request = messages::build_fetch_request(&self.setup.cluster_id, position);
+            request.replica_state.replica_id = DEBUGGING_REPLICA_ID;
+            self.salvage.request = RequestState::Sent(self.calls.send(to, request));
+            (self.salvage.requested_from, self.salvage.attempts) = (position.log_end, self.salvage.attempts + 1);
+        }
+    }
+
+    /// Handles a Fetch response, or a failed request (`None`), if it belongs to [`Self::tick_salvage`].
+    pub(super) fn on_salvage_response(
+        &mut self,
+        now: Now,
+        id: CallId,
+        response: Option<&FetchResponse>,
+        effects: &mut Effects,
+    ) -> Result<(), Fatal> {
+        if self.salvage.request != RequestState::Sent(id) {
+            return Ok(());
+        }
+        self.salvage.request = RequestState::Due(now.mono.plus_ms(RETRY_MS));
+        match response.cloned().and_then(messages::parse_fetch_response) {
+            Some((FetchResult::Records(records), _))
+                if self.needs_salvage() && self.log.end() == self.salvage.requested_from =>
+            {
+                self.append_fetched(now, &records, effects)
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Serves a Fetch request if it comes from another voter's [`Self::tick_salvage`]. Returns whether it did.
+    pub(super) fn serve_salvage(
+        &mut self,
+        request: RequestId,
+        body: &FetchRequest,
+        log_end: (i32, Offset),
+        effects: &mut Effects,
+    ) -> bool {
+        if body.replica_state.replica_id != DEBUGGING_REPLICA_ID {
+            return false;
+        }
+        if self.log.continues(log_end) {
+            self.log.load(log_end.1, LoadPurpose::Fetch(request, None), effects);
+        } else {
+            let salvaged = self.salvage.continuation(log_end);
+            self.send_fetch_response(request, FetchResult::Records(Records::Memory(salvaged)));
+        }
+        true
+    }
+}

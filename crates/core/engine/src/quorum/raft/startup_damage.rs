@@ -1,0 +1,117 @@
+//! Decides at startup whether the member has lost votes or records, and whether it can get them back
+//! (docs/adr/0020-metadata-repair.md).
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use ottla_protocol::ids::Offset;
+use ottla_protocol::log::{DiskJob, MetadataFile, MetadataLoss, StartupScan};
+
+use super::recovery::EMPTY_LOG;
+use super::state_file::QuorumState;
+use super::{Fatal, Raft, RaftEvent, batches};
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::peer::Endpoint;
+use crate::metadata::METADATA_TOPIC;
+
+impl Raft {
+    /// Loads `quorum-state`, and starts recovery if the member may have lost votes or acknowledged records.
+    ///
+    /// # Errors
+    ///
+    /// Fails, before any file is modified, if records are lost and no other controller is known.
+    pub(super) fn assess_damage(&mut self, found: &StartupScan, effects: &mut Effects) -> Result<(), Fatal> {
+        let saved = found.quorum_state.as_ref().map(|bytes| QuorumState::from_json(bytes));
+        self.persisted_state = saved.clone().and_then(Result::ok);
+        self.persisted_file = found.quorum_state.clone().unwrap_or_default();
+        let loss = found.metadata_damage.as_ref().map_or(MetadataLoss::None, |damage| damage.loss);
+        let has_lost_log = !found.has_metadata_records && (found.has_metadata_checkpoint || !found.logs.is_empty());
+        let lost_end = match loss {
+            MetadataLoss::Certain(epoch, end_offset) => Some((epoch, end_offset)),
+            MetadataLoss::None | MetadataLoss::Possible => has_lost_log.then_some((0, Offset::new(1))),
+        };
+        let may_have_forgotten = match self.persisted_state {
+            Some(saved) => saved.leader.is_some() && !found.has_metadata_records,
+            None => found.has_metadata_records || saved.is_some(),
+        };
+        let resumed = self.persisted_state.and_then(|saved| saved.recovering);
+        if let Some(lost_end) =
+            lost_end.max(resumed).or((may_have_forgotten || loss == MetadataLoss::Possible).then_some(EMPTY_LOG))
+        {
+            self.begin_recovery(lost_end);
+        }
+        if self.is_recovering() {
+            self.salvage.batches = found.salvaged_batches.clone();
+            let salvaged_voters = self.find_salvaged_voters(found);
+            self.setup.bootstrap.extend(salvaged_voters);
+        }
+        if lost_end.is_some() && self.peer_endpoints().is_empty() {
+            return Err(match &found.metadata_damage {
+                Some(damage) => Fatal(format!(
+                    "the metadata log is damaged, and no other controller is known: {}. No file was changed. If the \
+                     cluster has other controllers, point --join or controller.quorum.bootstrap.servers at one of \
+                     them. Otherwise replace {METADATA_TOPIC}-0 with a copy from a stopped broker of the cluster or \
+                     from a backup. See \"The metadata log is damaged\" in docs/operating.md",
+                    damage.detail
+                )),
+                None => missing_log(),
+            });
+        }
+        if let Some(Err(reason)) = saved {
+            self.on_damage(MetadataFile::QuorumState, format!("{METADATA_TOPIC}-0/quorum-state is corrupt: {reason}"));
+            effects.push(Effect::Disk(DiskJob::SetAsideQuorumState));
+        }
+        if let Some(damage) = &found.metadata_damage {
+            self.on_damage(MetadataFile::Segment, damage.detail.clone());
+        }
+        Ok(())
+    }
+
+    /// Returns the endpoints of the other voters in the latest voter set that survives anywhere in the damaged files.
+    /// The first node of a cluster has no other way to find them.
+    fn find_salvaged_voters(&self, found: &StartupScan) -> Vec<Endpoint> {
+        let mut voters = self.voters.clone();
+        let intact = found.metadata_damage.as_ref().map(|damage| &damage.intact);
+        for bytes in intact.into_iter().chain([&found.salvaged_snapshot, &found.salvaged_batches]) {
+            batches::decode(bytes).unwrap_or_default().iter().for_each(|batch| voters.on_appended(batch));
+        }
+        let others = voters.current().iter().filter(|voter| voter.key.id != self.setup.node);
+        others.filter_map(|voter| voter.endpoint.clone()).collect()
+    }
+
+    /// Announces the recovery once the voter set is known. A sole voter has no use for its votes and no source for
+    /// unflushed records, so it ends the recovery instead.
+    ///
+    /// # Errors
+    ///
+    /// Fails if flushed records are lost and no other controller is known.
+    pub(super) fn confirm_recovery(&mut self) -> Result<(), Fatal> {
+        match &self.recovery {
+            None => {}
+            Some(_) if !self.peer_endpoints().is_empty() => self.events.push_back(RaftEvent::Recovering),
+            Some(recovery) if recovery.lost_end == EMPTY_LOG => self.recovery = None,
+            Some(_) => return Err(missing_log()),
+        }
+        Ok(())
+    }
+
+    /// Returns the endpoints of the other voters and the bootstrap servers.
+    pub(super) fn peer_endpoints(&self) -> Vec<Endpoint> {
+        let voters = self.voters.current().iter().filter(|voter| voter.key.id != self.setup.node);
+        let own = self.setup.endpoint();
+        let bootstrap = self.setup.bootstrap.iter().filter(|endpoint| Some(*endpoint) != own.as_ref());
+        let mut endpoints: Vec<_> =
+            voters.filter_map(|voter| voter.endpoint.as_ref()).chain(bootstrap).cloned().collect();
+        endpoints.sort();
+        endpoints.dedup();
+        endpoints
+    }
+}
+
+fn missing_log() -> Fatal {
+    Fatal(format!(
+        "the log directories belong to a cluster, but {METADATA_TOPIC}-0 is missing or incomplete: add the directory \
+         that has it to log.dirs. If that directory is lost and the cluster has other controllers, point --join or \
+         controller.quorum.bootstrap.servers at one of them to fetch the log"
+    ))
+}

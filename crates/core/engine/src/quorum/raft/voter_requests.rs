@@ -1,0 +1,78 @@
+//! The requests that a follower controller sends to update its own entry in the voter set (KIP-853, KIP-1186).
+//!
+//! - A voter sends UpdateRaftVoter if its endpoint in the voter set is stale, or if the quorum is static.
+//! - An observer with auto-join enabled sends RemoveRaftVoter if the voter set has its node id with a different
+//!   directory id. Such an entry means that the observer's disk was replaced.
+//! - Otherwise, an observer with auto-join enabled sends AddRaftVoter.
+//!
+//! A member sends these requests only after it has caught up and registered. An observer sends them only in a dynamic
+//! quorum. A voter that is removed does not auto-join again until its process restarts.
+
+use super::peers::RequestState;
+use super::{Raft, Role, messages};
+use crate::interface::peer::CallId;
+use crate::primitives::time::Now;
+
+/// How often this member checks whether it has caught up and registered, in ms.
+const RETRY_MS: i64 = 100;
+
+impl Raft {
+    /// Returns the initial request state of a new follower. Only controllers send these requests.
+    pub(super) fn initial_voter_request(&self, now: Now) -> RequestState {
+        if self.setup.is_controller { RequestState::Due(now.mono) } else { RequestState::Done }
+    }
+
+    /// Sends AddRaftVoter, RemoveRaftVoter or UpdateRaftVoter if this member needs to. Waits until the request is due
+    /// and the member has caught up and registered.
+    pub(super) fn maybe_send_voter_request(&mut self, now: Now) {
+        let Role::Follower(it) = &self.role else { unreachable!("the caller is a follower") };
+        if !it.voter_request.is_due(now.mono) {
+            return;
+        }
+        let next = if it.has_fetched && self.has_caught_up && self.is_registered && !self.is_recovering() {
+            self.send_voter_request()
+        } else {
+            RequestState::Due(now.mono.plus_ms(RETRY_MS))
+        };
+        if let Role::Follower(it) = &mut self.role {
+            it.voter_request = next;
+        }
+    }
+
+    fn send_voter_request(&mut self) -> RequestState {
+        let Role::Follower(it) = &self.role else { return RequestState::Done };
+        let to = it.endpoint.clone();
+        let (me, own, cluster_id) = (self.me(), self.as_voter(), &self.setup.cluster_id);
+        let is_static = self.voters.latest().kraft_version() == 0;
+        if self.is_voter() {
+            self.was_voter = true;
+            if !is_static && !self.has_endpoint_changed() {
+                return RequestState::Done;
+            }
+            let request = messages::build_update_voter_request(cluster_id, self.leader_and_epoch.epoch, own);
+            return RequestState::Sent(self.calls.send(&to, request));
+        }
+        if is_static || !self.setup.auto_join || self.was_voter {
+            return RequestState::Done;
+        }
+        let previous = self.voters.current().iter().find(|voter| voter.key.id == me.id);
+        RequestState::Sent(match previous {
+            Some(previous) => self.calls.send(&to, messages::build_remove_voter_request(cluster_id, previous.key)),
+            None => {
+                self.calls.send(&to, messages::build_add_voter_request(cluster_id, own, self.setup.timeouts.request_ms))
+            }
+        })
+    }
+
+    /// Handles a response or a failed request. In a dynamic quorum only the log shows whether the change took effect,
+    /// so the member checks the voter set again after a delay.
+    pub(super) fn on_voter_response(&mut self, now: Now, id: CallId, is_acked: bool) {
+        let is_done = is_acked && self.voters.latest().kraft_version() == 0;
+        let retry_at = now.mono.plus_ms(self.setup.timeouts.request_ms / 2);
+        if let Role::Follower(it) = &mut self.role
+            && it.voter_request == RequestState::Sent(id)
+        {
+            it.voter_request = if is_done { RequestState::Done } else { RequestState::Due(retry_at) };
+        }
+    }
+}
