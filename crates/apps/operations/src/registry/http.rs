@@ -104,7 +104,10 @@ impl HttpClient {
         let started_at = Instant::now();
         tracing::debug!(%url, %method, path, "Sending a request to the schema registry");
         // The server may have closed the idle connection. If a request fails on it, retry on a new connection.
-        let mut idle = self.idle.take().filter(|_| *method != Method::DELETE);
+        let mut idle = self.idle.take();
+        if *method == Method::DELETE {
+            idle = None;
+        }
         loop {
             let is_reused = idle.is_some();
             let mut sender = match idle.take() {
@@ -126,7 +129,7 @@ impl HttpClient {
 }
 
 async fn connect(url: &Url, security: &Security, limit: Duration) -> Result<Sender, Failure> {
-    let tls = security.transport.tls().filter(|_| url.is_https).map(|tls| &**tls);
+    let tls = if url.is_https { security.transport.tls().map(|tls| &**tls) } else { None };
     match timeout(limit, http::connect(&url.address, tls)).await {
         Ok(Ok(sender)) => Ok(sender),
         Ok(Err(error)) => {
