@@ -85,7 +85,7 @@ async fn apply(
     // Reject unknown names. Apache Kafka accepts any name as a broker config, so a misspelled name would silently have
     // no effect.
     if !options.force {
-        for (key, _) in values.iter() {
+        for (key, _) in &values {
             find(&entries, key, resource)?;
         }
     }

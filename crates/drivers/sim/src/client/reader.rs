@@ -6,6 +6,7 @@ use ottla_client_core::IsolationLevel;
 use ottla_collections::OrdMap;
 use ottla_protocol::ErrorCode;
 use ottla_protocol::fetch::CONSUMER_REPLICA_ID;
+use ottla_protocol::ids::TopicId;
 use ottla_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use ottla_protocol::messages::fetch_response::PartitionData;
 use ottla_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
