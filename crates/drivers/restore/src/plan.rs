@@ -105,9 +105,10 @@ impl Restore {
         let lag_ms = summary.latest.clock_ms.saturating_sub(summary.complete?.clock_ms);
         let configs = self.source.image().configs.get(&ConfigResource::cluster());
         let interval_ms: i64 = configs.get("ottla.backup.interval.ms")?.trim().parse().ok()?;
-        (lag_ms > interval_ms.max(MIN_REPORTED_LAG_MS)).then(|| {
-            format!("the backup of {} is {} s behind, and so are the groups' offsets", self.laggard(), lag_ms / 1000)
-        })
+        if lag_ms <= interval_ms.max(MIN_REPORTED_LAG_MS) {
+            return None;
+        }
+        Some(format!("the backup of {} is {} s behind, and so are the groups' offsets", self.laggard(), lag_ms / 1000))
     }
 
     /// Names the broker or the partition whose backup is the oldest.

@@ -56,7 +56,11 @@ impl Restore {
         let name = self.registry_topic();
         let mut points = vec![(&self.backup, &self.point)];
         for Listing { backup, latest } in backups {
-            points.extend(latest.iter().filter(|latest| self.is_related(latest)).map(|latest| (backup, latest)));
+            if let Some(latest) = latest
+                && self.is_related(latest)
+            {
+                points.push((backup, latest));
+            }
         }
         let mut issued = IssuedSchemaIds::default();
         for (backup, point) in points {

@@ -234,9 +234,12 @@ impl Attempt<'_> {
     fn empty_partitions(&self, restored: &Restored) -> Vec<(Arc<Topic>, PartitionPlan)> {
         let mut partitions = Vec::new();
         for topic in self.source.image().topics.iter() {
-            let logs = topic.iter().map(|(partition, _)| LogId { topic_id: topic.id, partition });
-            let missing = logs.filter(|log| !restored.contains_key(log));
-            partitions.extend(missing.map(|log| (Arc::clone(topic), PartitionPlan::empty(log))));
+            for (partition, _) in topic.iter() {
+                let log = LogId { topic_id: topic.id, partition };
+                if !restored.contains_key(&log) {
+                    partitions.push((Arc::clone(topic), PartitionPlan::empty(log)));
+                }
+            }
         }
         partitions
     }

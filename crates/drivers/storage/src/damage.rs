@@ -75,9 +75,12 @@ pub(crate) fn is_torn_write(file: &Arc<dyn DiskFile>, file_bytes: u64, damage: &
         let end = (start + 1).next_multiple_of(SECTOR_BYTES as u64).min(batch_end);
         let bytes = sector.get_mut(..usize::try_from(end - start).unwrap_or(0)).unwrap_or_default();
         // An intact batch starts with the high bytes of its base offset, and usually ends with one zero.
-        let is_telling = match base_offset.get(..bytes.len()).filter(|_| start == damage.bytes.start) {
-            Some(expected) => expected.iter().any(|byte| *byte != 0),
-            None => bytes.len() > 1 || is_only_last_byte_wrong(file.as_ref(), damage.bytes.start..end),
+        let is_telling = if start == damage.bytes.start
+            && let Some(expected) = base_offset.get(..bytes.len())
+        {
+            expected.iter().any(|byte| *byte != 0)
+        } else {
+            bytes.len() > 1 || is_only_last_byte_wrong(file.as_ref(), damage.bytes.start..end)
         };
         if is_telling && file.read_exact_at(start, bytes).is_ok() && bytes.iter().all(|byte| *byte == 0) {
             return true;

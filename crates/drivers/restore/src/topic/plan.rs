@@ -51,8 +51,10 @@ impl TopicRestore {
             return refuse(format!("the topic {name} is internal, so it can only be restored with the whole cluster"));
         }
         if at == At::Latest {
-            let missing = || refuse(format!("no restore point has the topic {name}; check its name, and --cluster-id"));
-            return Self::plan_last(backup, config, name, Vec::new()).await?.map_or_else(missing, Ok);
+            return match Self::plan_last(backup, config, name, Vec::new()).await? {
+                Some(plan) => Ok(plan),
+                None => refuse(format!("no restore point has the topic {name}; check its name, and --cluster-id")),
+            };
         }
         let plan = Self::plan_at(backup, config, name, at).await?;
         if plan.is_unfinished() {

@@ -55,10 +55,14 @@ impl<'a> Replay<'a> {
         for batch in batches(bytes) {
             let batch = batch?;
             let header = batch.header();
-            if let Some((producer, result)) = header.producer_id.zip(transaction_result(&batch)) {
+            if let Some(producer) = header.producer_id
+                && let Some(result) = transaction_result(&batch)
+            {
                 let changes = self.pending.remove(&producer).unwrap_or_default();
                 if result == TransactionResult::Commit {
-                    changes.into_iter().for_each(|(at, change)| self.apply(at, change));
+                    for (at, change) in changes {
+                        self.apply(at, change);
+                    }
                 }
             }
             if header.attributes.is_control() {

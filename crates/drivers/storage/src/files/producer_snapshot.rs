@@ -137,7 +137,8 @@ pub(crate) fn decode(bytes: &[u8]) -> Option<ProducerTable> {
         let last_offset = Offset::from_wire(i64::from_be_bytes(fields.take()?));
         let offset_delta = u32::try_from(i32::from_be_bytes(fields.take()?)).ok()?;
         let timestamp = Timestamp::new(i64::from_be_bytes(fields.take()?));
-        let coordinator_epoch = Some(i32::from_be_bytes(fields.take()?)).filter(|epoch| *epoch >= 0);
+        let coordinator_epoch = i32::from_be_bytes(fields.take()?);
+        let coordinator_epoch = (coordinator_epoch >= 0).then_some(coordinator_epoch);
         let current_txn_first_offset = Offset::from_wire(i64::from_be_bytes(fields.take()?));
         let batch = last_sequence.zip(last_offset);
         let batch = batch.map(|(last_sequence, last_offset)| AppendedBatch {

@@ -23,7 +23,7 @@ pub(super) fn checksum(bufs: &[IoSlice<'_>]) -> u32 {
             if let Some(skipped) = remaining {
                 let step = rest.len().min(skipped);
                 rest = rest.get(step..).unwrap_or_default();
-                remaining = Some(skipped - step).filter(|remaining| *remaining > 0);
+                remaining = (step < skipped).then_some(skipped - step);
                 continue;
             }
             let step = rest.len().min(UNCOVERED_BYTES - seen);

@@ -64,13 +64,14 @@ pub(super) fn replay_journal(disk: &dyn Disk, log_dir: &Path, path: &Path) -> io
 fn read_areas(journal: &dyn DiskFile, path: &Path) -> io::Result<Vec<Area>> {
     let mut header = [0; LAYOUT_BYTES];
     let read = journal.read_at(0, &mut header)?;
-    let layout = Layout::parse(&header).filter(|_| read == header.len()).ok_or_else(|| {
+    let layout = if read == header.len() { Layout::parse(&header) } else { None };
+    let Some(layout) = layout else {
         let reason = format!(
             "{} is corrupt and may hold the only copy of some records. To start without those records, remove it",
             path.display()
         );
-        io::Error::new(io::ErrorKind::InvalidData, reason)
-    })?;
+        return Err(io::Error::new(io::ErrorKind::InvalidData, reason));
+    };
     let len = journal.len()?;
     let mut areas = Vec::new();
     for area in 0..layout.areas as usize {
@@ -91,8 +92,10 @@ impl Area {
     fn entries(&self) -> impl Iterator<Item = (Entry<'_>, &[u8])> {
         let mut rest = self.content.as_slice();
         std::iter::from_fn(move || {
-            let (entry, size) =
-                Entry::parse(rest, self.salt).filter(|(entry, _)| entry.generation == self.generation)?;
+            let (entry, size) = Entry::parse(rest, self.salt)?;
+            if entry.generation != self.generation {
+                return None;
+            }
             let (bytes, after) = rest.get(size..)?.split_at_checked(entry.len_bytes as usize)?;
             rest = after;
             Some((entry, bytes))

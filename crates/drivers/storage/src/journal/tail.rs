@@ -272,7 +272,7 @@ impl Tail {
             if !needs_sync && state.has_no_entries_after(generation) {
                 state.binding = None;
             }
-            needs_sync.then(|| state.binding.as_ref().map(|binding| Arc::clone(&binding.file))).flatten()
+            if needs_sync { state.binding.as_ref().map(|binding| Arc::clone(&binding.file)) } else { None }
         };
         if let Some(file) = needs_sync {
             sync(&*file)?;
@@ -292,7 +292,10 @@ impl Tail {
     /// Returns the segment file if an acknowledged flush relies on its journal entries.
     pub(super) fn file_if_acked_via_journal(&self) -> Option<Arc<dyn DiskFile>> {
         let state = self.state.read();
-        state.binding.as_ref().filter(|_| state.is_acked_via_journal).map(|binding| Arc::clone(&binding.file))
+        if !state.is_acked_via_journal {
+            return None;
+        }
+        state.binding.as_ref().map(|binding| Arc::clone(&binding.file))
     }
 
     /// Resets the state after the file's journal entries have been invalidated or removed.

@@ -31,7 +31,10 @@ impl ControlBatch {
         if summary.record_count == 0 {
             return Some(Self::Empty(summary));
         }
-        let producer = summary.producer.filter(|_| summary.is_transactional)?;
+        if !summary.is_transactional {
+            return None;
+        }
+        let producer = summary.producer?;
         let record = view.records()?.next()?.ok()?;
         let result = match ControlType::from_key(record.key?)? {
             ControlType::Commit => TransactionResult::Commit,

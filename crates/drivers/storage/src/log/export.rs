@@ -96,9 +96,10 @@ impl Log {
         if at.next_offset != from || size_bytes != u64::from(remote.size_bytes) || end > remote.offsets.end {
             return Err(self.changed_error());
         }
-        let producers = self.producers_at(from)?.filter(|_| self.derived().damage().rebuild_from.is_none());
-        let producers =
-            producers.ok_or_else(|| corrupt("upload", self.dir.display(), "damage must be repaired first"))?;
+        let producers = match self.producers_at(from)? {
+            Some(producers) if self.derived().damage().rebuild_from.is_none() => producers,
+            Some(_) | None => return Err(corrupt("upload", self.dir.display(), "damage must be repaired first")),
+        };
         let indexes = ExportedIndexes::default();
         Ok(Export { remote, source, truncations, at, size_bytes: 0, indexed_at: 0, newest: None, producers, indexes })
     }
@@ -127,7 +128,7 @@ impl Log {
             export.index(&batch.map_err(|error| source.damaged(position, &error.to_string()))?, interval_bytes);
         }
         export.producers.prune_completed_transactions(export.at.next_offset);
-        Ok(Some(bytes).filter(|bytes| !bytes.is_empty()))
+        Ok(if bytes.is_empty() { None } else { Some(bytes) })
     }
 
     /// Returns the indexes, after checking that the records match the metadata that the engine has recorded.
@@ -215,7 +216,9 @@ fn describe(segment: &Segment, start: Boundary, end: Offset) -> Result<Upload, S
     if start.position > 0 {
         let (mut cursor, mut next) = segment.cursor_at(start.next_offset)?;
         while let Some(batch) = next {
-            newest = newest.max(Some(batch.header.max_timestamp).filter(|it| it.get() >= 0));
+            if batch.header.max_timestamp.get() >= 0 {
+                newest = newest.max(Some(batch.header.max_timestamp));
+            }
             next = cursor.next_batch()?;
         }
     }

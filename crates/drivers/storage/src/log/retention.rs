@@ -62,9 +62,12 @@ impl Log {
         let _writer = self.writer.lock();
         let mut removal = Removal::new(save_start);
         match self.run_retention_passes(&mut removal, now, uploaded_end) {
+            Ok(()) => Ok(removal.removed),
             // On a full disk, report the passes that succeeded. The next run handles the rest.
-            Err(error) if error.kind != StorageErrorKind::Full || removal.removed.passes.is_empty() => Err(error),
-            Ok(()) | Err(_) => Ok(removal.removed),
+            Err(error) if error.kind == StorageErrorKind::Full && !removal.removed.passes.is_empty() => {
+                Ok(removal.removed)
+            }
+            Err(error) => Err(error),
         }
     }
 
@@ -106,15 +109,16 @@ impl Log {
         removal.is_local = true;
         let limit = uploaded_end.min(self.checkpoint_offset());
         let is_uploaded = |next: Option<Offset>| next.is_some_and(|next| next <= limit);
-        let is_expired = |segment: &Segment| {
-            let age_ms = || segment.age_ms(segment.largest_timestamp()?, now);
-            tiering.local_retention_ms.map_or(Ok(false), |ms| Ok(age_ms()? > ms))
+        let is_expired = |segment: &Segment| -> Result<bool, StorageError> {
+            let Some(retention_ms) = tiering.local_retention_ms else { return Ok(false) };
+            Ok(segment.age_ms(segment.largest_timestamp()?, now)? > retention_ms)
         };
         self.remove_by_size(removal, tiering.local_retention_bytes, is_uploaded)?;
         self.remove_while(removal, RemovalReason::Time, |segment, next| Ok(is_uploaded(next) && is_expired(segment)?))?;
         // Only closed segments are uploaded, and a quiet log has no append that would roll its active segment.
         let active = self.active();
-        if let Some(first) = active.first_timestamp()?.filter(|_| !tiering.is_copy_disabled)
+        if let Some(first) = active.first_timestamp()?
+            && !tiering.is_copy_disabled
             && (tiering.local_retention_bytes == Some(0)
                 || active.age_ms(first, now)? > config.segment_ms
                 || is_expired(&active)?)
@@ -137,7 +141,9 @@ impl Log {
         self.remove_while(removal, RemovalReason::Size, |segment, next| {
             let size = segment.size_bytes();
             let should_remove = size <= excess && excess > 0 && may_remove(next);
-            excess -= if should_remove { size } else { 0 };
+            if should_remove {
+                excess -= size;
+            }
             Ok(should_remove)
         })
     }
@@ -182,7 +188,8 @@ impl Log {
         for (at, segment) in segments.iter().enumerate() {
             let next = segments.get(at + 1).map(|next| next.base);
             let is_empty_active = next.is_none() && segment.size_bytes() == 0;
-            if is_empty_active || high_watermark < next.unwrap_or(end) || !should_remove(segment, next)? {
+            let is_committed = next.unwrap_or(end) <= high_watermark;
+            if is_empty_active || !is_committed || !should_remove(segment, next)? {
                 break;
             }
             count += 1;
@@ -193,9 +200,10 @@ impl Log {
         self.mark_modified();
         if count == segments.len() {
             match self.roll(&self.active(), end) {
+                Ok(_) => {}
                 // There is no space for a new segment. Keep the active one, and delete the others to free space.
                 Err(error) if error.kind == StorageErrorKind::Full && count > 1 => count -= 1,
-                other => drop(other?),
+                Err(error) => return Err(error),
             }
         }
         self.remove_front(removal, reason, count)
@@ -209,8 +217,9 @@ impl Log {
         // error makes the caller retry with the reserve.
         let must_save = self.config().tiering.is_some() && new_start > self.offsets().start;
         let is_saved = match self.persist_start(new_start, removal.save_start) {
+            Ok(()) => !removal.is_local,
             Err(error) if error.kind == StorageErrorKind::Full && !must_save => false,
-            other => other.map(|()| !removal.is_local)?,
+            Err(error) => return Err(error),
         };
         // Advance the log start offset before the files are renamed to `.deleted`. A reader that then finds a file
         // missing will retry.

@@ -38,8 +38,10 @@ impl TransactionCheck {
     /// Records the next batch.
     pub(super) fn observe(&mut self, segment: &Segment, batch: &BatchInfo) -> Result<(), StorageError> {
         let header = &batch.header;
-        let is_relevant = header.attributes.is_transactional() && header.record_count > 0;
-        let Some(producer_id) = header.producer_id.filter(|_| is_relevant) else { return Ok(()) };
+        if !header.attributes.is_transactional() || header.record_count <= 0 {
+            return Ok(());
+        }
+        let Some(producer_id) = header.producer_id else { return Ok(()) };
         if !header.attributes.is_control() {
             self.open.entry(producer_id).or_insert(header.base_offset);
         } else if let Some(&first_offset) = self.open.get(&producer_id)

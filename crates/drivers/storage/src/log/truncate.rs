@@ -39,9 +39,10 @@ impl Log {
     pub(crate) fn restart(&self, restart: &LogRestart, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
         let LogRestart { log_start_offset: start, prefix, .. } = restart;
         let (at, epochs) = (prefix.end_offset, prefix.epochs.slice(&(*start..prefix.end_offset)));
-        let producers = producer_snapshot::decode(&prefix.producer_snapshot).filter(|_| *start < at);
-        let producers =
-            producers.ok_or_else(|| corrupt("restart", self.dir.display(), "the remote state is invalid"))?;
+        let producers = match producer_snapshot::decode(&prefix.producer_snapshot) {
+            Some(producers) if *start < at => producers,
+            Some(_) | None => return Err(corrupt("restart", self.dir.display(), "the remote state is invalid")),
+        };
         self.exclusively(|| {
             self.empty_at(*start, save_end)?;
             // Without a segment, recovery discards the files that are written next.
@@ -50,11 +51,10 @@ impl Log {
                 (FileKind::ProducerSnapshot.path(&self.dir, at), prefix.producer_snapshot.to_vec()),
                 (self.file(checkpoint::LEADER_EPOCHS), checkpoint::encode_epochs(epochs.entries()).into_bytes()),
             ];
-            let created = files
-                .iter()
-                .try_for_each(|(path, content)| replace_file(self.disk(), path, content).context("write", path));
-            let created = created.and_then(|()| create_segment(&self.shared, &self.dir, at, &self.config()));
-            let created = Arc::new(created.map_err(failed_midway)?);
+            for (path, content) in &files {
+                replace_file(self.disk(), path, content).context("write", path).map_err(failed_midway)?;
+            }
+            let created = Arc::new(create_segment(&self.shared, &self.dir, at, &self.config()).map_err(failed_midway)?);
             self.sync_dir(&self.dir)?;
             self.derived.update_producers(|current| *current = producers);
             self.derived.update_epochs(|current| *current = epochs);
@@ -125,8 +125,9 @@ impl Log {
         if self.derived.update_epochs(|epochs| epochs.truncate_end(end)) {
             self.epochs_file.mark_dirty();
         }
-        let truncated = self.remove_last(removed).and_then(|()| last.truncate_to(before));
-        truncated.and_then(|()| self.restore_producers(producers, end)).map_err(failed_midway)
+        self.remove_last(removed).map_err(failed_midway)?;
+        last.truncate_to(before).map_err(failed_midway)?;
+        self.restore_producers(producers, end).map_err(failed_midway)
     }
 
     /// Empties the log and restarts it at `at`, which must be at or below the log start offset, or above the log end
@@ -148,9 +149,9 @@ impl Log {
         self.derived.update_producers(|producers| *producers = ProducerTable::default());
         self.derived.update_epochs(EpochCache::clear);
         self.epochs_file.mark_dirty();
-        let cleared = self.remove_last(&segments).and_then(|()| remove_derived_state_files(self.disk(), &self.dir));
-        let created = cleared.and_then(|()| create_segment(&self.shared, &self.dir, at, &self.config()));
-        let created = created.map_err(failed_midway)?;
+        self.remove_last(&segments).map_err(failed_midway)?;
+        remove_derived_state_files(self.disk(), &self.dir).map_err(failed_midway)?;
+        let created = create_segment(&self.shared, &self.dir, at, &self.config()).map_err(failed_midway)?;
         *self.segments.write() = vec![Arc::new(created)];
         self.sync_dir(&self.dir)
     }
@@ -161,10 +162,12 @@ impl Log {
         let (high_watermark, recovery_point) = (offsets.high_watermark.min(end), offsets.recovery_point.min(end));
         *self.offsets.lock() = LogOffsets { high_watermark, recovery_point, ..offsets };
         self.recovery_checkpoint.lock().lower(end);
-        save_end(end).inspect_err(|_| {
+        let saved = save_end(end);
+        if saved.is_err() {
             *self.offsets.lock() = offsets;
             *self.recovery_checkpoint.lock() = checkpoint;
-        })
+        }
+        saved
     }
 
     /// Truncates the in-memory state so that `last` is the active segment. The caller then truncates the files.

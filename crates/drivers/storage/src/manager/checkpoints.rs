@@ -174,7 +174,9 @@ impl Files {
         self.recovery_points.set(&key, Some(log.checkpoint_offset()));
         // Without an entry, a log would start at its first segment.
         let is_tiered = log.config().tiering.is_some();
-        self.starts.set(&key, Some(log.start_to_save()).filter(|start| *start > Offset::ZERO || is_tiered));
+        let start = log.start_to_save();
+        let needs_entry = start > Offset::ZERO || is_tiered;
+        self.starts.set(&key, needs_entry.then_some(start));
     }
 
     /// Updates the entries of `logs`. Returns the name and the content of each file that must be replaced.

@@ -145,7 +145,8 @@ impl LogManager {
         let outcome = Mutex::new(Ok(()));
         self.disk.run_parallel(logs.len(), &|at| {
             let has_failed = outcome.lock().is_err();
-            if let Some(log) = logs.get(at).filter(|_| !has_failed)
+            if !has_failed
+                && let Some(log) = logs.get(at)
                 && let Err(error) = log.close()
             {
                 *outcome.lock() = Err(error);

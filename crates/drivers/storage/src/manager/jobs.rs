@@ -71,13 +71,17 @@ impl LogManager {
 
     fn read_up_to(&self, reads: &[LogRead], max_bytes: u64, to: Destination) -> Vec<Result<ReadSlice, StorageError>> {
         let mut total_bytes = 0;
-        let results = reads.iter().map_while(|read| {
-            let result = (total_bytes <= max_bytes).then(|| self.with_log(read.log, |_, log| log.read(read, to)))?;
+        let mut results = Vec::new();
+        for read in reads {
+            if total_bytes > max_bytes {
+                break;
+            }
+            let result = self.with_log(read.log, |_, log| log.read(read, to));
             let size_bytes = result.as_ref().map_or(0, |slice| slice.records.size_bytes() as u64);
             total_bytes += size_bytes.min(read.max_bytes.into());
-            Some(result)
-        });
-        results.collect()
+            results.push(result);
+        }
+        results
     }
 }
 

@@ -31,6 +31,19 @@ const SALVAGED: &str = "salvaged-batches";
 /// The bytes at the start of a damaged snapshot that are searched for its voter set.
 const SNAPSHOT_HEADER_BYTES: usize = 64 * 1024;
 
+/// The last epoch and the end offset of a log or a snapshot, ordered by the epoch first.
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct LogEnd {
+    epoch: i32,
+    offset: Offset,
+}
+
+impl LogEnd {
+    fn after(batch: &IntactBatch) -> Self {
+        Self { epoch: batch.epoch(), offset: batch.header.next_offset() }
+    }
+}
+
 impl LogManager {
     /// Fills in the fields of the startup scan that describe the metadata log's directory.
     pub(super) fn scan_metadata(&self, found: &mut StartupScan) -> Result<(), StorageError> {
@@ -43,33 +56,38 @@ impl LogManager {
         found.quorum_state = if_present(self.read_in_metadata(QUORUM_STATE)?);
         let bootstrap = self.metadata_log_dir().path.join("bootstrap.checkpoint");
         found.bootstrap = if_present(read_from(self.disk.as_ref(), &bootstrap, 0)?);
-        let (mut details, mut lost_end) = (Vec::new(), (0, Offset::ZERO));
+        let mut details = Vec::new();
+        let mut lost_end = LogEnd::default();
         for (end_offset, epoch) in self.snapshots()?.into_iter().rev() {
             match self.read_checked_snapshot(end_offset, epoch)? {
-                Ok(bytes) => found.snapshot = Some((end_offset, epoch, bytes)),
+                Ok(bytes) => {
+                    found.snapshot = Some((end_offset, epoch, bytes));
+                    break;
+                }
                 Err(detail) => {
-                    lost_end = lost_end.max((epoch, end_offset));
+                    lost_end = lost_end.max(LogEnd { epoch, offset: end_offset });
                     details.push(detail);
-                    continue;
                 }
             }
-            break;
         }
-        let snapshot = found.snapshot.as_ref().map_or((0, Offset::ZERO), |(end, epoch, _)| (*epoch, *end));
+        let snapshot = match found.snapshot {
+            Some((offset, epoch, _)) => LogEnd { epoch, offset },
+            None => LogEnd::default(),
+        };
         let checkpointed = self.metadata_log_dir().checkpointed(&(Arc::from(METADATA_TOPIC), PartitionId::new(0)));
-        let (segments, start) = self.read_segments_at_startup(checkpointed, snapshot.1)?;
+        let (segments, start) = self.read_segments_at_startup(checkpointed, snapshot.offset)?;
         details.extend(self.check_derived_files(&segments, checkpointed, start));
-        if start > snapshot.1 && details.is_empty() {
+        if start > snapshot.offset && details.is_empty() {
             details.push(format!("{} has no snapshot that reaches its log start offset, {start}", dir.display()));
         }
         found.has_metadata_checkpoint = checkpointed.recovery_point.is_some_and(|flushed| flushed > Offset::ZERO);
-        found.has_metadata_records = snapshot.1 > Offset::ZERO || !segments.batches.is_empty();
-        lost_end.1 = lost_end.1.max(start);
+        found.has_metadata_records = snapshot.offset > Offset::ZERO || !segments.batches.is_empty();
+        lost_end.offset = lost_end.offset.max(start);
         (found.metadata_damage, found.salvaged_batches) = assess(segments, snapshot, checkpointed, lost_end, details);
         if found.salvaged_batches.is_empty() {
             found.salvaged_batches = intact_prefix(&self.read_in_metadata(SALVAGED)?.unwrap_or_default());
         }
-        found.salvaged_snapshot = self.read_damaged_snapshot_header(snapshot.1);
+        found.salvaged_snapshot = self.read_damaged_snapshot_header(snapshot.offset);
         Ok(())
     }
 
@@ -121,14 +139,18 @@ impl LogManager {
         }
         let path = dir.join(checkpoint::LEADER_EPOCHS);
         let epochs = checkpoint::read_epochs(disk, &path).ok().filter(|epochs| !epochs.is_empty())?;
-        let is_covered = |batch: &&IntactBatch| {
-            start <= batch.header.base_offset && Some(batch.header.next_offset()) <= checkpointed.recovery_point
-        };
-        let wrong = segments.batches.iter().filter(is_covered).find(|batch| {
-            let after = epochs.partition_point(|(_, from)| *from <= batch.header.base_offset);
-            after.checked_sub(1).and_then(|at| epochs.get(at)).map(|(epoch, _)| epoch.get()) != Some(batch.epoch())
-        })?;
-        Some(format!("{} disagrees with the batch at offset {}", path.display(), wrong.header.base_offset))
+        let flushed = checkpointed.recovery_point?;
+        for batch in &segments.batches {
+            let base_offset = batch.header.base_offset;
+            if base_offset < start || batch.header.next_offset() > flushed {
+                continue;
+            }
+            let (started, _) = epochs.split_at(epochs.partition_point(|(_, from)| *from <= base_offset));
+            if started.last().is_none_or(|(epoch, _)| epoch.get() != batch.epoch()) {
+                return Some(format!("{} disagrees with the batch at offset {base_offset}", path.display()));
+            }
+        }
+        None
     }
 
     /// Returns the intact batches at the start of the latest damaged snapshot that ends after `offset`.
@@ -161,8 +183,10 @@ impl LogManager {
             if needed.first().is_none_or(|first| *first > offsets.start) || end != Some(offsets.end) {
                 segments.add_hole(&dir, "lacks a segment or the end of one", offsets.start..offsets.end, false);
             }
-            let mut damaged =
-                Vec::from_iter(segments.holes.into_iter().next().map(|it| (MetadataFile::Segment, it.detail)));
+            let mut damaged = Vec::new();
+            if let Some(hole) = segments.holes.into_iter().next() {
+                damaged.push((MetadataFile::Segment, hole.detail));
+            }
             if let Some((end_offset, epoch)) = snapshot
                 && let Err(detail) = self.verify_snapshot(end_offset, epoch)?
             {
@@ -286,24 +310,31 @@ fn segments_from(bases: &[Offset], offset: Offset) -> &[Offset] {
 /// known to have reached, and `details` describes the damage to files other than the segments.
 fn assess(
     Segments { batches, holes }: Segments,
-    snapshot: (i32, Offset),
+    snapshot: LogEnd,
     checkpointed: Checkpointed,
-    known_end: (i32, Offset),
+    known_end: LogEnd,
     mut details: Vec<String>,
 ) -> (Option<MetadataDamage>, Bytes) {
     details.extend(holes.iter().map(|hole| hole.detail.clone()));
     if details.is_empty() {
         return (None, Bytes::new());
     }
-    let (covered, later) = batches.split_at(batches.partition_point(|it| it.header.next_offset() <= snapshot.1));
+    let (covered, later) = batches.split_at(batches.partition_point(|it| it.header.next_offset() <= snapshot.offset));
     // The log diverges from a fetched snapshot if the node crashed before it could reset the log.
-    let is_stale = covered.last().is_some_and(|it| it.header.next_offset() == snapshot.1 && it.epoch() != snapshot.0);
-    let (mut end, mut count) = (snapshot, 0);
-    for batch in later.iter().filter(|_| !is_stale) {
-        if batch.header.base_offset > end.1 || batch.epoch() < end.0 {
-            break;
+    let is_stale = covered
+        .last()
+        .map(LogEnd::after)
+        .is_some_and(|last| last.offset == snapshot.offset && last.epoch != snapshot.epoch);
+    let mut end = snapshot;
+    let mut count = 0;
+    if !is_stale {
+        for batch in later {
+            if batch.header.base_offset > end.offset || batch.epoch() < end.epoch {
+                break;
+            }
+            end = LogEnd::after(batch);
+            count += 1;
         }
-        (end, count) = ((batch.epoch(), batch.header.next_offset()), count + 1);
     }
     let (intact, salvaged) = later.split_at(count);
     let flushed = checkpointed.recovery_point.unwrap_or_default();
@@ -311,15 +342,18 @@ fn assess(
     let is_whole = checkpointed.is_clean
         && salvaged.is_empty()
         && checkpointed.recovery_point.is_some()
-        && flushed.max(snapshot.1) == end.1;
-    let hole = holes.iter().filter(|hole| hole.offsets.end > end.1 && !is_whole).min_by_key(|hole| hole.offsets.start);
+        && flushed.max(snapshot.offset) == end.offset;
+    let hole = if is_whole {
+        None
+    } else {
+        holes.iter().filter(|hole| hole.offsets.end > end.offset).min_by_key(|hole| hole.offsets.start)
+    };
     let is_certain = hole.is_some_and(|hole| !hole.may_be_torn || checkpointed.is_clean);
-    let loss = if is_certain || end.1 < flushed.max(known_end.1) {
-        let last = salvaged.last().map_or(end, |last| (last.epoch(), last.header.next_offset()));
-        MetadataLoss::Certain(
-            last.0.max(end.0).max(known_end.0),
-            last.1.max(end.1.next()).max(flushed).max(known_end.1),
-        )
+    let loss = if is_certain || end.offset < flushed.max(known_end.offset) {
+        let last = salvaged.last().map_or(end, LogEnd::after);
+        let reached_epoch = last.epoch.max(end.epoch).max(known_end.epoch);
+        let reached_offset = last.offset.max(end.offset.next()).max(flushed).max(known_end.offset);
+        MetadataLoss::Certain(reached_epoch, reached_offset)
     } else if hole.is_some() {
         MetadataLoss::Possible
     } else {
@@ -327,6 +361,6 @@ fn assess(
     };
     let join =
         |batches: &[IntactBatch]| Bytes::from(batches.iter().map(|it| &it.bytes[..]).collect::<Vec<_>>().concat());
-    let start = intact.first().map_or(snapshot.1, |first| first.header.base_offset);
+    let start = intact.first().map_or(snapshot.offset, |first| first.header.base_offset);
     (Some(MetadataDamage { detail: details.join("; "), start, intact: join(intact), loss }), join(salvaged))
 }

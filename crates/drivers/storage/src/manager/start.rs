@@ -87,7 +87,7 @@ pub(super) fn start(
     check_ids(&log_dirs)?;
     let data_dirs = config.log_dirs.len();
     let metadata = config.all_dirs().position(|path| Some(path) == config.metadata_dir()).unwrap_or_default();
-    let online = log_dirs.get(metadata).filter(|_| data_dirs > 0).map(LogDir::check_online);
+    let online = if data_dirs > 0 { log_dirs.get(metadata).map(LogDir::check_online) } else { None };
     match online {
         Some(Ok(())) => Ok(LogManager::assemble(disk, open_files, cluster_id, log_dirs, data_dirs, metadata)),
         Some(Err(error)) => Err(StartError(format!("{} (it holds the metadata log)", error.detail))),

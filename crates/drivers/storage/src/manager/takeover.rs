@@ -27,7 +27,10 @@ pub fn inspect_takeover(disk: &dyn Disk, config: &LogManagerConfig) -> Result<Op
     for log_dir in &taken_over {
         check_partitions(disk, log_dir)?;
     }
-    let Some(log_dir) = config.metadata_dir().filter(|_| !taken_over.is_empty()) else { return Ok(None) };
+    if taken_over.is_empty() {
+        return Ok(None);
+    }
+    let Some(log_dir) = config.metadata_dir() else { return Ok(None) };
     let mut stored = StoredMetadata::default();
     let dir = log_dir.join(names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0)));
     let _ = read_metadata(disk, &dir, &mut stored);

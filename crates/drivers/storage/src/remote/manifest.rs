@@ -240,10 +240,11 @@ impl Manifest {
         if !checksums.is_empty() && checksums.len() != count + 1 {
             return Err("it does not have one checksum per chunk".to_owned());
         }
-        let sizes = self
-            .compression
-            .then(|| decode_sizes(&index.transformed_chunks, count).ok_or("its chunk index is malformed"))
-            .transpose()?;
+        let sizes = if self.compression {
+            Some(decode_sizes(&index.transformed_chunks, count).ok_or("its chunk index is malformed")?)
+        } else {
+            None
+        };
         let (mut start, mut stored_end) = (0, 0);
         let chunk = |at: usize| {
             let content = start..size.min(start + u64::from(chunk_bytes));
@@ -262,6 +263,9 @@ impl Manifest {
         let partition = i32::try_from(field("/topicIdPartition/topicPartition/partition")?.as_i64()?).ok()?;
         let offsets =
             Offset::from_wire(metadata.start_offset)?..Offset::from_wire(metadata.end_offset)?.checked_add(1)?;
+        if offsets.is_empty() {
+            return None;
+        }
         let epochs =
             metadata.segment_leader_epochs.iter().map(|(epoch, at)| (LeaderEpoch::new(*epoch), Offset::new(*at)));
         Some(RemoteSegment {
@@ -274,7 +278,7 @@ impl Manifest {
             has_abort_markers: self.segment_indexes.transaction.is_some(),
             broker: NodeId::new(metadata.broker_id),
             created_at: Timestamp::new(metadata.event_timestamp_ms),
-            offsets: Some(offsets).filter(|offsets| !offsets.is_empty())?,
+            offsets,
         })
     }
 }
@@ -293,7 +297,7 @@ fn decode_sizes(text: &str, count: usize) -> Option<Vec<u64>> {
         sizes.extend(values.chunks((*width).into()).map(|value| number(base) + number(value)));
     }
     sizes.push(number(last));
-    Some(sizes).filter(|sizes| sizes.len() == count)
+    (sizes.len() == count).then_some(sizes)
 }
 
 #[cfg(test)]

@@ -238,19 +238,21 @@ impl OpenSegment<'_> {
             return Ok(None);
         }
         let header = parse_header(&self.bytes(at.bytes..at.bytes + HEADER_BYTES as u64).await?).ok();
-        let is_in_order =
-            |it: &BatchHeader| it.base_offset >= at.next_offset && it.next_offset() <= self.segment.offsets.end;
-        let end = header.filter(is_in_order).map(|header| at.bytes + u64::from(header.size_bytes));
-        let mut end = end.filter(|end| *end <= self.segment.size_bytes.into());
-        // The plugin writes no checksums, which leaves those of the batches.
-        if let Some(to) = end.filter(|_| self.manifest.indexes_checksum().is_none()) {
-            let batch = self.bytes(at.bytes..to).await?;
-            end = end.filter(|_| BatchView::parse(&batch).is_ok_and(|batch| batch.check_crc().is_ok()));
+        let corrupt = |reader: &Self| reader.damaged(LOG, &format!("the batch at byte {} is corrupt", at.bytes));
+        let Some(header) = header else { return Err(corrupt(self)) };
+        let end = at.bytes + u64::from(header.size_bytes);
+        let is_in_order = header.base_offset >= at.next_offset && header.next_offset() <= self.segment.offsets.end;
+        if !is_in_order || end > u64::from(self.segment.size_bytes) {
+            return Err(corrupt(self));
         }
-        let Some((header, bytes)) = header.zip(end) else {
-            return Err(self.damaged(LOG, &format!("the batch at byte {} is corrupt", at.bytes)));
-        };
-        *at = Position { bytes, next_offset: header.next_offset() };
+        // The plugin writes no checksums, which leaves those of the batches.
+        if self.manifest.indexes_checksum().is_none() {
+            let batch = self.bytes(at.bytes..end).await?;
+            if BatchView::parse(&batch).and_then(|batch| batch.check_crc()).is_err() {
+                return Err(corrupt(self));
+            }
+        }
+        *at = Position { bytes: end, next_offset: header.next_offset() };
         Ok(Some(header))
     }
 

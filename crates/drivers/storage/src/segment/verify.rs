@@ -148,7 +148,7 @@ impl Verifier {
             Err(error) => return Err(self.failed_read(&error)),
         }
         let is_new_epoch = at.previous.is_none_or(|previous| previous.leader_epoch != header.leader_epoch);
-        let next = (has_gap || is_new_epoch).then(|| self.peek(&batch)).flatten();
+        let next = if has_gap || is_new_epoch { self.peek(&batch) } else { None };
         if has_gap && next.is_some_and(|next| next.base_offset < header.next_offset()) {
             return Err(format!("the batch at offset {base} overlaps the next one"));
         }
@@ -167,25 +167,35 @@ impl Verifier {
         next: Option<&BatchHeader>,
     ) -> bool {
         let epoch = own.leader_epoch;
-        match (previous.map(|it| it.leader_epoch), next.map(|it| it.leader_epoch)) {
-            (_, Some(next)) if next == epoch => true,
-            (Some(previous), Some(next)) if previous <= next => previous < epoch && epoch < next,
-            (None, Some(Some(next))) if epoch.is_some_and(|own| own.get() - next.get() >= MAX_EPOCH_STEP) => false,
-            (previous, _) if own.base_offset >= self.expected.epochs_end => {
-                let step = previous.flatten().map(|previous| epoch.map_or(0, LeaderEpoch::get) - previous.get());
-                step.is_none_or(|step| step.abs() < MAX_EPOCH_STEP)
+        if let Some(next) = next {
+            if next.leader_epoch == epoch {
+                return true;
             }
-            _ => {
-                let cached = self.expected.epochs.epoch_at(own.base_offset);
-                cached.is_none_or(|cached| cached == epoch.unwrap_or(LeaderEpoch::new(0)))
+            if let Some(previous) = previous
+                && previous.leader_epoch <= next.leader_epoch
+            {
+                return previous.leader_epoch < epoch && epoch < next.leader_epoch;
+            }
+            if previous.is_none()
+                && let Some(epoch) = epoch
+                && let Some(next_epoch) = next.leader_epoch
+                && epoch.get() - next_epoch.get() >= MAX_EPOCH_STEP
+            {
+                return false;
             }
         }
+        let epoch = epoch.unwrap_or(LeaderEpoch::new(0));
+        if own.base_offset < self.expected.epochs_end {
+            return self.expected.epochs.epoch_at(own.base_offset).is_none_or(|cached| cached == epoch);
+        }
+        let Some(previous_epoch) = previous.and_then(|previous| previous.leader_epoch) else { return true };
+        (epoch.get() - previous_epoch.get()).abs() < MAX_EPOCH_STEP
     }
 
     /// Returns the unverified header that follows `batch` in the segment.
     fn peek(&mut self, batch: &BatchInfo) -> Option<BatchHeader> {
         let is_last = batch.header.next_offset() >= self.expected.end_offset;
-        (!is_last).then(|| self.header_at(batch.end()).ok()).flatten()
+        if is_last { None } else { self.header_at(batch.end()).ok() }
     }
 
     fn header_at(&mut self, position: u64) -> Result<BatchHeader, String> {
@@ -222,19 +232,22 @@ impl Verifier {
         }
         while let Some(candidate) = self.find_header(from) {
             let start = Boundary::new(candidate.position, candidate.header.base_offset);
+            from = start.position + 1;
+            if let Err(run_end) = self.check_run(start) {
+                from = from.max(run_end);
+                continue;
+            }
+            // Damaged bytes held at least one offset. A batch that leaves them none has a damaged base offset too,
+            // which only a log with gaps cannot tell from the next batch.
+            if start.next_offset == next_offset && self.expected.allows_gaps {
+                continue;
+            }
             // A gap without damaged bytes needs a second batch to confirm it, because the base offset may be what is
             // damaged.
             let is_confirmed = candidate.end() < self.expected.size_bytes
                 || candidate.header.next_offset() == self.expected.end_offset;
-            match self.check_run(start) {
-                // Damaged bytes held at least one offset. A batch that leaves them none has a damaged base offset too,
-                // which only a log with gaps cannot tell from the next batch.
-                Ok(()) if start.next_offset == next_offset && self.expected.allows_gaps => from = start.position + 1,
-                Ok(()) if start.position > position || (start.next_offset > next_offset && is_confirmed) => {
-                    return Some(start);
-                }
-                Ok(()) => from = start.position + 1,
-                Err(run_end) => from = run_end.max(start.position + 1),
+            if start.position > position || (start.next_offset > next_offset && is_confirmed) {
+                return Some(start);
             }
         }
         None

@@ -104,7 +104,7 @@ impl RecordFilter {
         if kept == all && (tombstones == 0 || horizon.is_some()) {
             return Ok(FilterResult::Unchanged);
         }
-        let new_horizon = horizon.or((tombstones > 0).then_some(self.delete_horizon));
+        let new_horizon = if horizon.is_none() && tombstones > 0 { Some(self.delete_horizon) } else { horizon };
         rebuild(header, batch, new_horizon, |record| self.should_retain(record, horizon)).map(FilterResult::Rewritten)
     }
 

@@ -30,7 +30,10 @@ impl Log {
     /// Returns the first dirty offset: `cleaned_to` if it is within the log, otherwise the log start offset.
     pub(super) fn first_dirty(&self, cleaned_to: Option<Offset>) -> Offset {
         let offsets = self.offsets();
-        cleaned_to.filter(|to| (offsets.start..=offsets.end).contains(to)).unwrap_or(offsets.start)
+        match cleaned_to {
+            Some(to) if offsets.start <= to && to <= offsets.end => to,
+            Some(_) | None => offsets.start,
+        }
     }
 
     /// Decides whether a round is due and selects its segments.
@@ -38,7 +41,8 @@ impl Log {
         let (sealed, cleanable_at) = self.cleanable(first_dirty, now)?;
         let (clean, dirty) = sealed.split_at(sealed.partition_point(|sealed| sealed.next_base <= first_dirty));
         let overdue_at = self.overdue_at(dirty)?;
-        if !self.is_dirty_enough(clean, dirty) && overdue_at.is_none_or(|at| now <= at) {
+        let is_overdue = overdue_at.is_some_and(|at| now > at);
+        if !self.is_dirty_enough(clean, dirty) && !is_overdue {
             return Ok(CleanDecision::Later([cleanable_at, overdue_at].into_iter().flatten().min()));
         }
         Ok(CleanDecision::Due(sealed))
@@ -88,8 +92,12 @@ impl Log {
         let Some(lag_ms) = self.config().max_compaction_lag_ms else { return Ok(None) };
         let mut oldest: Option<Timestamp> = None;
         for SealedSegment { segment, .. } in dirty {
-            let first = segment.first_timestamp()?.filter(|first| first.get() >= 0);
-            oldest = [oldest, first].into_iter().flatten().min();
+            if let Some(first) = segment.first_timestamp()?
+                && first.get() >= 0
+                && oldest.is_none_or(|oldest| first < oldest)
+            {
+                oldest = Some(first);
+            }
         }
         Ok(oldest.map(|oldest| Timestamp::new(oldest.get().saturating_add(lag_ms))))
     }
@@ -99,17 +107,22 @@ impl Log {
         let config = self.config();
         let mut groups = Vec::new();
         while let Some(first) = segments.first() {
-            let (mut size_bytes, mut entries) = (0, 0);
-            let fitting = segments.iter().take(self.shared.open_files.max_merged_segments()).take_while(
-                |SealedSegment { segment, next_base }| {
-                    size_bytes += segment.size_bytes();
-                    entries += segment.offset_index.file().len().max(segment.time_index.file().len()) + 1;
-                    size_bytes <= u64::from(config.segment_bytes)
-                        && entries * INDEX_ENTRY_BYTES <= config.segment_index_bytes as usize
-                        && next_base.get() - first.segment.base.get() <= MAX_RELATIVE_OFFSET
-                },
-            );
-            let (group, rest) = segments.split_at(fitting.count().max(1));
+            let mut size_bytes = 0;
+            let mut entries = 0;
+            let mut count = 0;
+            let max_count = self.shared.open_files.max_merged_segments();
+            for SealedSegment { segment, next_base } in segments.iter().take(max_count) {
+                size_bytes += segment.size_bytes();
+                entries += segment.offset_index.file().len().max(segment.time_index.file().len()) + 1;
+                let fits = size_bytes <= u64::from(config.segment_bytes)
+                    && entries * INDEX_ENTRY_BYTES <= config.segment_index_bytes as usize
+                    && next_base.get() - first.segment.base.get() <= MAX_RELATIVE_OFFSET;
+                if !fits {
+                    break;
+                }
+                count += 1;
+            }
+            let (group, rest) = segments.split_at(count.max(1));
             groups.push(group);
             segments = rest;
         }

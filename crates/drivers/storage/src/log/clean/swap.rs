@@ -94,17 +94,25 @@ impl Log {
 pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<(), StorageError> {
     let entries = disk.list(dir).context("list", dir)?;
     let with_suffix = |target: &str| {
-        let found = entries.iter().filter_map(|entry| parse_segment_file(&entry.name));
-        let mut found: Vec<_> =
-            found.filter(|(.., suffix)| *suffix == target).map(|(base, kind, _)| (base, kind)).collect();
+        let mut found = Vec::new();
+        for entry in &entries {
+            if let Some((base, kind, suffix)) = parse_segment_file(&entry.name)
+                && suffix == target
+            {
+                found.push((base, kind));
+            }
+        }
         found.sort_unstable();
         found
     };
     let (cleaned, mut swaps) = (with_suffix(CLEANED), with_suffix(SWAP));
     // Apache Kafka renames a segment's files one by one, so a swap is committed only if no `.cleaned` file remains at
     // or below its base offset.
-    let undone_from = cleaned.first().map_or(swaps.len(), |(first, _)| swaps.partition_point(|(base, _)| base < first));
-    let undone = swaps.split_off(undone_from);
+    let committed_count = match cleaned.first() {
+        Some((first_cleaned, _)) => swaps.partition_point(|(base, _)| base < first_cleaned),
+        None => swaps.len(),
+    };
+    let undone = swaps.split_off(committed_count);
     let has_swaps = !undone.is_empty() || !swaps.is_empty();
     for (base, kind) in undone {
         remove_if_exists(disk, &append_suffix(&kind.path(dir, base), SWAP))?;
@@ -119,11 +127,10 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
     }
     for (base, _) in swaps.iter().filter(|(_, kind)| *kind == FileKind::Log) {
         let end = end_offset_of(disk, &append_suffix(&FileKind::Log.path(dir, *base), SWAP), *base)?;
-        let sources: Vec<Offset> = with_suffix("")
-            .into_iter()
-            .filter(|(at, _)| (*base..end.max(base.next())).contains(at))
-            .map(|(at, _)| at)
-            .collect();
+        // Even an empty output replaces the segment at its base offset.
+        let replaced = *base..end.max(base.next());
+        let mut sources: Vec<Offset> = with_suffix("").into_iter().map(|(at, _)| at).collect();
+        sources.retain(|at| replaced.contains(at));
         complete(disk, dir, *base, &sources)?;
     }
     for (base, kind) in swaps.into_iter().filter(|(_, kind)| *kind != FileKind::Log) {

@@ -69,18 +69,18 @@ impl TransactionTracker {
         if header.attributes.is_control() {
             return self.classify_control(header.base_offset, batch);
         }
-        let Some(id) = header.producer_id.filter(|_| header.attributes.is_transactional()) else {
+        if !header.attributes.is_transactional() {
             return Ok(BatchKind::Committed);
-        };
+        }
+        let Some(id) = header.producer_id else { return Ok(BatchKind::Committed) };
         let next_abort = self.aborted.range((id, header.base_offset)..).next().map(|(_, entry)| entry);
-        let (result, kind) =
-            if next_abort.is_some_and(|entry| entry.producer_id == id && entry.first_offset <= header.base_offset) {
-                (TransactionResult::Abort, BatchKind::Aborted)
-            } else {
-                (TransactionResult::Commit, BatchKind::Committed)
-            };
-        self.ongoing.entry(id).or_insert(result);
-        Ok(kind)
+        if next_abort.is_some_and(|entry| entry.producer_id == id && entry.first_offset <= header.base_offset) {
+            self.ongoing.entry(id).or_insert(TransactionResult::Abort);
+            Ok(BatchKind::Aborted)
+        } else {
+            self.ongoing.entry(id).or_insert(TransactionResult::Commit);
+            Ok(BatchKind::Committed)
+        }
     }
 
     fn classify_control(&mut self, offset: Offset, batch: &[u8]) -> Result<BatchKind, String> {

@@ -56,7 +56,10 @@ impl Log {
             return Ok(rebuilt);
         }
         let damage = self.derived().damage();
-        let Some(from) = damage.rebuild_from.filter(|_| damage.ranges.is_empty()) else { return Ok(None) };
+        if !damage.ranges.is_empty() {
+            return Ok(None);
+        }
+        let Some(from) = damage.rebuild_from else { return Ok(None) };
         paused_round.abandon();
         self.rebuild_segment(from)
     }

@@ -124,12 +124,16 @@ impl Log {
         }
         // A Kafka broker does not verify what it sends, and the CRC does not cover the leader epoch.
         let epoch_at = |offset| self.derived().with_epochs(|epochs| epochs.epoch_at(offset));
-        let (lowest, highest) = (epoch_at(Offset::new(offsets.start.get() - 1)), epoch_at(offsets.end));
-        let highest = highest.filter(|_| offsets.end < self.offsets().end);
+        let lowest = epoch_at(Offset::new(offsets.start.get() - 1));
+        let highest = if offsets.end < self.offsets().end { epoch_at(offsets.end) } else { None };
         let is_intact = |batch: &BatchView<'_>| {
-            let epoch = batch.header().leader_epoch.filter(|_| batch.header().base_offset < offsets.end);
-            let is_plausible = epoch.is_none() || (lowest <= epoch && highest.is_none_or(|it| epoch <= Some(it)));
-            is_plausible && batch.check_crc().is_ok()
+            if batch.header().base_offset < offsets.end
+                && let Some(epoch) = batch.header().leader_epoch
+                && (lowest.is_some_and(|lowest| epoch < lowest) || highest.is_some_and(|highest| epoch > highest))
+            {
+                return false;
+            }
+            batch.check_crc().is_ok()
         };
         for batch in batches(records).map_while(Result::ok).take_while(is_intact) {
             let header = *batch.header();
@@ -246,7 +250,10 @@ impl Replacement {
     fn restores_all_of(&self, segment: &Segment, damage: &Damage) -> bool {
         let Range { start, end } = damage.bytes;
         let fits = end - start == self.len() && end < segment.size_bytes() && !damage.is_unreadable;
-        let Some(last) = self.headers.last().filter(|_| fits) else { return false };
+        if !fits {
+            return false;
+        }
+        let Some(last) = self.headers.last() else { return false };
         let (position, mut stored) = (end - u64::from(last.size_bytes), [0; HEADER_BYTES]);
         segment.file().is_ok_and(|file| file.read_exact_at(position, &mut stored).is_ok())
             && parse_header(&stored).is_ok_and(|it| (it.base_offset, it.crc) == (last.base_offset, last.crc))

@@ -102,8 +102,11 @@ impl Recovery<'_> {
     /// segment's first batch is valid and ends more than `MAX_RELATIVE_OFFSET` past `end`. In the second case the
     /// segment could not have started at `end`, because the batch's relative offset would not fit in an index entry.
     fn is_gap_allowed(&self, end: Offset, segment: &Segment) -> Result<bool, StorageError> {
-        if segment.base < end || self.checkpointed.cleaned_to.is_some_and(|to| segment.base <= to) {
-            return Ok(segment.base > end);
+        if segment.base <= end {
+            return Ok(false);
+        }
+        if self.checkpointed.cleaned_to.is_some_and(|to| segment.base <= to) {
+            return Ok(true);
         }
         let first = segment.scanner_from(0)?.next_checked().context("read", segment.path())?;
         let Step::Batch { header, .. } = first else { return Ok(false) };
@@ -128,7 +131,8 @@ impl Recovery<'_> {
     fn check_recovery_point_segment(&mut self, segment: &Segment) -> Result<Offset, StorageError> {
         let recovery_point = self.recovery_point();
         // Deleting records raises the recovery point to the log start offset without syncing the indexes.
-        let is_synced = recovery_point <= segment.base || self.checkpointed.start < Some(recovery_point);
+        let is_raised = self.checkpointed.start.is_some_and(|start| start >= recovery_point);
+        let is_synced = recovery_point <= segment.base || !is_raised;
         if is_synced && let Some((position, from)) = self.last_indexed(segment, recovery_point)? {
             if self.producers_at < from {
                 replay(&mut self.producers, std::slice::from_ref(segment), self.producers_at..from, drop)?;
@@ -185,8 +189,12 @@ impl Recovery<'_> {
         for found in Verifier::new(file, expected, Boundary::new(position, from)) {
             match found {
                 Found::Batch(batch) => self.recover_batch(segment, &batch)?,
-                Found::Damage(damage) if self.keep_damage(segment, &damage)? => segment.suspect_anywhere(),
-                Found::Damage(_) => break,
+                Found::Damage(damage) => {
+                    if !self.keep_damage(segment, &damage)? {
+                        break;
+                    }
+                    segment.suspect_anywhere();
+                }
             }
         }
         self.truncated_bytes += segment.truncate_file()?;
@@ -225,7 +233,10 @@ impl Recovery<'_> {
             // If the CRC matches, the epoch may be what is damaged.
             let position = scanner.position() - u64::from(header.size_bytes);
             let is_crc_wrong = matches!(scanner.checked(Step::Batch { position, header }), Ok(Step::Corrupt { .. }));
-            if let Some(epoch) = header.leader_epoch.filter(|it| is_crc_wrong && Some(*it) > epochs.latest()) {
+            if is_crc_wrong
+                && let Some(epoch) = header.leader_epoch
+                && epochs.latest().is_none_or(|latest| epoch > latest)
+            {
                 epochs.assign(epoch, end);
             }
             end = Offset::new(end.get() + count);
@@ -248,14 +259,22 @@ impl Recovery<'_> {
         }
         // Damage at the end of a file can stay only if it is known where its offsets end.
         let next_base = self.bases.iter().copied().find(|base| *base > segment.base);
+        let end = if let Some(next_base) = next_base {
+            next_base
+        } else if is_last
+            && !is_torn
+            && let Some(by_headers) = self.follow_headers(segment, damage)?
+        {
+            by_headers.max(self.recovery_point())
+        } else {
+            self.recovery_point()
+        };
         let is_one_batch = batch_bytes.is_some_and(|size| damage.bytes.start + u64::from(size) == len);
-        let by_headers = (is_last && !is_torn && next_base.is_none()).then(|| self.follow_headers(segment, damage));
-        let end = next_base.or(by_headers.transpose()?.flatten().max(Some(self.recovery_point())));
-        let end = end.filter(|end| *end > damage.offsets.start);
         let marker = FileKind::DamageMarker.path(self.dir, segment.base);
         let is_known = is_one_batch || self.shared.disk.file_len(&marker).is_ok();
-        if let Some(next_offset) = end.filter(|_| is_last && (!is_torn || (is_flushed && is_known))) {
-            segment.extend_over_damage(len, next_offset);
+        let may_stay = !is_torn || (is_flushed && is_known);
+        if is_last && may_stay && end > damage.offsets.start {
+            segment.extend_over_damage(len, end);
             return Ok(true);
         }
         if damage.is_unreadable {
@@ -264,7 +283,8 @@ impl Recovery<'_> {
         if !is_torn {
             self.lost_below = Some(damage.offsets.start.next());
         }
-        if !is_last || !is_torn || is_flushed {
+        let is_only_torn_tail = is_last && is_torn && !is_flushed;
+        if !is_only_torn_tail {
             let disk = self.shared.disk.as_ref();
             self.kept_files.push(keep_bytes(disk, self.dir, &*file, damage.bytes.start..len, damage.offsets.start)?);
         }

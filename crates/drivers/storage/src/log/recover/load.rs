@@ -84,8 +84,10 @@ impl Recovery<'_> {
     /// batch.
     pub(super) fn last_indexed(&self, segment: &Segment, below: Offset) -> Result<Option<(u64, Offset)>, StorageError> {
         let path = segment.offset_index.file().path();
-        let is_truncated = segment.offset_index.truncate_invalid().context("read", path)?;
-        if segment.time_index.truncate_invalid().context("read", segment.time_index.file().path())? || is_truncated {
+        let has_invalid_offsets = segment.offset_index.truncate_invalid().context("read", path)?;
+        let has_invalid_times =
+            segment.time_index.truncate_invalid().context("read", segment.time_index.file().path())?;
+        if has_invalid_offsets || has_invalid_times {
             return Ok(None);
         }
         let position = segment.offset_index.floor(Offset::new(below.get() - 1)).context("read", path)?;

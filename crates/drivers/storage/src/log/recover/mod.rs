@@ -134,8 +134,9 @@ impl Recovery<'_> {
     /// Returns whether the log is unchanged since its clean shutdown: it ends with a complete batch at its recovery
     /// point, and has a producer snapshot at that offset.
     fn matches_clean_shutdown(&mut self, segments: &[Segment]) -> Result<bool, StorageError> {
-        let (end, last) = (self.recovery_point(), segments.last().map(Segment::state));
-        if last.is_none_or(|last| !last.end_known || last.next_offset != end) {
+        let end = self.recovery_point();
+        let Some(last) = segments.last().map(Segment::state) else { return Ok(false) };
+        if !last.end_known || last.next_offset != end {
             return Ok(false);
         }
         let (producers, snapshot_at) = self.load_snapshot(end)?;
@@ -183,8 +184,9 @@ impl Recovery<'_> {
         self.restore_unreplicated(&segments, high_watermark)?;
         self.producers.prune_completed_transactions(high_watermark);
         let recovery_point = if self.checkpointed.is_clean { end } else { self.recovery_point().min(end) };
+        let reached = self.checkpointed.recovery_point.max(self.lost_below);
         Ok(Recovered {
-            lost_below: self.checkpointed.recovery_point.max(self.lost_below).filter(|reached| *reached > end),
+            lost_below: reached.filter(|reached| *reached > end),
             offsets: LogOffsets { start, high_watermark, recovery_point: recovery_point.max(start), end },
             derived: DerivedStateWriter::new(self.producers, self.epochs),
             is_clean: self.checkpointed.is_clean,

@@ -95,7 +95,9 @@ pub(in crate::log) fn replay(
     mut on_aborted: impl FnMut(AbortedEntry),
 ) -> Result<(), StorageError> {
     for_each_batch(segments, range, |segment, batch| {
-        apply_unverified(producers, segment, batch)?.into_iter().for_each(&mut on_aborted);
+        if let Some(aborted) = apply_unverified(producers, segment, batch)? {
+            on_aborted(aborted);
+        }
         Ok(())
     })
 }
@@ -135,7 +137,8 @@ pub(super) fn for_each_batch(
         cursor.seek(range.start)?;
         // Do not read beyond the range, where the file may end with a torn write.
         while !cursor.has_reached(end)
-            && let Some(batch) = cursor.next_readable()?.filter(|batch| batch.header.next_offset() <= end)
+            && let Some(batch) = cursor.next_readable()?
+            && batch.header.next_offset() <= end
         {
             if batch.header.base_offset >= range.start {
                 visit(segment, &batch)?;
@@ -174,7 +177,10 @@ pub(super) fn apply(
     segment: &Segment,
     BatchInfo { position, header }: &BatchInfo,
 ) -> Result<Option<AbortedEntry>, StorageError> {
-    let Some(summary) = header.to_summary().ok().filter(|summary| summary.producer.is_some()) else { return Ok(None) };
+    let Ok(summary) = header.to_summary() else { return Ok(None) };
+    if summary.producer.is_none() {
+        return Ok(None);
+    }
     if !summary.is_control {
         producers.apply(&summary, header.base_offset);
         return Ok(None);

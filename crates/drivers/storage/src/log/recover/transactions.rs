@@ -32,7 +32,10 @@ impl Recovery<'_> {
         segments: &[Segment],
         high_watermark: Offset,
     ) -> Result<(), StorageError> {
-        let Some(snapshot_at) = self.snapshot.filter(|at| *at > high_watermark) else { return Ok(()) };
+        let Some(snapshot_at) = self.snapshot else { return Ok(()) };
+        if snapshot_at <= high_watermark {
+            return Ok(());
+        }
         // Only a marker sets a producer's coordinator epoch. If it is unset for every producer, there are no markers to
         // look for.
         if self.producers.iter().all(|(_, state)| state.coordinator_epoch.is_none()) {

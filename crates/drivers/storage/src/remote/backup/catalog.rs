@@ -193,7 +193,10 @@ impl Catalog {
 
     /// Returns the entry from which a restore takes the groups' offsets, or `None` if the backup is incomplete.
     pub(super) fn commit_point(&self) -> Option<u64> {
-        self.complete().and(self.latest_confirmed()).map(|stamp| stamp.entry)
+        match self.complete() {
+            Some(_) => self.latest_confirmed().map(|stamp| stamp.entry),
+            None => None,
+        }
     }
 
     /// Returns up to when a restore has everything. The offsets are its oldest part.
@@ -205,12 +208,15 @@ impl Catalog {
 
     /// Returns the oldest checkpoint that can be restored.
     pub(super) fn oldest_restorable(&self) -> Option<Point> {
-        self.checkpoints.iter().find(|it| it.commit_point >= Some(self.floor)).map(|it| it.point)
+        self.checkpoints.iter().find(|it| it.commit_point.is_some_and(|number| number >= self.floor)).map(|it| it.point)
     }
 
     pub(super) fn summary(&self) -> BackupSummary {
         let complete = self.complete();
-        let oldest = self.oldest_restorable().or(complete.and(Some(self.point)));
+        let mut oldest = self.oldest_restorable();
+        if oldest.is_none() && complete.is_some() {
+            oldest = Some(self.point);
+        }
         BackupSummary {
             entry: self.point.number,
             latest: self.point.time(),

@@ -114,7 +114,11 @@ impl Catalog {
             match change {
                 Change::Object(name, object) => _ = self.objects.insert(name, object),
                 Change::Metadata(change) => self.apply_metadata(change),
-                Change::Dispute => self.metadata.iter_mut().for_each(|metadata| metadata.is_disputed = true),
+                Change::Dispute => {
+                    if let Some(metadata) = &mut self.metadata {
+                        metadata.is_disputed = true;
+                    }
+                }
                 Change::Log(change) => self.apply_log(*change),
                 Change::Confirm { broker, stamp, except } => self.confirm(broker, stamp, except),
                 Change::Inherit(segments, used_ids) => self.inherit(&segments, used_ids),
@@ -204,7 +208,7 @@ impl Catalog {
         }
         let except: OrdSet<LogKey> = except.into_iter().collect();
         for (key, log) in &mut self.logs {
-            let is_deposed = log.copy.leader_epoch() < Some(LeaderEpoch::new(log.leader_epoch));
+            let is_deposed = log.copy.leader_epoch().is_none_or(|epoch| epoch < LeaderEpoch::new(log.leader_epoch));
             if log.copy.is_led_by(broker) && !is_deposed && !except.contains(key) {
                 advance(&mut log.stamp);
             }

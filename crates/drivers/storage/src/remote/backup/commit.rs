@@ -68,14 +68,17 @@ impl Commit {
         let new = self.objects.iter().filter(|(name, _)| !catalog.objects.contains_key(name));
         let mut changes: Vec<_> = new.map(|(name, object)| Change::Object(Arc::clone(name), *object)).collect();
         let stored_end = catalog.metadata.as_ref().map(|metadata| metadata.end_offset);
-        let own_end = Some(self.round.metadata_end.get());
-        let metadata = self.round.metadata.as_ref().zip(self.snapshot.as_ref());
-        match metadata {
-            Some((metadata, snapshot)) if own_end >= stored_end && is_usable(snapshot, catalog, &self.objects) => {
-                changes.push(Change::Metadata(metadata_change(catalog, metadata, snapshot, self.last_batch)));
-            }
-            _ if own_end > stored_end => return None,
-            _ => {}
+        let own_end = self.round.metadata_end.get();
+        let is_metadata_newer = stored_end.is_none_or(|stored_end| own_end > stored_end);
+        let is_metadata_older = stored_end.is_some_and(|stored_end| own_end < stored_end);
+        if !is_metadata_older
+            && let Some(metadata) = &self.round.metadata
+            && let Some(snapshot) = &self.snapshot
+            && is_usable(snapshot, catalog, &self.objects)
+        {
+            changes.push(Change::Metadata(metadata_change(catalog, metadata, snapshot, self.last_batch)));
+        } else if is_metadata_newer {
+            return None;
         }
 
         let empty = LogCopy::default();
@@ -85,7 +88,7 @@ impl Commit {
             let key = LogKey(leader.log);
             let mut copy = match catalog.logs.get(&key) {
                 Some(log) => &*log.copy,
-                None if own_end > stored_end => &empty,
+                None if is_metadata_newer => &empty,
                 None => continue,
             };
             if let Some((old, new)) = self.copies.get(&leader.log)

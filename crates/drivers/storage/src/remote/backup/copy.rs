@@ -180,10 +180,14 @@ impl Copier<'_> {
     fn may_miss_tombstone(&self, manifest: &LogManifest, slice: &Slice, view: &View, stamp: Option<Stamp>) -> bool {
         let is_recent = |clock_ms: i64, wall_ms: i64| {
             let age_ms = self.now.clock_ms.saturating_sub(clock_ms).max(self.now.wall.get().saturating_sub(wall_ms));
-            Some(age_ms) < view.delete_retention_ms
+            view.delete_retention_ms.is_some_and(|retention_ms| age_ms < retention_ms)
         };
-        let is_safe = |it: Baseline| it.removals == slice.removals.end || is_recent(it.clock_ms, it.wall_ms);
-        !manifest.header.baseline.is_some_and(is_safe) && !stamp.is_some_and(|it| is_recent(it.clock_ms, it.wall_ms))
+        if let Some(baseline) = manifest.header.baseline
+            && (baseline.removals == slice.removals.end || is_recent(baseline.clock_ms, baseline.wall_ms))
+        {
+            return false;
+        }
+        !stamp.is_some_and(|stamp| is_recent(stamp.clock_ms, stamp.wall_ms))
     }
 
     fn must_move(&self, part: &Part, log_start: i64) -> bool {

@@ -38,8 +38,11 @@ impl Backup {
                 keys.push(self.key(name));
             }
         }
-        let entries = self.list_entries(0).await?;
-        keys.extend(entries.iter().filter(|it| **it < catalog.first_entry()).map(|it| self.entry_key(*it)));
+        for entry in self.list_entries(0).await? {
+            if entry < catalog.first_entry() {
+                keys.push(self.entry_key(entry));
+            }
+        }
         let has_more = keys.len() > MAX_DELETIONS || forgotten.len() == MAX_DELETIONS;
         keys.truncate(MAX_DELETIONS);
         self.bucket.delete_all(keys).await?;
@@ -88,8 +91,17 @@ impl Backup {
     /// Returns the stems of the segments below `dir` that a history has written, even if they are incomplete.
     pub(super) async fn list_own_segments(&self, dir: &str, history: HistoryId) -> Outcome<OrdSet<Arc<str>>> {
         let keys = self.bucket.list_keys(&format!("{}{dir}", self.key_prefix)).await?;
-        let stems = keys.iter().filter_map(|key| Some(key.strip_prefix(&self.key_prefix)?.rsplit_once('.')?.0));
-        Ok(stems.filter(|stem| id_of_stem(stem).is_some_and(|id| history.has_issued(id))).map(Arc::from).collect())
+        let mut stems = OrdSet::new();
+        for key in &keys {
+            if let Some(name) = key.strip_prefix(&self.key_prefix)
+                && let Some((stem, _)) = name.rsplit_once('.')
+                && let Some(id) = id_of_stem(stem)
+                && history.has_issued(id)
+            {
+                stems.insert(Arc::from(stem));
+            }
+        }
+        Ok(stems)
     }
 
     /// Deletes the backup of a cluster that is gone, and those of its remote segments that no other backup holds.

@@ -21,15 +21,19 @@ impl Catalog {
             || (has_advanced && age_ms >= retention_ms / CHECKPOINTS_PER_RETENTION)
             || (has_advanced && self.oldest_restorable().is_none())
             || self.followed_purge() > last.purge
-            || self.purge_floor() > Some(self.floor)
+            || self.purge_floor().is_some_and(|floor| floor > self.floor)
     }
 
     /// Expires the restore points that are purged, or are not needed for any time in the last `retention_ms`.
     pub(super) fn raise_floor(&mut self, retention_ms: i64) {
         let horizon_ms = self.point.clock_ms.saturating_sub(retention_ms);
-        let by_age = self.checkpoints.iter().rfind(|it| it.point.clock_ms <= horizon_ms).and_then(|it| it.commit_point);
-        let floor = by_age.max(self.purge_floor()).min(self.commit_point());
-        self.floor = self.floor.max(floor.unwrap_or(0));
+        if let Some(commit_point) = self.commit_point() {
+            let at_horizon = self.checkpoints.iter().rfind(|it| it.point.clock_ms <= horizon_ms);
+            let by_age = at_horizon.and_then(|it| it.commit_point).unwrap_or(0);
+            let by_purge = self.purge_floor().unwrap_or(0);
+            let floor = by_age.max(by_purge).min(commit_point);
+            self.floor = self.floor.max(floor);
+        }
         let below = self.checkpoints.partition_point(|it| it.point.number <= self.floor);
         self.checkpoints.drain(..below.saturating_sub(1));
     }

@@ -94,10 +94,14 @@ impl Backup {
                 plan.offsets.start = plan.local_start;
             }
         }
-        let missing = plan.parts.iter().position(is_missing).and_then(|at| plan.parts.drain(at..).next());
+        let present_count = plan.parts.iter().take_while(|part| !is_missing(part)).count();
+        let dropped = plan.parts.split_off(present_count);
         plan.offsets.end = plan.parts.last().map_or(plan.local_start, |last| last.offsets().end);
         if plan.offsets.end < manifest.offsets().end {
-            let cause = missing.map_or_else(|| "a remote segment".to_owned(), |part| self.key(&part.pack));
+            let cause = match dropped.first() {
+                Some(missing) => self.key(&missing.pack),
+                None => "a remote segment".to_owned(),
+            };
             let reason = format!("{cause} is missing or truncated, so the log ends before it");
             plan.losses.push(Loss { offsets: plan.offsets.end..manifest.offsets().end, reason });
         }
@@ -115,12 +119,11 @@ impl Backup {
         // The local log needs the producer state at its start, which only the end of a segment provides.
         let anchor_end = loop {
             plan.lineage = Lineage::new(&segments, &plan.epochs, &remote);
-            match plan.lineage.from(remote.start).iter().rfind(|link| link.is_whole()) {
-                Some(link) if !self.has_intact_indexes(&stem(&link.segment)).await? => {
-                    segments.retain(|segment| segment.id != link.segment.id);
-                }
-                anchor => break anchor.map(|link| link.offsets.end),
+            let Some(anchor) = plan.lineage.from(remote.start).iter().rfind(|link| link.is_whole()) else { break None };
+            if self.has_intact_indexes(&stem(&anchor.segment)).await? {
+                break Some(anchor.offsets.end);
             }
+            segments.retain(|segment| segment.id != anchor.segment.id);
         };
         let mut from = remote.start;
         while let Some(gap) = plan.lineage.first_gap(&(from..remote.end)) {
@@ -131,7 +134,7 @@ impl Backup {
             let reason = format!("their segment in {dir} lacks one of its three objects, or has a damaged one");
             plan.losses.push(Loss { offsets: gap, reason });
         }
-        if plan.offsets.start < remote.end && anchor_end < Some(remote.end) {
+        if plan.offsets.start < remote.end && anchor_end.is_none_or(|end| end < remote.end) {
             plan.local_start = anchor_end.unwrap_or(plan.offsets.start);
             plan.parts.clear();
         }

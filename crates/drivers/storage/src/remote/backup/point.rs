@@ -123,9 +123,13 @@ impl Backup {
             At::Time(time) => self.find_time(&latest.catalog, last, time).await?,
         };
         let floor = latest.catalog.floor;
-        let Some(number) = number.filter(|it| (floor.max(1)..=last).contains(it)) else { return Err(not_found) };
+        let Some(number) = number else { return Err(not_found) };
+        if number < floor.max(1) || number > last {
+            return Err(not_found);
+        }
         let point = self.read_point(&listed, number, latest.sizes).await?;
-        if point.catalog.commit_point() >= Some(floor) { Ok(point) } else { Err(not_found) }
+        let is_restorable = point.catalog.commit_point().is_some_and(|commit_point| commit_point >= floor);
+        if is_restorable { Ok(point) } else { Err(not_found) }
     }
 
     /// Reads the point that has the groups' offsets for `point`. That is `point` itself if the backup was incomplete.
@@ -159,8 +163,8 @@ impl Backup {
                     found = Some(head.number());
                 }
             }
-            if found.is_some() {
-                return Ok(found.filter(|number| *number >= latest.floor));
+            if let Some(number) = found {
+                return Ok((number >= latest.floor).then_some(number));
             }
             last = first.saturating_sub(1);
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ottla_protocol::ids::{LeaderEpoch, Offset, Timestamp, Uuid};
 use ottla_protocol::log::{LogId, LogOpen, LogPrefix, LogRestart, LogState, LogWrite, PendingBatch};
-use ottla_protocol::records::{BatchView, EndTxn, TransactionResult, batches, end_txn_batch};
+use ottla_protocol::records::{EndTxn, TransactionResult, batches, end_txn_batch};
 
 use super::Backup;
 use super::plan::{Loss, PartitionPlan};
@@ -45,11 +45,12 @@ impl RemoteStorage {
     ) -> Outcome<RestoredLog> {
         let PartitionPlan { log, local_start, ref epochs, .. } = *plan;
         let start = plan.offsets.start;
-        let anchor = plan.lineage.from(Offset::new(local_start.get() - 1)).first().filter(|_| start < local_start);
-        let prefix = match anchor {
-            Some(link) => Some(LogPrefix { epochs: epochs.clone(), ..self.load_prefix(&link.segment).await? }),
-            None => None,
-        };
+        let mut prefix = None;
+        if start < local_start
+            && let Some(anchor) = plan.lineage.from(Offset::new(local_start.get() - 1)).first()
+        {
+            prefix = Some(LogPrefix { epochs: epochs.clone(), ..self.load_prefix(&anchor.segment).await? });
+        }
         let (logs, known, offsets) = (Arc::clone(&self.logs), epochs.clone(), plan.offsets.clone());
         let LogState { log_dir, log_end_offset: mut end, .. } = self
             .blocking(move || {
@@ -69,36 +70,39 @@ impl RemoteStorage {
             })
             .await?;
         let mut loss = None;
-        for part in plan.parts.iter().filter(move |part| part.end > end.get()) {
+        let resumed_at = end;
+        for part in plan.parts.iter().filter(|part| part.end > resumed_at.get()) {
             let key = backup.key(&part.pack);
             let Some(bytes) = backup.download_part(part).await? else {
                 let reason = damaged(&key, "it is missing or has a wrong checksum, so the log ends before it").detail;
                 loss = Some(Loss { offsets: end..plan.offsets.end, reason });
                 break;
             };
-            let new = batches(&bytes).flatten().filter(|batch| batch.header().next_offset() > end);
-            let to_append = |batch: BatchView<'_>| {
-                let epoch = batch.header().leader_epoch.or_else(|| epochs.epoch_at(batch.header().last_offset()));
-                PendingBatch::parse(
-                    rewrite(bytes.slice_ref(batch.bytes())),
-                    batch.header().base_offset,
-                    epoch.unwrap_or(LeaderEpoch::new(0)),
-                )
-            };
-            let batches =
-                new.map(to_append).collect::<Option<Vec<_>>>().ok_or_else(|| damaged(&key, "a batch is invalid"))?;
+            let mut missing = Vec::new();
+            for batch in batches(&bytes).flatten() {
+                let header = batch.header();
+                if header.next_offset() <= end {
+                    continue;
+                }
+                let epoch = header.leader_epoch.or_else(|| epochs.epoch_at(header.last_offset()));
+                let rewritten = rewrite(bytes.slice_ref(batch.bytes()));
+                let pending = PendingBatch::parse(rewritten, header.base_offset, epoch.unwrap_or(LeaderEpoch::new(0)));
+                missing.push(pending.ok_or_else(|| damaged(&key, "a batch is invalid"))?);
+            }
             let logs = Arc::clone(&self.logs);
             end = self
                 .blocking(move || {
                     // The log start offset may be inside the first batch.
-                    if let Some(first) = batches.first().filter(|first| first.base_offset < end) {
-                        let _ = if end == start {
-                            logs.truncate_fully(log, first.base_offset)
+                    if let Some(first) = missing.first()
+                        && first.base_offset < end
+                    {
+                        if end == start {
+                            logs.truncate_fully(log, first.base_offset)?;
                         } else {
-                            logs.truncate(log, first.base_offset)
-                        }?;
+                            logs.truncate(log, first.base_offset)?;
+                        }
                     }
-                    Ok(logs.append(&LogWrite { log, batches, now })?.log_end_offset)
+                    Ok(logs.append(&LogWrite { log, batches: missing, now })?.log_end_offset)
                 })
                 .await?;
         }
@@ -118,12 +122,13 @@ fn finish(
 ) -> Outcome<RestoredLog> {
     let producers = logs.inspect_log(log, |log| Ok(log.derived().producers()))?;
     let open = producers.iter().filter(|(_, state)| state.current_txn_first_offset.is_some());
-    let markers = open.zip(offsets.end.get()..).filter_map(|((producer_id, state), offset)| {
+    let mut batches = Vec::new();
+    for ((producer_id, state), offset) in open.zip(offsets.end.get()..) {
         let coordinator_epoch = state.coordinator_epoch.unwrap_or(0);
         let marker = EndTxn { producer_id, producer_epoch: state.epoch, coordinator_epoch, timestamp: now };
-        PendingBatch::parse(end_txn_batch(&marker, TransactionResult::Abort), Offset::new(offset), epoch)
-    });
-    let batches: Vec<_> = markers.collect();
+        let batch = end_txn_batch(&marker, TransactionResult::Abort);
+        batches.extend(PendingBatch::parse(batch, Offset::new(offset), epoch));
+    }
     let aborted_transactions = batches.len();
     let end =
         if batches.is_empty() { offsets.end } else { logs.append(&LogWrite { log, batches, now })?.log_end_offset };

@@ -22,11 +22,15 @@ impl RemoteStorage {
 
     /// Fails if this node's metadata, which is committed up to `own_end`, does not continue that of the backup.
     pub(super) async fn check_continuity(&self, appender: &mut Appender, own_end: Offset) -> Outcome<()> {
-        let Some(stored) = appender.catalog()?.metadata.clone().filter(|it| it.end_offset <= own_end.get()) else {
+        let Some(stored) = appender.catalog()?.metadata.clone() else { return Ok(()) };
+        if stored.end_offset > own_end.get() {
             return Ok(());
-        };
+        }
         let own = self.metadata_fingerprint(Offset::new(stored.end_offset)).await?;
-        let continues = own.zip(stored.last_batch).map_or(!stored.is_disputed, |(own, expected)| own == expected);
+        let continues = match (own, stored.last_batch) {
+            (Some(own), Some(expected)) => own == expected,
+            (None, _) | (_, None) => !stored.is_disputed,
+        };
         if continues {
             return Ok(());
         }
