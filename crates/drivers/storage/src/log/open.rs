@@ -164,15 +164,22 @@ fn prepare_dir(
         let is_unknown = is_tiered && checkpointed.start.is_none();
         let is_in_doubt =
             (checkpointed.is_clean || is_unknown) && checkpointed.start.unwrap_or(Offset::ZERO) != first_base;
-        let epochs = is_in_doubt.then(|| checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS)));
-        let by_epochs = epochs.and_then(Result::ok).and_then(|epochs| epochs.first().map(|(_, start)| *start));
-        // A log that was emptied also keeps the epoch of the record before its first segment.
-        let is_deleted = |start: Offset| start.next() == first_base && checkpointed.start != Some(start);
-        let by_epochs = by_epochs.map(|start| if is_deleted(start) { first_base } else { start });
-        if is_unknown {
-            checkpointed.start = by_epochs.map(|start| start.min(first_base));
-        } else if by_epochs.is_some_and(|start| start >= first_base || is_tiered) {
-            checkpointed.start = checkpointed.start.min(by_epochs);
+        let mut by_epochs = None;
+        if is_in_doubt
+            && let Ok(epochs) = checkpoint::read_epochs(disk, &dir.join(checkpoint::LEADER_EPOCHS))
+            && let Some(&(_, epoch_start)) = epochs.first()
+        {
+            // A log that was emptied also keeps the epoch of the record before its first segment.
+            let is_deleted = epoch_start.next() == first_base && checkpointed.start != Some(epoch_start);
+            let start = if is_deleted { first_base } else { epoch_start };
+            by_epochs = Some(start);
+            if is_unknown {
+                checkpointed.start = Some(start.min(first_base));
+            } else if let Some(saved) = checkpointed.start
+                && (start >= first_base || is_tiered)
+            {
+                checkpointed.start = Some(saved.min(start));
+            }
         }
         let start = checkpointed.start.max(by_epochs).unwrap_or(Offset::ZERO);
         let is_start_exact = by_epochs.is_some() && !is_tiered;

@@ -57,8 +57,8 @@ impl Segments {
         for (at, base) in bases.iter().copied().enumerate() {
             let path = FileKind::Log.path(dir, base);
             let next_base = bases.get(at + 1).copied().unwrap_or(UNBOUNDED);
-            let (position, first) =
-                if at == 0 { find_indexed(disk, dir, base, from) } else { None }.unwrap_or((0, base));
+            let indexed = if at == 0 { find_indexed(disk, dir, base, from) } else { None };
+            let (position, first) = indexed.unwrap_or((0, base));
             match read_from(disk, &path, position)? {
                 Ok(bytes) => found.add_segment(&path, &bytes, position, first..next_base),
                 Err(error) => found.add_hole(&path, &format!("cannot be read ({error})"), base..next_base, false),
@@ -73,7 +73,9 @@ impl Segments {
         while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
             let mut position = position + at as u64;
             let view = parse_checked(rest).filter(|view| view.header().base_offset == next);
-            if let Some(view) = view.filter(|view| self.continues_epoch(view)) {
+            if let Some(view) = view
+                && self.continues_epoch(&view)
+            {
                 (at, next) = (at + view.bytes().len(), view.header().next_offset());
                 self.batches.push(IntactBatch {
                     header: *view.header(),
@@ -82,10 +84,7 @@ impl Segments {
                 });
                 continue;
             }
-            let is_later =
-                |view: &BatchView<'_>| next < view.header().base_offset && view.header().base_offset < offsets.end;
-            let resumed = (at + 1..bytes.len())
-                .find_map(|at| Some((at, parse_checked(bytes.get(at..)?).filter(is_later)?.header().base_offset)));
+            let resumed = find_intact(bytes, at + 1, next, offsets.end);
             let may_be_torn = has_unwritten_sector(rest, position, next) || (resumed.is_none() && is_cut_short(rest));
             if view.is_some()
                 && let Some(suspect) = self.take_unconfirmed_epoch()
@@ -167,6 +166,19 @@ fn find_indexed(disk: &dyn Disk, dir: &Path, base: Offset, from: Offset) -> Opti
     disk.open(&FileKind::Log.path(dir, base), FileMode::Read).ok()?.read_exact_at(position, &mut header).ok()?;
     let header = parse_header(&header).ok().filter(|header| header.last_offset().get() == last_offset)?;
     Some((position, header.base_offset))
+}
+
+/// Returns the position and base offset of the first intact batch at or after byte `from` whose base offset is above
+/// `after` and below `before`.
+fn find_intact(bytes: &[u8], from: usize, after: Offset, before: Offset) -> Option<(usize, Offset)> {
+    for at in from..bytes.len() {
+        let Some(view) = bytes.get(at..).and_then(parse_checked) else { continue };
+        let base_offset = view.header().base_offset;
+        if after < base_offset && base_offset < before {
+            return Some((at, base_offset));
+        }
+    }
+    None
 }
 
 fn parse_checked(bytes: &[u8]) -> Option<BatchView<'_>> {

@@ -37,12 +37,15 @@ impl Rewriting {
     /// Continues rewriting the remaining groups and swapping them in. After an error, the round cannot continue.
     pub(super) fn advance(&mut self, log: &Log, budget: &mut Budget) -> Result<Progress, StorageError> {
         while let Some(group) = self.groups.pop_front() {
-            let Some((first, last)) = group.first().zip(group.last()) else { continue };
-            let mut output = self.output.take().map_or_else(|| Output::create(log, first.segment.base), Ok)?;
+            let (Some(first), Some(last)) = (group.first(), group.last()) else { continue };
+            let mut output = match self.output.take() {
+                Some(output) => output,
+                None => Output::create(log, first.segment.base)?,
+            };
             // Merging segments is a change even if every batch is retained.
             output.is_changed |= group.len() > 1;
-            if self.write_group(log, &group, &mut output, budget).inspect_err(|_| output.abandon())? == Progress::Paused
-            {
+            let progress = self.write_group(log, &group, &mut output, budget).inspect_err(|_| output.abandon())?;
+            if progress == Progress::Paused {
                 self.output = Some(output);
                 self.groups.push_front(group);
                 return Ok(Progress::Paused);

@@ -71,7 +71,10 @@ impl Log {
         if locks.is_none() {
             self.derived.update_damage(|damage| {
                 // A read may have requested a rebuild of an earlier segment in the meantime.
-                damage.rebuild_from = damage.rebuild_from.filter(|it| *it < segment.base.min(from)).or(next_base);
+                let has_earlier_request = damage.rebuild_from.is_some_and(|it| it < segment.base.min(from));
+                if !has_earlier_request {
+                    damage.rebuild_from = next_base;
+                }
             });
             return Ok(None);
         }
@@ -93,12 +96,13 @@ impl Log {
         if is_first || self.derived().has_damage() || self.disk().file_len(&path).is_err() {
             return Ok(false);
         }
-        // Wait for a checkpoint that is writing this snapshot.
         let is_readable = || producer_snapshot::read(self.disk(), &path).is_ok_and(|table| table.is_some());
-        Ok(!is_readable() && {
-            let _flushing = self.flushing.write();
-            !is_readable()
-        })
+        if is_readable() {
+            return Ok(false);
+        }
+        // Wait for a checkpoint that is writing this snapshot.
+        let _flushing = self.flushing.write();
+        Ok(!is_readable())
     }
 
     /// Rewrites the producer snapshot at `base`. Returns `false` if damaged batches prevent that.
@@ -106,7 +110,8 @@ impl Log {
         let path = FileKind::ProducerSnapshot.path(&self.dir, base);
         remove_if_exists(self.disk(), &path)?;
         let Some(producers) = self.producers_at(base)? else { return Ok(false) };
-        self.replace_snapshots(base, base, &producers).map(|()| true)
+        self.replace_snapshots(base, base, &producers)?;
+        Ok(true)
     }
 
     /// Returns the producer state at `offset`, or `None` if the replay has met damage.
@@ -114,7 +119,8 @@ impl Log {
         let (mut producers, from) = latest_snapshot(self.disk(), &self.dir, offset)?.unwrap_or_default();
         let segments = self.segments_from(from);
         replay(&mut producers, &segments, from..offset, drop)?;
-        Ok((!segments.iter().any(|segment| segment.base < offset && segment.is_suspect())).then_some(producers))
+        let has_met_damage = segments.iter().any(|segment| segment.base < offset && segment.is_suspect());
+        Ok(if has_met_damage { None } else { Some(producers) })
     }
 
     /// Durably writes the snapshot at `end`, and removes those between `base` and `end`.

@@ -89,7 +89,10 @@ fn encode(point: Point, checkpoint: u64, parent: Option<u32>, body: Body) -> Byt
 impl Head {
     /// Applies an entry. Returns `false` if it is lost, or is not the next one.
     pub(super) fn advance(&mut self, entry: Option<Entry>) -> bool {
-        let Some(entry) = entry.filter(|entry| entry.parent == Some(self.checksum)) else { return false };
+        let Some(entry) = entry else { return false };
+        if entry.parent != Some(self.checksum) {
+            return false;
+        }
         self.checksum = entry.checksum;
         match entry.body {
             Body::Checkpoint(catalog) => self.catalog = *catalog,
@@ -149,7 +152,11 @@ impl Backup {
             let mut entries = self.read_entries(earlier).await?.into_iter().chain([Some(entry)]);
             if let Some(Some(Entry { body: Body::Checkpoint(catalog), checksum, .. })) = entries.next() {
                 let mut head = Head { catalog: *catalog, checksum };
-                entries.all(|entry| head.advance(entry));
+                for entry in entries {
+                    if !head.advance(entry) {
+                        break;
+                    }
+                }
                 return Ok(Some(head));
             }
         }
@@ -198,9 +205,10 @@ impl Appender {
 
     /// Returns `false` unless the store continues the known entries.
     async fn read_new(&mut self, backup: &Backup, history: HistoryId) -> Outcome<bool> {
-        let Some(head) = self.head.as_mut().filter(|it| it.catalog.history() == Some(history)) else {
+        let Some(head) = &mut self.head else { return Ok(false) };
+        if head.catalog.history() != Some(history) {
             return Ok(false);
-        };
+        }
         let listed = backup.list_entries(head.number()).await?;
         let Some((&first, new)) = listed.split_first() else { return Ok(false) };
         if first != head.number() || new.len() as u64 > 4 * CHECKPOINT_ENTRIES {
@@ -210,7 +218,12 @@ impl Appender {
             let line = backup.bucket.get(&backup.entry_key(first), Some(0..CHECKSUM_BYTES as u64)).await?;
             return Ok(line.is_some_and(|line| line == checksum_line(head.checksum)));
         }
-        Ok(backup.read_entries(new.to_vec()).await?.into_iter().all(|entry| head.advance(entry)))
+        for entry in backup.read_entries(new.to_vec()).await? {
+            if !head.advance(entry) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Like [`Self::sync`], but reads all entries since the latest checkpoint.

@@ -44,7 +44,9 @@ impl View {
         let (truncations, _) = log.changes();
         let offsets = log.offsets();
         let epochs = log.epochs();
-        if offsets.end < end || epochs.latest() > Some(epoch) || log.changes().0 != truncations {
+        let is_deposed = epochs.latest().is_some_and(|latest| latest > epoch);
+        let (truncations_after, _) = log.changes();
+        if offsets.end < end || is_deposed || truncations_after != truncations {
             return Err(log.changed_error());
         }
         let delete_retention_ms = log.allows_gaps().then_some(log.config().delete_retention_ms);

@@ -91,11 +91,12 @@ impl RemoteStorage {
         writer.appender.append(backup, Some(job.now), &|catalog| commit.changes(catalog).map(Body::Changes)).await?;
         let commit = writer.unfinished.take().expect("the commit has just been stored");
         let checkpoint = |catalog: &Catalog| {
-            catalog.is_checkpoint_due(round.retention_ms).then(|| {
-                let mut catalog = catalog.clone();
-                catalog.raise_floor(round.retention_ms);
-                Body::Checkpoint(Box::new(catalog))
-            })
+            if !catalog.is_checkpoint_due(round.retention_ms) {
+                return None;
+            }
+            let mut catalog = catalog.clone();
+            catalog.raise_floor(round.retention_ms);
+            Some(Body::Checkpoint(Box::new(catalog)))
         };
         writer.appender.append(backup, None, &checkpoint).await?;
         Ok(commit)
@@ -121,7 +122,7 @@ impl RemoteStorage {
             let known = catalog.log(leader.log);
             let old = known.map(|log| Arc::clone(&log.copy)).unwrap_or_default();
             let is_deleted = known.is_none() && !is_metadata_newer;
-            let is_deposed = old.leader_epoch() > Some(leader.leader_epoch);
+            let is_deposed = old.leader_epoch().is_some_and(|epoch| epoch > leader.leader_epoch);
             if !is_deleted && !is_deposed && copier.has_work(leader, &old) {
                 has_garbage |= copier.has_garbage(leader, &old);
                 work.push((leader, old, known.and_then(|log| log.stamp)));
