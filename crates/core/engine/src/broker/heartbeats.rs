@@ -61,7 +61,7 @@ impl Heartbeats {
         let is_controller_new = self.quorum_epoch < cx.image.epoch;
         let is_due = !self.has_local_controller && (is_controller_new || self.due.is_none_or(|due| due <= cx.now.mono));
         // Like Apache Kafka's brokers, report the cordoned directories once the logs are open.
-        let cordoned = log_dirs.cordoned(cx).filter(|_| is_ready);
+        let cordoned = if is_ready { log_dirs.cordoned(cx) } else { None };
         let known = registered.cordoned_log_dirs.as_deref().unwrap_or_default();
         let is_cordoning_new =
             cordoned.as_ref().is_some_and(|ids| ids.len() != known.len() || !ids.iter().all(|id| known.contains(id)));
@@ -84,7 +84,7 @@ impl Heartbeats {
             want_fence: !is_ready && registered.is_fenced,
             want_shut_down,
             offline_log_dirs,
-            cordoned_log_dirs: cordoned.filter(|_| is_cordoning_new || !self.has_local_controller),
+            cordoned_log_dirs: if is_cordoning_new || !self.has_local_controller { cordoned } else { None },
             ..Default::default()
         };
         self.quorum_epoch = cx.image.epoch;

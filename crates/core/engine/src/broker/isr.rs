@@ -109,7 +109,8 @@ impl IsrProposals {
         response: &AlterPartitionResponse,
     ) -> Vec<(LogId, PartitionEpoch, IsrOutcome)> {
         let mut outcomes = Vec::new();
-        for topic in response.topics.iter().filter(|_| response.error_code == ErrorCode::None.code()) {
+        let topics = if response.error_code == ErrorCode::None.code() { response.topics.as_slice() } else { &[] };
+        for topic in topics {
             for data in &topic.partitions {
                 let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(data.partition_index) };
                 if let Some(outcome) = isr_outcome(data)

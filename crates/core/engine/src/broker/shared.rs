@@ -36,6 +36,6 @@ impl Shared {
     /// Returns the broker epoch for a controller request, or `None` if the broker is not registered or a request with
     /// the same purpose is in flight.
     pub(super) fn epoch_for(&self, purpose: &Purpose) -> Option<BrokerEpoch> {
-        self.epoch.filter(|_| !self.channel.is_in_flight(purpose))
+        if self.channel.is_in_flight(purpose) { None } else { self.epoch }
     }
 }

@@ -102,7 +102,11 @@ pub fn compare(own: &Properties, previous: &Properties, brokers: &[Description],
         let of_broker = |at: usize| value(key, [&per_broker[at], &files[at], &built_in[at]]);
         let theirs: OrdSet<String> = (0..brokers.len()).map(of_broker).collect();
         let is_own = is_set(key, own);
-        if let Some(agreed) = theirs.first().filter(|_| theirs.len() == 1 && !is_own && !is_partial) {
+        if theirs.len() == 1
+            && !is_own
+            && !is_partial
+            && let Some(agreed) = theirs.first()
+        {
             result.adopted.remove(name);
             if *agreed != value(key, [&none; 3]) {
                 result.adopted.insert(name.into(), agreed.clone());

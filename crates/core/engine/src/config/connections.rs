@@ -51,7 +51,10 @@ impl Reader<'_> {
     pub(super) fn connection_limits(&self, listeners: &[Listener]) -> Result<ConnectionLimits, ConfigError> {
         let capacity = |limit: &dyn Fn(&str) -> u32| Capacity {
             max_connections: limit(MAX_CONNECTIONS),
-            max_creation_rate: Some(limit(CREATION_RATE)).filter(|rate| *rate != UNLIMITED),
+            max_creation_rate: match limit(CREATION_RATE) {
+                UNLIMITED => None,
+                rate => Some(rate),
+            },
         };
         let of_listener = |name: &str, key: &str| {
             let value = self.layers.properties.get(&security_keys::prefixed(name, key));
@@ -72,7 +75,10 @@ impl Reader<'_> {
 fn parse_override(item: &str) -> Result<(String, u32), ConfigError> {
     let parse = |(host, count): (&str, &str)| {
         let host = host.trim().trim_matches(['[', ']']);
-        Some((host.to_owned(), count.trim().parse().ok()?)).filter(|_| !host.is_empty())
+        if host.is_empty() {
+            return None;
+        }
+        Some((host.to_owned(), count.trim().parse().ok()?))
     };
     let invalid = || ConfigError::new(PER_IP_OVERRIDES, format!("'{item}' is invalid; expected host:count"));
     item.rsplit_once(':').and_then(parse).ok_or_else(invalid)

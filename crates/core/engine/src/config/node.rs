@@ -380,8 +380,9 @@ impl Reader<'_> {
 
     /// One round of checks applies retention and expires producers, so the shorter interval counts.
     fn retention_check_interval_ms(&self) -> i64 {
-        let for_producers = Some("producer.id.expiration.check.interval.ms").filter(|name| self.is_set(name));
-        self.integer("log.retention.check.interval.ms").min(for_producers.map_or(i64::MAX, |name| self.integer(name)))
+        let interval_ms = self.integer("log.retention.check.interval.ms");
+        let for_producers = "producer.id.expiration.check.interval.ms";
+        if self.is_set(for_producers) { interval_ms.min(self.integer(for_producers)) } else { interval_ms }
     }
 
     fn log_dirs(&self) -> Vec<String> {
@@ -390,17 +391,19 @@ impl Reader<'_> {
     }
 
     fn metadata_log(&self) -> MetadataLogConfig {
+        let snapshot_interval_ms = self.integer("metadata.log.max.snapshot.interval.ms");
+        let verify_interval_ms = self.integer("ottla.metadata.log.verify.interval.ms");
         MetadataLogConfig {
             max_record_bytes_between_snapshots: self
                 .integer("metadata.log.max.record.bytes.between.snapshots")
                 .unsigned_abs(),
-            max_snapshot_interval_ms: Some(self.integer("metadata.log.max.snapshot.interval.ms")).filter(|ms| *ms > 0),
+            max_snapshot_interval_ms: (snapshot_interval_ms > 0).then_some(snapshot_interval_ms),
             segment_bytes: match self.unsigned("internal.metadata.log.segment.bytes") {
                 0 => self.unsigned("metadata.log.segment.bytes"),
                 internal => internal,
             },
             segment_ms: self.integer("metadata.log.segment.ms"),
-            verify_interval_ms: Some(self.integer("ottla.metadata.log.verify.interval.ms")).filter(|ms| *ms > 0),
+            verify_interval_ms: (verify_interval_ms > 0).then_some(verify_interval_ms),
         }
     }
 

@@ -29,7 +29,10 @@ fn duration_ms(text: &str) -> Option<i64> {
     {
         for (unit, unit_ms) in units {
             let Some((number, after)) = rest.split_once(*unit) else { continue };
-            let (whole, fraction) = number.split_once(['.', ',']).filter(|_| *unit == 'S').unwrap_or((number, ""));
+            let (whole, fraction) = match number.split_once(['.', ',']) {
+                Some(parts) if *unit == 'S' => parts,
+                Some(_) | None => (number, ""),
+            };
             if whole.starts_with('-') || fraction.len() > 9 {
                 return None;
             }

@@ -69,7 +69,7 @@ impl Reader<'_> {
 
     /// Returns the property that selects the inter-broker listener, and the listener's name.
     fn inter_broker_listener(&self) -> Result<Option<(&'static str, String)>, ConfigError> {
-        let protocol = self.text(INTER_BROKER_PROTOCOL).filter(|_| self.is_set(INTER_BROKER_PROTOCOL));
+        let protocol = if self.is_set(INTER_BROKER_PROTOCOL) { self.text(INTER_BROKER_PROTOCOL) } else { None };
         match (self.text(INTER_BROKER_LISTENER), protocol) {
             (Some(_), Some(_)) => {
                 let message = format!("cannot be set together with {INTER_BROKER_LISTENER}; remove one of them");
@@ -118,10 +118,13 @@ impl Reader<'_> {
         let choices = MECHANISMS.iter().filter(|it| !is_own || enabled.iter().any(|enabled| enabled == *it));
         let choices: Vec<&str> = choices.copied().collect();
         let only = if let [only] = &enabled[..] { Some(only.clone()) } else { None };
-        let mechanism = self.text(key).filter(|_| self.is_set(key)).or(only);
-        mechanism.filter(|mechanism| choices.contains(&mechanism.as_str())).map(Some).ok_or_else(|| {
-            ConfigError::new(key, format!("must be a mechanism of the listener {name}: one of {}", choices.join(", ")))
-        })
+        let configured = if self.is_set(key) { self.text(key) } else { None };
+        if let Some(mechanism) = configured.or(only)
+            && choices.contains(&mechanism.as_str())
+        {
+            return Ok(Some(mechanism));
+        }
+        Err(ConfigError::new(key, format!("must be a mechanism of the listener {name}: one of {}", choices.join(", "))))
     }
 }
 

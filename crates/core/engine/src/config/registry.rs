@@ -48,7 +48,7 @@ impl Reader<'_> {
         let is_listener_explicit = explicit.is_some();
         // By default, bind the same host as the broker listener. This grants no extra access, because the broker's
         // clients could write to the registry's topic anyway.
-        let for_clients = listeners.iter().find(|listener| !listener.is_controller).filter(|_| is_enabled);
+        let for_clients = if is_enabled { listeners.iter().find(|listener| !listener.is_controller) } else { None };
         let listener = for_clients.map(|listener| {
             let picks_free_ports = listener.port == 0 || http_port == Some(0);
             explicit.unwrap_or_else(|| (listener.host.clone(), if picks_free_ports { 0 } else { DEFAULT_PORT }))

@@ -124,12 +124,13 @@ impl Reader<'_> {
     /// Reads all settings but the store, which cannot change.
     pub(super) fn remote_storage(&self, store: Option<Store>) -> RemoteStorageConfig {
         let topic = |name| self.integer(&format!("rlmm.config.remote.log.metadata.topic.{name}"));
+        let backup_interval_ms = self.integer(BACKUP_INTERVAL);
         RemoteStorageConfig {
             store,
             chunk_bytes: self.unsigned("rsm.config.chunk.size"),
             cache_bytes: self.integer("ottla.remote.storage.cache.bytes").unsigned_abs(),
             is_read_only: self.boolean(REMOTE_STORAGE_READ_ONLY),
-            backup_interval_ms: Some(self.integer(BACKUP_INTERVAL)).filter(|ms| *ms > 0),
+            backup_interval_ms: (backup_interval_ms > 0).then_some(backup_interval_ms),
             backup_retention_ms: self.integer(BACKUP_RETENTION),
             backup_requests: BackupRequests {
                 backup: self.integer(BACKUP_REQUEST),
@@ -209,9 +210,12 @@ fn split_url(url: &str) -> Option<(String, String)> {
     if url.starts_with('/') {
         return Some((url.to_owned(), String::new()));
     }
-    let (scheme, rest) = url.split_once("://").filter(|(scheme, _)| ["s3", "gs", "az"].contains(scheme))?;
+    let (scheme, rest) = url.split_once("://")?;
+    if !["s3", "gs", "az"].contains(&scheme) || rest.contains(['@', '?', '#']) {
+        return None;
+    }
     let mut names = rest.split('/').filter(|name| !name.is_empty());
-    let root = format!("{scheme}://{}", names.next().filter(|_| !rest.contains(['@', '?', '#']))?);
+    let root = format!("{scheme}://{}", names.next()?);
     Some((root, names.flat_map(|name| [name, "/"]).collect()))
 }
 

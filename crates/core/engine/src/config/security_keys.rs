@@ -69,12 +69,17 @@ pub(super) fn check_listener_name(
     listeners: &[Listener],
 ) -> Result<(), ConfigError> {
     let is_security = is_security_property(key);
-    let Some((name, _)) = split_listener(key).filter(|_| is_security || unprefixed(key) != key) else { return Ok(()) };
+    let Some((name, _)) = split_listener(key) else { return Ok(()) };
+    if !is_security && unprefixed(key) == key {
+        return Ok(());
+    }
     let own = listeners.iter().map(|listener| listener.name.clone());
     let mapped = listener::protocol_map(properties).into_iter().map(|(name, _)| name);
     let names = own.chain(mapped).chain(listener::controller_names(properties)).map(|name| name.to_lowercase());
-    let http = ["http", "registry"].into_iter().filter(|_| is_security).map(str::to_owned);
-    let known: OrdSet<String> = names.chain(http).collect();
+    let mut known: OrdSet<String> = names.collect();
+    if is_security {
+        known.extend(["http", "registry"].map(str::to_owned));
+    }
     if known.contains(name) {
         return Ok(());
     }

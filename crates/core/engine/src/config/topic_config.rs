@@ -68,7 +68,8 @@ impl TopicReader<'_> {
         let max_compaction_lag_ms = self.bounded("max.compaction.lag.ms");
         // The active segment is never compacted, so in a compacted topic it must roll within `max.compaction.lag.ms`
         // (KIP-354).
-        let segment_ms_max = max_compaction_lag_ms.filter(|_| policy.compact).unwrap_or(i64::MAX);
+        let segment_ms_max = if policy.compact { max_compaction_lag_ms.unwrap_or(i64::MAX) } else { i64::MAX };
+        let retention_ms = self.integer("retention.ms");
         let mut log = LogConfig {
             cleanup_policy: policy,
             compression: self.compression(),
@@ -86,7 +87,7 @@ impl TopicReader<'_> {
             min_compaction_lag_ms: self.integer("min.compaction.lag.ms"),
             preallocate: self.boolean("preallocate"),
             retention_bytes: u64::try_from(self.integer("retention.bytes")).ok(),
-            retention_ms: Some(self.integer("retention.ms")).filter(|ms| *ms >= 0),
+            retention_ms: (retention_ms >= 0).then_some(retention_ms),
             segment_bytes: match self.unsigned(topic::INTERNAL_SEGMENT_BYTES) {
                 0 => self.unsigned("segment.bytes"),
                 internal => internal,
@@ -117,7 +118,7 @@ impl TopicReader<'_> {
 
     fn tiering(&self) -> Tiering {
         let [(local_ms, lag_ms), (local_bytes, lag_bytes)] = ["ms", "bytes"].map(|unit| {
-            let [_, local, lag] = self.limits(unit).map(|limit| Some(limit).filter(|limit| *limit >= 0));
+            let [_, local, lag] = self.limits(unit).map(|limit| (limit >= 0).then_some(limit));
             (local, lag.or(local))
         });
         Tiering {
@@ -169,7 +170,10 @@ impl TopicReader<'_> {
     }
 
     fn throttled_replicas(&self, name: &str) -> Option<Arc<ThrottledReplicas>> {
-        let items = Some(self.list(name)).filter(|items| !items.is_empty())?;
+        let items = self.list(name);
+        if items.is_empty() {
+            return None;
+        }
         Some(Arc::new(ThrottledReplicas::parse(&items).expect("the validator uses the same parser")))
     }
 
@@ -202,7 +206,8 @@ impl TopicReader<'_> {
 
     /// Returns `None` for `i64::MAX`, which means no limit.
     fn bounded(&self, name: &str) -> Option<i64> {
-        Some(self.integer(name)).filter(|value| *value != i64::MAX)
+        let value = self.integer(name);
+        (value != i64::MAX).then_some(value)
     }
 
     fn boolean(&self, name: &str) -> bool {

@@ -77,8 +77,10 @@ pub(crate) fn broker_updates(body: &RequestBody, image: &Image, config: &NodeCon
     };
     let predict = |update: ResourceUpdate<'_>| {
         let resource = ConfigResource { kind: ResourceType::Broker, name: update.resource_name.to_string() };
-        let removed = image.configs.get(&resource).keys().filter(|_| update.replaces_all);
-        let touched = update.changes.iter().flatten().map(|(name, _)| name).chain(removed).cloned().collect();
+        let mut touched: Vec<_> = update.changes.iter().flatten().map(|(name, _)| name.clone()).collect();
+        if update.replaces_all {
+            touched.extend(image.configs.get(&resource).keys().cloned());
+        }
         let overrides = Editor { image, config }.apply(&resource, update).ok()?;
         Some(BrokerUpdate { resource, overrides, touched })
     };
@@ -212,8 +214,10 @@ impl Controller {
 
     /// With ELR enabled, `min.insync.replicas` must have a cluster-level value and no broker-level overrides (KIP-966).
     fn check_min_insync_replicas(&self, resource: &ConfigResource, records: &[(String, Option<String>)]) -> Outcome {
-        let change = records.iter().find(|(name, _)| name == MIN_INSYNC_REPLICAS);
-        let Some((_, value)) = change.filter(|_| self.has_eligible_leader_replicas()) else { return Ok(()) };
+        if !self.has_eligible_leader_replicas() {
+            return Ok(());
+        }
+        let Some((_, value)) = records.iter().find(|(name, _)| name == MIN_INSYNC_REPLICAS) else { return Ok(()) };
         let reject = |message| Err(ApiError::new(ErrorCode::InvalidConfig, message));
         if resource.kind != ResourceType::Broker {
             Ok(())

@@ -74,7 +74,7 @@ impl Controller {
             let raises = |update: &FeatureUpdateKey| {
                 update.feature == KRAFT_VERSION && update.max_version_level > operation.kraft_version
             };
-            self.voters_for_log = voters.ok().filter(|_| request.feature_updates.iter().any(raises));
+            self.voters_for_log = if request.feature_updates.iter().any(raises) { voters.ok() } else { None };
             let had_eligible_replicas = self.has_eligible_leader_replicas();
             records.into_iter().flatten().for_each(|record| self.emit(MetadataRecord::from(record)));
             if !had_eligible_replicas {
@@ -88,8 +88,11 @@ impl Controller {
             error_message: failure.clone(),
             ..Default::default()
         };
-        let named = request.feature_updates.iter().filter(|_| version <= LAST_VERSION_WITH_RESULTS);
-        let results = named.map(result).collect();
+        let results = if version <= LAST_VERSION_WITH_RESULTS {
+            request.feature_updates.iter().map(result).collect()
+        } else {
+            Vec::new()
+        };
         UpdateFeaturesResponse { error_code, error_message: failure, results, ..Default::default() }
     }
 

@@ -168,7 +168,7 @@ impl Controller {
             preference,
             can_lead: &can_lead,
             leaving: excluded.node,
-            unclean: excluded.node.filter(|_| excluded.is_unclean),
+            unclean: if excluded.is_unclean { excluded.node } else { None },
         };
         let change = change(before, next, &rules)?;
         Some(PartitionChangeRecord { partition_id: id.get(), topic_id: topic.id, ..change })

@@ -51,7 +51,10 @@ impl Controller {
     ) -> Result<(), ApiError> {
         // Do not charge for a coordinator's topic. It is created on behalf of whichever client happens to need it
         // first.
-        let Some(quota) = quota.filter(|_| CoordinatorTopic::by_name(topic).is_none()) else { return Ok(()) };
+        if CoordinatorTopic::by_name(topic).is_some() {
+            return Ok(());
+        }
+        let Some(quota) = quota else { return Ok(()) };
         let mut record = |amount| {
             let tokens = self.mutations.record(&quota.limit, amount, quota.now.as_micros());
             TokenBucket::delay_ms(tokens, quota.limit.rate)

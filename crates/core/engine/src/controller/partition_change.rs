@@ -144,8 +144,10 @@ fn eligible(before: &Partition, next: &Partition, rules: &Rules<'_>) -> Vec<Node
     if next.isr.len() >= min_isr(next, rules) {
         return Vec::new();
     }
-    let previous_isr = before.isr.iter().filter(|_| rules.has_eligible_replicas);
-    let mut eligible: Vec<NodeId> = before.eligible_leader_replicas.iter().chain(previous_isr).copied().collect();
+    let mut eligible = before.eligible_leader_replicas.clone();
+    if rules.has_eligible_replicas {
+        eligible.extend(&before.isr);
+    }
     eligible.retain(|node| next.replicas.contains(node) && !next.isr.contains(node) && Some(*node) != rules.unclean);
     eligible.sort_unstable();
     eligible.dedup();
@@ -166,7 +168,9 @@ fn elect(next: &mut Partition, rules: &Rules<'_>) {
         return;
     }
     let is_eligible = |node: &NodeId| next.eligible_leader_replicas.contains(node) && can_lead(*node);
-    if let Some(leader) = first(&is_eligible).filter(|_| next.isr.is_empty()) {
+    if next.isr.is_empty()
+        && let Some(leader) = first(&is_eligible)
+    {
         next.leader = Some(leader);
         next.isr = Vec::from([leader]);
         next.eligible_leader_replicas.retain(|node| *node != leader);
@@ -183,14 +187,17 @@ fn elect(next: &mut Partition, rules: &Rules<'_>) {
 
 /// Picks a leader that may lack committed records, if the rules allow one.
 fn unclean_leader(next: &Partition, rules: &Rules<'_>) -> Option<NodeId> {
-    let best = match rules.preference {
-        Preference::BestLog(node) => Some(node),
-        Preference::Leader | Preference::FirstReplica => None,
-    };
+    if let Preference::BestLog(node) = rules.preference
+        && (rules.can_lead)(node)
+    {
+        return Some(node);
+    }
+    let first_available = |nodes: &[NodeId]| nodes.iter().copied().find(|node| (rules.can_lead)(*node));
     let may_be_incomplete = rules.allows_unclean || next.replicas.len() == 1;
-    let next_last_known_elr = next.last_known_elr.iter().filter(|_| may_be_incomplete);
-    let any = next.replicas.iter().filter(|_| rules.allows_unclean);
-    best.iter().chain(next_last_known_elr).chain(any).copied().find(|node| (rules.can_lead)(*node))
+    if may_be_incomplete && let Some(node) = first_available(&next.last_known_elr) {
+        return Some(node);
+    }
+    if rules.allows_unclean { first_available(&next.replicas) } else { None }
 }
 
 /// Builds a record from the changed fields, or returns `None` if there are none.

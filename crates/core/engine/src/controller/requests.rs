@@ -214,8 +214,10 @@ impl Controller {
         if raft.check_appends().is_err() {
             // The log does not accept appends, so defer the work. An expired session will be detected again shortly,
             // and a rebalance that is due will be rescheduled.
-            self.rebalance_at = self.rebalance_at.filter(|_| !is_rebalance_due);
-            self.has_imbalance |= is_rebalance_due;
+            if is_rebalance_due {
+                self.rebalance_at = None;
+                self.has_imbalance = true;
+            }
             self.recoveries.postpone(now.mono);
             return;
         }

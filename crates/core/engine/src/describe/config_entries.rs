@@ -27,7 +27,7 @@ pub(crate) struct ConfigEntry {
 pub(super) fn entry(key: &'static ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Source)>) -> ConfigEntry {
     let effective = layers.effective(key, own);
     let source = effective.as_ref().map_or(Source::Default, |(_, source)| *source);
-    let mut value = effective.map(|(value, _)| format_value(key, &value)).filter(|_| !key.is_sensitive());
+    let mut value = if key.is_sensitive() { None } else { effective.map(|(value, _)| format_value(key, &value)) };
     let mut synonyms = synonyms(key, layers, own);
     if key.is_url() {
         for url in value.iter_mut().chain(synonyms.iter_mut().map(|layer| &mut layer.value)) {

@@ -44,16 +44,14 @@ fn find(view: View<'_>, key_type: i8, key: &str) -> Coordinator {
     let Some(topic) = CoordinatorTopic::by_key_type(key_type) else {
         return error(ErrorCode::InvalidRequest, "Unsupported coordinator key type.");
     };
-    let share_key = SharePartitionKey::parse(key).filter(|_| view.request.version >= FIRST_SHARE_VERSION);
-    let hashed = match share_key {
-        _ if topic != CoordinatorTopic::ShareState => key.to_string(),
-        Some(key) => key.coordinator_key(),
-        None => {
-            return error(
-                ErrorCode::InvalidRequest,
-                "A share key needs version 6 and the form group:topicId:partition.",
-            );
-        }
+    let hashed = if topic != CoordinatorTopic::ShareState {
+        key.to_string()
+    } else if view.request.version >= FIRST_SHARE_VERSION
+        && let Some(share_key) = SharePartitionKey::parse(key)
+    {
+        share_key.coordinator_key()
+    } else {
+        return error(ErrorCode::InvalidRequest, "A share key needs version 6 and the form group:topicId:partition.");
     };
     let leader = coordinator_log(view.image, topic.name(), &hashed).and_then(|log| {
         let leader = view.image.partition(log)?.leader?;

@@ -25,7 +25,7 @@ impl Leaderless {
 
     /// Returns when [`Node::check_missing_controller`] is next due.
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        self.since.filter(|_| !self.is_reported).map(|since| since.plus_ms(WARN_AFTER_MS))
+        if self.is_reported { None } else { self.since.map(|since| since.plus_ms(WARN_AFTER_MS)) }
     }
 }
 

@@ -335,7 +335,10 @@ impl Node {
     #[must_use]
     pub fn find_lost_wakeup(&self) -> Option<String> {
         // Check only a running node. A failed node did not finish its last step, so its state may be inconsistent.
-        (self.state == RunState::Running).then(|| self.broker.find_lost_wakeup(self.image(), &self.config))?
+        if self.state != RunState::Running {
+            return None;
+        }
+        self.broker.find_lost_wakeup(self.image(), &self.config)
     }
 
     /// Describes all groups that this node coordinates.

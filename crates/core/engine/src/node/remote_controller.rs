@@ -111,7 +111,9 @@ impl RemoteController {
             self.waiting.extend(core::mem::take(&mut self.sent).into_values());
         }
         let mut failed = Vec::new();
-        if let Some(to) = controller.filter(|_| self.not_before <= now.mono) {
+        if self.not_before <= now.mono
+            && let Some(to) = controller
+        {
             for waiting in core::mem::take(&mut self.waiting) {
                 let request = &waiting.request;
                 let body = if is_for_client(request) { envelope(request) } else { request.body.clone() };

@@ -22,7 +22,7 @@ impl ApiError {
 
     /// Returns the message for a response's nullable `error_message` field.
     pub(crate) fn to_message(&self) -> Option<String> {
-        Some(self.message.clone()).filter(|message| !message.is_empty())
+        if self.message.is_empty() { None } else { Some(self.message.clone()) }
     }
 }
 

@@ -58,8 +58,12 @@ impl Replica {
         let mut epochs = self.derived.with_epochs(EpochCache::clone);
         epochs.truncate_start(self.log_start_offset);
         epochs.truncate_end(self.log_end_offset);
-        let found = epochs.latest().and_then(|last| epochs.end_offset_for(requested.min(last), self.log_end_offset));
-        found.map_or((None, self.log_end_offset), |found| (Some(found.leader_epoch), found.end_offset))
+        if let Some(last) = epochs.latest()
+            && let Some(found) = epochs.end_offset_for(requested.min(last), self.log_end_offset)
+        {
+            return (Some(found.leader_epoch), found.end_offset);
+        }
+        (None, self.log_end_offset)
     }
 
     /// Returns the leader epoch of the last record that this replica knows to be committed, even if it is deleted.

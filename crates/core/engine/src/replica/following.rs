@@ -60,7 +60,7 @@ impl Replica {
 
     /// Returns the epoch of the last record, ignoring epochs that have no records.
     fn last_epoch(&self) -> Option<LeaderEpoch> {
-        self.epoch_below(self.log_end_offset).filter(|_| self.log_start_offset < self.log_end_offset)
+        if self.log_start_offset < self.log_end_offset { self.epoch_below(self.log_end_offset) } else { None }
     }
 
     /// Appends batches fetched from the leader. A partial batch at the end is dropped. The batches must come from a

@@ -111,9 +111,10 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        let Some(leadership) = self.leadership.as_mut().filter(|_| based_on == self.partition_epoch) else {
+        if based_on != self.partition_epoch {
             return Advance::default();
-        };
+        }
+        let Some(leadership) = &mut self.leadership else { return Advance::default() };
         match outcome {
             IsrOutcome::Changed { leader_epoch, partition_epoch, isr } => {
                 if *leader_epoch != self.leader_epoch {

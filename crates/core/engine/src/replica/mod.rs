@@ -310,7 +310,7 @@ impl Replica {
         }
         let has_changed = hosted.partition_epoch > self.partition_epoch;
         self.partition_epoch = hosted.partition_epoch;
-        self.leader = hosted.leader.filter(|_| self.resigned_epoch != Some(hosted.leader_epoch));
+        self.leader = if self.resigned_epoch == Some(hosted.leader_epoch) { None } else { hosted.leader };
         self.replica_count = hosted.replicas.len();
         let is_new_epoch = hosted.leader_epoch > self.leader_epoch;
         self.leader_epoch = hosted.leader_epoch;

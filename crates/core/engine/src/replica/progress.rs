@@ -102,7 +102,9 @@ impl Replica {
         let mut visible_bytes = 0;
         let mut counted_to = from;
         // A partly committed append counts in full at every advance, so that the total is never too low.
-        while let Some(next) = self.awaiting_commit.front().filter(|_| counted_to < to) {
+        while counted_to < to
+            && let Some(next) = self.awaiting_commit.front()
+        {
             visible_bytes += next.size_bytes;
             counted_to = next.end;
             if next.end <= to {

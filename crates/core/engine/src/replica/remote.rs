@@ -49,22 +49,35 @@ impl Replica {
     }
 
     pub(crate) fn on_segments_found(&mut self, segments: &[Arc<RemoteSegment>]) {
-        let links = self.lineage.iter().flat_map(|lineage| lineage.contiguous_from(self.stored_end()));
-        let found = links.take_while(|link| segments.iter().any(|segment| segment.id == link.segment.id));
-        self.found_end = found.filter(|link| link.is_whole()).last().map_or(self.found_end, |link| link.offsets.end);
+        let Some(lineage) = &self.lineage else { return };
+        for link in lineage.contiguous_from(self.stored_end()) {
+            let is_found = segments.iter().any(|segment| segment.id == link.segment.id);
+            if !is_found {
+                break;
+            }
+            if link.is_whole() {
+                self.found_end = link.offsets.end;
+            }
+        }
     }
 
     /// Returns the first local offset that is not known to be in remote storage.
     pub(crate) fn uploaded_end(&self) -> Offset {
         let local_start = self.local_log_start_offset();
-        let lineage = self.lineage().filter(|_| self.is_tiered() && !self.is_truncating());
-        lineage.map_or(local_start, |lineage| lineage.uploaded_end(local_start))
+        match self.lineage() {
+            Some(lineage) if self.is_tiered() && !self.is_truncating() => lineage.uploaded_end(local_start),
+            Some(_) | None => local_start,
+        }
     }
 
     /// Returns the last offset that is in remote storage, if any is (KIP-1005).
     pub(crate) fn highest_remote_offset(&self) -> Option<Offset> {
-        let last = Offset::from_wire(self.uploaded_end().get() - 1).filter(|last| *last >= self.log_start_offset)?;
-        self.lineage()?.contiguous_from(last).next().map(|_| last)
+        let last = Offset::from_wire(self.uploaded_end().get() - 1)?;
+        if last < self.log_start_offset {
+            return None;
+        }
+        let is_uploaded = self.lineage()?.contiguous_from(last).next().is_some();
+        is_uploaded.then_some(last)
     }
 
     /// Returns the job that reads remote records.
@@ -75,7 +88,12 @@ impl Replica {
     /// Replaces the lineage of a job, if segments have been uploaded since it was taken. Returns whether they have.
     pub(crate) fn renew_lineage(&self, lineage: &mut Lineage) -> bool {
         let end = |lineage: &Lineage| lineage.from(Offset::ZERO).last().map(|link| link.offsets.end);
-        self.lineage().filter(|own| end(own) > end(lineage)).map(|own| lineage.clone_from(own)).is_some()
+        let Some(own) = self.lineage() else { return false };
+        let has_grown = end(own) > end(lineage);
+        if has_grown {
+            lineage.clone_from(own);
+        }
+        has_grown
     }
 
     /// Returns the job that reads batches into memory, from whichever tier has them.
@@ -132,9 +150,10 @@ impl Replica {
             return false;
         }
         self.restart_epoch = None;
-        let Some((log_start_offset, prefix)) = prefix.filter(|(_, prefix)| prefix.end_offset > self.next_offset) else {
+        let Some((log_start_offset, prefix)) = prefix else { return false };
+        if prefix.end_offset <= self.next_offset {
             return false;
-        };
+        }
         let restart = LogRestart { log: self.log, log_start_offset, prefix };
         self.start_truncation(DiskJob::Restart(Box::new(restart)), effects);
         self.is_truncating()

@@ -98,7 +98,10 @@ impl Verifications {
 
     /// Drops the verifications that a newly appended batch uses or invalidates.
     pub(super) fn on_appended(&mut self, batch: &BatchSummary, check: &TransactionCheck) {
-        let Some(producer) = batch.producer.filter(|_| !self.pending.is_empty()) else { return };
+        if self.pending.is_empty() {
+            return;
+        }
+        let Some(producer) = batch.producer else { return };
         let last_epoch = match check {
             // The marker carries the epoch of the next transaction. The producer may already have begun that
             // transaction, so keep the verification for the marker's epoch.
@@ -152,7 +155,10 @@ impl Replica {
         check: &TransactionCheck,
         state: Option<&ProducerState>,
     ) -> Result<(), ErrorCode> {
-        let Some(producer) = batch.producer.filter(|_| batch.is_transactional) else { return Ok(()) };
+        if !batch.is_transactional {
+            return Ok(());
+        }
+        let Some(producer) = batch.producer else { return Ok(()) };
         match (*check, state) {
             (TransactionCheck::None, _) | (TransactionCheck::Marker(_), None) => Ok(()),
             (TransactionCheck::Marker(marker), Some(state)) => {

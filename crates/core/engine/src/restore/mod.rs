@@ -153,10 +153,10 @@ impl Source {
             PartitionRecord { partition_id: 0, topic_id, replicas: [0].into(), ..Default::default() }.into(),
         ];
         let configs = RegistryConfig::TOPIC_CONFIGS.map(|(key, value)| set(ConfigResource::topic(name), key, value));
-        records
-            .iter()
-            .chain(&configs)
-            .try_for_each(|record| self.image.replay(record).map_err(|error| error.to_string()))
+        for record in records.iter().chain(&configs) {
+            self.image.replay(record).map_err(|error| error.to_string())?;
+        }
+        Ok(())
     }
 
     /// Returns the ids that the other brokers must have if `node` is one of `count`. The source's ids come first.

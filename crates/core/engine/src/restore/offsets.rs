@@ -43,17 +43,24 @@ impl Source {
                 OFFSETS_TOPIC => self.limit_commit(key, value, logs),
                 _ => limit_share_state(key, value, logs),
             };
-            Some(limited.map(|value| Vec::from(value).into()).or(record.value.map(Into::into)))
+            let value = match limited {
+                Some(limited) => Some(Vec::from(limited).into()),
+                None => record.value.map(Into::into),
+            };
+            // Every record stays, including tombstones.
+            Some(value)
         })
     }
 
     /// Returns the new value of a record, or `None` to keep the old one.
     #[expect(clippy::wildcard_enum_match_arm, reason = "only commits have offsets")]
     fn limit_commit(&self, key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<Bytes> {
-        let mut record = GroupRecord::from_key_value(key, value).ok()??;
+        let Ok(Some(mut record)) = GroupRecord::from_key_value(key, value) else { return None };
         let end_of = |name: &str, id: TopicId, partition| {
-            let topic = self.image.topics.by_name(name).filter(|topic| id == Uuid::ZERO || id == topic.id);
-            topic.map_or(0, |topic| end_offset(logs, topic.id, partition))
+            let Some(topic) = self.image.topics.by_name(name) else { return 0 };
+            // A commit without a topic id applies to whichever topic has the name.
+            let is_same_topic = id == Uuid::ZERO || id == topic.id;
+            if is_same_topic { end_offset(logs, topic.id, partition) } else { 0 }
         };
         match &mut record {
             GroupRecord::OffsetCommit(key, Some(value)) => {
@@ -69,7 +76,8 @@ impl Source {
             }
             _ => return None,
         }
-        record.to_key_value().ok()?.1
+        let (_, limited) = record.to_key_value().ok()?;
+        limited
     }
 }
 
@@ -83,16 +91,19 @@ fn limit_share_state(key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<By
             }
             ($value.start_offset, $value.delivery_complete_count) = ($value.start_offset.min(end), -1);
             $value.state_batches.retain(|batch| batch.first_offset < end);
-            $value.state_batches.iter_mut().for_each(|batch| batch.last_offset = batch.last_offset.min(end - 1));
+            for batch in &mut $value.state_batches {
+                batch.last_offset = batch.last_offset.min(end - 1);
+            }
         }};
     }
-    let mut record = ShareStateRecord::from_key_value(key, value).ok()??;
+    let Ok(Some(mut record)) = ShareStateRecord::from_key_value(key, value) else { return None };
     match &mut record {
         ShareStateRecord::Snapshot(key, Some(value)) => limit!(key, value),
         ShareStateRecord::Update(key, Some(value)) => limit!(key, value),
         ShareStateRecord::Snapshot(_, None) | ShareStateRecord::Update(_, None) => return None,
     }
-    record.to_key_value().ok()?.1
+    let (_, limited) = record.to_key_value().ok()?;
+    limited
 }
 
 /// A partition that is newer than the metadata in the backup counts as empty.

@@ -59,7 +59,7 @@ impl ShareGroups {
     /// Returns the keys and values to append to partitions of `__share_group_state`.
     #[must_use]
     pub fn repairs(&self, image: &Image, now: Timestamp) -> Vec<(LogId, Bytes, Option<Bytes>)> {
-        let encode = |(key, value): (SharePartitionKey, _)| {
+        let encode = |key: &SharePartitionKey, value| {
             let to = coordinator_log(image, SHARE_STATE_TOPIC, &key.coordinator_key())?;
             let group_id = key.group.to_string();
             let LogId { topic_id, partition } = key.log;
@@ -78,10 +78,16 @@ impl ShareGroups {
             write_timestamp: now.get(),
             ..Default::default()
         };
-        let missing = expected.difference(&self.states).filter(|key| image.partition(key.log).is_some());
-        let created = missing.map(|key| (key.clone(), Some(empty.clone())));
-        let deleted = self.states.difference(&expected).map(|key| (key.clone(), None));
-        created.chain(deleted).filter_map(encode).collect()
+        let mut records = Vec::new();
+        for missing in expected.difference(&self.states) {
+            if image.partition(missing.log).is_some() {
+                records.extend(encode(missing, Some(empty.clone())));
+            }
+        }
+        for unexpected in self.states.difference(&expected) {
+            records.extend(encode(unexpected, None));
+        }
+        records
     }
 }
 

@@ -117,7 +117,8 @@ impl Api for DeleteTopicsRequest {
     const SIZE: Size<Self> = Size::Atomic { cost: |request| request.topics.len() + request.topic_names.len() };
 
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
-        let by_state = self.topics.iter().filter(|_| version >= 6).map(|state| (state.name.clone(), state.topic_id));
+        let states = if version >= 6 { self.topics.as_slice() } else { &[] };
+        let by_state = states.iter().map(|state| (state.name.clone(), state.topic_id));
         let by_name = self.topic_names.iter().map(|name| (Some(name.clone()), Default::default()));
         let responses = by_state.chain(by_name).map(|(name, topic_id)| DeletableTopicResult {
             name,

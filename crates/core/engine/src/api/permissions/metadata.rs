@@ -52,7 +52,7 @@ fn deny_topic(
     topic: &MetadataRequestTopic,
     auto_creates: bool,
 ) -> Option<MetadataResponseTopic> {
-    let name = topic.name.as_deref().filter(|_| topic.topic_id.is_zero());
+    let name = if topic.topic_id.is_zero() { topic.name.as_deref() } else { None };
     let allowed = guard.on_topic_ref(Describe, name.map_or(TopicRef::Id(topic.topic_id), TopicRef::Name));
     let code = allowed.err().or_else(|| {
         let created = name.filter(|name| auto_creates && guard.access.image.topics.by_name(name).is_none())?;

@@ -101,7 +101,9 @@ impl Cleaner {
         if error.kind == StorageErrorKind::Full {
             // Retry after the next retention check, which may free space.
             self.schedule_in(log, cx.config.log_retention_check_interval_ms, replicas, cx);
-        } else if let Some(replica) = replicas.get(log).filter(|_| error.kind == StorageErrorKind::Corrupt) {
+        } else if error.kind == StorageErrorKind::Corrupt
+            && let Some(replica) = replicas.get(log)
+        {
             self.mark_uncleanable(log, cx.timers);
             let (part, node, reason) = (replica.name.clone(), cx.config.node_id, error.detail.clone());
             cx.events.report(Cause::Storage, || EventKind::LogUncleanable { part, node, reason });

@@ -198,7 +198,8 @@ impl Fetchers {
     /// unless the broker is stopping.
     pub(super) fn follow_leader(&mut self, log: LogId, shared: &Shared) {
         let replica = shared.replicas.get(log).filter(|replica| replica.is_online() && !replica.is_leader());
-        self.follow(log, replica.and_then(|replica| replica.leader()).filter(|_| !shared.is_stopping()));
+        let leader = if shared.is_stopping() { None } else { replica.and_then(|replica| replica.leader()) };
+        self.follow(log, leader);
     }
 
     /// Requests the leader's log start offset for a replica that does not fetch because its disk is full. Otherwise
@@ -232,7 +233,7 @@ impl Fetchers {
             return;
         }
         let backoff = fetcher.backoff.until;
-        let leader = cx.image.brokers.get(&id.leader).filter(|_| backoff <= cx.now.mono);
+        let leader = if backoff <= cx.now.mono { cx.image.brokers.get(&id.leader) } else { None };
         let Some(listener) = leader.and_then(|it| it.listener_for_brokers(&cx.config.replication.listener)) else {
             // The fetcher is backing off, or the leader was unregistered before its partitions got a new leader.
             let retry_at = if backoff <= cx.now.mono {

@@ -97,12 +97,12 @@ impl Fetcher {
         let retried: OrdSet<LogId> = self.retries.iter().map(|(_, log)| *log).collect();
         let logs = self.partitions.keys().copied().chain(self.session.logs());
         logs.filter(|log| !self.changed.contains(log) && !retried.contains(log)).find_map(|log| {
-            let replica = replicas.get(log).filter(|_| self.partitions.contains_key(&log));
+            let replica = if self.partitions.contains_key(&log) { replicas.get(log) } else { None };
             let (actual, planned) = (replica.and_then(Replica::fetch_position), self.session.next_position(log));
             // Tolerate a missing `last_epoch`: the storage drops the epochs of deleted records before it reports the
             // deletion (ADR 0006). A missed report is still detected, because the log start offsets then differ.
             // A scan or a repair likewise corrects an epoch before it is reported.
-            let last_epoch = actual.and_then(|it| it.last_epoch).filter(|_| may_correct_epochs);
+            let last_epoch = if may_correct_epochs { actual.and_then(|it| it.last_epoch) } else { None };
             let is_current = actual == planned || actual == planned.map(|it| FetchPosition { last_epoch, ..it });
             (!is_current).then(|| format!("{log} is at {actual:?}, but its fetcher has {planned:?}"))
         })

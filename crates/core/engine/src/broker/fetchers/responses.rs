@@ -100,7 +100,10 @@ impl Fetchers {
             // An Ottla leader that cannot read its log has still compared it with this one, and sends its offsets.
             let is_damaged = matches!(code, Some(ErrorCode::CorruptMessage | ErrorCode::KafkaStorageError));
             let is_verified = Offset::from_wire(data.log_start_offset).is_some_and(|start| start < sent.from);
-            let high_watermark = Offset::from_wire(data.high_watermark).filter(|_| is_damaged && is_verified)?;
+            if !is_damaged || !is_verified {
+                return None;
+            }
+            let high_watermark = Offset::from_wire(data.high_watermark)?;
             return Some(LeaderProgress { high_watermark, is_served: false });
         }
         if let Some(end_offset) = Offset::from_wire(data.diverging_epoch.end_offset) {

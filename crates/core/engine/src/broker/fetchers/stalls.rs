@@ -56,7 +56,10 @@ impl Stalls {
     /// Returns the deadline of the timer to set for the end of the grace period, or `None` if an earlier timer is
     /// pending. Setting a timer for every fetch would wake the node thousands of times per second.
     pub(super) fn next_timer(&mut self, now: Mono) -> Option<Mono> {
-        self.timer = self.grace_deadline.filter(|_| self.timer <= now)?;
+        if self.timer > now {
+            return None;
+        }
+        self.timer = self.grace_deadline?;
         Some(self.timer)
     }
 

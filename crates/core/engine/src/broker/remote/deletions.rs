@@ -52,20 +52,28 @@ impl Deletion {
 /// Raises a leader's log start offset past the remote records that exceed `retention.ms` or `retention.bytes`.
 /// `local_bytes` is the size of the records that are not uploaded. The records on the disk have their own retention.
 pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: &mut Context<'_>) {
-    let Some(replica) = replicas.get(log).filter(|replica| replica.config.log.cleanup_policy.delete) else { return };
+    let Some(replica) = replicas.get(log) else { return };
+    if !replica.config.log.cleanup_policy.delete {
+        return;
+    }
     let (config, start, uploaded_end) = (&replica.config.log, replica.log_start_offset(), replica.uploaded_end());
     let Some(lineage) = replica.lineage() else { return };
     let uploaded = lineage.from(start).iter().take_while(|link| link.offsets.end <= uploaded_end);
-    let size_bytes = uploaded.map(Link::size_bytes).sum::<u64>() + local_bytes;
+    let size_bytes = uploaded.clone().map(Link::size_bytes).sum::<u64>() + local_bytes;
     let mut excess_bytes = config.retention_bytes.map_or(0, |bytes| size_bytes.saturating_sub(bytes));
-    let is_expired = |link: &&Link| {
-        let is_excess = excess_bytes > 0 && link.size_bytes() <= excess_bytes;
-        excess_bytes = excess_bytes.saturating_sub(link.size_bytes());
-        let age_ms = cx.now.wall.get().saturating_sub(link.segment.max_timestamp.get());
-        link.offsets.end <= uploaded_end && (is_excess || config.retention_ms.is_some_and(|ms| age_ms > ms))
-    };
+    let mut expired_end = None;
     // Missing records expire with the segment after them, so that a gap does not stop retention.
-    if let Some(end) = lineage.from(start).iter().take_while(is_expired).last().map(|link| link.offsets.end)
+    for link in uploaded {
+        let is_excess = excess_bytes > 0 && link.size_bytes() <= excess_bytes;
+        let age_ms = cx.now.wall.get().saturating_sub(link.segment.max_timestamp.get());
+        let is_too_old = config.retention_ms.is_some_and(|ms| age_ms > ms);
+        if !is_excess && !is_too_old {
+            break;
+        }
+        excess_bytes = excess_bytes.saturating_sub(link.size_bytes());
+        expired_end = Some(link.offsets.end);
+    }
+    if let Some(end) = expired_end
         && let Some(replica) = replicas.get_mut(log)
     {
         replica.raise_log_start(end);
@@ -76,8 +84,11 @@ pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: 
 impl Remote {
     /// `leader` is the local replica, if it leads and may modify the store.
     pub(super) fn advance_deletion(&mut self, log: LogId, leader: Option<&Replica>, cx: &Context<'_>) {
-        let Some(segments) = self.topic.segments.get(log).filter(|_| self.topic.is_loaded(log)) else {
-            self.tasks.get_mut(&log).and_then(|task| task.deletion.take_if(|deletion| !deletion.is_running()));
+        let segments = if self.topic.is_loaded(log) { self.topic.segments.get(log) } else { None };
+        let Some(segments) = segments else {
+            if let Some(task) = self.tasks.get_mut(&log) {
+                task.deletion.take_if(|deletion| !deletion.is_running());
+            }
             return;
         };
         let task = self.tasks.get_mut(&log).expect("the caller has created the task");
@@ -102,11 +113,12 @@ impl Remote {
             return self.topic.segments.remove(log);
         }
         let is_due = |(segment, state): &&(Arc<RemoteSegment>, SegmentState)| {
-            let is_own = task.upload.as_ref().is_some_and(|upload| upload.segment.id == segment.id);
-            is_sweep
-                || leader.is_some_and(|it| {
-                    *state == SegmentState::DeleteStarted || (!is_own && is_obsolete(segment, *state, it))
-                })
+            if is_sweep {
+                return true;
+            }
+            let Some(leader) = leader else { return false };
+            let is_being_uploaded = task.upload.as_ref().is_some_and(|upload| upload.segment.id == segment.id);
+            *state == SegmentState::DeleteStarted || (!is_being_uploaded && is_obsolete(segment, *state, leader))
         };
         let due: Vec<_> = segments.iter().filter(is_due).collect();
         task.expired_segments = due.len();
@@ -115,14 +127,13 @@ impl Remote {
         }
         let is_sweep = is_sweep && due.len() <= MAX_SEGMENTS;
         let due: Vec<_> = due.into_iter().take(MAX_SEGMENTS).cloned().collect();
-        for (segment, _) in due.iter().filter(|(_, state)| *state != SegmentState::DeleteStarted) {
-            self.topic.write(segment, SegmentState::DeleteStarted, cx);
+        let mut stage = Stage::Queued;
+        for (segment, state) in &due {
+            if *state != SegmentState::DeleteStarted {
+                self.topic.write(segment, SegmentState::DeleteStarted, cx);
+                stage = Stage::Starting;
+            }
         }
-        let stage = if due.iter().all(|(_, state)| *state == SegmentState::DeleteStarted) {
-            Stage::Queued
-        } else {
-            Stage::Starting
-        };
         task.deletion =
             Some(Deletion { segments: due.into_iter().map(|(segment, _)| segment).collect(), stage, is_sweep });
         self.deletions.push(log);
@@ -131,9 +142,10 @@ impl Remote {
     pub(super) fn start_deletions(&mut self, cx: &mut Context<'_>) {
         while let Some(log) = self.deletions.pop(MAX_DELETIONS, cx.now.mono) {
             let deletion = self.tasks.get_mut(&log).and_then(|task| task.deletion.as_mut());
-            let Some(deletion) = deletion.filter(|it| it.stage == Stage::Queued && !self.is_read_only) else {
+            let Some(deletion) = deletion else { continue };
+            if deletion.stage != Stage::Queued || self.is_read_only {
                 continue;
-            };
+            }
             let job = self.ids.deletion(deletion.segments.clone(), deletion.is_sweep, cx);
             deletion.stage = Stage::Running(start(job, cx));
             self.deletions.on_started();
@@ -155,19 +167,27 @@ impl Remote {
             deletion.stage = Stage::Queued;
             return self.deletions.push(log);
         }
-        deletion.segments.iter().for_each(|segment| self.topic.write(segment, SegmentState::DeleteFinished, cx));
+        for segment in &deletion.segments {
+            self.topic.write(segment, SegmentState::DeleteFinished, cx);
+        }
         deletion.stage = Stage::Ending;
     }
 }
 
 /// Returns whether a leader may delete a segment.
 fn is_obsolete(segment: &RemoteSegment, state: SegmentState, leader: &Replica) -> bool {
+    if segment.epochs.latest().is_some_and(|epoch| epoch > leader.leader_epoch()) {
+        return false;
+    }
+    if segment.offsets.end <= leader.log_start_offset() {
+        return true;
+    }
     let offsets = segment.offsets.start.max(leader.log_start_offset())..segment.offsets.end;
-    let is_replaced = || {
-        leader.lineage().is_some_and(|lineage| lineage.uploaded_end(offsets.start) >= offsets.end)
-            && leader.derived().with_epochs(|epochs| epochs.first_difference(&segment.epochs, &offsets)) == offsets.end
-    };
-    segment.epochs.latest() <= Some(leader.leader_epoch())
-        && (offsets.end <= leader.log_start_offset()
-            || (state == SegmentState::CopyStarted && !offsets.is_empty() && is_replaced()))
+    if state != SegmentState::CopyStarted || offsets.is_empty() {
+        return false;
+    }
+    // An unfinished upload can go once finished ones have the same records.
+    let is_covered = leader.lineage().is_some_and(|lineage| lineage.uploaded_end(offsets.start) >= offsets.end);
+    is_covered
+        && leader.derived().with_epochs(|epochs| epochs.first_difference(&segment.epochs, &offsets)) == offsets.end
 }

@@ -47,10 +47,17 @@ impl Leftovers {
 
     /// Returns `false` for the report of another job.
     pub(super) fn on_report(&mut self, report: &RemoteReport, cx: &mut Context<'_>) -> bool {
-        let is_own = self.running.take_if(|ticket| *ticket == report.ticket).is_some();
-        if is_own && let (RemoteJob::Delete(job), Err(_)) = (&report.job, &report.result) {
-            job.segments.iter().for_each(|segment| self.push(Arc::clone(segment), cx));
+        if self.running != Some(report.ticket) {
+            return false;
         }
-        is_own
+        self.running = None;
+        if report.result.is_err()
+            && let RemoteJob::Delete(job) = &report.job
+        {
+            for segment in &job.segments {
+                self.push(Arc::clone(segment), cx);
+            }
+        }
+        true
     }
 }

@@ -304,9 +304,13 @@ impl Remote {
         }
         // Without the topic's records, nothing else would touch the partition soon.
         let is_waiting = !self.topic.is_loaded(log) || !is_idle || replica.is_some_and(Replica::awaits_tier);
-        match self.topic.error(log).filter(|_| is_waiting && task.backoff.has_lasted()) {
-            Some(reason) => self.health.fail(log, Operation::Metadata, &reason, replicas, cx),
-            None => self.health.clear(log, Operation::Metadata),
+        if is_waiting
+            && task.backoff.has_lasted()
+            && let Some(reason) = self.topic.error(log)
+        {
+            self.health.fail(log, Operation::Metadata, &reason, replicas, cx);
+        } else {
+            self.health.clear(log, Operation::Metadata);
         }
         if is_waiting || is_orphan {
             task.backoff.start(RemoteTimer::Partition(log), cx);

@@ -94,13 +94,20 @@ impl Remote {
             None => backoff.start(RemoteTimer::Partition(log), cx),
         }
         // A follower has learned the log start offset from its leader.
-        let segments = self.topic.segments.get(log).filter(|_| replica.is_leader());
-        let first = segments
-            .and_then(|it| Some(it.in_state(SegmentState::CopyFinished).next()?.offsets.start.max(it.deleted_end)));
-        let log_start = first.unwrap_or_default().max(replica.log_start_offset());
-        let restart = prefix.filter(|prefix| log_start < prefix.end_offset).map(|prefix| (log_start, prefix.clone()));
-        if replica.end_restart(leader_epoch, restart, cx.effects) {
-            prefix.into_iter().for_each(|it| report(log, RemoteChange::Skipped { to: it.end_offset }, replicas, cx));
+        let mut log_start = replica.log_start_offset();
+        if replica.is_leader()
+            && let Some(segments) = self.topic.segments.get(log)
+            && let Some(first) = segments.in_state(SegmentState::CopyFinished).next()
+        {
+            log_start = log_start.max(first.offsets.start).max(segments.deleted_end);
+        }
+        let restart = match prefix {
+            Some(prefix) if log_start < prefix.end_offset => Some((log_start, prefix.clone())),
+            Some(_) | None => None,
+        };
+        let is_restarting = replica.end_restart(leader_epoch, restart, cx.effects);
+        if is_restarting && let Some(prefix) = prefix {
+            report(log, RemoteChange::Skipped { to: prefix.end_offset }, replicas, cx);
         }
     }
 }

@@ -84,7 +84,9 @@ impl Segments {
                 log
             }
             RemoteRecord::Updated(log, id, state) => {
-                self.logs.get_mut(&log).and_then(|own| own.update(id, state));
+                if let Some(own) = self.logs.get_mut(&log) {
+                    own.update(id, state);
+                }
                 log
             }
         }
@@ -106,18 +108,22 @@ impl LogSegments {
         image.topics.by_id(log.topic_id).is_none() && self.metadata_offset.is_some_and(|at| at <= image.end_offset)
     }
 
-    fn update(&mut self, id: Uuid, to: SegmentState) -> Option<()> {
-        let key = (*self.starts.get(&id)?, id);
-        let (segment, state) = self.by_start.get_mut(&key).filter(|(_, state)| *state < to)?;
-        if core::mem::replace(state, to) == SegmentState::CopyFinished {
+    fn update(&mut self, id: Uuid, to: SegmentState) {
+        let Some(start) = self.starts.get(&id) else { return };
+        let key = (*start, id);
+        let Some((segment, state)) = self.by_start.get_mut(&key) else { return };
+        if *state >= to {
+            return;
+        }
+        if *state == SegmentState::CopyFinished {
             self.deleted_end = self.deleted_end.max(segment.offsets.end);
         }
+        *state = to;
         if to == SegmentState::DeleteFinished {
             self.by_start.remove(&key);
             self.starts.remove(&id);
             self.deleted_ids.truncate(MAX_DELETED_IDS - 1);
             self.deleted_ids.push_front(id);
         }
-        Some(())
     }
 }

@@ -266,9 +266,12 @@ impl Remote {
     /// Lists the problems that concern no single partition.
     pub(in crate::broker) fn problems(&self) -> impl Iterator<Item = Problem> {
         let failing = self.health.store_error.clone().map(Problem::RemoteStorageFailing);
-        let no_store = || format!("backups are on, but this broker has no store; set {REMOTE_STORAGE_URL}").into();
-        let overdue =
-            self.lacks_store.then(no_store).or_else(|| self.backups.health.problem()).map(Problem::BackupOverdue);
+        let reason = if self.lacks_store {
+            Some(format!("backups are on, but this broker has no store; set {REMOTE_STORAGE_URL}").into())
+        } else {
+            self.backups.health.problem()
+        };
+        let overdue = reason.map(Problem::BackupOverdue);
         [failing, overdue, self.is_read_only.then_some(Problem::RemoteStorageReadOnly)].into_iter().flatten()
     }
 

@@ -208,9 +208,12 @@ impl MetadataTopic {
         }
         let bytes = data.records.as_ref().and_then(|records| records.in_memory()).map_or(&[][..], |bytes| bytes);
         for batch in batches(bytes).map_while(Result::ok) {
+            from = from.max(batch.header().next_offset());
+            if batch.header().attributes.is_control() {
+                continue;
+            }
             let body = batch.decompressed(MAX_DECOMPRESSED_BYTES).unwrap_or_default();
-            for record in RecordIter::new(batch.header(), &body).take_while(|_| !batch.header().attributes.is_control())
-            {
+            for record in RecordIter::new(batch.header(), &body) {
                 let record = record
                     .ok()
                     .map(|it| RemoteRecord::from_value(Bytes::copy_from_slice(it.value.unwrap_or_default())));
@@ -230,7 +233,6 @@ impl MetadataTopic {
                     }
                 }
             }
-            from = from.max(batch.header().next_offset());
         }
         if data.error_code == 0 && from.get() >= data.high_watermark && self.loaded.insert(log.partition) {
             changes.loaded.push(log.partition);

@@ -98,13 +98,17 @@ impl Remote {
         replicas: &mut Replicas,
         cx: &mut Context<'_>,
     ) {
-        let Some((log, from)) = self.running_lookups.remove(&ticket).filter(|_| self.is_enabled()) else { return };
+        let Some((log, from)) = self.running_lookups.remove(&ticket) else { return };
+        if !self.is_enabled() {
+            return;
+        }
         self.lookups.on_ended(false, cx);
+        let (Some(replica), Some(task)) = (replicas.get(log), self.tasks.get_mut(&log)) else { return self.touch(log) };
         let is_current =
-            |it: &&Replica| it.check_leader(None).is_ok() && it.lineage().is_some() && it.uploaded_end() == from;
-        let Some((replica, task)) = replicas.get(log).filter(is_current).zip(self.tasks.get_mut(&log)) else {
+            replica.check_leader(None).is_ok() && replica.lineage().is_some() && replica.uploaded_end() == from;
+        if !is_current {
             return self.touch(log);
-        };
+        }
         let mut backlog = match result {
             Ok(backlog) if is_copying(replica) => backlog,
             Ok(UploadBacklog { size_bytes, .. }) => UploadBacklog { size_bytes, ..UploadBacklog::default() },
@@ -115,8 +119,8 @@ impl Remote {
         };
         // After a failure of the local log, the next attempt waits for the partition's own backoff.
         let may_start = task.upload.is_none() && !self.is_read_only && task.retry_at <= cx.now.mono;
-        match backlog.next.take().filter(|next| may_start && next.offsets.end <= replica.last_stable_offset()) {
-            Some(next) => {
+        match backlog.next.take() {
+            Some(next) if may_start && next.offsets.end <= replica.last_stable_offset() => {
                 let segment = RemoteSegment {
                     log,
                     topic: replica.name.topic.clone(),
@@ -137,8 +141,8 @@ impl Remote {
                 task.backoff.start(RemoteTimer::Partition(log), cx);
             }
             // The segment waits for replication or for a transaction, and neither touches the partition.
-            None if backlog.due_segments > 0 => task.backoff.start(RemoteTimer::Partition(log), cx),
-            None => {
+            _ if backlog.due_segments > 0 => task.backoff.start(RemoteTimer::Partition(log), cx),
+            _ => {
                 self.health.clear(log, Operation::Upload);
                 if task.upload.is_none() && task.deletion.is_none() {
                     task.backoff = Backoff::default();
@@ -155,11 +159,12 @@ impl Remote {
             && !self.throttle.is_exceeded(now)
             && let Some(log) = self.uploads.pop(MAX_UPLOADS, now)
         {
-            let upload = self.tasks.get_mut(&log).and_then(|task| task.upload.as_mut());
-            let is_started = |it: &&mut Upload| {
-                it.stage == Stage::Starting && self.topic.segments.state(&it.segment) == Some(SegmentState::CopyStarted)
-            };
-            let Some(upload) = upload.filter(is_started).filter(|_| !self.is_read_only) else { continue };
+            let Some(upload) = self.tasks.get_mut(&log).and_then(|task| task.upload.as_mut()) else { continue };
+            let is_started = upload.stage == Stage::Starting
+                && self.topic.segments.state(&upload.segment) == Some(SegmentState::CopyStarted);
+            if !is_started || self.is_read_only {
+                continue;
+            }
             upload.stage = Stage::Copying;
             self.throttle.record(now, upload.segment.size_bytes.into());
             self.uploads.on_started();

@@ -91,7 +91,8 @@ impl Repairs {
             self.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
             return;
         }
-        if let Some(replica) = shared.replicas.get(attempt.log).filter(|_| attempt.remote_read.is_none())
+        if attempt.remote_read.is_none()
+            && let Some(replica) = shared.replicas.get(attempt.log)
             && let Some(read) = remote_read(replica, &attempt.range)
         {
             let ticket = cx.tickets.next();
@@ -100,18 +101,20 @@ impl Repairs {
             return;
         }
         // A new leader may have missed a deletion that its followers have applied.
-        if let Some(replica) = shared.replicas.get_mut(attempt.log).filter(|_| attempt.is_lacking)
+        if let Some(replica) = shared.replicas.get_mut(attempt.log)
+            && attempt.is_lacking
             && let Some(start) = replica.followers_log_start()
             && start > attempt.range.offsets.start.max(replica.log_start_offset())
         {
             replica.raise_log_start(start);
             return replica.follow_log_start(cx.effects);
         }
-        match attempt.given_up.take().filter(|_| attempt.is_lacking) {
-            Some((source, batch)) => self.write_repair(Attempt { source: Some(source), ..attempt }, batch, cx),
-            None => {
-                self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, &mut shared.replicas, cx)
-            }
+        if attempt.is_lacking
+            && let Some((source, batch)) = attempt.given_up.take()
+        {
+            self.write_repair(Attempt { source: Some(source), ..attempt }, batch, cx);
+        } else {
+            self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, &mut shared.replicas, cx);
         }
     }
 

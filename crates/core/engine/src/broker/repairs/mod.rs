@@ -115,7 +115,9 @@ impl Repairs {
                 let is_unrepairable = unrepairable.contains(&range.offsets.start);
                 report(log, &range.offsets, if is_unrepairable { Outlook::Unrepairable } else { Outlook::Repairing });
             }
-            if let Some(from) = damage.rebuild_from.filter(|_| damage.ranges.is_empty()) {
+            if damage.ranges.is_empty()
+                && let Some(from) = damage.rebuild_from
+            {
                 report(log, &(from..Offset::new(i64::MAX)), Outlook::Repairing);
             }
         }

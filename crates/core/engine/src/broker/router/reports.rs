@@ -178,11 +178,15 @@ impl Broker {
 
     /// If `result` is the empty log that replaces a corrupt log, creates a new replica in the `Opening` state.
     fn adopt_replacement(&mut self, log: LogId, result: &Result<LogState, StorageError>, cx: &mut Context<'_>) {
-        let topic = cx.image.topics.by_id(log.topic_id).filter(|_| result.as_ref().is_ok_and(|state| state.created));
-        let replica = topic.and_then(|topic| {
-            let hosted = HostedPartition::of(topic, log.partition, cx.config.node_id)?;
+        let is_created = result.as_ref().is_ok_and(|state| state.created);
+        let replica = if is_created
+            && let Some(topic) = cx.image.topics.by_id(log.topic_id)
+            && let Some(hosted) = HostedPartition::of(topic, log.partition, cx.config.node_id)
+        {
             Some(self.logs.new_replica(&hosted, topic_config(cx.image, &self.static_config, topic), cx))
-        });
+        } else {
+            None
+        };
         self.withdrawals().on_replacement_opened(log, replica.is_some(), cx);
         if let Some(replica) = replica {
             cx.effects.push(Effect::Disk(DiskJob::Configure(log, replica.config.log.clone())));
@@ -288,7 +292,9 @@ impl Broker {
         });
         // Record the failure only after `with_replica`. Otherwise `with_replica` would immediately try to save the log
         // start offset again, which would cause a busy loop on a full disk.
-        if let Some(replica) = self.shared.replicas.get_mut(log).filter(|_| outcome.is_err()) {
+        if let Some(replica) = self.shared.replicas.get_mut(log)
+            && outcome.is_err()
+        {
             replica.on_log_start_save_failed();
         } else {
             self.remote.touch(log);

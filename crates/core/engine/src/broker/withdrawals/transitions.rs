@@ -213,9 +213,11 @@ impl WithdrawalHandle<'_> {
     }
 
     fn replace_log(&mut self, log: LogId, cx: &mut Context<'_>) {
+        let Some(replica) = self.shared.replicas.get(log) else { return };
         // Wait for the old log's flush, because its report is not ordered with the jobs below.
-        let replica = self.shared.replicas.get(log).filter(|replica| !replica.is_flushing());
-        let Some(replica) = replica.filter(|_| !self.shared.is_stopping()) else { return };
+        if replica.is_flushing() || self.shared.is_stopping() {
+            return;
+        }
         // The offline replica stays until the new log is open, so that the results of the old log's pending disk jobs
         // do not reach the new replica.
         self.logs.replace(replica, cx);

@@ -138,9 +138,10 @@ impl Controller {
     /// If the recovery timer has expired, advances every recovery: queries logs, elects leaders, and warns about
     /// partitions that have waited for `WARN_AFTER_MS`.
     pub(super) fn recover_partitions(&mut self, now: Mono) {
-        if self.recoveries.due.take_if(|due| *due <= now).is_none() {
+        if self.recoveries.due.is_none_or(|due| due > now) {
             return;
         }
+        self.recoveries.due = None;
         let mut run = Run::default();
         for (log, mut recovery) in core::mem::take(&mut self.recoveries.partitions) {
             let Some(topic) = self.image.topics.by_id(log.topic_id).cloned() else { continue };
@@ -172,7 +173,9 @@ impl Controller {
         // The timeout applies only to brokers that are down. A broker that is still loading its logs will report
         // eventually.
         let is_awaited = recovery.missing(partition).any(|node| self.is_starting(node, now));
-        run.deadlines.extend(is_awaited.then(|| now.plus_ms(POLL_MS)));
+        if is_awaited {
+            run.deadlines.push(now.plus_ms(POLL_MS));
+        }
         let timeout_ms = (!is_awaited).then_some(self.config.unclean_recovery_timeout_ms);
         match recovery.next(partition, &self.image, now, timeout_ms) {
             Next::Elect(leader) => {
@@ -205,13 +208,16 @@ impl Controller {
         // With every replica down, the partition is simply offline. A separate event reports that, so no warning is
         // needed here.
         let has_replica = partition.replicas.iter().any(|node| self.image.is_active(*node));
-        let warn_at = recovery.waiting_since(has_replica, now).map(|since| since.plus_ms(WARN_AFTER_MS));
-        match warn_at.filter(|_| !recovery.has_warned) {
-            Some(at) if at <= now => {
+        if let Some(since) = recovery.waiting_since(has_replica, now)
+            && !recovery.has_warned
+        {
+            let warn_at = since.plus_ms(WARN_AFTER_MS);
+            if warn_at <= now {
                 recovery.has_warned = true;
                 run.overdue.push(log);
+            } else {
+                run.deadlines.push(warn_at);
             }
-            at => run.deadlines.extend(at),
         }
         false
     }
@@ -247,8 +253,9 @@ impl Controller {
     pub(crate) fn on_log_response(&mut self, id: CallId, response: Option<&OffsetForLeaderEpochResponse>, now: Mono) {
         let Some(results) = self.recoveries.queries.complete(id, response, now) else { return };
         for (query, log) in results.logs {
-            let recovery = self.recoveries.partitions.get_mut(&query.log);
-            if let Some(recovery) = recovery.filter(|recovery| recovery.leader_epoch == query.current_epoch) {
+            if let Some(recovery) = self.recoveries.partitions.get_mut(&query.log)
+                && recovery.leader_epoch == query.current_epoch
+            {
                 recovery.record((results.broker, results.broker_epoch), query.up_to_epoch, log);
             }
         }

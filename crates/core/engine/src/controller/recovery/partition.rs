@@ -67,15 +67,15 @@ impl PartitionRecovery {
     /// Records a broker's report about its log up to `up_to_epoch`.
     pub(super) fn record(&mut self, broker: (NodeId, BrokerEpoch), up_to_epoch: LeaderEpoch, log: ReplicaLog) {
         let (node, broker_epoch) = broker;
-        match (self.reports.get_mut(&node), log) {
-            _ if up_to_epoch == self.leader_epoch => {
-                self.reports.insert(node, Report { broker_epoch, log, prefixes: Vec::new() });
-            }
-            (Some(Report { log: ReplicaLog::Online { .. }, prefixes, .. }), ReplicaLog::Online { end, .. }) => {
-                prefixes.push((up_to_epoch, end));
-            }
+        if up_to_epoch == self.leader_epoch {
+            self.reports.insert(node, Report { broker_epoch, log, prefixes: Vec::new() });
+        } else if let ReplicaLog::Online { end, .. } = log
+            && let Some(Report { log: ReplicaLog::Online { .. }, prefixes, .. }) = self.reports.get_mut(&node)
+        {
+            prefixes.push((up_to_epoch, end));
+        } else {
             // The log has gone offline since its first report.
-            _ => drop(self.reports.remove(&node)),
+            self.reports.remove(&node);
         }
     }
 
@@ -103,13 +103,18 @@ impl PartitionRecovery {
         let has_complete = candidates.iter().any(|it| it.was_complete && it.log != ReplicaLog::Lost);
         // Without ELR, the last leader may have committed records alone, whatever this controller's
         // `min.insync.replicas` is.
-        let awaited = partition.last_known_elr.first().filter(|_| image.feature_level(ELR_VERSION) == 0);
+        let awaited = if image.feature_level(ELR_VERSION) == 0 { partition.last_known_elr.first() } else { None };
         let has_awaited = awaited.is_none_or(|node| self.reports.contains_key(node));
         let has_half = candidates.len() * 2 >= partition.replicas.len();
-        let is_sufficient = timeout_ms.is_some() && has_complete && has_awaited && has_half;
+        let is_sufficient = has_complete && has_awaited && has_half;
         let choice = choose(&candidates, self.leader_epoch);
-        self.sufficient_since = is_sufficient.then(|| self.sufficient_since.unwrap_or(now));
-        let deadline = self.sufficient_since.zip(timeout_ms).map(|(since, ms)| since.plus_ms(ms));
+        let deadline = if is_sufficient && let Some(timeout_ms) = timeout_ms {
+            let since = *self.sufficient_since.get_or_insert(now);
+            Some(since.plus_ms(timeout_ms))
+        } else {
+            self.sufficient_since = None;
+            None
+        };
         let is_due = has_all || deadline.is_some_and(|deadline| deadline <= now);
         match choice {
             Some(Choice::NeedsPrefix(node, epoch)) => Next::Query(node, epoch),
@@ -166,6 +171,9 @@ impl PartitionRecovery {
 /// Returns the last leader if it is an Apache Kafka broker and the ELR is empty. Such a broker does not report its log,
 /// so the controller elects that broker without comparing logs, as Apache Kafka's controller would.
 fn unreported_last_leader(partition: &Partition, candidates: &[Candidate<'_>]) -> Option<NodeId> {
-    let leader = *partition.last_known_elr.first().filter(|_| partition.eligible_leader_replicas.is_empty())?;
+    if !partition.eligible_leader_replicas.is_empty() {
+        return None;
+    }
+    let leader = *partition.last_known_elr.first()?;
     candidates.iter().any(|it| it.node == leader && it.log == ReplicaLog::Unreported).then_some(leader)
 }

@@ -84,7 +84,9 @@ pub fn decode<M: Message>(bytes: &Bytes) -> Option<(i16, M)> {
 fn partitions<'a>(named: impl Iterator<Item = (&'a str, &'a [i32])>, topics: &Topics) -> Partitions {
     let mut partitions = Partitions::new();
     for (name, ids) in named {
-        if let Some(topic) = topics.by_name(name).filter(|_| !ids.is_empty()) {
+        if !ids.is_empty()
+            && let Some(topic) = topics.by_name(name)
+        {
             partitions.entry(topic.id).or_default().extend(ids.iter().copied().map(PartitionId::new));
         }
     }

@@ -73,7 +73,9 @@ impl History {
 
     /// Adds to the number of partitions moved by the current rebalance.
     pub(crate) fn moved(&mut self, partitions: usize) {
-        if let Some(last) = self.rebalances.back_mut().filter(|_| self.began.is_some()) {
+        if self.began.is_some()
+            && let Some(last) = self.rebalances.back_mut()
+        {
             last.moved += partitions;
         }
     }

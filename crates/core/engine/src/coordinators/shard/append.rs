@@ -34,10 +34,12 @@ impl<S: Shard> Runtime<S> {
                 self.unload(log, cx);
                 self.load(log, replicas, cx);
             } else if !slot.writes.has_batch_in_flight() {
-                let (replica, mut last_batch) = (replicas.get_mut(log).filter(|_| !self.is_stopping), self.last_batch);
+                let replica = replicas.get_mut(log);
+                let is_stopping = self.is_stopping;
+                let mut last_batch = self.last_batch;
                 self.visit(log, cx, |shard, cx| match replica {
-                    Some(replica) => shard.append_round(replica, &mut last_batch, cx),
-                    None => shard.fail_queued(ErrorCode::NotCoordinator, cx),
+                    Some(replica) if !is_stopping => shard.append_round(replica, &mut last_batch, cx),
+                    Some(_) | None => shard.fail_queued(ErrorCode::NotCoordinator, cx),
                 });
                 self.last_batch = last_batch;
             } else if replicas.get(log).is_some_and(|replica| !replica.has_min_isr()) {

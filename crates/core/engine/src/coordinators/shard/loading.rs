@@ -26,7 +26,7 @@ const MAX_BATCH_BYTES: u64 = 256 * 1024 * 1024;
 pub(super) fn replay_batch<S: Shard>(batch: &BatchView<'_>, state: &mut S, now: Now) -> Result<(), String> {
     batch.check_crc().map_err(|error| error.to_string())?;
     let header = batch.header();
-    let transaction = header.producer_id.filter(|_| header.attributes.is_transactional());
+    let transaction = if header.attributes.is_transactional() { header.producer_id } else { None };
     let body = batch.decompressed(MAX_BATCH_BYTES).map_err(|error| error.to_string())?;
     for record in RecordIter::new(header, &body) {
         let record = record.map_err(|error| error.to_string())?;
@@ -58,7 +58,10 @@ impl<S: Shard> Runtime<S> {
     /// Reads the next chunk of a shard's log, or activates the shard if the whole log is read and committed. Must be
     /// called when the high watermark advances or the log is truncated.
     pub(crate) fn continue_loading(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
-        let Some(slot) = self.slots.get_mut(&log).filter(|_| !self.is_stopping) else { return };
+        if self.is_stopping {
+            return;
+        }
+        let Some(slot) = self.slots.get_mut(&log) else { return };
         let Phase::Loading(Loader { next, end, started_at }) = slot.phase else { return };
         if next < end {
             if let Entry::Vacant(read) = self.reads.entry(log) {

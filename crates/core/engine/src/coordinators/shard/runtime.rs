@@ -202,7 +202,10 @@ impl<S: Shard> Runtime<S> {
 
     /// Creates an empty shard and starts to replay its log.
     pub(super) fn load(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
-        let Some(replica) = replicas.get(log).filter(|_| !self.is_stopping) else { return };
+        if self.is_stopping {
+            return;
+        }
+        let Some(replica) = replicas.get(log) else { return };
         let slot = Slot {
             phase: Phase::Loading(Loader::new(replica, cx.now.mono)),
             state: S::default(),

@@ -46,14 +46,16 @@ impl ShareCoordinator {
         }
         for (index, (log, operation)) in operations.into_iter().enumerate() {
             let key = SharePartitionKey { group: group.clone(), log };
-            let operation = operation.filter(|_| !group.is_empty() && log.partition.get() >= 0);
-            let result = operation.ok_or(ErrorCode::InvalidRequest).and_then(|operation| {
+            let is_key_valid = !group.is_empty() && log.partition.get() >= 0;
+            let result = if is_key_valid && let Some(operation) = operation {
                 self.execute(&key.coordinator_key(), cx, |shard, cx| {
                     cx.image.partition(log).ok_or(ErrorCode::UnknownTopicOrPartition)?;
                     shard.start(Completion { request, index, key, api, error: None }, operation, cx);
                     Ok(())
                 })
-            });
+            } else {
+                Err(ErrorCode::InvalidRequest)
+            };
             if let Err(code) = result {
                 self.shared.respond(request, index, Err(code), cx);
             }

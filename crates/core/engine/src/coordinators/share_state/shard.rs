@@ -174,7 +174,10 @@ impl ShareShard {
         let stored = self.entries.get(key).and_then(|entry| entry.committed.as_ref());
         let header = stored.map_or(Header { delivery_complete_count: -1, ..Default::default() }, |it| it.header);
         let Header { state_epoch, leader_epoch, start_offset, delivery_complete_count, .. } = header;
-        let batches = stored.filter(|_| api == StateApi::Read).map(|it| it.batches.clone()).unwrap_or_default();
+        let batches = match stored {
+            Some(stored) if api == StateApi::Read => stored.batches.clone(),
+            Some(_) | None => Vec::new(),
+        };
         StoredState { state: ShareState { state_epoch, start_offset, delivery_complete_count, batches }, leader_epoch }
     }
 

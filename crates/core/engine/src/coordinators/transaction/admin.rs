@@ -70,10 +70,13 @@ impl TransactionCoordinator {
         // ids, and the lag monitor regularly lists only the open transactions.
         let needs_idle =
             states.is_empty() || TransactionState::ALL.iter().any(|it| !is_open(*it) && states.contains(it.name()));
-        let all = self.shards().filter(|_| needs_idle).flat_map(|(_, shard)| &shard.entries);
-        let open = self.shards().filter(|_| !needs_idle).flat_map(|(_, shard)| shard.open_entries());
+        let entries: &mut dyn Iterator<Item = _> = if needs_idle {
+            &mut self.shards().flat_map(|(_, shard)| &shard.entries)
+        } else {
+            &mut self.shards().flat_map(|(_, shard)| shard.open_entries())
+        };
         let mut transaction_states = Vec::new();
-        for (id, entry) in all.chain(open) {
+        for (id, entry) in entries {
             let Some(transaction) = entry.committed.as_ref().filter(|it| is_selected(it)) else { continue };
             let is_match = regex.as_mut().map_or(Some(true), |regex| regex.is_match(id));
             if is_match.ok_or(ErrorCode::InvalidRegularExpression)? {

@@ -68,7 +68,9 @@ impl Transactions<'_> {
                     self.write(id, Some(next), Some(completion), cause, cx);
                 }
                 (Ok(Transition::Fence(next)), current) => {
-                    if let Some(producer) = current.map(|it| it.producer).filter(|_| operation.is_takeover()) {
+                    if operation.is_takeover()
+                        && let Some(producer) = current.map(|it| it.producer)
+                    {
                         let (client, by) = (entry.owner.clone(), operation.client.clone());
                         let change = TransactionChange::Fenced { producer, client, by };
                         cx.events.report(operation.cause(), || EventKind::Transaction { id: id.clone(), change });

@@ -26,7 +26,9 @@ impl ProducerIdPool {
     }
 
     pub(crate) fn add_block(&mut self, ids: Range<i64>) {
-        self.blocks.extend(Some(ids).filter(|ids| !ids.is_empty()));
+        if !ids.is_empty() {
+            self.blocks.push_back(ids);
+        }
         self.needs_block = false;
     }
 

@@ -42,13 +42,17 @@ fn to_value(transaction: &Transaction, is_flexible: bool) -> TransactionLogValue
         partition_ids: ids.iter().map(|id| id.get()).collect(),
         ..Default::default()
     });
-    let tagged_id = |id: Option<ProducerId>| id.filter(|_| is_flexible).map_or(-1, ProducerId::get);
+    let tagged_id = |id: Option<ProducerId>| if is_flexible { id.map_or(-1, ProducerId::get) } else { -1 };
     TransactionLogValue {
         producer_id: transaction.producer.id.get(),
         producer_epoch: transaction.producer.epoch.get(),
         previous_producer_id: tagged_id(transaction.previous_producer_id),
         next_producer_id: tagged_id(transaction.next_producer_id),
-        next_producer_epoch: transaction.next_producer_epoch.filter(|_| is_flexible).map_or(-1, ProducerEpoch::get),
+        next_producer_epoch: if is_flexible {
+            transaction.next_producer_epoch.map_or(-1, ProducerEpoch::get)
+        } else {
+            -1
+        },
         transaction_timeout_ms: transaction.timeout_ms,
         transaction_status: transaction.state as i8,
         transaction_partitions: (transaction.state != TransactionState::Empty).then(|| topics.collect()),
@@ -63,7 +67,7 @@ fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
     let status = value.transaction_status;
     let state = TransactionState::from_code(status).ok_or_else(|| format!("unknown transaction status {status}"))?;
     let has_partitions = state == TransactionState::Ongoing || state.prepared_result().is_some();
-    let topics = value.transaction_partitions.into_iter().flatten().filter(|_| has_partitions);
+    let topics = if has_partitions { value.transaction_partitions.unwrap_or_default() } else { Vec::new() };
     let next_producer_epoch = (value.next_producer_epoch >= 0).then(|| ProducerEpoch::new(value.next_producer_epoch));
     let has_next_producer = state.prepared_result().is_some() || (has_partitions && next_producer_epoch.is_some());
     Ok(Transaction {
@@ -73,11 +77,12 @@ fn from_value(value: TransactionLogValue) -> Result<Transaction, String> {
             epoch: ProducerEpoch::new(value.producer_epoch),
         },
         previous_producer_id: ProducerId::from_wire(value.previous_producer_id),
-        next_producer_id: ProducerId::from_wire(value.next_producer_id).filter(|_| has_next_producer),
-        next_producer_epoch: next_producer_epoch.filter(|_| has_next_producer),
+        next_producer_id: if has_next_producer { ProducerId::from_wire(value.next_producer_id) } else { None },
+        next_producer_epoch: if has_next_producer { next_producer_epoch } else { None },
         last_producer: None,
         timeout_ms: value.transaction_timeout_ms,
         partitions: topics
+            .into_iter()
             .map(|it| (it.topic.into(), it.partition_ids.into_iter().map(PartitionId::new).collect()))
             .collect(),
         started_at: Timestamp::from_wire(value.transaction_start_timestamp_ms),

@@ -38,7 +38,8 @@ impl TransactionCoordinator {
         let timeout_ms = body.transaction_timeout_ms;
         let own = (body.producer_id != -1).then(|| ProducerIdAndEpoch::new(body.producer_id, body.producer_epoch));
         let is_valid = (1..=cx.config.transactions.max_timeout_ms).contains(&timeout_ms);
-        let action = is_valid.then_some(Action::Init { own, timeout_ms }).ok_or(ErrorCode::InvalidTransactionTimeout);
+        let action =
+            if is_valid { Ok(Action::Init { own, timeout_ms }) } else { Err(ErrorCode::InvalidTransactionTimeout) };
         self.submit(request, id, action, ReplyKind::InitProducerId, cx);
     }
 
@@ -69,8 +70,11 @@ impl TransactionCoordinator {
         }
         for (index, (transaction, is_valid)) in transactions.iter().zip(are_valid).enumerate() {
             // If one partition is invalid, none is added.
-            let action =
-                is_valid.then(|| addition(transaction, request.version)).ok_or(ErrorCode::OperationNotAttempted);
+            let action = if is_valid {
+                Ok(addition(transaction, request.version))
+            } else {
+                Err(ErrorCode::OperationNotAttempted)
+            };
             self.submit(request, &transaction.transactional_id, action, ReplyKind::AddPartitions(index), cx);
         }
     }

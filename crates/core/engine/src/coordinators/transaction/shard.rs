@@ -265,8 +265,11 @@ impl Entry {
     /// lost, a new coordinator merely sends the markers again. Also, any later record for the id supersedes this
     /// record.
     pub(super) fn completed(&self, now: Timestamp) -> Option<Transaction> {
-        let prepared = self.committed.as_ref().filter(|it| it.state.prepared_result().is_some());
-        prepared.filter(|_| self.unwritten_markers == 0).map(|prepared| prepared.complete(now))
+        let transaction = self.committed.as_ref()?;
+        if transaction.state.prepared_result().is_none() || self.unwritten_markers != 0 {
+            return None;
+        }
+        Some(transaction.complete(now))
     }
 }
 

@@ -226,7 +226,7 @@ impl Transaction {
             return Err(ErrorCode::InvalidTxnState);
         }
         // Aborting without an open transaction still bumps the epoch, which fences writes that are in flight.
-        let next_producer_id = (self.producer.epoch >= MAX_PRODUCER_EPOCH).then(|| env.producer_id()).transpose()?;
+        let next_producer_id = if self.producer.epoch >= MAX_PRODUCER_EPOCH { Some(env.producer_id()?) } else { None };
         Ok(Transition::Write(Self {
             next_producer_id,
             next_producer_epoch: None,

@@ -137,7 +137,7 @@ impl Topics {
         let normalized = normalize(name)?;
         let from = (normalized, TopicId::ZERO);
         let (other, id) = self.normalized.range(&from..).next()?;
-        self.by_id.get(id).filter(|_| *other == from.0)
+        if *other == from.0 { self.by_id.get(id) } else { None }
     }
 
     /// Adds an empty topic. Returns `false` if the name or id is already in use.

@@ -22,7 +22,8 @@ pub(super) struct Follower {
 impl Follower {
     pub(super) fn of(version: i16, body: &FetchRequest) -> Option<Self> {
         let epoch = body.replica_state.replica_epoch;
-        let broker_epoch = Some(BrokerEpoch::new(epoch)).filter(|_| version >= FIRST_VERSION_WITH_STATE && epoch >= 0);
+        let has_epoch = version >= FIRST_VERSION_WITH_STATE && epoch >= 0;
+        let broker_epoch = has_epoch.then_some(BrokerEpoch::new(epoch));
         let id = if version >= FIRST_VERSION_WITH_STATE { body.replica_state.replica_id } else { body.replica_id };
         NodeId::from_wire(id).map(|node| Self { node, broker_epoch })
     }

@@ -177,7 +177,8 @@ impl Fetches {
                     let code = plan::read_error_code(&error, slot.lookup.as_ref().ok(), &fetch.requester, replicas);
                     let found = core::mem::replace(&mut slot.lookup, Err(code)).ok();
                     let is_follower = fetch.requester.follower.is_some();
-                    slot.before_damage = found.filter(|_| is_follower && error.kind == StorageErrorKind::Corrupt);
+                    slot.before_damage =
+                        if is_follower && error.kind == StorageErrorKind::Corrupt { found } else { None };
                     failed = true;
                 }
             }

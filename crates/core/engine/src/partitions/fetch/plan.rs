@@ -60,10 +60,12 @@ impl Fetch {
     pub(super) fn plan(&mut self, view: View<'_>, is_over_rate: bool, now: Mono) -> Reads {
         let (mut reads, requester) = (Reads::default(), &self.requester);
         let is_held_back = |log: LogId| {
-            let follower = requester.follower.filter(|_| is_over_rate);
-            follower.is_some_and(|follower| {
-                view.replicas.get(log).is_some_and(|it| it.is_leader_throttled() && !it.isr().contains(&follower.node))
-            })
+            let Some(follower) = requester.follower else { return false };
+            is_over_rate
+                && view
+                    .replicas
+                    .get(log)
+                    .is_some_and(|it| it.is_leader_throttled() && !it.isr().contains(&follower.node))
         };
         for (index, slot) in self.slots.iter_mut().enumerate() {
             (slot.read, slot.remote_read) = (None, None);
@@ -154,7 +156,7 @@ impl FetchRequester {
         }
         // Ignore the last fetched epoch if this request version does not support it. The fetch session may have cached
         // one from a request with a newer version.
-        let last_epoch = request.last_epoch.filter(|_| self.version >= FIRST_VERSION_WITH_LAST_EPOCH);
+        let last_epoch = if self.version >= FIRST_VERSION_WITH_LAST_EPOCH { request.last_epoch } else { None };
         let redirect = match self.follower {
             Some(follower) => {
                 check_follower(follower, request, log, view.image)?;

@@ -76,7 +76,7 @@ impl RemoteReads {
                 Some(State::Done(None, _)) if is_final => slot.lookup = Err(fetch.requester.storage_error()),
                 Some(State::Done(None, _) | State::InFlight(_)) => {}
                 None => {
-                    if let Some(replica) = replicas.get(read.log).filter(|_| has_room) {
+                    if has_room && let Some(replica) = replicas.get(read.log) {
                         let ticket = cx.tickets.next();
                         self.reads.insert(key, State::InFlight(ticket));
                         max_reads = MAX_READS;

@@ -56,7 +56,7 @@ impl FetchRequester {
         let follower = Follower::of(request.version, body);
         let is_repair = is_repair(body);
         let is_broker = follower.is_some() || is_repair;
-        let access = is_broker.then(|| Access::of(&request.origin, cx.config, cx.image)).flatten();
+        let access = if is_broker { Access::of(&request.origin, cx.config, cx.image) } else { None };
         let is_impostor = access.is_some_and(|access| {
             let mut guard = Guard::new(access, cx.grants, ApiKey::Fetch);
             let is_denied = guard.on_cluster(Operation::ClusterAction).is_err();
@@ -68,7 +68,7 @@ impl FetchRequester {
             version: request.version,
             isolation: if body.isolation_level == 1 { Isolation::ReadCommitted } else { Isolation::ReadUncommitted },
             // Do not record an unauthorized request as progress of the follower that it claims to come from.
-            follower: follower.filter(|_| !is_impostor),
+            follower: if is_impostor { None } else { follower },
             is_impostor,
             is_repair,
             rack: core::mem::take(&mut body.rack_id),

@@ -47,8 +47,10 @@ impl PendingProduce {
         let Some((log, response)) = self.close(slot) else { return };
         response.error_code = code.code();
         let needs_leader_hint = code == ErrorCode::NotLeaderOrFollower && version >= FIRST_VERSION_WITH_LEADER;
-        let hint = log.filter(|_| needs_leader_hint).and_then(|log| LeaderHint::of(cx.image, log, &listener));
-        if let Some(hint) = hint {
+        if needs_leader_hint
+            && let Some(log) = log
+            && let Some(hint) = LeaderHint::of(cx.image, log, &listener)
+        {
             response.current_leader =
                 LeaderIdAndEpoch { leader_id: hint.leader_id, leader_epoch: hint.leader_epoch, ..Default::default() };
             if let Some((host, port, rack)) = hint.endpoint {
@@ -111,8 +113,7 @@ impl PendingProduce {
                 | ErrorCode::InvalidTxnState
                 | ErrorCode::UnknownProducerId
         ) || (code == ErrorCode::InvalidProducerEpoch && !is_verified);
-        let log = entry.log.filter(|_| includes_log_start);
-        if let Some(replica) = log.and_then(|log| replicas.get(log)) {
+        if includes_log_start && let Some(replica) = entry.log.and_then(|log| replicas.get(log)) {
             self.response_of(slot).log_start_offset = replica.log_start_offset().get();
         }
     }

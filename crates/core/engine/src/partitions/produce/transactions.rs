@@ -26,11 +26,15 @@ impl PendingProduce {
         replicas: &mut Replicas,
         cx: &mut Context<'_>,
     ) -> Option<Verification> {
-        let transactional = self.jobs.iter().zip(results).filter_map(|(slot, result)| {
-            let summary = result.as_ref().ok()?.summary;
-            Some((*slot, summary.producer.filter(|_| summary.is_transactional)?))
-        });
-        let batches: Vec<(usize, ProducerBatch)> = transactional.collect();
+        let mut batches: Vec<(usize, ProducerBatch)> = Vec::new();
+        for (slot, result) in self.jobs.iter().zip(results) {
+            if let Ok(batch) = result
+                && batch.summary.is_transactional
+                && let Some(producer) = batch.summary.producer
+            {
+                batches.push((*slot, producer));
+            }
+        }
         let producer = batches.first().map(|(_, it)| ProducerIdAndEpoch { id: it.id, epoch: it.epoch })?;
         let has_one_producer = batches.iter().all(|(_, it)| (it.id, it.epoch) == (producer.id, producer.epoch));
         let transactional_id = match self.transactional_id.take() {
@@ -38,16 +42,21 @@ impl PendingProduce {
             Some(_) => return self.reject_all(ErrorCode::InvalidProducerIdMapping, cx),
             None => return self.reject_all(ErrorCode::TransactionalIdAuthorizationFailed, cx),
         };
+        self.producer = Some(producer);
         let protocol = self.protocol();
+        if !protocol.needs_coordinator(cx.config) {
+            return None;
+        }
         let mut partitions = Vec::new();
-        for (index, batch) in batches.into_iter().filter(|_| protocol.needs_coordinator(cx.config)) {
+        for (index, batch) in batches {
             let slot = &mut self.slots[index];
             let Some(replica) = slot.log.and_then(|log| replicas.get_mut(log)) else { continue };
             let guard = replica.begin_verification(producer, batch.base_sequence, cx.now.mono);
             slot.check = TransactionCheck::Verified { guard, starts_at_zero: protocol == ClientProtocol::ImplicitAdd };
-            partitions.extend(guard.map(|_| replica.name.clone()));
+            if guard.is_some() {
+                partitions.push(replica.name.clone());
+            }
         }
-        self.producer = Some(producer);
         let (requester, started_at) = (WriteRequest::Produce(self.id), cx.now.mono);
         (!partitions.is_empty()).then_some(Verification {
             requester,

@@ -120,7 +120,8 @@ impl Admitter<'_> {
         let replica = self.replicas.get_leader(log, None)?;
         let records = data.records.as_ref().and_then(|records| records.in_memory()).ok_or(ErrorCode::InvalidRecord)?;
         let rules = rules(&replica.config, self.pending.version, cx.now.wall);
-        let (expected_offset, records) = match self.is_registry.then(|| split_condition(records)).flatten() {
+        let conditional = if self.is_registry { split_condition(records) } else { None };
+        let (expected_offset, records) = match conditional {
             Some((expected, records)) => (Some(expected), records),
             None if self.viewer.is_restore() => (Some(previous_end(data)?), records.clone()),
             None => (None, records.clone()),

@@ -48,9 +48,14 @@ pub(crate) fn offset_for_leader_epoch(
                 end_offset: end.map_or(-1, Offset::get),
                 ..Default::default()
             };
-            let inspected = log.ok().filter(|_| is_inspection && found.is_ok()).and_then(|log| replicas.get(log));
-            let leaderless = inspected.filter(|it| it.leader().is_none());
-            if let Some((epoch, end)) = leaderless.and_then(|it| Some((it.committed_epoch()?, it.high_watermark()))) {
+            if is_inspection
+                && found.is_ok()
+                && let Ok(log) = log
+                && let Some(replica) = replicas.get(log)
+                && replica.leader().is_none()
+                && let Some(epoch) = replica.committed_epoch()
+            {
+                let end = replica.high_watermark();
                 let field = Bytes::from([&epoch.get().to_be_bytes()[..], &end.get().to_be_bytes()].concat());
                 entry.unknown_tagged_fields.push(COMMITTED_END_TAG, field);
             }

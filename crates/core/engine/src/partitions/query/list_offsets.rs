@@ -101,7 +101,7 @@ impl Queries {
                     Ok(Lookup::Offset { offset, epoch }) => {
                         entry.offset = offset.get();
                         entry.leader_epoch =
-                            epoch.filter(|_| options.supports_leader_epoch()).map_or(-1, LeaderEpoch::get);
+                            if options.supports_leader_epoch() { epoch.map_or(-1, LeaderEpoch::get) } else { -1 };
                     }
                     Ok(Lookup::Search { replica, query, upper, error_if_not_found }) => {
                         let ticket = cx.tickets.next();
@@ -168,7 +168,6 @@ impl LookupOptions<'_> {
         let error_if_not_found = if is_behind { not_available } else { ErrorCode::None };
         let search = |query| Lookup::Search { replica, query, upper, error_if_not_found };
         let at = |offset| Lookup::Offset { offset, epoch: replica.epoch_at(offset) };
-        let pending = || replica.lineage().filter(|_| replica.is_tiered()).map(|_| replica.uploaded_end());
         match partition.timestamp {
             LATEST_TIMESTAMP | MAX_TIMESTAMP if is_behind => Err(not_available),
             LATEST_TIMESTAMP => Ok(Lookup::Offset { offset: upper, epoch: Some(replica.leader_epoch()) }),
@@ -176,7 +175,10 @@ impl LookupOptions<'_> {
             MAX_TIMESTAMP => since(7, search(OffsetQuery::MaxTimestamp)),
             EARLIEST_LOCAL_TIMESTAMP => since(8, at(replica.local_log_start_offset())),
             LATEST_TIERED_TIMESTAMP => since(9, replica.highest_remote_offset().map_or(Lookup::None, at)),
-            EARLIEST_PENDING_UPLOAD_TIMESTAMP => since(11, pending().map_or(Lookup::None, at)),
+            EARLIEST_PENDING_UPLOAD_TIMESTAMP => {
+                let is_known = replica.is_tiered() && replica.lineage().is_some();
+                since(11, if is_known { at(replica.uploaded_end()) } else { Lookup::None })
+            }
             time if time >= 0 => Ok(search(OffsetQuery::AtOrAfter(Timestamp::new(time)))),
             _ => Err(ErrorCode::UnsupportedVersion),
         }

@@ -148,10 +148,14 @@ impl Shares {
         };
         // A client that fetches ahead cannot acknowledge while its fetch waits, so its records would keep the window
         // full. It waits for as long as it has held them, which doubles the wait with each empty response.
-        let deadline = supply.held_since.filter(|_| supply.records == 0).map_or(deadline, |since| {
+        let deadline = if supply.records == 0
+            && let Some(since) = supply.held_since
+        {
             let held_ms = i64::try_from(fetch.arrived.since_us(since) / 1000).unwrap_or(i64::MAX);
             deadline.min(fetch.arrived.plus_ms(held_ms.max(is_imminent.into())))
-        });
+        } else {
+            deadline
+        };
         if deadline <= now {
             return true;
         }
@@ -336,7 +340,9 @@ fn plan_read(
     let mut spans = available(partition, replica, settings).peekable();
     let from = spans.peek().expect("the caller has found available records").offsets.start;
     let mut upper = from;
-    while let Some(span) = spans.next().filter(|_| records > 0) {
+    while records > 0
+        && let Some(span) = spans.next()
+    {
         upper = plus(span.offsets.start, span.len().min(records));
         records = records.saturating_sub(span.len());
     }

@@ -117,7 +117,9 @@ impl Shares {
         let is_active = entry.active().is_some();
         let outcome = match (entry.active(), kind) {
             (Some(partition), _) => partition.writer.end(&result, cx.now.mono).map(|is_awaited| {
-                self.ready.extend(entry.waiting.iter().take_while(|_| is_awaited));
+                if is_awaited {
+                    self.ready.extend(entry.waiting.iter());
+                }
             }),
             (None, JobKind::Read(at)) => result.map(|state| match state.start_offset {
                 Some(_) => self.activate(&key, &state, Some(at), replica, cx),

@@ -186,7 +186,9 @@ fn key_of(group: &Arc<str>, log: LogId) -> SharePartitionKey {
 fn settings<'a>(group: &str, config: &NodeConfig, image: &'a Image) -> Settings<'a> {
     let overrides = image.configs.get(&ConfigResource { kind: ResourceType::Group, name: group.into() });
     let mut settings = config.share_partitions.settings(overrides);
-    settings.dead_letter_topic.take_if(|_| !image.has_dead_letter_topics());
+    if !image.has_dead_letter_topics() {
+        settings.dead_letter_topic = None;
+    }
     settings
 }
 

@@ -85,8 +85,8 @@ impl Pending {
         };
         for (log, result) in self.results {
             let mut errors = result.fetch_error.iter().chain(&result.acknowledge_error);
-            let hint = errors.any(|error| error.code == ErrorCode::NotLeaderOrFollower);
-            let hint = hint.then(|| LeaderHint::of(image, log, &self.origin.listener)).flatten();
+            let needs_hint = errors.any(|error| error.code == ErrorCode::NotLeaderOrFollower);
+            let hint = if needs_hint { LeaderHint::of(image, log, &self.origin.listener) } else { None };
             // A leader of 0 would send some clients to broker 0, so an unknown leader is written as -1.
             let mut current_leader = LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1, ..Default::default() };
             if let Some(LeaderHint { leader_id, leader_epoch, endpoint }) = hint {

@@ -92,7 +92,9 @@ impl Writer {
         self.submitted += 1;
         let leader_epoch = self.leader_epoch;
         // A group that was deleted and created again can have the same state epoch, so a write would not notice.
-        if let Some((_, start_offset)) = self.confirmed.filter(|_| self.changed.is_empty()) {
+        if self.changed.is_empty()
+            && let Some((_, start_offset)) = self.confirmed
+        {
             self.in_flight = Some(InFlight { submitted_at: now, start_offset, changed: None });
             return Some((StateOperation::Read { leader_epoch }, Vec::new()));
         }

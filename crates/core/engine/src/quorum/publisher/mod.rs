@@ -187,8 +187,10 @@ impl Publisher {
     ///
     /// Returns the reason if the file cannot be used.
     pub(crate) fn bootstrap_records(&self) -> Result<Vec<MetadataRecord>, String> {
-        let file = self.bootstrap_file.as_deref().filter(|_| self.image.features.is_empty());
-        file.map_or(Ok(Vec::new()), bootstrap::read)
+        match &self.bootstrap_file {
+            Some(file) if self.image.features.is_empty() => bootstrap::read(file),
+            Some(_) | None => Ok(Vec::new()),
+        }
     }
 
     /// Returns whether the batches applied so far end inside a metadata transaction (KIP-868).

@@ -82,8 +82,11 @@ impl Committed {
     pub(super) fn deliver(&mut self, high_watermark: Offset, events: &mut VecDeque<RaftEvent>) -> Option<Offset> {
         while self.next < high_watermark {
             if self.buffered.front().is_none_or(|batch| batch.base_offset > self.next) {
-                let is_loading = core::mem::replace(&mut self.is_loading, true);
-                return Some(self.next).filter(|_| !is_loading);
+                if self.is_loading {
+                    return None;
+                }
+                self.is_loading = true;
+                return Some(self.next);
             }
             if self.buffered.front().is_some_and(|batch| batch.end_offset > high_watermark) {
                 return None;

@@ -84,7 +84,7 @@ impl Raft {
     /// Returns the high watermark for fetch responses, or `None` until this leader has committed a record in its own
     /// epoch.
     fn announced_high_watermark(&self) -> Option<Offset> {
-        Some(self.high_watermark).filter(|_| self.has_committed_in_epoch())
+        self.has_committed_in_epoch().then_some(self.high_watermark)
     }
 
     /// Completes the parked fetches that have new records or a new high watermark to return.
@@ -152,7 +152,8 @@ impl Raft {
     }
 
     pub(super) fn send_fetch_response(&mut self, request: RequestId, result: FetchResult) {
-        let high_watermark = self.announced_high_watermark().filter(|_| !matches!(result, FetchResult::Error(_)));
+        let high_watermark =
+            if matches!(result, FetchResult::Error(_)) { None } else { self.announced_high_watermark() };
         let start = self.log.start_offset();
         self.responses.push((
             request,
@@ -176,8 +177,10 @@ impl Raft {
             Some(ErrorCode::UnknownTopicOrPartition)
         } else if let Err(code) = self.check_leader_epoch(epoch) {
             Some(code)
+        } else if !is_known {
+            Some(ErrorCode::SnapshotNotFound)
         } else {
-            Some(ErrorCode::SnapshotNotFound).filter(|_| !is_known)
+            None
         };
         if let Some(code) = error_code {
             let response = messages::build_fetch_snapshot_response(Err(code), id, &self.leader_and_epoch);

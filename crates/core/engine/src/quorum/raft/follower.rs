@@ -106,7 +106,9 @@ impl Raft {
         // Keep `dead_leader` if the leader is unchanged. After a failed pre-vote, this member follows the same leader
         // again, and that leader may still be dead.
         self.dead_leader = self.dead_leader.filter(|dead| *dead == leader);
-        let known = self.leader_and_epoch.endpoint.take().filter(|_| self.leader_and_epoch.leader == Some(leader));
+        let is_same_leader = self.leader_and_epoch.leader == Some(leader);
+        let previous = self.leader_and_epoch.endpoint.take();
+        let known = if is_same_leader { previous } else { None };
         self.leader_and_epoch.leader = Some(leader);
         self.leader_and_epoch.endpoint = endpoint.or(known).or_else(|| self.endpoint_of(leader));
         if !self.has_founded_with(leader) {
@@ -178,10 +180,10 @@ impl Raft {
         let shortest_ms = self.setup.timeouts.fetch_ms.min(self.setup.timeouts.request_ms);
         let max_wait_ms = i32::try_from(shortest_ms / 2).unwrap_or(i32::MAX);
         FetchPosition {
-            replica: Some(self.me()).filter(|_| self.is_trusted_in(self.epoch())),
+            replica: self.is_trusted_in(self.epoch()).then_some(self.me()),
             epoch: self.leader_and_epoch.epoch,
             log_end: self.log.end(),
-            high_watermark: Some(self.high_watermark).filter(|offset| *offset > Offset::ZERO),
+            high_watermark: (self.high_watermark > Offset::ZERO).then_some(self.high_watermark),
             max_wait_ms: MAX_WAIT_MS.min(max_wait_ms),
         }
     }

@@ -160,7 +160,7 @@ impl MetadataLog {
     }
 
     pub(super) fn directory(&self) -> Option<Uuid> {
-        Some(self.directory).filter(|id| !id.is_zero())
+        if self.directory.is_zero() { None } else { Some(self.directory) }
     }
 
     pub(super) const fn is_new(&self) -> bool {
@@ -364,13 +364,13 @@ impl MetadataLog {
         // A replica whose last epoch precedes this log's first retained epoch also needs a snapshot, because the end
         // offsets of earlier epochs are no longer known.
         let needs_snapshot = self.start_offset > Offset::ZERO && (end_offset < self.start_offset || epoch < first);
-        match (newest.filter(|_| needs_snapshot), found) {
-            (Some(id), _) => LogComparison::NeedsSnapshot(id),
-            (None, Some(found)) if found.leader_epoch.get() == epoch && end_offset <= found.end_offset => {
-                LogComparison::Prefix
-            }
-            (None, Some(found)) => LogComparison::Diverging(found.leader_epoch.get(), found.end_offset),
-            (None, None) => LogComparison::Diverging(0, Offset::ZERO),
+        if needs_snapshot && let Some(id) = newest {
+            return LogComparison::NeedsSnapshot(id);
+        }
+        match found {
+            Some(found) if found.leader_epoch.get() == epoch && end_offset <= found.end_offset => LogComparison::Prefix,
+            Some(found) => LogComparison::Diverging(found.leader_epoch.get(), found.end_offset),
+            None => LogComparison::Diverging(0, Offset::ZERO),
         }
     }
 

@@ -83,12 +83,11 @@ impl Raft {
 
     /// Returns whether this member may vote, and count toward a majority, in `epoch`.
     pub(super) fn is_trusted_in(&self, epoch: i32) -> bool {
-        self.recovery.as_ref().is_none_or(|recovery| {
-            let mut others = self.voter_ids().filter(|id| *id != self.setup.node).peekable();
-            others.peek().is_some()
-                && others.all(|id| recovery.log_ends.contains_key(&id))
-                && epoch > recovery.last_uncertain_epoch
-        })
+        let Some(recovery) = &self.recovery else { return true };
+        let mut others = self.voter_ids().filter(|id| *id != self.setup.node).peekable();
+        let has_others = others.peek().is_some();
+        let has_heard_from_all = others.all(|id| recovery.log_ends.contains_key(&id));
+        has_others && has_heard_from_all && epoch > recovery.last_uncertain_epoch
     }
 
     /// Returns the log end that this member reports in a pre-vote. It includes the lost records, so that other

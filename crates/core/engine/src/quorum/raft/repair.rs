@@ -44,7 +44,7 @@ impl Raft {
 
     /// Returns when [`Self::advance_repair`] is next due.
     pub(super) fn repair_deadline(&self) -> Option<Mono> {
-        let rebuild_at = self.repair.rebuild_at.filter(|_| self.is_log_damaged());
+        let rebuild_at = if self.is_log_damaged() { self.repair.rebuild_at } else { None };
         [self.repair.verify_at, rebuild_at].into_iter().flatten().min()
     }
 

@@ -69,7 +69,8 @@ impl Salvage {
 impl Raft {
     /// Returns when [`Self::tick_salvage`] is next due.
     pub(super) fn salvage_deadline(&self) -> Option<Mono> {
-        self.salvage.request.due().filter(|_| self.needs_salvage())
+        let due = self.salvage.request.due()?;
+        self.needs_salvage().then_some(due)
     }
 
     fn needs_salvage(&self) -> bool {

@@ -84,7 +84,7 @@ impl Snapshots {
     }
 
     fn next_deadline(&self) -> Option<Mono> {
-        self.due.filter(|_| self.appended_bytes > 0 && self.being_written.is_none())
+        if self.appended_bytes > 0 && self.being_written.is_none() { self.due } else { None }
     }
 
     fn is_due(&self, now: Now) -> bool {
@@ -124,12 +124,14 @@ impl Raft {
 
     /// Returns when [`Self::maybe_request_snapshot`] is next due.
     pub(super) fn snapshot_deadline(&self) -> Option<Mono> {
-        let deadline = if self.needs_snapshot_for_repair() {
-            self.snapshots.postponed_until.filter(|_| !self.snapshots.is_writing())
-        } else {
-            self.snapshots.next_deadline().filter(|_| self.has_commits_since_snapshot())
-        };
-        deadline.filter(|_| !self.log.is_offline())
+        if self.log.is_offline() {
+            return None;
+        }
+        if self.needs_snapshot_for_repair() {
+            return if self.snapshots.is_writing() { None } else { self.snapshots.postponed_until };
+        }
+        let deadline = self.snapshots.next_deadline()?;
+        self.has_commits_since_snapshot().then_some(deadline)
     }
 
     pub(super) fn maybe_request_snapshot(&mut self, now: Now) {
@@ -182,7 +184,9 @@ impl Raft {
             self.snapshots.schedule_next(now);
             // Retain the records after the previous snapshot, so that slightly lagging replicas do not need to fetch a
             // snapshot. A damaged segment is set aside instead of being deleted.
-            if let Some(before) = before.filter(|_| !self.is_log_damaged()) {
+            if let Some(before) = before
+                && !self.is_log_damaged()
+            {
                 self.log.trim(before.end_offset, effects);
             }
             self.events.push_back(RaftEvent::SnapshotWritten(id));

@@ -35,10 +35,10 @@ impl Raft {
             None => found.has_metadata_records || saved.is_some(),
         };
         let resumed = self.persisted_state.and_then(|saved| saved.recovering);
-        if let Some(lost_end) =
-            lost_end.max(resumed).or((may_have_forgotten || loss == MetadataLoss::Possible).then_some(EMPTY_LOG))
-        {
+        if let Some(lost_end) = lost_end.max(resumed) {
             self.begin_recovery(lost_end);
+        } else if may_have_forgotten || loss == MetadataLoss::Possible {
+            self.begin_recovery(EMPTY_LOG);
         }
         if self.is_recovering() {
             self.salvage.batches = found.salvaged_batches.clone();
@@ -73,7 +73,9 @@ impl Raft {
         let mut voters = self.voters.clone();
         let intact = found.metadata_damage.as_ref().map(|damage| &damage.intact);
         for bytes in intact.into_iter().chain([&found.salvaged_snapshot, &found.salvaged_batches]) {
-            batches::decode(bytes).unwrap_or_default().iter().for_each(|batch| voters.on_appended(batch));
+            for batch in batches::decode(bytes).unwrap_or_default() {
+                voters.on_appended(&batch);
+            }
         }
         let others = voters.current().iter().filter(|voter| voter.key.id != self.setup.node);
         others.filter_map(|voter| voter.endpoint.clone()).collect()

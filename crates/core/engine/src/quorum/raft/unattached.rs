@@ -55,7 +55,8 @@ impl Raft {
         if !is_persisted && self.must_flush() {
             self.log.flush(effects);
         }
-        let request = match is_persisted.then(|| self.next_discovery_endpoint()).flatten() {
+        let endpoint = if is_persisted { self.next_discovery_endpoint() } else { None };
+        let request = match endpoint {
             Some(endpoint) => {
                 let position = self.fetch_position();
                 RequestState::Sent(

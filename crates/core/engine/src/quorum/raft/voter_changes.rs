@@ -67,7 +67,8 @@ impl Raft {
         effects: &mut Effects,
     ) -> Result<(), VoterChangeError> {
         let latest = self.voters.latest();
-        let Some(record) = latest.record().filter(|_| latest.kraft_version() > 0) else {
+        let record = if latest.kraft_version() > 0 { latest.record() } else { None };
+        let Some(record) = record else {
             if let VoterChange::Update(voter) = change {
                 // Static voters send UpdateRaftVoter in every epoch. Store the voter's details for a later
                 // `kraft.version` upgrade. The configured voter set stays in effect.
@@ -98,8 +99,7 @@ impl Raft {
                 // Reject an auto-join (`ack_when_committed` is false) while a voter is unresponsive. The joining node
                 // may be the unresponsive voter, restarted under a new id. With both ids in the voter set, one more
                 // failure could leave the quorum without a majority.
-                let unresponsive = self.unresponsive_voters(now.mono).next().filter(|_| !ack_when_committed);
-                if let Some(unresponsive) = unresponsive {
+                if !ack_when_committed && let Some(unresponsive) = self.unresponsive_voters(now.mono).next() {
                     let message = format!(
                         "Voter {unresponsive} is not fetching: start it, or remove it from the voter set first."
                     );
@@ -211,16 +211,16 @@ impl Raft {
         if progress.is_none_or(|progress| progress.caught_up_at.is_none()) || self.log.check_appends().is_err() {
             return;
         }
-        let Some(Pending { change_id, state: State::CatchingUp(new_voter) }) = leader.voter_change.take() else {
+        let Some(Pending { mut change_id, state: State::CatchingUp(new_voter) }) = leader.voter_change.take() else {
             unreachable!("checked above")
         };
         let mut voters = self.voters.latest().record().map(|record| record.voters.clone()).unwrap_or_default();
         let acks_now = !new_voter.ack_when_committed;
         voters.push(new_voter.voter);
-        if let Some(change_id) = change_id.filter(|_| acks_now) {
+        if acks_now && let Some(change_id) = change_id.take() {
             self.events.push_back(RaftEvent::VotersChanged(change_id, Ok(())));
         }
-        self.append_voters(now, change_id.filter(|_| !acks_now), voters, effects);
+        self.append_voters(now, change_id, voters, effects);
     }
 
     /// Appends a new voter set, which takes effect immediately.

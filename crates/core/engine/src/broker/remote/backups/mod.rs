@@ -218,7 +218,7 @@ impl Backups {
     fn end_scan(&mut self, cx: &mut Context<'_>) {
         let Phase::Scanning(mut round, _) = core::mem::take(&mut self.phase) else { unreachable!("a scan has ended") };
         round.metadata_end = cx.image.end_offset;
-        if self.health.summary().metadata_end < Some(round.metadata_end) {
+        if self.health.summary().metadata_end.is_none_or(|end| end < round.metadata_end) {
             scan::encode_metadata(cx);
             self.is_running = true;
             self.phase = Phase::Encoding(round);
@@ -267,7 +267,7 @@ impl Backups {
         let has_time = period_ms(cx).is_some_and(|period_ms| cx.now.mono < self.started_at.plus_ms(period_ms));
         match step {
             // This broker may be deposed, or the whole cluster may run on outdated disks.
-            BackupStep::Read { .. } if progress.summary.metadata_end > Some(cx.image.end_offset) => {
+            BackupStep::Read { .. } if progress.summary.metadata_end.is_some_and(|end| end > cx.image.end_offset) => {
                 let reason = "the backup has newer metadata than this broker. If the cluster runs on old copies of its \
                     disks, stop it and run ottla restore, or keep its state with ottla backup reset";
                 self.fail(reason, cx);
@@ -277,7 +277,9 @@ impl Backups {
                 self.phase = Phase::Scanning(round, None);
             }
             BackupStep::Copy { .. } => {
-                progress.truncated.iter().for_each(|(log, point)| warn_of_truncation(*log, *point, cx));
+                for (log, point) in &progress.truncated {
+                    warn_of_truncation(*log, *point, cx);
+                }
                 self.backoff = Backoff::default();
                 if progress.has_more && (has_time || is_stopping) {
                     return;

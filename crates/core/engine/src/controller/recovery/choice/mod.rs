@@ -88,7 +88,10 @@ impl Candidate<'_> {
     /// Returns the end of the records up to `epoch`. Fails with the query that must be sent first.
     fn end_up_to(&self, epoch: Option<LeaderEpoch>) -> Result<LogEnd, Choice> {
         let end = self.end().unwrap_or_default();
-        let Some(epoch) = epoch.filter(|_| epoch < end.epoch) else { return Ok(end) };
+        let Some(epoch) = epoch else { return Ok(end) };
+        if end.epoch.is_none_or(|last_epoch| last_epoch <= epoch) {
+            return Ok(end);
+        }
         let found = self.prefixes.iter().find(|(queried, _)| *queried == epoch);
         found.map(|(_, prefix)| *prefix).ok_or(Choice::NeedsPrefix(self.node, epoch))
     }
@@ -114,39 +117,68 @@ pub(super) fn choose(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch
     let anchor = anchor(candidates, leaderless_epoch);
     let is_outdated = |it: &Candidate<'_>| it.end().is_some_and(|end| end.epoch.is_some() && end.epoch < anchor.epoch);
     let current: Vec<Candidate<'_>> = candidates.iter().copied().filter(|it| !is_outdated(it)).collect();
-    let checked = rank(&current).transpose()?.and_then(|winner| {
-        let is_disputed = current.iter().try_fold(false, |is, it| Ok(is || disputes(it, &winner, anchor)?))?;
-        Ok(if is_disputed { Choice::Disputed(winner.node) } else { Choice::Leader(winner.node) })
-    });
-    Some(checked.unwrap_or_else(|query| query))
+    let winner = match rank(&current) {
+        Ok(Some(winner)) => winner,
+        Ok(None) => return None,
+        Err(query) => return Some(query),
+    };
+    for rival in &current {
+        match disputes(rival, &winner, anchor) {
+            Ok(false) => {}
+            Ok(true) => return Some(Choice::Disputed(winner.node)),
+            Err(query) => return Some(query),
+        }
+    }
+    Some(Choice::Leader(winner.node))
 }
 
 /// Returns the end of the last record that the last leader's log is known to contain, even if one disk is outdated.
 fn anchor(candidates: &[Candidate<'_>], leaderless_epoch: LeaderEpoch) -> LogEnd {
-    let evidence = candidates.iter().flat_map(|it| {
-        let ReplicaLog::Online { end, committed } = it.log else { return [None; 3] };
+    let mut anchor = LogEnd::default();
+    for candidate in candidates {
+        let ReplicaLog::Online { end, committed } = candidate.log else { continue };
+        if let Some(committed) = committed
+            && committed.epoch.is_some()
+        {
+            anchor = anchor.max(committed);
+        }
+        let Some(last_epoch) = end.epoch else { continue };
         // A replica truncates only for another leader. So its log is current if none was elected after its last record.
-        let later_leaders = end.epoch.map(|epoch| leaderless_epoch.get() - 1 - epoch.get());
-        let is_current = later_leaders.is_some_and(|count| count <= i32::from(it.was_last_leader));
+        let later_elections = leaderless_epoch.get() - 1 - last_epoch.get();
+        let own_elections = i32::from(candidate.was_last_leader);
+        if later_elections <= own_elections {
+            anchor = anchor.max(end);
+        }
         // Of two complete replicas, at least one has a current disk.
-        let partners = candidates.iter().filter(|other| it.was_complete && other.was_complete && other.node != it.node);
-        let shared = partners.filter_map(Candidate::end).filter(|other| other.epoch == end.epoch).max();
-        [committed, is_current.then_some(end), shared.map(|other| other.min(end))]
-    });
-    evidence.flatten().filter(|end| end.epoch.is_some()).max().unwrap_or_default()
+        for other in candidates {
+            if candidate.was_complete
+                && other.was_complete
+                && other.node != candidate.node
+                && let Some(other_end) = other.end()
+                && other_end.epoch == end.epoch
+            {
+                let shared_end = end.min(other_end);
+                anchor = anchor.max(shared_end);
+            }
+        }
+    }
+    anchor
 }
 
 /// Returns the candidate with the best log, if any. Fails with the query that must be sent first.
 fn rank<'a>(candidates: &[Candidate<'a>]) -> Result<Option<Candidate<'a>>, Choice> {
     let (complete, mut others): (Vec<Candidate<'_>>, Vec<_>) = candidates.iter().partition(|it| it.was_complete);
     let Some((fallback, base)) = best(&complete) else {
-        let unreported = complete.iter().find(|it| it.log == ReplicaLog::Unreported).copied();
-        return Ok(unreported.or_else(|| Some(best(&others)?.0)));
+        if let Some(unreported) = complete.iter().find(|it| it.log == ReplicaLog::Unreported) {
+            return Ok(Some(*unreported));
+        }
+        return Ok(best(&others).map(|(winner, _)| winner));
     };
     while let Some((contender, end)) = best(&others) {
         let is_longer = end.offset > base.offset && end.is_ahead_of(base);
         // An empty log has no epoch that could show a divergence.
-        if is_longer && (base.epoch.is_none() || end.epoch.is_none() || contender.end_up_to(base.epoch)? >= base) {
+        let is_either_empty = base.epoch.is_none() || end.epoch.is_none();
+        if is_longer && (is_either_empty || contender.end_up_to(base.epoch)? >= base) {
             return Ok(Some(contender));
         }
         others.retain(|other| other.node != contender.node);
@@ -156,29 +188,46 @@ fn rank<'a>(candidates: &[Candidate<'a>]) -> Result<Option<Candidate<'a>>, Choic
 
 /// Returns whether `rival` is evidence that `winner` may not continue the committed records.
 fn disputes(rival: &Candidate<'_>, winner: &Candidate<'_>, anchor: LogEnd) -> Result<bool, Choice> {
-    let (Some(end), Some(best)) = (rival.end(), winner.end().filter(|best| best.epoch.is_some())) else {
+    let (Some(rival_end), Some(winner_end)) = (rival.end(), winner.end()) else { return Ok(false) };
+    if winner_end.epoch.is_none() {
         return Ok(false);
-    };
-    if end.epoch.is_none() {
-        // The rival's records were committed and then deleted, so nothing shows whether the winner had the same ones.
-        return Ok(rival.was_complete && !winner.was_complete && anchor.offset < end.offset);
     }
-    Ok(rival.end_up_to(best.epoch)? >= anchor && end > winner.end_up_to(end.epoch)?)
+    if rival_end.epoch.is_none() {
+        // The rival's records were committed and then deleted, so nothing shows whether the winner had the same ones.
+        return Ok(rival.was_complete && !winner.was_complete && anchor.offset < rival_end.offset);
+    }
+    let reaches_anchor = rival.end_up_to(winner_end.epoch)? >= anchor;
+    if !reaches_anchor {
+        return Ok(false);
+    }
+    // The logs have diverged if the winner lacks the rival's last record.
+    Ok(rival_end > winner.end_up_to(rival_end.epoch)?)
 }
 
 /// Returns the best log and its end. If that log is empty, the end has the epoch of another log that ends there.
 fn best<'a>(candidates: &[Candidate<'a>]) -> Option<(Candidate<'a>, LogEnd)> {
-    let online = candidates.iter().filter_map(|candidate| Some((*candidate, candidate.end()?)));
-    let better = |best: (Candidate<'a>, LogEnd), next: (Candidate<'a>, LogEnd)| {
-        if next.1.is_ahead_of(best.1) { next } else { best }
-    };
     // Compare the logs with records first. Any longer log is ahead of an empty one, even if it has diverged.
-    let with_records = online.clone().filter(|(_, end)| end.epoch.is_some()).reduce(better);
-    let is_finalist = |(it, end): &(Candidate<'_>, LogEnd)| {
-        end.epoch.is_none() || with_records.is_some_and(|best| best.0.node == it.node)
+    let Some((finalist, finalist_end)) = furthest(candidates, |_, end| end.epoch.is_some()) else {
+        return furthest(candidates, |_, end| end.epoch.is_none());
     };
-    let (winner, end) = online.filter(is_finalist).reduce(better)?;
-    Some((winner, with_records.map(|it| it.1).filter(|it| it.offset == end.offset).unwrap_or(end)))
+    let (winner, winner_end) = furthest(candidates, |node, end| end.epoch.is_none() || node == finalist.node)?;
+    let end = if winner_end.offset == finalist_end.offset { finalist_end } else { winner_end };
+    Some((winner, end))
+}
+
+/// Returns the log that is ahead of the others, among the online logs that take part. The first one wins a tie.
+fn furthest<'a>(
+    candidates: &[Candidate<'a>],
+    takes_part: impl Fn(NodeId, LogEnd) -> bool,
+) -> Option<(Candidate<'a>, LogEnd)> {
+    let mut best = None;
+    for candidate in candidates {
+        let Some(end) = candidate.end() else { continue };
+        if takes_part(candidate.node, end) && best.is_none_or(|(_, best_end)| end.is_ahead_of(best_end)) {
+            best = Some((*candidate, end));
+        }
+    }
+    best
 }
 
 #[cfg(test)]

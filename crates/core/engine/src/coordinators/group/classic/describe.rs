@@ -54,7 +54,7 @@ impl ClassicGroup {
             group_id: self.id.clone(),
             group_state: self.state.name().to_string(),
             protocol_type: self.protocol_type.clone().unwrap_or_default(),
-            protocol_data: self.protocol.clone().filter(|_| is_stable).unwrap_or_default(),
+            protocol_data: if is_stable { self.protocol.clone().unwrap_or_default() } else { String::new() },
             members: self.members.iter().map(member).collect(),
             ..DescribedGroup::default()
         }

@@ -49,7 +49,8 @@ impl ClassicGroup {
             return Ok(());
         }
         // Admin clients identify a static member by instance id only.
-        let holder = instance_id.filter(|_| member_id.is_empty()).and_then(|id| self.static_members.get(id)).cloned();
+        let holder =
+            if member_id.is_empty() { instance_id.and_then(|id| self.static_members.get(id)).cloned() } else { None };
         let member_id = holder.as_deref().unwrap_or(member_id);
         let key = self.validate(member_id, instance_id)?;
         self.remove(key, LeaveReason::Requested, out);

@@ -216,7 +216,7 @@ impl ClassicGroup {
         // Older record versions have no timestamp.
         group.state_since = Timestamp::from_wire(record.current_state_timestamp).unwrap_or(now.wall);
         group.generation = record.generation;
-        group.protocol_type = Some(record.protocol_type).filter(|name| !name.is_empty());
+        group.protocol_type = if record.protocol_type.is_empty() { None } else { Some(record.protocol_type) };
         group.leader = record.leader.filter(|id| !id.is_empty());
         for member in record.members {
             if let Some(instance_id) = &member.group_instance_id {
@@ -227,7 +227,7 @@ impl ClassicGroup {
             group.insert_member(Member::load(key, protocol, member));
             group.restart_session_timer(key, now);
         }
-        group.protocol = record.protocol.filter(|_| group.state == State::Stable);
+        group.protocol = if group.state == State::Stable { record.protocol } else { None };
         group
     }
 

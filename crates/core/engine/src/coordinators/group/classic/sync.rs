@@ -162,8 +162,8 @@ impl ClassicGroup {
 
     fn assignment_of(&self, member: &Member, version: i16) -> SyncGroupResponse {
         SyncGroupResponse {
-            protocol_type: self.protocol_type.clone().filter(|_| version >= 5),
-            protocol_name: self.protocol.clone().filter(|_| version >= 5),
+            protocol_type: if version >= 5 { self.protocol_type.clone() } else { None },
+            protocol_name: if version >= 5 { self.protocol.clone() } else { None },
             assignment: member.assignment.clone(),
             ..SyncGroupResponse::default()
         }

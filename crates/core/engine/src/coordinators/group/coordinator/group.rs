@@ -44,7 +44,7 @@ impl Group {
 
     /// Returns the members, or `None` for a deleted group that is kept only until its tombstones are committed.
     pub(super) fn existing_members(&self) -> Option<&Members> {
-        Some(&self.members).filter(|members| !members.is_dead())
+        if self.members.is_dead() { None } else { Some(&self.members) }
     }
 
     /// Returns how ListGroups shows the group, or `None` if its creation is not committed yet.

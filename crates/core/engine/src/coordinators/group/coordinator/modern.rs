@@ -159,8 +159,13 @@ impl Groups<'_> {
     /// committed.
     pub(super) fn apply_modern_outcome(&mut self, id: &Arc<str>, mut out: Outcome, cause: Cause, cx: &mut Context<'_>) {
         let group = self.state.groups.get_mut(id).expect("the group has just produced the outcome");
-        let consumer = group.members.get_mut::<Consumer>().filter(|_| !out.records.is_empty());
-        let downgraded = consumer.and_then(|it| Environment::of(cx).enter(id, |cx| it.downgrade(cx, &mut out)));
+        let downgraded = if let Some(consumer) = group.members.get_mut::<Consumer>()
+            && !out.records.is_empty()
+        {
+            Environment::of(cx).enter(id, |cx| consumer.downgrade(cx, &mut out))
+        } else {
+            None
+        };
         let Outcome { replies, records, changes, topics_to_create } = out;
         if !topics_to_create.is_empty() {
             self.shared.topics_to_create = Some((id.clone(), topics_to_create));

@@ -66,9 +66,9 @@ impl Groups<'_> {
         let is_unused = group.is_unused();
         let memory_bytes = if is_unused { 0 } else { group.memory_bytes(id) };
         self.shared.memory.update(&mut group.held_bytes, memory_bytes);
-        match group.members.next_deadline().filter(|_| !is_unused) {
-            Some(at) => self.timers.set(Timer::Group(id.clone()), at),
-            None => self.timers.cancel(&Timer::Group(id.clone())),
+        match group.members.next_deadline() {
+            Some(at) if !is_unused => self.timers.set(Timer::Group(id.clone()), at),
+            Some(_) | None => self.timers.cancel(&Timer::Group(id.clone())),
         }
         if is_unused {
             self.state.groups.remove(id);

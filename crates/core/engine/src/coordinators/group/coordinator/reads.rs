@@ -96,7 +96,9 @@ impl Shared {
         cx: &mut Context<'_>,
     ) {
         let record = |read: &mut DeferredRead| {
-            if let Some(fallback) = read.fallback.take_if(|_| result.is_err()) {
+            if result.is_err()
+                && let Some(fallback) = read.fallback.take()
+            {
                 read.response = fallback;
             }
         };

@@ -112,12 +112,12 @@ impl GroupCoordinator {
         (result.start_offset, result.leader_epoch) =
             (state.start_offset.map_or(-1, |it| it.get()), outcome.leader_epoch.get());
         let delivery_complete_count = state.delivery_complete_count;
-        match cx.image.topics.by_id(log.topic_id).filter(|_| result.start_offset >= 0 && delivery_complete_count >= 0) {
-            Some(topic) => {
+        match cx.image.topics.by_id(log.topic_id) {
+            Some(topic) if result.start_offset >= 0 && delivery_complete_count >= 0 => {
                 let (topic, deadline) = (topic.name.clone(), cx.now.mono.plus_ms(RETRY_TIMEOUT_MS));
                 lag.calls.push(EndOffsetQuery { entry, log, topic, result, delivery_complete_count, deadline });
             }
-            None => lag.complete(entry, result, Ok(-1), cx),
+            Some(_) | None => lag.complete(entry, result, Ok(-1), cx),
         }
     }
 
@@ -142,7 +142,9 @@ impl GroupCoordinator {
         for query in lag.calls.complete(call) {
             let end = ends.get(&(&*query.topic, query.log.partition.get()));
             let code = end.and_then(|end| ErrorCode::from_code(end.error_code)).unwrap_or(ErrorCode::NetworkException);
-            if let Some(end) = end.filter(|_| code == ErrorCode::None) {
+            if code == ErrorCode::None
+                && let Some(end) = end
+            {
                 let done = query.result.start_offset.saturating_add(query.delivery_complete_count.into());
                 lag.complete(query.entry, query.result, Ok(end.offset.saturating_sub(done).max(0)), cx);
             } else if code.is_retriable() && cx.now.mono < query.deadline {

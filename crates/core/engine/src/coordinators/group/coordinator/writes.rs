@@ -72,12 +72,14 @@ impl Groups<'_> {
             LogEntry::Record { record, offset, transaction } => {
                 let Some((id, is_last)) = self.count_finished(&record) else { return };
                 if let GroupRecord::OffsetCommit(key, value) = record {
-                    if let Some(value) = value.as_ref().filter(|_| transaction.is_none()) {
+                    if transaction.is_none()
+                        && let Some(value) = &value
+                    {
                         let (topic, partition) = (key.topic.as_str().into(), PartitionId::new(key.partition));
                         report(&id, PartitionName { topic, partition }, Offset::new(value.offset));
                     }
                     self.state.apply_offset(&key, value, offset, transaction, now);
-                } else if let Some(group) = self.state.groups.get_mut(&id).filter(|_| is_last) {
+                } else if is_last && let Some(group) = self.state.groups.get_mut(&id) {
                     // A committed tombstone resets a classic group, unless a member has joined during the write.
                     if let (GroupRecord::GroupMetadata(_, None), Some(it)) = (record, group.members.classic_mut()) {
                         it.record_deleted();

@@ -39,7 +39,7 @@ impl Header<'_> {
             return Err(invalid("GroupId or MemberId is too long."));
         }
         let fields = [
-            ("MemberId", Some(self.member_id).filter(|_| needs_member_id)),
+            ("MemberId", needs_member_id.then_some(self.member_id)),
             ("GroupId", Some(self.group_id)),
             ("InstanceId", self.instance_id),
             ("RackId", rack_id),

@@ -56,7 +56,7 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
     }
 
     fn advance_to_target(&self, current: &CurrentAssignment<K>) -> CurrentAssignment<K> {
-        let target = |key: &K| self.target.get(key).filter(|_| self.is_subscribed(key));
+        let target = |key: &K| if self.is_subscribed(key) { self.target.get(key) } else { None };
         let (mut assigned, mut revoking) =
             split(&current.assigned, |key, partition| target(key).is_some_and(|ids| ids.contains(&partition)));
         self.keep_standbys(current.epoch, &mut assigned, &mut revoking);

@@ -133,8 +133,8 @@ fn topic_response(
     let is_unknown = TopicIds::OFFSET_FETCH.are_used(version) && known.is_none();
     let code = if is_unknown { ErrorCode::UnknownTopicId } else { ErrorCode::None };
     let partition = |index: &i32| {
-        let committed = committed(topic, known, *index, offsets);
-        partition_result(*index, committed.filter(|_| code == ErrorCode::None), code.code())
+        let committed = if is_unknown { None } else { committed(topic, known, *index, offsets) };
+        partition_result(*index, committed, code.code())
     };
     OffsetFetchResponseTopics {
         name: topic.name.clone(),
@@ -168,7 +168,7 @@ fn all_topic_offsets(name: &str, version: i16, image: &Image, offsets: &Offsets)
     }
     Some(OffsetFetchResponseTopics {
         name: if is_by_id { String::new() } else { name.to_string() },
-        topic_id: id.filter(|_| is_by_id).unwrap_or_default(),
+        topic_id: if is_by_id { id.unwrap_or_default() } else { TopicId::ZERO },
         partitions,
         ..Default::default()
     })

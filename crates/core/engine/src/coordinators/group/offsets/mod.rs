@@ -119,8 +119,11 @@ impl Offsets {
         result: TransactionResult,
         mut on_commit: impl FnMut(&Arc<str>, PartitionId, Offset),
     ) {
-        let pending = self.pending.remove(&producer_id).filter(|_| result == TransactionResult::Commit);
-        for (topic, partitions) in pending.into_iter().flatten() {
+        let Some(pending) = self.pending.remove(&producer_id) else { return };
+        if result != TransactionResult::Commit {
+            return;
+        }
+        for (topic, partitions) in pending {
             for (partition, pending) in partitions {
                 if self.get(&topic, None, partition).is_none_or(|it| it.record_offset < pending.record_offset) {
                     on_commit(&topic, partition, pending.offset);

@@ -72,7 +72,10 @@ fn describe_topology(topology: &Topology, is_ready: bool, cx: &Context<'_>) -> r
     let topics = |topics: &[record::TopicInfo]| {
         let described = topics.iter().map(|topic| TopicInfo {
             name: topic.name.clone(),
-            partitions: partition_count(cx.topics, &topic.name).filter(|_| is_ready).unwrap_or(topic.partitions),
+            partitions: match partition_count(cx.topics, &topic.name) {
+                Some(count) if is_ready => count,
+                Some(_) | None => topic.partitions,
+            },
             replication_factor: topic.replication_factor,
             topic_configs: topic.topic_configs.iter().map(|config| key_value(&config.key, &config.value)).collect(),
             ..Default::default()

@@ -91,7 +91,7 @@ pub(super) fn updated_metadata(
         sorted.into_iter().map(|(key, value)| KeyValue { key, value, ..Default::default() }).collect()
     };
     // A join replaces the endpoint even with null, because a restarted static member may no longer have one.
-    let old_endpoint = || old.user_endpoint.clone().filter(|_| request.member_epoch != 0);
+    let old_endpoint = || if request.member_epoch == 0 { None } else { old.user_endpoint.clone() };
     let timeout = request.rebalance_timeout_ms;
     StreamsGroupMemberMetadataValue {
         instance_id: request.instance_id.as_ref().or(old.instance_id.as_ref()).cloned(),

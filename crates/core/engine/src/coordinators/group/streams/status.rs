@@ -123,8 +123,10 @@ impl StreamsGroup {
     fn next_topics(&self, missing: &OrdMap<String, i32>) -> Vec<CreatableTopic> {
         let (mut topics, mut cost) = (Vec::<CreatableTopic>::new(), 0);
         for topic in self.durable.protocol.topology.iter().flat_map(|topology| topology.internal_topics()) {
-            let is_listed = || topics.iter().any(|listed| listed.name == topic.name);
-            let Some(partitions) = missing.get(&topic.name).filter(|_| !is_listed()) else { continue };
+            let Some(partitions) = missing.get(&topic.name) else { continue };
+            if topics.iter().any(|listed| listed.name == topic.name) {
+                continue;
+            }
             let configs = topic.topic_configs.iter().map(|config| CreatableTopicConfig {
                 name: config.key.clone(),
                 value: Some(config.value.clone()),

@@ -45,7 +45,7 @@ impl StreamsGroup {
     pub(super) fn set_configuration(&mut self, configuration: Arc<Configuration>, cx: &Context<'_>, out: &mut Outcome) {
         let before = self.transient.configuration.as_ref();
         let is_known = before.is_some_and(|(it, _)| Arc::ptr_eq(it, &configuration) || it.tasks == configuration.tasks);
-        if let Some(problem) = configuration.tasks.as_ref().err().filter(|_| !is_known) {
+        if !is_known && let Err(problem) = &configuration.tasks {
             out.changes.push(Change::NotReady { reason: problem.detail() });
         }
         self.transient.configuration = Some((configuration, cx.version));
@@ -54,7 +54,10 @@ impl StreamsGroup {
     /// Returns the topology's epoch if the last [`refresh`](Self::refresh) found that it can run, and otherwise -1.
     pub(super) fn validated_topology_epoch(&self) -> i32 {
         let is_ready = self.transient.configuration.as_ref().is_some_and(|(it, _)| it.tasks.is_ok());
-        self.durable.protocol.topology.as_ref().filter(|_| is_ready).map_or(-1, |topology| topology.record.epoch)
+        match &self.durable.protocol.topology {
+            Some(topology) if is_ready => topology.record.epoch,
+            Some(_) | None => -1,
+        }
     }
 
     /// Returns the target of every member. All targets are empty while the topology cannot run.

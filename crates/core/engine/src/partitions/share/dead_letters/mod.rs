@@ -72,7 +72,10 @@ impl DeadLetters {
 impl Shares {
     /// Starts to write a share-partition's next dead letters, if it has any.
     pub(super) fn start_dead_letters(&mut self, key: &SharePartitionKey, replicas: &Replicas, cx: &mut Context<'_>) {
-        let Some(entry) = self.table.get_mut(key.log, &key.group).filter(|_| !self.is_stopping) else { return };
+        let Some(entry) = self.table.get_mut(key.log, &key.group) else { return };
+        if self.is_stopping {
+            return;
+        }
         let (Some(load), Some(partition), Some(replica)) = (entry.load(), entry.active(), replicas.get(key.log)) else {
             return;
         };
@@ -108,10 +111,10 @@ impl Shares {
         };
         partition.dead_letters.is_in_flight = true;
         let upper = last.offset.next();
-        let from = letters.iter().map(|it| it.offset).find(|offset| *offset >= replica.log_start_offset());
         let copies_from = settings.copies_dead_letters.then(|| replica.log_start_offset());
+        let from = copies_from.and_then(|start| letters.iter().map(|it| it.offset).find(|offset| *offset >= start));
         let job = Job { key: key.clone(), load, target, letters, copies_from };
-        let Some(from) = from.filter(|_| copies_from.is_some()) else {
+        let Some(from) = from else {
             return self.build_dead_letters(job, &[], cx);
         };
         let (log, max_bytes, ticket) = (key.log, MAX_READ_BYTES, cx.tickets.next());
@@ -150,8 +153,10 @@ impl Shares {
 
     fn build_dead_letters(&mut self, job: Job, originals: &[u8], cx: &Context<'_>) {
         let Job { key, load, target, letters, copies_from } = job;
-        let partition = self.table.of_load(&key, load).and_then(|it| it.active());
-        let Some(partition) = partition.filter(|_| !self.is_stopping) else { return };
+        let Some(partition) = self.table.of_load(&key, load).and_then(|it| it.active()) else { return };
+        if self.is_stopping {
+            return;
+        }
         let (source_topic_id, max_bytes) = (key.log.topic_id, target.max_bytes as usize);
         let builder =
             Builder { source: &partition.name, source_topic_id, group: &key.group, now: cx.now.wall, max_bytes };

@@ -63,7 +63,7 @@ pub(in crate::quorum::raft) fn parse_fetch_request(request: &FetchRequest) -> Op
         replica: id.map(|id| ReplicaKey { id, directory: partition.replica_directory_id }),
         epoch: partition.current_leader_epoch,
         log_end: (partition.last_fetched_epoch, Offset::new(partition.fetch_offset)),
-        high_watermark: Some(Offset::new(partition.high_watermark)).filter(|offset| offset.get() >= 0),
+        high_watermark: Offset::from_wire(partition.high_watermark),
         max_wait_ms: request.max_wait_ms,
     })
 }
@@ -130,7 +130,7 @@ pub(in crate::quorum::raft) fn parse_fetch_response(response: FetchResponse) -> 
         return Some((FetchResult::Error(code), None));
     }
     let partition = response.responses.into_iter().next()?.partitions.into_iter().next()?;
-    let high_watermark = Some(Offset::new(partition.high_watermark)).filter(|offset| offset.get() >= 0);
+    let high_watermark = Offset::from_wire(partition.high_watermark);
     let code = ErrorCode::from_code(partition.error_code).unwrap_or(ErrorCode::UnknownServerError);
     let result = if code != ErrorCode::None {
         FetchResult::Error(code)

@@ -74,7 +74,7 @@ impl ConsumerGroup {
         let generation_id = self.durable.members.get(&member_id).map_or(-1, |member| member.current.epoch);
         Ok(JoinGroupResponse {
             generation_id,
-            protocol_type: Some(CONSUMER.to_string()).filter(|_| caller.version >= 7),
+            protocol_type: (caller.version >= 7).then(|| CONSUMER.to_string()),
             protocol_name: request.protocols.first().map(|protocol| protocol.name.clone()),
             member_id: member_id.to_string(),
             ..JoinGroupResponse::default()

@@ -41,11 +41,15 @@ impl ConsumerGroup {
 
     fn classic_leave_one(&mut self, member_id: &str, instance_id: Option<&str>, out: &mut Outcome) -> ErrorCode {
         // Admin clients identify a static member by instance id only.
-        let holder =
-            instance_id.filter(|_| member_id.is_empty()).and_then(|id| self.durable.static_members.get(id)).cloned();
-        let member_id = match holder.map_or_else(|| self.validate_member(member_id, instance_id), Ok) {
-            Ok(member_id) => member_id,
-            Err(error) => return error.code,
+        let member_id = if member_id.is_empty()
+            && let Some(holder) = instance_id.and_then(|id| self.durable.static_members.get(id))
+        {
+            holder.clone()
+        } else {
+            match self.validate_member(member_id, instance_id) {
+                Ok(member_id) => member_id,
+                Err(error) => return error.code,
+            }
         };
         self.remove(&member_id, LeaveReason::Requested, out);
         ErrorCode::None

@@ -70,8 +70,8 @@ impl ConsumerGroup {
         let version = embedded::subscription(&first.metadata).map_or(0, |(version, _)| version);
         let assignment = embedded::encode_assignment(&partitions(&member.current.assigned), cx.topics, version);
         let response = SyncGroupResponse {
-            protocol_type: Some(CONSUMER.to_string()).filter(|_| caller.version >= 5),
-            protocol_name: Some(first.name.clone()).filter(|_| caller.version >= 5),
+            protocol_type: (caller.version >= 5).then(|| CONSUMER.to_string()),
+            protocol_name: (caller.version >= 5).then(|| first.name.clone()),
             assignment: assignment.ok_or(ErrorCode::UnknownServerError)?,
             ..SyncGroupResponse::default()
         };
