@@ -72,7 +72,8 @@ mod tests {
     fn persist_up_to_ignores_later_changes() {
         let tracker = DirtyTracker::default();
         let mut writes = 0;
-        let (first, second) = (tracker.mark_dirty(), tracker.mark_dirty());
+        let first = tracker.mark_dirty();
+        let second = tracker.mark_dirty();
         for target in [first, second] {
             let result = tracker.persist_up_to(target, || {
                 writes += 1;

@@ -138,7 +138,8 @@ mod tests {
     fn pinned_file_stays_readable_after_being_replaced() {
         let shared = shared(1);
         let disk = &shared.disk;
-        let (old, new) = (PathBuf::from("/d0/old"), PathBuf::from("/d0/new"));
+        let old = PathBuf::from("/d0/old");
+        let new = PathBuf::from("/d0/new");
         for path in [&old, &new] {
             let content = path.to_str().unwrap().as_bytes();
             disk.open(path, FileMode::CreateEmpty).unwrap().write_at(0, &[IoSlice::new(content)]).unwrap();

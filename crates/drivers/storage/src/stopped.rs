@@ -87,7 +87,8 @@ impl StoppedLogs {
         let mut logs = Self { segments: Vec::new(), has_journal, warnings: Vec::new(), _lock: lock };
         let checkpoints = log_dir.map(|dir| logs.read_checkpoints(disk, dir)).transpose()?;
         // Without the checkpoints, nothing shows that a log is not compacted.
-        let (is_compacted, checkpoints) = (options.is_compacted || log_dir.is_none(), checkpoints.unwrap_or_default());
+        let is_compacted = options.is_compacted || log_dir.is_none();
+        let checkpoints = checkpoints.unwrap_or_default();
         if log_dir == Some(path) {
             let dirs = disk.list(path)?.into_iter().filter(|entry| entry.is_dir).map(|entry| entry.name);
             for name in OrdSet::from_iter(dirs.filter(|it| matches!(names::parse_dir(it), DirName::Partition(..)))) {
@@ -185,14 +186,16 @@ impl StoredSegment {
         };
         let verifier = file.clone().map(|file| Verifier::new(file, self.expected.clone(), Boundary::new(0, self.base)));
         let Expected { size_bytes, end_offset, .. } = self.expected;
-        let (tail, mut next_offset) = (self.tail, self.base);
+        let tail = self.tail;
+        let mut next_offset = self.base;
         let required_end = tail.map_or(if verifier.is_some() { self.base } else { end_offset }, |it| it.recovery_point);
         let reason =
             if verifier.is_some() { "the file ends before its flushed records" } else { "the file is missing" };
         let mut found = verifier.into_iter().flatten().fuse();
         Ok(std::iter::from_fn(move || {
             let mut item = found.next().or_else(|| {
-                let (bytes, offsets) = (size_bytes..size_bytes, next_offset..required_end);
+                let bytes = size_bytes..size_bytes;
+                let offsets = next_offset..required_end;
                 let missing = Damage { bytes, offsets, reason: reason.into(), is_unreadable: false };
                 (next_offset < required_end).then_some(Found::Damage(missing))
             })?;
@@ -234,7 +237,8 @@ impl StoredSegment {
         disk: &dyn Disk,
         is_selected: impl Fn(&Damage) -> bool,
     ) -> Result<Vec<PathBuf>, StorageError> {
-        let (mut ranges, mut epoch) = (Vec::new(), None);
+        let mut ranges = Vec::new();
+        let mut epoch = None;
         for found in self.scan(disk)? {
             match found {
                 Found::Batch(batch) => epoch = batch.header.leader_epoch,

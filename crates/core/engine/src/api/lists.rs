@@ -20,12 +20,14 @@ pub(super) fn nested(lens: impl Iterator<Item = usize>) -> usize {
 pub(super) fn by_item<A: Clone, T>(mut message: A, list: List<A, T>, cost: impl Fn(&T) -> usize) -> Vec<Part<A>> {
     let items = take(list(&mut message));
     let mut parts = Vec::new();
-    let (mut body, mut used) = (message.clone(), 0);
+    let mut body = message.clone();
+    let mut used = 0;
     for item in items {
         let more = cost(&item);
         if used + more > ENTRIES_PER_STEP && !list(&mut body).is_empty() {
             parts.push(Part { body, continues: Continues::Nothing });
-            (body, used) = (message.clone(), 0);
+            body = message.clone();
+            used = 0;
         }
         used += more;
         list(&mut body).push(item);
@@ -52,14 +54,17 @@ pub(super) fn by_partition_keeping_pairs<A: Clone, T: Clone, P>(
 ) -> Vec<Part<A>> {
     let all = take(topics(&mut message));
     let mut parts = Vec::new();
-    let (mut body, mut used, mut continues) = (message.clone(), 0, Continues::Nothing);
+    let mut body = message.clone();
+    let mut used = 0;
+    let mut continues = Continues::Nothing;
     for mut topic in all {
         let mut rest = take(partitions(&mut topic)).into_iter().peekable();
         let mut is_begun = false;
         loop {
             if used >= ENTRIES_PER_STEP {
                 parts.push(Part { body, continues });
-                (body, used) = (message.clone(), 0);
+                body = message.clone();
+                used = 0;
                 continues = if is_begun { Continues::Topic } else { Continues::Nothing };
             }
             let mut own: Vec<P> = rest.by_ref().take(ENTRIES_PER_STEP - used).collect();

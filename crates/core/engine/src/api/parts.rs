@@ -82,7 +82,8 @@ impl Plan {
 
     /// Serves parts that share a budget.
     pub(super) fn serve_within<A: Api>(budget: impl Budget<A>, parts: Vec<Part<A>>, merge: Merge<A::Response>) -> Self {
-        let (remaining, continues) = (parts.into(), Continues::Nothing);
+        let remaining = parts.into();
+        let continues = Continues::Nothing;
         Self::Serve(Box::new(TypedParts { remaining, continues, response: None, merge, budget }))
     }
 }

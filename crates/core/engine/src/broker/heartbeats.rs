@@ -34,7 +34,8 @@ pub(super) struct Heartbeats {
 impl Heartbeats {
     /// Handles the active controller moving to or away from this node. A remote controller needs a heartbeat promptly.
     pub(super) const fn on_controller_moved(&mut self, is_here: bool) {
-        (self.has_local_controller, self.due) = (is_here, None);
+        self.has_local_controller = is_here;
+        self.due = None;
     }
 
     /// Returns when the controller last accepted a heartbeat.

@@ -97,7 +97,8 @@ impl IsrProposals {
                 }),
             }
         }
-        let (broker_id, broker_epoch) = (cx.config.node_id.get(), epoch.get());
+        let broker_id = cx.config.node_id.get();
+        let broker_epoch = epoch.get();
         let body = AlterPartitionRequest { broker_id, broker_epoch, topics, ..Default::default() };
         shared.channel.send(Purpose::AlterPartition, MetadataCause::Node, body);
     }

@@ -82,7 +82,8 @@ impl Lifecycle {
         let config = &self.static_config;
         let listener = |listener: &Listener| {
             let (host, port) = listener.endpoint();
-            let (name, security_protocol) = (listener.name.clone(), listener.protocol.code());
+            let name = listener.name.clone();
+            let security_protocol = listener.protocol.code();
             broker_registration_request::Listener { name, host, port, security_protocol, ..Default::default() }
         };
         let feature = |feature: &Feature| broker_registration_request::Feature {
@@ -111,7 +112,8 @@ impl Lifecycle {
         shared: &mut Shared,
         cx: &mut Context<'_>,
     ) {
-        let (node, code) = (cx.config.node_id, ErrorCode::from_code(response.error_code));
+        let node = cx.config.node_id;
+        let code = ErrorCode::from_code(response.error_code);
         let is_first = self.registering_since.is_none();
         let since = *self.registering_since.get_or_insert(cx.now.mono);
         let may_retry = cx.now.mono < since.plus_ms(cx.config.lifecycle.registration_timeout_ms);

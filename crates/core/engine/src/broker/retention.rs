@@ -61,7 +61,8 @@ pub(super) fn apply_to(log: LogId, replicas: &mut Replicas, cx: &mut Context<'_>
     let Some(replica) = replicas.get(log).filter(|replica| replica.is_online()) else { return };
     // A log that has never had a record has neither segments to delete nor producers to expire.
     if replica.next_offset() > Offset::ZERO {
-        let (now, producer_id_expiration_ms) = (cx.now.wall, cx.config.producer_id_expiration_ms);
+        let now = cx.now.wall;
+        let producer_id_expiration_ms = cx.config.producer_id_expiration_ms;
         let uploaded_end = if replica.is_tiered() { replica.stored_end() } else { Offset::ZERO };
         cx.effects.push(Effect::Disk(DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, uploaded_end }));
     }

@@ -68,7 +68,8 @@ impl Scrubber {
         }
         let is_pass_due = self.pass_at.is_some_and(|at| at <= now);
         let max_bytes = if is_pass_due { STEP_BYTES.min(rate) } else { 0 };
-        (self.is_running, self.is_urgent) = (true, false);
+        self.is_running = true;
+        self.is_urgent = false;
         let job = LogScrub { now: cx.now.wall, max_bytes, interval_ms: cx.config.log_scrub_interval_ms };
         cx.effects.push(Effect::Disk(DiskJob::Scrub(job)));
     }
@@ -82,7 +83,8 @@ impl Scrubber {
         let now = cx.now.mono;
         self.is_running = false;
         let Ok(ScrubReport { is_urgent, scrubbed_bytes, next_pass_at, .. }) = *result else {
-            (self.not_before, self.is_urgent) = (now.plus_ms(RETRY_MS), true);
+            self.not_before = now.plus_ms(RETRY_MS);
+            self.is_urgent = true;
             return;
         };
         self.not_before = now.plus_ms(if self.is_urgent { ERROR_SPACING_MS } else { 0 });

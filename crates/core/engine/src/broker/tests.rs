@@ -235,7 +235,9 @@ fn fetch_is_fenced_if_leader_epoch_changes_during_its_disk_read() {
         ..Default::default()
     };
     let topics = vec![FetchTopic { topic_id: f.log.topic_id, partitions: vec![partition], ..Default::default() }];
-    let (max_wait_ms, min_bytes, max_bytes) = (500, 5000, 5000);
+    let max_wait_ms = 500;
+    let min_bytes = 5000;
+    let max_bytes = 5000;
     let request = FetchRequest {
         replica_state,
         max_wait_ms,
@@ -330,7 +332,8 @@ fn replica_added_by_reassignment_leaves_isr_when_it_lags() {
 fn re_added_replica_opens_a_new_log_after_the_old_one_is_deleted() {
     let mut cluster = Cluster::new(&[2, 3]);
     let log = LogId { topic_id: cluster.create("orders", &[&[2, 3]]), partition: PartitionId::new(0) };
-    (cluster.node.holds_logs, cluster.node.holds_deletions) = (true, true);
+    cluster.node.holds_logs = true;
+    cluster.node.holds_deletions = true;
     for replicas in [Some(vec![2, 3, 1]), None, Some(vec![2, 3, 1])] {
         assert_eq!(cluster.reassign("orders", replicas), 0);
     }

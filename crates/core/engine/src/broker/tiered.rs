@@ -31,6 +31,7 @@ pub(super) fn error(replica: &Replica, cx: &Context<'_>) -> Option<StorageError>
 /// Returns whether a replica must still be assigned to the `LOST` directory for that reason. That also
 /// removes the replica from the ISR and the ELR, so it waits until another replica is known to have all records.
 pub(super) fn must_withdraw(replica: &Replica, cx: &Context<'_>) -> bool {
-    let (node, partition) = (cx.config.node_id, cx.image.partition(replica.log));
+    let node = cx.config.node_id;
+    let partition = cx.image.partition(replica.log);
     lacks_store(replica, cx) && partition.is_some_and(|it| !it.is_lost(node) && it.leader.is_some() && it.isr != [node])
 }

@@ -258,7 +258,8 @@ impl NodeConfig {
         let registry = registry.map_err(|error| errors.push(error)).unwrap_or_default();
         let http_allowed_hosts = reader.http_allowed_hosts().map_err(|error| errors.push(error)).unwrap_or_default();
         let store = reader.store().map_err(|error| errors.push(error)).unwrap_or_default();
-        let (is_broker, is_controller) = (reader.has_role("broker"), reader.has_role("controller"));
+        let is_broker = reader.has_role("broker");
+        let is_controller = reader.has_role("controller");
         if errors.is_empty() {
             let checked = listener::check_roles(&listeners, is_broker, is_controller);
             checked.unwrap_or_else(|error| errors.push(error));
@@ -270,7 +271,8 @@ impl NodeConfig {
         }
         let security = reader.security(&listeners, &quorum).map_err(|error| Vec::from([error]))?;
         let connection_limits = reader.connection_limits(&listeners).map_err(|error| Vec::from([error]))?;
-        let (log_dirs, cordoned_log_dirs) = (reader.log_dirs(), reader.list(CORDONED_LOG_DIRS).join(","));
+        let log_dirs = reader.log_dirs();
+        let cordoned_log_dirs = reader.list(CORDONED_LOG_DIRS).join(",");
         let checked = cordoned::check(&cordoned_log_dirs, &log_dirs);
         checked.map_err(|message| Vec::from([ConfigError::new(CORDONED_LOG_DIRS, message)]))?;
         Ok(Self {
@@ -368,7 +370,8 @@ impl NodeConfig {
 
 impl Reader<'_> {
     fn node_id(&self) -> Result<NodeId, ConfigError> {
-        let (node, legacy) = (self.integer("node.id"), self.integer("broker.id"));
+        let node = self.integer("node.id");
+        let legacy = self.integer("broker.id");
         let has_node_id = self.is_set("node.id");
         if self.is_set("broker.id") && legacy >= 0 && has_node_id && legacy != node {
             let message = format!("broker.id ({legacy}) conflicts with node.id ({node}); remove broker.id");

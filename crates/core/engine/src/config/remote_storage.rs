@@ -152,7 +152,8 @@ impl Reader<'_> {
     pub(super) fn store(&self) -> Result<Option<Store>, ConfigError> {
         let plugin = |name: &str| self.layers.properties.get(&format!("rsm.config.{name}")).map(|it| it.trim());
         let reject = |key: &str, message: String| Err(ConfigError::new(key, message));
-        let (url, uses_plugin) = (self.text(REMOTE_STORAGE_URL), self.boolean("remote.log.storage.system.enable"));
+        let url = self.text(REMOTE_STORAGE_URL);
+        let uses_plugin = self.boolean("remote.log.storage.system.enable");
         if url.is_none() && !uses_plugin {
             return match self.integer(BACKUP_INTERVAL) {
                 1.. => reject(BACKUP_INTERVAL, format!("backups need a store; set {REMOTE_STORAGE_URL}")),

@@ -99,7 +99,8 @@ impl Controller {
         proposal: &Proposal,
         members: &[BrokerState],
     ) -> Result<(), ErrorCode> {
-        let (leader_epoch, partition_epoch) = (partition.leader_epoch.get(), partition.partition_epoch.get());
+        let leader_epoch = partition.leader_epoch.get();
+        let partition_epoch = partition.partition_epoch.get();
         if proposal.leader_epoch > leader_epoch || proposal.partition_epoch > partition_epoch {
             return Err(ErrorCode::NotController);
         }

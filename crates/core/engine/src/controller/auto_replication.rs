@@ -34,7 +34,8 @@ impl Controller {
     /// Disables a topic's automatic expansion, because an operator has assigned its replicas.
     pub(super) fn on_explicit_assignment(&mut self, topic: &str) {
         if let Some(topic) = self.expanding_topics().into_iter().find(|system| system.name == topic) {
-            let (name, value) = (topic.property.into(), Some("false".into()));
+            let name = topic.property.into();
+            let value = Some("false".into());
             let ConfigResource { kind, name: resource_name } = ConfigResource::cluster();
             self.emit(ConfigRecord { resource_type: kind.code(), resource_name, name, value, ..Default::default() });
         }

@@ -72,7 +72,8 @@ impl Controller {
     }
 
     fn check_deletion(&self, deletion: &ScramCredentialDeletion) -> Alteration {
-        let (name, mechanism) = (deletion.name.clone(), check_user(&deletion.name, deletion.mechanism)?);
+        let name = deletion.name.clone();
+        let mechanism = check_user(&deletion.name, deletion.mechanism)?;
         if self.image.security.credential(&name, mechanism).is_none() {
             let message = format!("The user {name} has no {mechanism} credential.");
             return Err(ApiError::new(ErrorCode::ResourceNotFound, message));

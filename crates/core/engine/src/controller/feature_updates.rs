@@ -104,7 +104,8 @@ impl Controller {
         operation: Operation,
         voters: &Result<Vec<Voter>, String>,
     ) -> Result<Option<FeatureLevelRecord>, String> {
-        let (name, level) = (update.feature.as_str(), update.max_version_level);
+        let name = update.feature.as_str();
+        let level = update.max_version_level;
         let invalid = |reason: &str| format!("Invalid update version {level} for feature {name}. {reason}");
         let upgrade_type =
             upgrade_type.ok_or_else(|| invalid("The controller does not support the given upgrade type."))?;

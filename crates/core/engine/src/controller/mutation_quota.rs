@@ -36,7 +36,8 @@ impl Controller {
             _ => return None,
         };
         let MetadataCause::Request(caller) = &request.cause else { return None };
-        let (user, client_id) = (caller.principal.name(), caller.client_id.as_deref().unwrap_or_default());
+        let user = caller.principal.name();
+        let client_id = caller.client_id.as_deref().unwrap_or_default();
         let limit = self.image.security.quotas().for_client(QuotaKey::ControllerMutationRate, user, client_id)?;
         Some(MutationQuota { limit, is_strict: request.version >= first_strict_version, now, throttle_time_ms: 0 })
     }

@@ -129,7 +129,9 @@ fn complete_reassignment(next: &mut Partition) {
     }
     let replicas = next.replicas.iter().copied().zip(next.directories.iter().copied());
     let (replicas, directories) = replicas.filter(|(node, _)| stays(node)).unzip();
-    (next.isr, next.replicas, next.directories) = (isr, replicas, directories);
+    next.isr = isr;
+    next.replicas = replicas;
+    next.directories = directories;
     next.removing.clear();
     next.adding.clear();
 }

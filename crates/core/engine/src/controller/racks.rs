@@ -208,7 +208,8 @@ mod tests {
             let leads = counts(placed.iter().map(|replicas| &replicas[0]));
             let is_even = shape.iter().all(|(unfenced, _)| *unfenced == shape[0].0);
             if is_even {
-                let (least, most) = (leads.values().min().unwrap(), leads.values().max().unwrap());
+                let least = leads.values().min().unwrap();
+                let most = leads.values().max().unwrap();
                 prop_assert!(most - least <= 1, "{leads:?}");
             }
         }

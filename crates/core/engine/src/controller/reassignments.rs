@@ -79,8 +79,8 @@ impl Controller {
                 let replicas: Vec<NodeId> = replicas.iter().map(|node| NodeId::new(*node)).collect();
                 self.check_replica_brokers(&replicas)?;
                 // During a reassignment, the replication factor is the number of target replicas (KIP-860).
-                let (previous, next) =
-                    (partition.replicas.len().saturating_sub(partition.removing.len()), replicas.len());
+                let previous = partition.replicas.len().saturating_sub(partition.removing.len());
+                let next = replicas.len();
                 if !may_change_factor && next != previous {
                     let message = format!("The replication factor is changed from {previous} to {next}");
                     return Err(ApiError::new(ErrorCode::InvalidReplicationFactor, message));
@@ -173,7 +173,8 @@ fn cancelled(partition: &Partition) -> Result<Partition, ApiError> {
         partition.replicas.iter().zip(&partition.directories).filter(|(node, _)| !partition.adding.contains(node));
     let (replicas, directories): (Vec<NodeId>, Vec<Uuid>) = retained.unzip();
     let isr = partition.isr.iter().copied().filter(|node| replicas.contains(node)).collect();
-    let (adding, removing) = (Vec::new(), Vec::new());
+    let adding = Vec::new();
+    let removing = Vec::new();
     Ok(Partition { replicas, directories, isr, adding, removing, ..partition.clone() })
 }
 

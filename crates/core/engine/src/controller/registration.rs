@@ -159,7 +159,8 @@ impl Controller {
     pub(crate) fn registration_request(config: &NodeConfig, incarnation_id: Uuid) -> ControllerRegistrationRequest {
         let listener = |listener: &Listener| {
             let (host, port) = listener.endpoint();
-            let (name, security_protocol) = (listener.name.clone(), listener.protocol.code());
+            let name = listener.name.clone();
+            let security_protocol = listener.protocol.code();
             controller_registration_request::Listener { name, host, port, security_protocol, ..Default::default() }
         };
         let feature = |feature: &Feature| controller_registration_request::Feature {

@@ -248,7 +248,8 @@ impl Controller {
         operation: Operation,
         raft: &Raft,
     ) -> ResponseBody {
-        let (version, quota) = (request.version, self.mutation_quota(request, operation.now));
+        let version = request.version;
+        let quota = self.mutation_quota(request, operation.now);
         match body {
             ControllerBody::CreateTopics(r) => self.create_topics(r, quota).into(),
             ControllerBody::DeleteTopics(r) => self.delete_topics(r, version, quota).into(),

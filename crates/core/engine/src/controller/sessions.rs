@@ -68,7 +68,8 @@ impl Sessions {
     pub(super) fn touch(&mut self, node: NodeId, now: Mono) {
         let fresh = Session { last_contact: now, metadata_offset: -1, connection: ConnectionState::Connected };
         let session = self.brokers.entry(node).or_insert(fresh);
-        (session.last_contact, session.connection) = (now, ConnectionState::Connected);
+        session.last_contact = now;
+        session.connection = ConnectionState::Connected;
         let expires_at = now.plus_ms(self.timeout_ms);
         self.check_at = Some(self.check_at.map_or(expires_at, |at| at.min(expires_at)));
     }

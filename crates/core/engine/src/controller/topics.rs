@@ -49,7 +49,8 @@ impl Controller {
         let mut topics = Vec::new();
         // Validating overrides and listing the resulting configs for the response are both expensive. Topics in one
         // request usually have the same overrides, so cache both results.
-        let (mut checked, mut described) = (None, None);
+        let mut checked = None;
+        let mut described = None;
         for topic in &request.topics {
             let outcome = if duplicates.contains(topic.name.as_str()) {
                 if !reported.insert(topic.name.as_str()) {
@@ -375,7 +376,8 @@ impl Controller {
 
     fn delete(&mut self, id: TopicId, quota: Option<&mut MutationQuota>) -> Result<DeletableTopicResult, ApiError> {
         let topic = self.image.topics.by_id(id).ok_or(ErrorCode::UnknownTopicId)?;
-        let (name, partitions) = (topic.name.to_string(), topic.partitions.len());
+        let name = topic.name.to_string();
+        let partitions = topic.partitions.len();
         self.charge(quota, &name, partitions)?;
         self.emit(RemoveTopicRecord { topic_id: id, ..Default::default() });
         Ok(DeletableTopicResult { name: Some(name), topic_id: id, ..Default::default() })

@@ -183,7 +183,8 @@ impl CallItem for PendingOperation {
     /// Takes the operations with the group and API of the oldest one. Takes only one per partition, because the
     /// response identifies results only by partition.
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
-        let (mut batch, mut logs) = (Vec::<Self>::new(), OrdSet::new());
+        let mut batch = Vec::<Self>::new();
+        let mut logs = OrdSet::new();
         for pending in core::mem::take(queue) {
             let is_alike = batch.first().is_none_or(|first| {
                 first.key.group == pending.key.group

@@ -204,7 +204,9 @@ impl CallItem for Verification {
     /// Takes at most one verification per transactional id, because the response identifies results only by that id.
     /// Further verifications for the same id stay queued.
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
-        let (mut batch, mut ids, mut partitions) = (Vec::new(), OrdSet::new(), 0);
+        let mut batch = Vec::new();
+        let mut ids = OrdSet::new();
+        let mut partitions = 0;
         for verification in core::mem::take(queue) {
             if partitions < ENTRIES_PER_STEP && ids.insert(verification.transactional_id.clone()) {
                 partitions += verification.partitions.len();

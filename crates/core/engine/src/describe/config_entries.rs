@@ -34,7 +34,8 @@ pub(super) fn entry(key: &'static ConfigKey, layers: &Layers<'_>, own: Option<(&
             *url = without_credentials(url);
         }
     }
-    let (name, is_sensitive) = (key.name.into(), key.is_sensitive());
+    let name = key.name.into();
+    let is_sensitive = key.is_sensitive();
     ConfigEntry { name, value, source, is_sensitive, synonyms, kind: key.kind, doc: key.doc }
 }
 

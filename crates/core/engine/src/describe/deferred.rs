@@ -25,8 +25,11 @@ pub(crate) fn try_defer(request: &Request, properties: &Arc<NodeConfig>, cx: &mu
     if !cx.requests.close(request.id) {
         return true;
     }
-    let (id, request) = (request.id, request.clone());
-    let (image, properties, config) = (Arc::clone(cx.image), Arc::clone(properties), Arc::clone(cx.config));
+    let id = request.id;
+    let request = request.clone();
+    let image = Arc::clone(cx.image);
+    let properties = Arc::clone(properties);
+    let config = Arc::clone(cx.config);
     let build = move || {
         let view = View { image: &image, config: &properties, request: &request, loggers: None };
         let mut body = handle_read_request(view).expect("only Metadata requests are deferred");

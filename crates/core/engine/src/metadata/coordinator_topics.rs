@@ -83,7 +83,9 @@ impl CoordinatorTopic {
     }
 
     pub(crate) fn definition(self, config: &NodeConfig) -> TopicDefinition {
-        let (groups, transactions, share_state) = (&config.groups, &config.transactions, &config.share_state);
+        let groups = &config.groups;
+        let transactions = &config.transactions;
+        let share_state = &config.share_state;
         let compact = ("cleanup.policy", "compact".into());
         match self {
             Self::Offsets => TopicDefinition {

@@ -95,8 +95,10 @@ impl Node {
 
     /// Returns the overrides that this node would have after `updates`, or `None` if there is nothing to check.
     fn overrides_after(&self, updates: &[BrokerUpdate]) -> Result<Option<ConfigMap>, String> {
-        let (config, image) = (&*self.static_config, self.metadata.image());
-        let (mut layers, mut is_affected) = (metadata::layers(image, config), false);
+        let config = &*self.static_config;
+        let image = self.metadata.image();
+        let mut layers = metadata::layers(image, config);
+        let mut is_affected = false;
         for BrokerUpdate { resource, overrides, touched } in updates {
             let mut touched = touched.iter().filter(|name| is_connection_property(name)).peekable();
             let is_own = *resource == ConfigResource::broker(config.node_id);
@@ -105,7 +107,8 @@ impl Node {
             // Any broker may delete an override, so that it can be removed while its own broker is down.
             for name in touched.filter(|name| overrides.contains_key(*name)) {
                 if !applies_here {
-                    let (own, other) = (config.node_id, &resource.name);
+                    let own = config.node_id;
+                    let other = &resource.name;
                     return Err(format!("Unexpected broker id, expected {own}, but received {other}."));
                 }
                 if !config.security.is_dynamic {

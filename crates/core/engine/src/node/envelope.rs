@@ -58,7 +58,8 @@ pub(super) fn wrap(forwarded: Forwarded, body: ResponseBody) -> ResponseBody {
 
 /// Serializes a principal like Kafka's `DefaultKafkaPrincipalBuilder`. Returns `None` if the name is too long.
 pub(super) fn encode_principal(principal: &Principal) -> Option<Bytes> {
-    let (r#type, name) = (principal.principal_type().into(), principal.name().into());
+    let r#type = principal.principal_type().into();
+    let name = principal.name().into();
     let mut writer = Writer::new();
     writer.i16(0);
     DefaultPrincipalData { r#type, name, ..Default::default() }.encode(&mut writer, 0).ok()?;

@@ -32,9 +32,11 @@ impl Node {
         let (resources, others): (Vec<_>, Vec<_>) =
             take(&mut body.resources).into_iter().enumerate().partition(|(_, resource)| is_logger(resource));
         body.resources.extend(others.into_iter().map(|(_, resource)| resource));
-        let (is_complete, validate_only) = (body.resources.is_empty(), body.validate_only);
+        let is_complete = body.resources.is_empty();
+        let validate_only = body.validate_only;
 
-        let (node, loggers) = (self.config.node_id, io.observer.loggers());
+        let node = self.config.node_id;
+        let loggers = io.observer.loggers();
         let known = loggers.map(Loggers::list).unwrap_or_default();
         let duplicates = duplicates(resources.iter().map(|(_, resource)| &*resource.resource_name));
         let results = resources.iter().map(|(position, resource)| {

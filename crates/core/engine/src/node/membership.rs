@@ -18,7 +18,8 @@ impl Node {
         if !self.raft.is_recovering() {
             return;
         }
-        let (node, image) = (self.config.node_id, self.metadata.image());
+        let node = self.config.node_id;
+        let image = self.metadata.image();
         let as_broker = image.brokers.get(&node).map(|broker| broker.incarnation_id);
         let as_controller = image.controllers.get(&node).map(|controller| controller.incarnation_id);
         let is_registered = [as_broker, as_controller].contains(&Some(self.incarnation_id));
@@ -33,7 +34,9 @@ impl Node {
         let configured: OrdSet<NodeId> = self.static_config.quorum.voters.iter().map(|(id, _)| *id).collect();
         let voters: OrdSet<NodeId> = self.raft.voter_ids().collect();
         if self.static_config.is_controller && !configured.is_empty() && configured != voters {
-            let (node, configured, voters) = (self.config.node_id, format_ids(&configured), format_ids(&voters));
+            let node = self.config.node_id;
+            let configured = format_ids(&configured);
+            let voters = format_ids(&voters);
             self.report(MetadataEventKind::VotersDiffer { node, configured, voters }, io);
         }
     }

@@ -42,7 +42,8 @@ impl Node {
         while let Some(message) = self.requests.next_local_message() {
             match message {
                 LocalMessage::Request(id, body) => {
-                    let (origin, version) = (self.local_origin.clone(), *body.api_key().stable_versions().end());
+                    let origin = self.local_origin.clone();
+                    let version = *body.api_key().stable_versions().end();
                     let request = Request { id, origin, client_id: None, version, body: *body };
                     self.dispatch(Box::new(request), Requester::Client(id), io)?;
                 }
@@ -125,7 +126,8 @@ impl Node {
                 Err(code) => Some(envelope::failure(code)),
             }
         } else if route == Route::Metadata {
-            let (image, loggers) = (self.metadata.image(), io.observer.loggers());
+            let image = self.metadata.image();
+            let loggers = io.observer.loggers();
             let view = View { image, config: &self.static_config, request: &request, loggers };
             describe::handle_controller_read_request(view, self.metadata.features_offset(), self.raft.leader_id())
         } else {

@@ -86,7 +86,8 @@ impl Node {
     pub(super) fn find_quorum_deadline(&self) -> Option<Mono> {
         let remote = self.remote_controller.next_deadline(self.raft.leader().is_some());
         let controller = self.controller.as_ref().and_then(Controller::next_deadline);
-        let (connections, leaderless) = (self.broker_connections.next_deadline(), self.leaderless.next_deadline());
+        let connections = self.broker_connections.next_deadline();
+        let leaderless = self.leaderless.next_deadline();
         [self.raft.next_deadline(), remote, controller, connections, leaderless].into_iter().flatten().min()
     }
 
@@ -98,7 +99,8 @@ impl Node {
             cx.respond(request, body);
         }
         if self.broker_connections.next_deadline().is_some() {
-            let (image, listener) = (self.metadata.image(), &self.config.replication.listener);
+            let image = self.metadata.image();
+            let listener = &self.config.replication.listener;
             let is_active = self.controller.is_some();
             let served = |node| image.brokers.get(&node).filter(|broker| is_active && !broker.is_fenced);
             // Probe only the inter-broker listener. The broker's other addresses are meant for clients, and from this
@@ -250,7 +252,8 @@ impl Node {
             // The image lacks the records of an open transaction (KIP-868), so a snapshot of it would lose them.
             RaftEvent::SnapshotDue if self.metadata.has_open_transaction() => self.raft.postpone_snapshot(io.now),
             RaftEvent::SnapshotDue => {
-                let (image, last_timestamp) = (Arc::clone(self.metadata.image()), self.metadata.last_timestamp());
+                let image = Arc::clone(self.metadata.image());
+                let last_timestamp = self.metadata.last_timestamp();
                 let id = SnapshotId { end_offset: image.end_offset, epoch: image.epoch };
                 let quorum = self.raft.begin_snapshot(id);
                 let now = io.now.wall;
@@ -320,7 +323,8 @@ impl Node {
             .activate(self.incarnation_id, &self.metadata, io.now, &mut self.raft, io.effects)
             .map_err(|error| Fatal(alloc::format!("cannot activate the controller: {error}")))?;
         if let Some((configured, effective)) = controller.overridden_min_insync_replicas() {
-            let (configured, effective) = (configured.into(), effective.into());
+            let configured = configured.into();
+            let effective = effective.into();
             self.report(MetadataEventKind::MinInsyncReplicasOverridden { configured, effective }, io);
         }
         self.controller = Some(controller);

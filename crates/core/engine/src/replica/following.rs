@@ -89,7 +89,8 @@ impl Replica {
             };
             let summary = batch.to_summary().map_err(|error| error.to_string())?;
             let header = batch.header();
-            let (base_offset, next) = (header.base_offset, header.next_offset());
+            let base_offset = header.base_offset;
+            let next = header.next_offset();
             let leader_epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
             if leader_epoch > self.leader_epoch {
                 break;

@@ -133,7 +133,8 @@ impl Leadership {
         if follower.broker_epoch != position.broker_epoch && !self.isr.contains(&position.node) {
             // Forget a restarted follower's progress. It must catch up again, even if it was in sync just before the
             // restart.
-            (follower.caught_up_at, follower.last_fetch) = (None, None);
+            follower.caught_up_at = None;
+            follower.last_fetch = None;
         }
         let caught_up_at = match follower.last_fetch {
             _ if position.log_end_offset >= leader_end => Some(now),

@@ -94,9 +94,13 @@ impl Replica {
         // watermark stalls while `acks=1` writes continue. If a follower joined at the high watermark, its node would
         // report ready without having those writes. Restarting the leader would then lose them.
         let join = JoinCondition { min_end_offset, must_be_caught_up: !self.has_min_isr() };
-        let (leader, end, lag_ms) = ((self.node, broker_epoch), self.log_end_offset, self.lag_time_max_ms);
+        let leader = (self.node, broker_epoch);
+        let end = self.log_end_offset;
+        let lag_ms = self.lag_time_max_ms;
         let isr = self.leadership.as_mut()?.propose(leader, self.log_start_offset..end, join, now.mono, lag_ms)?;
-        let (log, leader_epoch, partition_epoch) = (self.log, self.leader_epoch, self.partition_epoch);
+        let log = self.log;
+        let leader_epoch = self.leader_epoch;
+        let partition_epoch = self.partition_epoch;
         Some(IsrProposal { log, leader_epoch, partition_epoch, isr })
     }
 

@@ -277,7 +277,9 @@ impl Replica {
             });
         }
         for kept_in in state.kept_files {
-            let (part, node, change) = (self.name.clone(), self.node, DamageChange::Cut { kept_in });
+            let part = self.name.clone();
+            let node = self.node;
+            let change = DamageChange::Cut { kept_in };
             events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
         }
         if let Some(expected) = state.lost_below {

@@ -94,7 +94,8 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        let (from, to) = (self.high_watermark, self.candidate_high_watermark(now));
+        let from = self.high_watermark;
+        let to = self.candidate_high_watermark(now);
         if to <= from || self.is_truncating() {
             return Advance::default();
         }
@@ -135,7 +136,8 @@ impl Replica {
     /// Advances the last stable offset, and returns an upper bound on the bytes that have become stable. The bound is
     /// the number of bytes committed since `last_stable_offset` was last equal to `high_watermark`.
     fn advance_last_stable_offset(&mut self, cause: Cause, events: &mut Events<'_>) -> u64 {
-        let (from, to) = (self.last_stable_offset, self.compute_last_stable_offset());
+        let from = self.last_stable_offset;
+        let to = self.compute_last_stable_offset();
         if to <= from {
             return 0;
         }

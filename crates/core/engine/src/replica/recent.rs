@@ -43,8 +43,8 @@ mod tests {
                 let now_ms = offset * interval_ms;
                 recent.on_append(Offset::new(offset), at_ms(now_ms));
                 for earlier in 0..=offset {
-                    let (is_recent, age_ms) =
-                        (recent.contains(Offset::new(earlier), at_ms(now_ms)), now_ms - earlier * interval_ms);
+                    let is_recent = recent.contains(Offset::new(earlier), at_ms(now_ms));
+                    let age_ms = now_ms - earlier * interval_ms;
                     assert!(if is_recent { age_ms < RECENT_MS } else { age_ms >= RECENT_MS / 2 }, "{age_ms} ms");
                 }
                 assert!(!recent.contains(Offset::new(offset), at_ms(now_ms + RECENT_MS)));

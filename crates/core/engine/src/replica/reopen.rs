@@ -89,11 +89,13 @@ impl Replica {
 
     /// Resets the offsets after a truncation.
     fn on_truncated(&mut self, state: &LogState, events: &mut Events<'_>) {
-        let (previous_end, visible) = (self.log_end_offset, self.high_watermark);
+        let previous_end = self.log_end_offset;
+        let visible = self.high_watermark;
         let was_empty = self.log_start_offset == previous_end;
         let end = state.log_end_offset;
         self.log_start_offset = state.log_start_offset;
-        (self.local_start, self.lineage) = (state.local_log_start_offset, None);
+        self.local_start = state.local_log_start_offset;
+        self.lineage = None;
         self.leader_epoch_start = self.leader_epoch_start.max(self.local_start);
         self.log_end_offset = end;
         self.ackable_offset = end;
@@ -110,8 +112,10 @@ impl Replica {
         });
         // Report the loss if committed records were truncated, for example after an unclean leader election.
         if end < visible && !was_empty {
-            let (expected, got) = (visible, end);
-            let (part, node) = (self.name.clone(), self.node);
+            let expected = visible;
+            let got = end;
+            let part = self.name.clone();
+            let node = self.node;
             events.report(Cause::Node, || EventKind::LossDetected { part, node, expected, got });
         }
     }

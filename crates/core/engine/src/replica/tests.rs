@@ -153,7 +153,8 @@ impl Harness {
 
     /// Reports a truncation that left the offsets `start..end`.
     fn truncated_to(&mut self, start: i64, end: i64) {
-        let (log_start_offset, log_end_offset) = (Offset::new(start), Offset::new(end));
+        let log_start_offset = Offset::new(start);
+        let log_end_offset = Offset::new(end);
         let state = LogState { log_start_offset, log_end_offset, ..empty_log() };
         let mut events = Events::new(NOW, &mut self.last_event, &mut self.events);
         self.replica.on_reopened(&state, NOW, &mut self.done, &mut self.effects, &mut events);

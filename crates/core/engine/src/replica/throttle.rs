@@ -111,7 +111,9 @@ mod tests {
 
     #[test]
     fn sender_that_waits_converges_on_the_rate() {
-        let (mut throttle, mut now, mut sent) = (throttle(1e6), START, 0);
+        let mut throttle = throttle(1e6);
+        let mut now = START;
+        let mut sent = 0;
         while now < START.plus_ms(100_000) {
             if !throttle.is_exceeded(now) {
                 throttle.record(now, 300_000);
@@ -134,7 +136,8 @@ mod tests {
 
     #[test]
     fn rate_of_zero_blocks_after_the_first_transfer() {
-        let (mut throttle, later) = (throttle(0.0), START.plus_ms(1_000_000));
+        let mut throttle = throttle(0.0);
+        let later = START.plus_ms(1_000_000);
         throttle.record(START, 1);
         assert!(throttle.is_exceeded(later));
         assert_eq!(throttle.available_at(later), later.plus_ms(MAX_WAIT_MS.into()));

@@ -172,7 +172,8 @@ impl Source {
     /// # Errors
     /// Returns the reason if a record cannot be encoded.
     pub fn snapshot(&self, target: &Target<'_>, now: Timestamp) -> Result<Bytes, String> {
-        let (broker_id, broker_epoch) = (target.node.get(), BROKER_EPOCH);
+        let broker_id = target.node.get();
+        let broker_epoch = BROKER_EPOCH;
         let others = self.other_brokers(target.node, target.brokers);
         let mut records = self.image.to_records();
         let mut position = 0;
@@ -217,7 +218,8 @@ impl Source {
 /// leaders evenly.
 fn assign(source: &PartitionRecord, target: &Target<'_>, others: &[i32], position: usize) -> PartitionRecord {
     let PartitionRecord { topic_id, partition_id, .. } = *source;
-    let (node, log) = (target.node.get(), &target.logs[&LogId { topic_id, partition: PartitionId::new(partition_id) }]);
+    let node = target.node.get();
+    let log = &target.logs[&LogId { topic_id, partition: PartitionId::new(partition_id) }];
     let count = source.replicas.len().saturating_sub(source.removing_replicas.len()).clamp(1, others.len() + 1);
     let followers = others.iter().copied().cycle().skip(position / count % others.len().max(1)).take(count - 1);
     let mut replicas: Vec<i32> = [node].into_iter().chain(followers).collect();
@@ -236,6 +238,8 @@ fn assign(source: &PartitionRecord, target: &Target<'_>, others: &[i32], positio
 }
 
 fn set(resource: ConfigResource, name: &str, value: &str) -> MetadataRecord {
-    let (resource_type, name, value) = (resource.kind.code(), name.into(), Some(value.into()));
+    let resource_type = resource.kind.code();
+    let name = name.into();
+    let value = Some(value.into());
     ConfigRecord { resource_type, resource_name: resource.name, name, value, ..Default::default() }.into()
 }

@@ -37,8 +37,8 @@ impl Source {
         }
         let body = view.decompressed(u32::MAX.into()).map_err(|error| error.to_string())?;
         rebuild_batch(view.header(), &body, view.header().delete_horizon(), &mut |record| {
-            let (key, value) =
-                (Bytes::copy_from_slice(record.key.unwrap_or_default()), record.value.map(Bytes::copy_from_slice));
+            let key = Bytes::copy_from_slice(record.key.unwrap_or_default());
+            let value = record.value.map(Bytes::copy_from_slice);
             let limited = match &*topic.name {
                 OFFSETS_TOPIC => self.limit_commit(key, value, logs),
                 _ => limit_share_state(key, value, logs),
@@ -89,7 +89,8 @@ fn limit_share_state(key: Bytes, value: Option<Bytes>, logs: &Logs) -> Option<By
             if $value.start_offset <= end && $value.state_batches.iter().all(|batch| batch.last_offset < end) {
                 return None;
             }
-            ($value.start_offset, $value.delivery_complete_count) = ($value.start_offset.min(end), -1);
+            $value.start_offset = $value.start_offset.min(end);
+            $value.delivery_complete_count = -1;
             $value.state_batches.retain(|batch| batch.first_offset < end);
             for batch in &mut $value.state_batches {
                 batch.last_offset = batch.last_offset.min(end - 1);
@@ -122,7 +123,8 @@ mod tests {
     #[test]
     fn share_state_keeps_nothing_about_the_offsets_that_will_be_used_again() {
         let log = LogId { topic_id: Uuid::from_u128(9), partition: PartitionId::new(0) };
-        let (end_offset, leader_epoch) = (Offset::new(10), LeaderEpoch::new(0));
+        let end_offset = Offset::new(10);
+        let leader_epoch = LeaderEpoch::new(0);
         let restored = RestoredPartition { end_offset, leader_epoch, log_dir: Uuid::ZERO };
         let state = |start_offset, batches: &[(i64, i64)]| {
             let batch = |&(first_offset, last_offset)| StateBatch { first_offset, last_offset, ..Default::default() };

@@ -70,7 +70,8 @@ impl Workers {
         let (jobs, receiver) = channel::<Job>();
         let receiver = Arc::new(Mutex::new(receiver));
         let spawn = |_| {
-            let (receiver, queued) = (Arc::clone(&receiver), Arc::clone(&self.queued));
+            let receiver = Arc::clone(&receiver);
+            let queued = Arc::clone(&self.queued);
             let work = move || {
                 for job in iter::from_fn(|| receiver.lock().recv().ok()) {
                     queued.fetch_sub(1, Ordering::Relaxed);
@@ -120,14 +121,16 @@ mod tests {
     #[test]
     fn join_waits_for_the_jobs_that_other_jobs_queue() {
         fn chain(workers: &Arc<Workers>, left: &Arc<AtomicUsize>) {
-            let (again, left) = (Arc::clone(workers), Arc::clone(left));
+            let again = Arc::clone(workers);
+            let left = Arc::clone(left);
             workers.run(Box::new(move || {
                 if left.fetch_sub(1, Ordering::SeqCst) > 1 {
                     chain(&again, &left);
                 }
             }));
         }
-        let (workers, left) = (Arc::new(Workers::new("test", 2)), Arc::new(AtomicUsize::new(100)));
+        let workers = Arc::new(Workers::new("test", 2));
+        let left = Arc::new(AtomicUsize::new(100));
         chain(&workers, &left);
         workers.join();
         assert_eq!((left.load(Ordering::SeqCst), workers.queued(), Arc::strong_count(&workers)), (0, 0, 1));

@@ -45,7 +45,8 @@ mod tests {
 
     #[test]
     fn each_chunk_is_written_back_once_when_complete() {
-        let (mut end, mut written_out) = (0, 0);
+        let mut end = 0;
+        let mut written_out = 0;
         for len in [1, CHUNK_BYTES - 2, 1, 5, 3 * CHUNK_BYTES, CHUNK_BYTES - 5, 100_000] {
             let complete = completed_chunks(end..end + len);
             end += len;

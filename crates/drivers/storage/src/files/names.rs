@@ -236,7 +236,8 @@ mod tests {
 
     #[test]
     fn future_dir_names_match_kafka() {
-        let (name, id) = ("a.b-3.000000000000000000000000000000ff-future", Uuid::from_u128(255));
+        let name = "a.b-3.000000000000000000000000000000ff-future";
+        let id = Uuid::from_u128(255);
         assert_eq!(future_dir("a.b-3", id), name);
         assert_eq!(parse_future_dir(name), Some((PartitionId::new(3), id)));
         assert_eq!(deleted_future_dir(name, id), deleted_dir("a.b-3", id));

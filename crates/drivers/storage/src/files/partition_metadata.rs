@@ -29,7 +29,8 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> io::Result<Option<TopicId>> {
 pub(crate) fn is_damaged_copy(disk: &dyn Disk, dir: &Path, id: TopicId) -> bool {
     // Only ids that a tool or a test has numbered have this few bits set.
     let is_random = id.as_u128().count_ones() > 20;
-    let (expected, found) = (encode(id), read_file(disk, &dir.join(NAME), 4096).ok().flatten().unwrap_or_default());
+    let expected = encode(id);
+    let found = read_file(disk, &dir.join(NAME), 4096).ok().flatten().unwrap_or_default();
     is_random && found.len() == expected.len() && expected.bytes().zip(found).filter(|(a, b)| a != b).count() == 1
 }
 

@@ -104,7 +104,8 @@ impl<const N: usize> EntryFile<N> {
         if count < state.written || state.has_partial_entry {
             let count = count.min(state.written);
             self.file.get()?.set_len((count * N) as u64)?;
-            (state.written, state.has_partial_entry) = (count, false);
+            state.written = count;
+            state.has_partial_entry = false;
             state.changes += 1;
         }
         Ok(())
@@ -114,7 +115,8 @@ impl<const N: usize> EntryFile<N> {
     pub(crate) fn clear_durably(&self) -> io::Result<()> {
         let mut state = self.state.lock();
         state.buffered.clear();
-        (state.written, state.has_partial_entry) = (0, false);
+        state.written = 0;
+        state.has_partial_entry = false;
         let file = self.file.get()?;
         file.set_len(0)?;
         file.sync_data().map_err(into_fatal)?;
@@ -271,7 +273,8 @@ impl<const N: usize> Entries<N> {
         if self.buffered.first().is_some_and(&mut predicate) {
             return Ok(self.written + self.buffered.partition_point(&mut predicate));
         }
-        let (mut low, mut high) = (0, self.written);
+        let mut low = 0;
+        let mut high = self.written;
         while low < high {
             let middle = usize::midpoint(low, high);
             if predicate(&self.get(middle)?) { low = middle + 1 } else { high = middle }

@@ -15,7 +15,8 @@ const LENGTH_AT: usize = 8;
 pub(super) fn checksum(bufs: &[IoSlice<'_>]) -> u32 {
     let mut crc = 0;
     // `seen` counts the prefix bytes collected so far. `remaining` counts the bytes to skip before the next batch.
-    let (mut prefix, mut seen): ([u8; UNCOVERED_BYTES], usize) = ([0; UNCOVERED_BYTES], 0);
+    let mut prefix: [u8; UNCOVERED_BYTES] = [0; UNCOVERED_BYTES];
+    let mut seen: usize = 0;
     let mut remaining = None;
     for buf in bufs {
         let mut rest: &[u8] = buf;
@@ -29,10 +30,12 @@ pub(super) fn checksum(bufs: &[IoSlice<'_>]) -> u32 {
             let step = rest.len().min(UNCOVERED_BYTES - seen);
             let (taken, after) = rest.split_at(step);
             prefix.iter_mut().skip(seen).zip(taken).for_each(|(to, from)| *to = *from);
-            (seen, rest) = (seen + step, after);
+            seen += step;
+            rest = after;
             if seen == UNCOVERED_BYTES {
                 crc = crc32c::crc32c_append(crc, &prefix);
-                (remaining, seen) = (covered_bytes(&prefix), 0);
+                remaining = covered_bytes(&prefix);
+                seen = 0;
             }
         }
     }
@@ -42,7 +45,8 @@ pub(super) fn checksum(bufs: &[IoSlice<'_>]) -> u32 {
 /// Returns whether `bytes` consists of complete batches with valid CRCs, and the checksum of their prefixes equals
 /// `expected`.
 pub(super) fn verify(bytes: &[u8], expected: u32) -> bool {
-    let (mut rest, mut crc) = (bytes, 0);
+    let mut rest = bytes;
+    let mut crc = 0;
     while !rest.is_empty() {
         let Some((prefix, after)) = rest.split_at_checked(UNCOVERED_BYTES) else { return false };
         let Some(covered) = covered_bytes(prefix).and_then(|len| after.get(..len)) else { return false };

@@ -109,8 +109,10 @@ impl<'a> Entry<'a> {
             1 => Kind::Invalidation,
             _ => return None,
         };
-        let (position, len_bytes) = (fields.try_get_u64().ok()?, fields.try_get_u32().ok()?);
-        let (crc, path_bytes) = (fields.try_get_u32().ok()?, usize::from(fields.try_get_u16().ok()?));
+        let position = fields.try_get_u64().ok()?;
+        let len_bytes = fields.try_get_u32().ok()?;
+        let crc = fields.try_get_u32().ok()?;
+        let path_bytes = usize::from(fields.try_get_u16().ok()?);
         let size = FIXED_BYTES + path_bytes;
         if crc_of_entry != crc32c::crc32c_append(salt, bytes.get(8..size)?) {
             return None;

@@ -38,7 +38,8 @@ impl JournaledFile {
     /// area that holds the data.
     fn maybe_schedule_drain(&self) {
         if self.tail.try_schedule_drain(self.journal.config.block_bytes) {
-            let (tail, journal) = (Arc::clone(&self.tail), Arc::clone(&self.journal));
+            let tail = Arc::clone(&self.tail);
+            let journal = Arc::clone(&self.journal);
             self.journal.disk.spawn(Box::new(move || drop(tail.drain_full_blocks(&journal.scratch))));
         }
     }

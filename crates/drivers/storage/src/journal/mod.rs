@@ -220,7 +220,8 @@ impl Journal {
         let Some((journal_position, has_rotated)) = self.write_entry(&mut state, &*journal, entry, append.bufs)? else {
             return Ok(false);
         };
-        let (area, generation) = (state.area, state.generation);
+        let area = state.area;
+        let generation = state.generation;
         if !tail.is_in_generation(generation) {
             state.files.get_mut(area).expect("there is one file list per area").push(Arc::clone(tail));
         }
@@ -238,7 +239,8 @@ impl Journal {
     /// Preallocates space in the segment file, so that draining the append later does not fail on a full disk (where
     /// the file system supports preallocation). Returns the preallocated length, or `None` if the disk is full.
     fn reserve(&self, tail: &Tail, file: &dyn DiskFile, append: &Append<'_>) -> io::Result<Option<u64>> {
-        let (end, reserved) = (append.position + u64::from(append.len_bytes), tail.reserved());
+        let end = append.position + u64::from(append.len_bytes);
+        let reserved = tail.reserved();
         if end <= reserved {
             return Ok(Some(reserved));
         }
@@ -295,7 +297,8 @@ impl Journal {
         self.evict_area(next, state.oldest_generation(), state.files.get(next).map_or(&[], Vec::as_slice))?;
         state.files.get_mut(next).expect("there is one file list per area").clear();
         self.erase_invalidations(state, next)?;
-        (state.area, state.next) = (next, self.layout().start(next));
+        state.area = next;
+        state.next = self.layout().start(next);
         state.generation += 1;
         Ok(())
     }
@@ -419,7 +422,9 @@ impl Journal {
                 Lifecycle::Unavailable
             }
         };
-        (state.area, state.next, state.generation) = (0, FILE_HEADER_BYTES, 1);
+        state.area = 0;
+        state.next = FILE_HEADER_BYTES;
+        state.generation = 1;
     }
 
     fn try_create(&self) -> io::Result<Arc<dyn DiskFile>> {
@@ -427,7 +432,8 @@ impl Journal {
         if self.disk.space(&self.log_dir)?.usable_bytes / FREE_SPACE_SHARE < end {
             return Err(io::ErrorKind::StorageFull.into());
         }
-        let (tmp_path, final_path) = (self.log_dir.join(TMP_NAME), self.log_dir.join(NAME));
+        let tmp_path = self.log_dir.join(TMP_NAME);
+        let final_path = self.log_dir.join(NAME);
         let file = self.disk.open(&tmp_path, FileMode::CreateEmpty)?;
         file.reserve(end)?;
         let zeros = vec![0; FILL_BYTES.min(self.config.area_bytes) as usize];

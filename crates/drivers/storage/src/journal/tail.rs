@@ -225,8 +225,11 @@ impl Tail {
     /// Returns the next range to drain, at most one block long.
     fn next_chunk(&self, scope: &DrainScope, block_bytes: u32) -> Option<Chunk> {
         let state = self.state.read();
-        let (first, last) = (state.extents.front()?, state.extents.back()?);
-        let (start, undrained, block) = (first.position, last.end() - first.position, u64::from(block_bytes));
+        let first = state.extents.front()?;
+        let last = state.extents.back()?;
+        let start = first.position;
+        let undrained = last.end() - first.position;
+        let block = u64::from(block_bytes);
         let is_due = match scope {
             DrainScope::FullBlocks => undrained >= block,
             DrainScope::JournalRange(part) => part.contains(&first.journal_position),
@@ -278,7 +281,8 @@ impl Tail {
             sync(&*file)?;
             let mut state = self.state.write();
             if state.has_no_entries_after(generation) {
-                (state.binding, state.is_acked_via_journal) = (None, false);
+                state.binding = None;
+                state.is_acked_via_journal = false;
             }
         }
         Ok(())
@@ -301,7 +305,9 @@ impl Tail {
     /// Resets the state after the file's journal entries have been invalidated or removed.
     pub(super) fn clear(&self) {
         let mut state = self.state.write();
-        (state.binding, state.is_acked_via_journal, state.journaled_end) = (None, false, 0);
+        state.binding = None;
+        state.is_acked_via_journal = false;
+        state.journaled_end = 0;
     }
 }
 

@@ -89,10 +89,12 @@ impl Log {
 
     /// Starts to read the records of `remote`.
     pub(crate) fn begin_export(&self, remote: Arc<RemoteSegment>) -> Result<Export, StorageError> {
-        let (truncations, from) = (self.changes().0, remote.offsets.start);
+        let truncations = self.changes().0;
+        let from = remote.offsets.start;
         let source = Arc::clone(self.segments_from(from).first().expect("an open log always has a segment"));
         let at = boundary_at(&source, from)?;
-        let (size_bytes, end) = (source.size_bytes() - at.position, source.state().next_offset);
+        let size_bytes = source.size_bytes() - at.position;
+        let end = source.state().next_offset;
         if at.next_offset != from || size_bytes != u64::from(remote.size_bytes) || end > remote.offsets.end {
             return Err(self.changed_error());
         }
@@ -106,7 +108,8 @@ impl Log {
 
     /// Returns about `max_bytes` of verified batches, or `None` after the last one.
     pub(crate) fn continue_export(&self, export: &mut Export, max_bytes: u64) -> Result<Option<Bytes>, StorageError> {
-        let (source, position) = (Arc::clone(&export.source), export.at.position);
+        let source = Arc::clone(&export.source);
+        let position = export.at.position;
         let (bytes, at) = self.with_segments(|| {
             self.check_unchanged(export)?;
             let mut verifier = Verifier::new(source.file()?, self.expected(&source), export.at);

@@ -46,7 +46,8 @@ impl RecoveryCheckpoint {
 
     /// Lowers the checkpoint for a truncation to `end`.
     pub(super) fn lower(&mut self, end: Offset) {
-        (self.offset, self.active_bytes) = (self.offset.min(end), 0);
+        self.offset = self.offset.min(end);
+        self.active_bytes = 0;
     }
 
     /// Records the offset of the latest producer snapshot.

@@ -105,7 +105,8 @@ impl FutureLog {
         }
         files.iter().try_for_each(|(kind, content)| self.write_file(&kind.path(&self.dir, base), 0, content))?;
         progress.copied_bytes += bytes.len() as u64;
-        (progress.end_offset, progress.is_caught_up) = (copied.end_offset, is_end_of_log);
+        progress.end_offset = copied.end_offset;
+        progress.is_caught_up = is_end_of_log;
         self.segments.insert(base, copied);
         progress.size_bytes = self.segments.values().map(|copied| copied.size_bytes).sum();
         Ok(())
@@ -153,20 +154,23 @@ impl Log {
             let segments = self.segments.read().clone();
             let (active, sealed) = segments.split_last().expect("an open log always has a segment");
             let incomplete = sealed.iter().find(|segment| copy_of(segment).is_none_or(|it| !it.is_complete));
-            let (segment, is_sealed) = (incomplete.unwrap_or(active), incomplete.is_some());
+            let segment = incomplete.unwrap_or(active);
+            let is_sealed = incomplete.is_some();
             let (truncations, position) =
                 copy_of(segment).map_or_else(|| (segment.truncations(), 0), |it| (it.truncations, it.size_bytes));
             let state = segment.state();
             let size_bytes = state.size_bytes.clamp(position, position.saturating_add(max_bytes));
             let mut bytes = vec![0; usize::try_from(size_bytes - position).expect("a segment is smaller than 4 GiB")];
             segment.check_read(segment.file()?.read_exact_at(position, &mut bytes), segment.path())?;
-            let (is_at_end, index) = (size_bytes == state.size_bytes, &segment.offset_index);
+            let is_at_end = size_bytes == state.size_bytes;
+            let index = &segment.offset_index;
             let end_offset = if is_at_end {
                 state.next_offset
             } else {
                 segment.check_read(index.floor_offset(size_bytes), index.file().path())?
             };
-            let (source, is_complete) = (Arc::downgrade(segment), is_at_end && is_sealed);
+            let source = Arc::downgrade(segment);
+            let is_complete = is_at_end && is_sealed;
             Ok(Chunk {
                 base: segment.base,
                 copied: Copied { source, truncations, size_bytes, end_offset, is_complete },
@@ -179,7 +183,8 @@ impl Log {
 
     /// Returns a segment's indexes, including the entries that are only in memory, and the snapshot at its base offset.
     fn read_files(&self, segment: &Segment) -> Result<Vec<(FileKind, Vec<u8>)>, StorageError> {
-        let (offsets, times) = (segment.offset_index.file(), segment.time_index.file());
+        let offsets = segment.offset_index.file();
+        let times = segment.time_index.file();
         let mut files = vec![
             (FileKind::OffsetIndex, segment.check_read(offsets.read_whole_entries(), offsets.path())?.into_flattened()),
             (FileKind::TimeIndex, segment.check_read(times.read_whole_entries(), times.path())?.into_flattened()),
@@ -229,7 +234,9 @@ impl Log {
             Ok(copy)
         };
         let segments = self.segments.read().iter().map(load).collect::<Result<_, StorageError>>()?;
-        let (topic, config, derived) = (Arc::clone(&self.topic), self.config(), Arc::clone(&self.derived));
+        let topic = Arc::clone(&self.topic);
+        let config = self.config();
+        let derived = Arc::clone(&self.derived);
         let offsets = LogOffsets { recovery_point, ..self.offsets() };
         let was_compacted = self.was_compacted.load(Ordering::Acquire);
         let log =

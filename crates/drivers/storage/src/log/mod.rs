@@ -131,7 +131,8 @@ impl Log {
 
     /// Returns the first offset in the segments. Tiered logs have earlier records in remote storage (KIP-405).
     pub(crate) fn local_start(&self) -> Offset {
-        let (offsets, segments) = (self.offsets(), self.segments.read());
+        let offsets = self.offsets();
+        let segments = self.segments.read();
         segments.first().map_or(offsets.start, |first| first.base.max(offsets.start))
     }
 
@@ -254,7 +255,10 @@ impl Log {
 
     /// Removes the leader epochs below a new log start offset.
     fn truncate_epochs_from_start(&self, start: Offset) {
-        let (first_base, end) = (self.segments.read().first().map(|first| first.base), self.offsets().end);
+        let segments = self.segments.read();
+        let first_base = segments.first().map(|first| first.base);
+        let end = self.offsets().end;
+        drop(segments);
         if self.derived.update_epochs(|epochs| recover::truncate_epochs(epochs, first_base, start..end)) {
             self.epochs_file.mark_dirty();
         }

@@ -67,8 +67,10 @@ impl Log {
         let listing = prepare_dir(shared, id, &dir, config.tiering.is_some(), &mut checkpointed)?;
         let bases = Vec::from_iter(listing.bases.iter().copied());
         let recovered = Recovery::new(shared, &dir, &config, checkpointed, &bases).run()?;
-        let (offsets, derived) = (recovered.offsets, Arc::new(recovered.derived));
-        let (segments, snapshot) = (recovered.segments, recovered.snapshot);
+        let offsets = recovered.offsets;
+        let derived = Arc::new(recovered.derived);
+        let segments = recovered.segments;
+        let snapshot = recovered.snapshot;
         let was_compacted = checkpointed.cleaned_to.is_some();
         let log = Self {
             was_closed_cleanly: recovered.is_clean && !recovered.epochs_changed,
@@ -98,7 +100,10 @@ impl Log {
             self.request_rebuild(Offset::ZERO)?;
         }
         for segment in self.segments.read().iter().filter(|segment| listing.marked.contains(&segment.base)) {
-            segment.update_health(|health| (health.is_marked, health.is_suspect) = (true, true));
+            segment.update_health(|health| {
+                health.is_marked = true;
+                health.is_suspect = true;
+            });
         }
         self.scan_suspects()
     }

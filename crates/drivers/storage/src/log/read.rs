@@ -188,7 +188,8 @@ impl Log {
             return Err(corrupt("read", self.dir.display(), "the transaction indexes have to be rebuilt first"));
         }
         if end.position != range.end {
-            (range.end, range.next_offset) = (end.position, end.next_offset);
+            range.end = end.position;
+            range.next_offset = end.next_offset;
         }
         Ok(end)
     }
@@ -248,7 +249,8 @@ impl Log {
         read: &LogRead,
         upper: Offset,
     ) -> Result<Option<Range>, StorageError> {
-        let (state, mut range) = (cursor.state, Range::of(&cursor, first));
+        let state = cursor.state;
+        let mut range = Range::of(&cursor, first);
         let limit = first.position.saturating_add(u64::from(read.max_bytes));
         if state.end_known && state.next_offset <= upper && state.size_bytes <= limit {
             return Ok(Some(Range { end: state.size_bytes, next_offset: state.next_offset, ..range }));
@@ -262,12 +264,14 @@ impl Log {
             let base = next.header.base_offset;
             if next.position > range.end {
                 // The index lookup moved the cursor ahead, so all batches before this position belong to the range.
-                (range.end, range.next_offset) = (next.position, base);
+                range.end = next.position;
+                range.next_offset = base;
             }
             if base >= upper || next.end() > limit || (base > range.next_offset && !self.allows_gaps()) {
                 break;
             }
-            (range.end, range.next_offset) = (next.end(), next.header.next_offset());
+            range.end = next.end();
+            range.next_offset = next.header.next_offset();
         }
         Ok(Some(range))
     }

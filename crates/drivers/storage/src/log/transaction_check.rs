@@ -48,7 +48,8 @@ impl TransactionCheck {
             && let ControlBatch::Marker(_, result) = ControlBatch::parse(&segment.cursor()?.load(batch)?)
         {
             self.open.remove(&producer_id);
-            let (marker_offset, is_aborted) = (header.base_offset, result == TransactionResult::Abort);
+            let marker_offset = header.base_offset;
+            let is_aborted = result == TransactionResult::Abort;
             self.ended.push(Ended { producer_id, first_offset, marker_offset, is_aborted });
         }
         Ok(())
@@ -62,7 +63,8 @@ impl TransactionCheck {
         from: Boundary,
         end: Offset,
     ) -> Result<(), StorageError> {
-        let (mut from, mut read_bytes) = (Some(from), 0);
+        let mut from = Some(from);
+        let mut read_bytes = 0;
         for segment in segments {
             if self.open.is_empty() {
                 break;

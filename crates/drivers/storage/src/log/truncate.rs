@@ -38,7 +38,8 @@ impl Log {
     /// log at the new log start offset, or the result.
     pub(crate) fn restart(&self, restart: &LogRestart, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
         let LogRestart { log_start_offset: start, prefix, .. } = restart;
-        let (at, epochs) = (prefix.end_offset, prefix.epochs.slice(&(*start..prefix.end_offset)));
+        let at = prefix.end_offset;
+        let epochs = prefix.epochs.slice(&(*start..prefix.end_offset));
         let producers = match producer_snapshot::decode(&prefix.producer_snapshot) {
             Some(producers) if *start < at => producers,
             Some(_) | None => return Err(corrupt("restart", self.dir.display(), "the remote state is invalid")),
@@ -158,8 +159,10 @@ impl Log {
 
     /// Lowers the high watermark and the recovery point to `end` and persists them. Restores the old values on error.
     fn lower_checkpoints(&self, end: Offset, save_end: SaveEnd<'_>) -> Result<(), StorageError> {
-        let (offsets, checkpoint) = (self.offsets(), *self.recovery_checkpoint.lock());
-        let (high_watermark, recovery_point) = (offsets.high_watermark.min(end), offsets.recovery_point.min(end));
+        let offsets = self.offsets();
+        let checkpoint = *self.recovery_checkpoint.lock();
+        let high_watermark = offsets.high_watermark.min(end);
+        let recovery_point = offsets.recovery_point.min(end);
         *self.offsets.lock() = LogOffsets { high_watermark, recovery_point, ..offsets };
         self.recovery_checkpoint.lock().lower(end);
         let saved = save_end(end);

@@ -116,7 +116,8 @@ impl LogManager {
     }
 
     fn rename_future(&self, log_dir: &LogDir, from: &str, to: &str) -> Result<PathBuf, StorageError> {
-        let (from, to) = (log_dir.path.join(from), log_dir.path.join(to));
+        let from = log_dir.path.join(from);
+        let to = log_dir.path.join(to);
         self.with_reserve(log_dir, Share::All, || self.disk.rename(&from, &to).context("rename", &from))?;
         self.sync_log_dir(log_dir).map(|()| to)
     }

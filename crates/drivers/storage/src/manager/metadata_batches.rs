@@ -69,14 +69,16 @@ impl Segments {
 
     /// Adds the `bytes` that a segment has at `position` and beyond. They should hold `offsets`.
     fn add_segment(&mut self, path: &Path, bytes: &Bytes, position: u64, offsets: Range<Offset>) {
-        let (mut at, mut next) = (0, offsets.start);
+        let mut at = 0;
+        let mut next = offsets.start;
         while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
             let mut position = position + at as u64;
             let view = parse_checked(rest).filter(|view| view.header().base_offset == next);
             if let Some(view) = view
                 && self.continues_epoch(&view)
             {
-                (at, next) = (at + view.bytes().len(), view.header().next_offset());
+                at += view.bytes().len();
+                next = view.header().next_offset();
                 self.batches.push(IntactBatch {
                     header: *view.header(),
                     bytes: bytes.slice_ref(view.bytes()),
@@ -89,11 +91,13 @@ impl Segments {
             if view.is_some()
                 && let Some(suspect) = self.take_unconfirmed_epoch()
             {
-                (position, next) = (suspect.position, suspect.header.base_offset);
+                position = suspect.position;
+                next = suspect.header.base_offset;
             }
             let (resume_at, end) = resumed.unwrap_or((bytes.len(), offsets.end));
             self.add_hole(path, &format!("is corrupt at byte {position}"), next..end, may_be_torn);
-            (at, next) = (resume_at, end);
+            at = resume_at;
+            next = end;
         }
         if next != offsets.end && offsets.end != UNBOUNDED {
             self.add_hole(path, "is not continued by the next segment", next..offsets.end, true);
@@ -127,7 +131,8 @@ impl Segments {
 
 /// Checks that a snapshot consists of intact batches and ends with its footer. Returns the problem otherwise.
 pub(super) fn check_snapshot(bytes: &[u8]) -> Result<(), String> {
-    let (mut position, mut is_complete) = (0, false);
+    let mut position = 0;
+    let mut is_complete = false;
     for view in batches(bytes) {
         let view = view.ok().filter(|view| view.check_crc().is_ok());
         let view = view.ok_or_else(|| format!("is corrupt at byte {position}"))?;

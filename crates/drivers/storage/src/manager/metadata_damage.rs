@@ -97,9 +97,11 @@ impl LogManager {
         checkpointed: Checkpointed,
         snapshot_end: Offset,
     ) -> Result<(Segments, Offset), StorageError> {
-        let (dir, bases) = (self.metadata_path(), self.bases_of(FileKind::Log)?);
+        let dir = self.metadata_path();
+        let bases = self.bases_of(FileKind::Log)?;
         let start = checkpointed.start.max(bases.first().copied()).unwrap_or_default();
-        let (from, flushed) = (start.min(snapshot_end), checkpointed.recovery_point.unwrap_or_default());
+        let from = start.min(snapshot_end);
+        let flushed = checkpointed.recovery_point.unwrap_or_default();
         let needed = segments_from(&bases, from);
         let mut segments = Segments::read(self.disk.as_ref(), &dir, needed, from.min(flushed))?;
         let end = segments.batches.last().map(|last| last.header.next_offset()).max(bases.last().copied());
@@ -132,7 +134,8 @@ impl LogManager {
 
     /// Compares `partition.metadata` and the leader epoch checkpoint with what they should contain.
     fn check_derived_files(&self, segments: &Segments, checkpointed: Checkpointed, start: Offset) -> Option<String> {
-        let (disk, dir) = (self.disk.as_ref(), self.metadata_path());
+        let disk = self.disk.as_ref();
+        let dir = self.metadata_path();
         let topic_id = partition_metadata::read(disk, &dir);
         if topic_id.is_ok_and(|id| id.is_some_and(|id| id != LogId::METADATA.topic_id)) {
             return Some(format!("{} has a wrong topic id", dir.join(partition_metadata::NAME).display()));
@@ -176,7 +179,9 @@ impl LogManager {
         quorum_state: &[u8],
     ) -> Result<Vec<(MetadataFile, String)>, StorageError> {
         self.with_log(LogId::METADATA, |_, log| {
-            let (dir, offsets, bases) = (self.metadata_path(), log.offsets(), self.bases_of(FileKind::Log)?);
+            let dir = self.metadata_path();
+            let offsets = log.offsets();
+            let bases = self.bases_of(FileKind::Log)?;
             let needed = segments_from(&bases, offsets.start);
             let mut segments = Segments::read(self.disk.as_ref(), &dir, needed, offsets.start)?;
             let end = segments.batches.last().map(|last| last.header.next_offset()).max(bases.last().copied());
@@ -252,7 +257,9 @@ impl LogManager {
 
     /// If there is a rebuilt segment, makes it the only segment. Can be repeated after a crash at any step.
     fn finish_rebuild(&self) -> Result<(), StorageError> {
-        let (disk, dir, names) = (self.disk.as_ref(), self.metadata_path(), self.metadata_names()?);
+        let disk = self.disk.as_ref();
+        let dir = self.metadata_path();
+        let names = self.metadata_names()?;
         let Some(segment) = names.iter().find_map(|name| name.strip_suffix(REBUILT)) else { return Ok(()) };
         for name in &names {
             match names::parse_segment_file(name) {
@@ -278,7 +285,8 @@ impl LogManager {
 
     /// Renames a file, if it exists, so that it is neither used nor deleted.
     fn set_aside(&self, name: &str) -> Result<(), StorageError> {
-        let (dir, names) = (self.metadata_path(), self.metadata_names()?);
+        let dir = self.metadata_path();
+        let names = self.metadata_names()?;
         let mut candidates = (1..).map(|number| format!("{name}{DAMAGED}-{number}"));
         let unused = candidates.find(|candidate| !names.contains(candidate)).unwrap_or_default();
         match self.disk.rename(&dir.join(name), &dir.join(unused)) {

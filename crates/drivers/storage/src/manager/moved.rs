@@ -33,7 +33,8 @@ pub(super) fn carry_over_checkpoints(disk: &dyn Disk, log_dirs: &[PathBuf]) -> R
             }
             // The recovery points come last, so that the next start repeats an interrupted copy.
             for name in [CLEANER_OFFSETS, LOG_STARTS, HIGH_WATERMARKS, RECOVERY_POINTS] {
-                let (source, mut offsets) = (read(disk, from, name), read(disk, to, name));
+                let source = read(disk, from, name);
+                let mut offsets = read(disk, to, name);
                 offsets.extend(moved.iter().filter_map(|key| Some(((*key).clone(), *source.get(*key)?))));
                 checkpoint::write_offsets(disk, &to.join(name), &offsets).map_err(|error| {
                     StartError(format!("cannot write {name} for the partitions moved to {}: {error}", to.display()))

@@ -77,7 +77,8 @@ impl LogManager {
             Ok((future, self.disk.space(&target.path).context("stat", &target.path)?.usable_bytes))
         };
         let (future, usable_bytes) = create().map_err(|error| self.handle_error(target, error))?;
-        let (size_bytes, path) = (log.size_bytes(), target.path.display());
+        let size_bytes = log.size_bytes();
+        let path = target.path.display();
         let mut futures = target.futures.lock();
         let free_bytes = usable_bytes.saturating_sub(futures.values().map(|dir| dir.pending_bytes).sum());
         if free_bytes < size_bytes {
@@ -101,7 +102,8 @@ impl LogManager {
         future.remove_outdated(log).and_then(|()| self.check_space_for_data(target)).map_err(in_target)?;
         let mut progress = MoveProgress::default();
         for _ in 0..MAX_SEGMENTS_PER_STEP {
-            let (max_bytes, is_frozen) = (job.max_bytes - progress.copied_bytes, job.step == MoveStep::Swap);
+            let max_bytes = job.max_bytes - progress.copied_bytes;
+            let is_frozen = job.step == MoveStep::Swap;
             let chunk = self.with_log(job.log, |_, log| log.read_chunk(future, max_bytes, is_frozen))?;
             future.write(chunk, &mut progress).map_err(in_target)?;
             if progress.is_caught_up || progress.copied_bytes == job.max_bytes {
@@ -169,8 +171,8 @@ impl LogManager {
 
     /// Persists the checkpoint entries of a complete future log, and then the topic id that lets it be promoted.
     fn certify(&self, source: &LogDir, target: &LogDir, future: Log) -> Result<Log, StorageError> {
-        let (name, key) =
-            (names::partition_dir(&future.topic, future.partition()), (future.topic.clone(), future.partition()));
+        let name = names::partition_dir(&future.topic, future.partition());
+        let key = (future.topic.clone(), future.partition());
         let renaming = target.renaming.lock();
         if target.unopened.lock().contains(&name) {
             self.rename_to_stray(target, &name, future.id.topic_id)?;
@@ -181,8 +183,8 @@ impl LogManager {
         self.update_cleaner_checkpoint(target, &key, cleaned_to)?;
         target.checkpoints.insert(&future);
         self.write_checkpoints(target)?;
-        let (path, content) =
-            (future.dir.join(partition_metadata::NAME), partition_metadata::encode(future.id.topic_id));
+        let path = future.dir.join(partition_metadata::NAME);
+        let content = partition_metadata::encode(future.id.topic_id);
         replace_file(self.disk.as_ref(), &path, content.as_bytes()).context("write", &path)?;
         Ok(future)
     }

@@ -52,13 +52,14 @@ impl LogManager {
     /// Fails if a log directory other than the configured one has the metadata log. Otherwise the node would create a
     /// second metadata log and treat all existing partitions as strays.
     fn check_metadata_log_dir(&self) -> Result<(), StorageError> {
-        let (configured, name) =
-            (self.metadata_log_dir(), names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0)));
+        let configured = self.metadata_log_dir();
+        let name = names::partition_dir(names::METADATA_TOPIC, PartitionId::new(0));
         let has_metadata_log = |log_dir: &&Arc<LogDir>| {
             log_dir.is_online() && !Arc::ptr_eq(log_dir, configured) && log_dir.unopened.lock().contains(&name)
         };
         let Some(other) = self.log_dirs.iter().find(has_metadata_log) else { return Ok(()) };
-        let (actual, configured) = (other.path.display(), configured.path.display());
+        let actual = other.path.display();
+        let configured = configured.path.display();
         Err(corrupt(
             "start",
             format!("with the metadata log in {configured}"),
@@ -97,7 +98,8 @@ impl LogManager {
             // A directory without a topic id is not reported. When a log with the same name is opened, the directory is
             // deleted or becomes a stray.
             if let Some(topic_id) = id.into_inner().expect("`run_parallel` runs the job for every index")? {
-                let (topic, log) = (Arc::from(topic), LogId { topic_id, partition });
+                let topic = Arc::from(topic);
+                let log = LogId { topic_id, partition };
                 logs.push(ScannedLog { log, topic, log_dir: log_dir.id });
                 log_dir.scanned.lock().insert(log, name);
             }
@@ -233,7 +235,8 @@ impl LogManager {
 
     fn open_in(&self, log_dir: &LogDir, open: &LogOpen, name: &str) -> Result<OpenedLog, StorageError> {
         let path = log_dir.path.join(name);
-        let (topic, config) = (Arc::clone(&open.topic), Arc::clone(&open.config));
+        let topic = Arc::clone(&open.topic);
+        let config = Arc::clone(&open.config);
         let key = (Arc::clone(&open.topic), open.log.partition);
         let renaming = log_dir.renaming.lock();
         let mut exists = log_dir.unopened.lock().contains(name);
@@ -243,8 +246,8 @@ impl LogManager {
             match found {
                 Some(id) if id == open.log.topic_id => {}
                 _ if partition_metadata::is_damaged_copy(self.disk.as_ref(), &path, open.log.topic_id) => {
-                    let (file, content) =
-                        (path.join(partition_metadata::NAME), partition_metadata::encode(open.log.topic_id));
+                    let file = path.join(partition_metadata::NAME);
+                    let content = partition_metadata::encode(open.log.topic_id);
                     replace_file(self.disk.as_ref(), &file, content.as_bytes()).context("write", &file)?;
                 }
                 // The directory belongs to a deleted topic with the same name, and must not be served for the new

@@ -61,7 +61,8 @@ impl Position {
     fn parse(text: &str) -> Option<Self> {
         match *text.split_whitespace().collect::<Vec<_>>() {
             ["at", topic_id, partition, offset] => {
-                let (topic_id, partition) = (Uuid::parse(topic_id)?, PartitionId::new(partition.parse().ok()?));
+                let topic_id = Uuid::parse(topic_id)?;
+                let partition = PartitionId::new(partition.parse().ok()?);
                 Some(Self::At(LogId { topic_id, partition }, Offset::new(offset.parse().ok()?)))
             }
             ["ended", at] => Some(Self::Ended(Timestamp::new(at.parse().ok()?))),

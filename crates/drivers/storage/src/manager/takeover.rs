@@ -67,7 +67,8 @@ fn segment_paths(disk: &dyn Disk, dir: &Path) -> io::Result<Vec<PathBuf>> {
 
 /// The first message is enough, because Kafka does not support lowering the message format of a topic.
 fn starts_with_legacy_message(disk: &dyn Disk, segment: &Path) -> io::Result<bool> {
-    let (file, mut header) = (disk.open(segment, FileMode::Read)?, [0; HEADER_BYTES]);
+    let file = disk.open(segment, FileMode::Read)?;
+    let mut header = [0; HEADER_BYTES];
     file.read_at(0, &mut header)?;
     let Some(size_bytes) = legacy_message_bytes(&header) else { return Ok(false) };
     if size_bytes as u64 > file.len()? {

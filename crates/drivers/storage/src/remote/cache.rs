@@ -107,14 +107,16 @@ impl Cache {
         if let Some(download) = state.touch(key, need) {
             return Ok(download);
         }
-        let (content_bytes, size_bytes) = (size_bytes, size_bytes + ENTRY_OVERHEAD_BYTES);
+        let content_bytes = size_bytes;
+        let size_bytes = size_bytes + ENTRY_OVERHEAD_BYTES;
         let is_allowed = need == Need::Now || state.unread_bytes + size_bytes <= self.max_bytes / 2;
         if !is_allowed || !state.make_room(size_bytes, self.max_bytes) {
             if need == Need::Soon {
                 return Err(unavailable("the cache has no room for read-ahead".into()));
             }
             // Only downloads in flight are left.
-            let (cache, others) = (self.clone(), Vec::from_iter(state.entries.values().map(|it| it.download.clone())));
+            let cache = self.clone();
+            let others = Vec::from_iter(state.entries.values().map(|it| it.download.clone()));
             let retry = async move {
                 drop(select_all(others).await);
                 cache.get(key, content_bytes, need, request)?.await
@@ -219,7 +221,8 @@ mod tests {
 
     #[test]
     fn a_read_waits_for_room_and_read_ahead_does_not() {
-        let (cache, is_open) = (Cache::new(3000, Arc::new(Idle)), Arc::new(AtomicBool::new(false)));
+        let cache = Cache::new(3000, Arc::new(Idle));
+        let is_open = Arc::new(AtomicBool::new(false));
         let get = |at, need| {
             let is_open = Arc::clone(&is_open);
             let request = std::future::poll_fn(move |cx| {

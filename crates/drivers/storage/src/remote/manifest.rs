@@ -166,7 +166,8 @@ impl Manifest {
             ottla_checksums: checksums,
             unknown: BTreeMap::new(),
         };
-        let (version, remote_log_segment_metadata) = ("1".to_owned(), metadata);
+        let version = "1".to_owned();
+        let remote_log_segment_metadata = metadata;
         let mut manifest = Self {
             version,
             chunk_index,
@@ -207,7 +208,9 @@ impl Manifest {
 
     /// Covers the numbers that a reader uses. Unlike a checksum of the text, this does not depend on its formatting.
     fn checksum(&self) -> u32 {
-        let (chunks, indexes, metadata) = (&self.chunk_index, &self.segment_indexes, &self.remote_log_segment_metadata);
+        let chunks = &self.chunk_index;
+        let indexes = &self.segment_indexes;
+        let metadata = &self.remote_log_segment_metadata;
         let spans = [indexes.offset, indexes.timestamp, indexes.producer_snapshot, indexes.leader_epoch];
         let spans = spans.into_iter().chain(indexes.transaction).flat_map(|span| [span.position, span.size]);
         let sizes = [chunks.original_chunk_size, chunks.original_file_size, metadata.txn_idx_empty.into()];
@@ -232,11 +235,12 @@ impl Manifest {
 
     /// Returns the chunks. An object without compression and checksums is divided into chunks of `default_bytes`.
     pub(super) fn chunks(&self, default_bytes: u32) -> Result<Vec<Chunk>, String> {
-        let (index, checksums) = (&self.chunk_index, &self.remote_log_segment_metadata.ottla_checksums);
+        let index = &self.chunk_index;
+        let checksums = &self.remote_log_segment_metadata.ottla_checksums;
         let is_fixed = self.compression || !checksums.is_empty();
         let chunk_bytes = if is_fixed { index.original_chunk_size } else { default_bytes };
-        let (count, size) =
-            (index.original_file_size.div_ceil(chunk_bytes) as usize, u64::from(index.original_file_size));
+        let count = index.original_file_size.div_ceil(chunk_bytes) as usize;
+        let size = u64::from(index.original_file_size);
         if !checksums.is_empty() && checksums.len() != count + 1 {
             return Err("it does not have one checksum per chunk".to_owned());
         }
@@ -245,11 +249,13 @@ impl Manifest {
         } else {
             None
         };
-        let (mut start, mut stored_end) = (0, 0);
+        let mut start = 0;
+        let mut stored_end = 0;
         let chunk = |at: usize| {
             let content = start..size.min(start + u64::from(chunk_bytes));
             let stored_bytes = sizes.as_ref().and_then(|it| it.get(at).copied()).unwrap_or(content.end - content.start);
-            (start, stored_end) = (content.end, stored_end + stored_bytes);
+            start = content.end;
+            stored_end += stored_bytes;
             Chunk { content, stored: stored_end - stored_bytes..stored_end, checksum: checksums.get(at).copied() }
         };
         Ok((0..count).map(chunk).collect())

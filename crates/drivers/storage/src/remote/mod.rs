@@ -134,7 +134,8 @@ impl RemoteStorage {
         if is_read_only {
             return Ok(());
         }
-        let (key, content) = (format!("{dir}/{node_id}"), Bytes::from_static(b"ottla"));
+        let key = format!("{dir}/{node_id}");
+        let content = Bytes::from_static(b"ottla");
         self.bucket.put_bytes(&key, content.clone()).await?;
         if self.bucket.get(&key, None).await? != Some(content) {
             return Err(unavailable(format!("the store does not return the object {key} that it has just accepted")));

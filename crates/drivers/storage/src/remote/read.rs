@@ -41,7 +41,8 @@ impl RemoteStorage {
         }
         let start = segment.seek(read.from).await?;
         self.start_read_ahead(lineage, read.from, segment.chunk_at(start.bytes), read.upper);
-        let (mut end, mut first_timestamp) = (start, None);
+        let mut end = start;
+        let mut first_timestamp = None;
         loop {
             let mut next = end;
             let Some(header) = segment.next_header(&mut next).await?.filter(|it| it.base_offset < upper) else { break };
@@ -68,7 +69,8 @@ impl RemoteStorage {
 
     /// Returns the aborted transactions that overlap `offsets`. Their markers may be in later segments of either tier.
     async fn aborted(&self, log: LogId, offsets: Range<Offset>, lineage: &Lineage) -> Outcome<Vec<AbortedEntry>> {
-        let (mut found, mut searched_end) = (Vec::new(), offsets.start);
+        let mut found = Vec::new();
+        let mut searched_end = offsets.start;
         for link in lineage.contiguous_from(offsets.start) {
             let from = std::mem::replace(&mut searched_end, link.offsets.end);
             if from > offsets.start && !link.segment.has_abort_markers {
@@ -95,7 +97,8 @@ impl RemoteStorage {
 
     /// Starts to download what follows chunk `at` of the segment that contains `from`, up to the offset `upper`.
     fn start_read_ahead(self: &Arc<Self>, lineage: &Lineage, from: Offset, at: usize, upper: Offset) {
-        let (storage, lineage) = (Arc::clone(self), lineage.clone());
+        let storage = Arc::clone(self);
+        let lineage = lineage.clone();
         let task = async move {
             let links: Vec<&Link> = lineage
                 .contiguous_from(from)
@@ -120,7 +123,8 @@ impl RemoteStorage {
 
     async fn read_ahead(&self, links: &[&Link], mut from: usize, count: usize) -> Outcome<()> {
         // Request all manifests first, because small segments would otherwise be opened one round trip after the other.
-        let (mut planned, mut remaining) = (Vec::new(), count);
+        let mut planned = Vec::new();
+        let mut remaining = count;
         for link in links {
             let chunks = (link.segment.size_bytes.div_ceil(self.config.chunk_bytes) as usize).min(from + remaining);
             drop(self.download_manifest(&link.segment, Need::Soon)?);

@@ -50,7 +50,8 @@ impl RemoteStorage {
                 let mut offsets = remote.clone();
                 let least = |found: Found| found.map_or(0, |it| it.timestamp.get().saturating_add(1));
                 while let Some(later) = self.first_at_or_after(link, &offsets, Timestamp::new(least(found))).await? {
-                    (found, offsets.start) = (Some(later), later.offset.next());
+                    found = Some(later);
+                    offsets.start = later.offset.next();
                 }
             }
             newest = std::cmp::max_by_key(newest, found, rank);
@@ -71,8 +72,8 @@ impl RemoteStorage {
             if header.max_timestamp < timestamp || header.record_count == 0 {
                 continue;
             }
-            let (batch, offsets) =
-                (segment.bytes(at.bytes - u64::from(header.size_bytes)..at.bytes).await?, offsets.clone());
+            let batch = segment.bytes(at.bytes - u64::from(header.size_bytes)..at.bytes).await?;
+            let offsets = offsets.clone();
             let search = self.blocking(move || Ok(first_in_batch(&batch, &offsets, timestamp)));
             if let Some(found) = search.await?.map_err(|reason| segment.damaged(LOG, &reason))? {
                 return Ok(Some(found));

@@ -46,7 +46,8 @@ pub(super) struct IndexEntry {
 
 impl RemoteStorage {
     pub(super) fn download_manifest(&self, segment: &RemoteSegment, need: Need) -> Outcome<Download> {
-        let (bucket, key) = (Arc::clone(&self.bucket), key(&self.config.key_prefix, segment, MANIFEST));
+        let bucket = Arc::clone(&self.bucket);
+        let key = key(&self.config.key_prefix, segment, MANIFEST);
         let request = async move { bucket.require(&key, None).await };
         self.cache.get((segment.id, Part::Manifest), MANIFEST_BYTES, need, request.boxed())
     }
@@ -67,7 +68,8 @@ impl RemoteStorage {
         let indexes = &open.manifest.segment_indexes;
         open.producers().await?;
         let epochs = checkpoint::decode_epochs(&open.index(indexes.leader_epoch).await?).map(EpochCache::from_entries);
-        let (offsets, end_offset) = (&segment.offsets, segment.offsets.end);
+        let offsets = &segment.offsets;
+        let end_offset = segment.offsets.end;
         let matches = |epochs: &EpochCache| epochs.first_difference(&segment.epochs, offsets) == end_offset;
         let epochs = epochs.ok().filter(matches).ok_or_else(|| open.damaged(INDEXES, "its leader epochs are wrong"))?;
         Ok(LogPrefix { end_offset, epochs, producer_snapshot: open.index(indexes.producer_snapshot).await? })
@@ -160,7 +162,8 @@ impl OpenSegment<'_> {
     ) -> Outcome<Download> {
         let RemoteStorage { config, bucket, cache, .. } = self.storage;
         let size_bytes = decompressed_bytes.unwrap_or(range.end - range.start);
-        let (bucket, key) = (Arc::clone(bucket), key(&config.key_prefix, self.segment, suffix));
+        let bucket = Arc::clone(bucket);
+        let key = key(&config.key_prefix, self.segment, suffix);
         let download = async move { download_range(&*bucket, &key, range, checksum, decompressed_bytes).await };
         cache.get((self.segment.id, part), size_bytes, need, download.boxed())
     }
@@ -263,7 +266,8 @@ impl OpenSegment<'_> {
 
     /// Returns a range of the batches. It is copied only if it spans chunks.
     pub(super) async fn bytes(&mut self, range: Range<u64>) -> Outcome<Bytes> {
-        let (mut joined, mut from) = (BytesMut::new(), range.start);
+        let mut joined = BytesMut::new();
+        let mut from = range.start;
         while from < range.end {
             let at = self.chunk_at(from);
             let chunk = match self.current.take().filter(|(current, _)| *current == at) {

@@ -29,7 +29,8 @@ impl Source {
             let (own, rest) = bytes.split_at(bytes.len().min(self.missing_bytes));
             let checksum = self.checksums.last_mut().expect("a chunk has been started");
             *checksum = crc32c::crc32c_append(*checksum, own);
-            (bytes, self.missing_bytes) = (rest, self.missing_bytes - own.len());
+            bytes = rest;
+            self.missing_bytes -= own.len();
         }
     }
 }
@@ -39,7 +40,9 @@ impl RemoteStorage {
         if let Some(earlier) = earlier {
             self.check_history(&earlier).await?;
         }
-        let (id, chunk_bytes, remote) = (segment.log, self.config.chunk_bytes, Arc::clone(&segment));
+        let id = segment.log;
+        let chunk_bytes = self.config.chunk_bytes;
+        let remote = Arc::clone(&segment);
         let export = self.with_log(id, move |log| log.begin_export(Arc::clone(&remote))).await?;
         let source = Arc::new(Mutex::new(Source { export, checksums: Vec::new(), missing_bytes: 0 }));
         let content = stream::try_unfold(Arc::clone(&source), move |source| async move {
@@ -81,7 +84,8 @@ impl RemoteStorage {
     /// empty mount point would succeed, and the local copy of its records would then be deleted.
     async fn check_history(&self, segment: &RemoteSegment) -> Outcome<()> {
         let prefix = &self.config.key_prefix;
-        let (manifest, dir) = (key(prefix, segment, MANIFEST), partition_dir(prefix, &segment.topic, segment.log));
+        let manifest = key(prefix, segment, MANIFEST);
+        let dir = partition_dir(prefix, &segment.topic, segment.log);
         if self.bucket.get(&manifest, Some(0..1)).await?.is_some()
             || self.bucket.list_keys(&dir).await?.iter().any(|key| key.ends_with(MANIFEST))
         {

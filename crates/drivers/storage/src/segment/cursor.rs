@@ -34,7 +34,8 @@ impl Segment {
     pub(crate) fn cursor(&self) -> Result<BatchCursor<'_>, StorageError> {
         let state = self.state();
         let scanner = BatchScanner::new(self.file()?, 0, state.size_bytes);
-        let (next_offset, end_offset) = (self.base, state.next_offset);
+        let next_offset = self.base;
+        let end_offset = state.next_offset;
         Ok(BatchCursor {
             segment: self,
             state,
@@ -105,7 +106,8 @@ impl BatchCursor<'_> {
 
     fn continue_at(&mut self, boundary: Boundary) {
         self.scanner.seek(boundary.position);
-        (self.peeked, self.next_offset) = (None, boundary.next_offset);
+        self.peeked = None;
+        self.next_offset = boundary.next_offset;
     }
 
     /// Returns the position of the next batch.
@@ -133,7 +135,8 @@ impl BatchCursor<'_> {
             && header.base_offset <= max_base
             && header.next_offset() <= self.end_offset
         {
-            (self.scanner, self.peeked) = (scanner, Some(BatchInfo { position, header }));
+            self.scanner = scanner;
+            self.peeked = Some(BatchInfo { position, header });
         }
         Ok(())
     }
@@ -152,13 +155,16 @@ impl BatchCursor<'_> {
                 Step::Corrupt { position, reason } => return Err(self.segment.damaged(position, &reason.to_string())),
             },
         };
-        let (base, end) = (found.header.base_offset, found.header.next_offset());
+        let base = found.header.base_offset;
+        let end = found.header.next_offset();
         if base < self.next_offset || end > self.end_offset {
-            let (next, end_offset) = (self.next_offset, self.end_offset);
+            let next = self.next_offset;
+            let end_offset = self.end_offset;
             let reason = format!("the batch with offsets {base} to {end} is not within {next} to {end_offset}");
             return Err(self.segment.damaged(found.position, &reason));
         }
-        (self.previous_end, self.next_offset) = (self.next_offset, end);
+        self.previous_end = self.next_offset;
+        self.next_offset = end;
         Ok(Some(found))
     }
 

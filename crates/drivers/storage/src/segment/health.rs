@@ -96,7 +96,8 @@ impl Segment {
         if self.health().is_marked == is_marked {
             return Ok(());
         }
-        let (disk, path) = (self.shared.disk.as_ref(), FileKind::DamageMarker.path(&self.dir, self.base));
+        let disk = self.shared.disk.as_ref();
+        let path = FileKind::DamageMarker.path(&self.dir, self.base);
         if is_marked {
             disk.open(&path, FileMode::Create).context("create", &path)?;
         } else {

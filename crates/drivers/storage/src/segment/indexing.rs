@@ -22,9 +22,11 @@ pub(crate) struct IndexBounds {
 impl Segment {
     /// Updates the segment's state and indexes for a batch that recovery found in the file.
     pub(crate) fn recover_batch(&self, batch: &BatchInfo, index_interval_bytes: u32) -> Result<(), StorageError> {
-        let (mut state, header) = (self.state(), &batch.header);
+        let mut state = self.state();
+        let header = &batch.header;
         if batch.position > state.size_bytes {
-            (state.size_bytes, state.bytes_since_index_entry) = (batch.position, AFTER_DAMAGE_BYTES);
+            state.size_bytes = batch.position;
+            state.bytes_since_index_entry = AFTER_DAMAGE_BYTES;
         }
         self.index(&mut state, header.last_offset(), header.max_timestamp, header.size_bytes, index_interval_bytes)?;
         *self.state.lock() = state;
@@ -34,7 +36,9 @@ impl Segment {
     /// Makes the segment end at `size_bytes` and `next_offset`, although its batches may not reach them.
     pub(crate) fn extend_over_damage(&self, size_bytes: u64, next_offset: Offset) {
         let mut state = self.state.lock();
-        (state.size_bytes, state.next_offset, state.end_known) = (size_bytes, next_offset, false);
+        state.size_bytes = size_bytes;
+        state.next_offset = next_offset;
+        state.end_known = false;
         state.bytes_since_index_entry = AFTER_DAMAGE_BYTES;
     }
 

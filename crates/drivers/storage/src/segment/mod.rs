@@ -195,7 +195,8 @@ impl Segment {
         self.time_index.truncate(next_offset).context("truncate", self.time_index.file().path())?;
         {
             let mut state = self.state.lock();
-            (state.next_offset, state.end_known) = (next_offset, true);
+            state.next_offset = next_offset;
+            state.end_known = true;
             state.bytes_since_index_entry = state.size_bytes - indexed_at;
         }
         // Load the largest timestamp now, because appends need it.
@@ -205,7 +206,8 @@ impl Segment {
     /// Sets an unverified end offset, for a segment whose batches do not end where expected.
     pub(crate) fn assume_end(&self, next_offset: Offset) {
         let mut state = self.state.lock();
-        (state.next_offset, state.end_known) = (next_offset, false);
+        state.next_offset = next_offset;
+        state.end_known = false;
         state.newest_known = false;
     }
 

@@ -128,7 +128,8 @@ impl BatchScanner {
     }
 
     fn step(&mut self, read_bytes: usize) -> io::Result<Step> {
-        let (position, remaining) = (self.position, self.end.saturating_sub(self.position));
+        let position = self.position;
+        let remaining = self.end.saturating_sub(self.position);
         if remaining == 0 {
             return Ok(Step::End);
         }
@@ -138,7 +139,8 @@ impl BatchScanner {
             Err(reason) => return Ok(Step::Corrupt { position, reason }),
         };
         if u64::from(header.size_bytes) > remaining {
-            let (have, need) = (usize::try_from(remaining).unwrap_or(usize::MAX), header.size_bytes as usize);
+            let have = usize::try_from(remaining).unwrap_or(usize::MAX);
+            let need = header.size_bytes as usize;
             return Ok(Step::Corrupt { position, reason: BatchError::Incomplete { have, need } });
         }
         if let Err(reason) = header.to_summary() {

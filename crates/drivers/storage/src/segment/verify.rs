@@ -134,7 +134,8 @@ impl Verifier {
     /// Returns the batch at `at` if it is intact and continues the log.
     fn check(&mut self, at: Boundary) -> Result<BatchInfo, String> {
         let header = self.header_at(at.position)?;
-        let (batch, base) = (BatchInfo { position: at.position, header }, header.base_offset);
+        let batch = BatchInfo { position: at.position, header };
+        let base = header.base_offset;
         let has_gap = base > at.next_offset;
         if base < at.next_offset || (has_gap && !self.expected.allows_gaps) {
             return Err(format!("the batch has base offset {base} instead of {}", at.next_offset));

@@ -180,7 +180,9 @@ fn random_histories_retain_the_latest_record_per_key(harness: &Harness) {
         let harness = if harness.memory.is_some() { Harness::memory() } else { Harness::real("histories") }
             .journaled_if(seed % 2 == 1);
         let mut rng = Rng(seed);
-        let (mut model, mut end, mut cleaned_to) = (Records::new(), 0, 0);
+        let mut model = Records::new();
+        let mut end = 0;
+        let mut cleaned_to = 0;
         let mut node = harness.start();
         open(&node, compacted());
         for round in 0..6 {
@@ -607,7 +609,9 @@ fn compaction_on_a_full_disk_loses_nothing_and_succeeds_once_there_is_space() {
         let harness = Harness::on(&disk).journaled_if(spare % 2 == 1);
         let node = harness.start();
         open(&node, compacted());
-        let (mut rng, mut model, mut end) = (Rng(spare), Records::new(), 0);
+        let mut rng = Rng(spare);
+        let mut model = Records::new();
+        let mut end = 0;
         for _ in 0..40 {
             end = append_random(&node, &mut rng, end, &mut model).unwrap();
         }
@@ -673,7 +677,9 @@ const ONE_BATCH: LogClean =
 fn random_log(harness: &Harness, config: LogConfig) -> (LogManager, Records) {
     let node = harness.start();
     open(&node, config);
-    let (mut rng, mut model, mut end) = (Rng(1), Records::new(), 0);
+    let mut rng = Rng(1);
+    let mut model = Records::new();
+    let mut end = 0;
     for _ in 0..40 {
         end = append_random(&node, &mut rng, end, &mut model).unwrap();
     }
@@ -706,7 +712,8 @@ fn pauses_change_neither_the_result_nor_the_total_io() {
             assert!(report.is_paused);
         }
     };
-    let ((stats, content, whole), (paused_stats, paused_content, parts)) = (run(u64::MAX), run(0));
+    let (stats, content, whole) = run(u64::MAX);
+    let (paused_stats, paused_content, parts) = run(0);
     assert_eq!((stats, content), (paused_stats, paused_content));
     assert_eq!(whole, [2 * stats.size_bytes_before + stats.size_bytes_after], "two reads and one write");
     assert_eq!(parts.iter().sum::<u64>(), whole[0]);

@@ -237,7 +237,8 @@ fn concurrent_operations_are_unaffected_by_truncation() {
             }
         };
         let read = |round: i64| {
-            let (from, upper) = (at(round % 50), at(i64::MAX));
+            let from = at(round % 50);
+            let upper = at(i64::MAX);
             let read = LogRead {
                 log: LOG,
                 from,

@@ -164,7 +164,8 @@ fn crashed_and_stopped_disks() -> [MemDisk; 2] {
             epoch: ProducerEpoch::new(0),
             base_sequence: Some(Sequence::new(0)),
         });
-        let (base, time) = (2 * i64::from(n), i64::from(n));
+        let base = 2 * i64::from(n);
+        let time = i64::from(n);
         let builder = BatchBuilder::new().producer(producer);
         append(&node, vec![batch_of(base, i32::from(n > 4), &[time, time], builder)]).unwrap();
         if n == 8 {

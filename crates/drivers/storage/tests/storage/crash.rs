@@ -109,7 +109,8 @@ fn check(harness: &Harness, acked: &Acked, kind: CrashKind, point: u64) {
     }
 
     let state = node.open(&open_request(LOG, "t", settings())).unwrap_or_else(|error| panic!("{error}: {context}"));
-    let (start, end) = (state.log_start_offset.get(), state.log_end_offset.get());
+    let start = state.log_start_offset.get();
+    let end = state.log_end_offset.get();
     let floor = if kind == CrashKind::Process { acked.appended } else { acked.flushed };
     assert_eq!(state.lost_below, None, "{context}");
     // An append that was in flight may also have survived.

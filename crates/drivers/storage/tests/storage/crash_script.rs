@@ -136,7 +136,9 @@ fn check_indexes(harness: &Harness, end: Offset, context: &str) {
     };
     for name in harness.names("d0/t-0").iter().filter(|name| name.ends_with(".log")) {
         let base: i64 = name[..20].parse().unwrap();
-        let (mut offsets, mut times, mut position) = (Vec::new(), Vec::new(), 0_u32);
+        let mut offsets = Vec::new();
+        let mut times = Vec::new();
+        let mut position = 0_u32;
         let mut newest = -1;
         for header in headers(&content(name)) {
             let relative = u32::try_from(header.last_offset().get() - base).unwrap();

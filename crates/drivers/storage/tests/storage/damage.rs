@@ -178,7 +178,8 @@ fn segments_that_are_missing_with_all_their_files_are_fetched_again() {
 
 #[test]
 fn a_replica_that_has_compacted_more_or_less_can_be_the_source() {
-    let (compacted, mut dirty) = (Replica::new(Topic::Compacted), Replica::new(Topic::NotYetCompacted));
+    let compacted = Replica::new(Topic::Compacted);
+    let mut dirty = Replica::new(Topic::NotYetCompacted);
     for (source, target) in [(&compacted, &dirty), (&dirty, &compacted)] {
         for file in &target.files(".log")[..2] {
             for harm in positions(target.len(file)).flat_map(|at| [Harm::Flip(at), Harm::Truncate(at)]) {
@@ -365,12 +366,14 @@ fn missing_first_segment_is_damage_even_if_it_was_not_flushed() {
 #[test]
 fn records_that_were_given_up_leave_a_readable_log_and_a_copy_of_their_bytes() {
     let intact = Replica::new(Topic::Plain);
-    let (files, at) = (intact.files(".log"), intact.boundaries(&intact.files(".log")[1]));
+    let files = intact.files(".log");
+    let at = intact.boundaries(&intact.files(".log")[1]);
     let [base, end_offset] = [1, 2].map(|n| crate::support::at(files[n][..20].parse().unwrap()));
     let mut replica = intact.damaged(Moment::Stopped, |it| {
         it.harm(&files[1], Harm::Flip(at[2] + 70));
         let file = it.disk.open(&it.path(&files[1]), FileMode::Read).unwrap();
-        let (size_bytes, epochs) = (file.len().unwrap(), Default::default());
+        let size_bytes = file.len().unwrap();
+        let epochs = Default::default();
         let expected =
             Expected { size_bytes, end_offset, is_end_exact: true, allows_gaps: false, epochs, epochs_end: base };
         for found in Verifier::new(file, expected, Boundary::new(0, base)).collect::<Vec<_>>() {
@@ -393,7 +396,8 @@ fn recovery_keeps_what_it_truncates_after_a_torn_write() {
     open(&node, config());
     fill(&node, 0, 18);
     let disk = harness.memory.as_ref().unwrap().copy();
-    let (harness, dir) = (Harness::on(&disk), harness.root.join("d0/t-0"));
+    let dir = harness.root.join("d0/t-0");
+    let harness = Harness::on(&disk);
     let logs = || harness.names("d0/t-0").into_iter().filter(|name| name.ends_with(".log") || name.ends_with(".cut"));
     let total_bytes = || logs().map(|name| disk.file_len(&dir.join(name)).unwrap()).sum::<u64>();
     let before = total_bytes();

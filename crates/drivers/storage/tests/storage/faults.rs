@@ -114,8 +114,8 @@ fn recovery_truncates_only_the_torn_tail() {
         let damaged = i64::try_from(position / batch_len * 2).unwrap();
         let found: Vec<_> = state.derived.damage().ranges.into_iter().map(|range| range.offsets).collect();
         // The CRC does not cover the leader epoch, and a batch's length may point beyond the end of the file.
-        let (is_epoch, is_length) =
-            ((12..16).contains(&(position % batch_len)), (8..12).contains(&(position % batch_len)));
+        let is_epoch = (12..16).contains(&(position % batch_len));
+        let is_length = (8..12).contains(&(position % batch_len));
         if damaged < 6 || position % batch_len >= 61 {
             assert_eq!(state.log_end_offset, at(8), "flipped at {position}");
             assert!(is_epoch || found == [at(damaged)..at(damaged + 2)], "flipped at {position}: {found:?}");

@@ -26,7 +26,8 @@ fn gap_of_any_size_survives_any_crash() {
             let disk = MemDisk::new(gap.unsigned_abs());
             let node = Harness::on(&disk).start();
             open(&node, compacted());
-            let (mut end, mut expected) = (first, Vec::new());
+            let mut end = first;
+            let mut expected = Vec::new();
             // Some of the gaps fall between segments.
             let mut batches = Vec::new();
             for n in 0..12 {

@@ -340,7 +340,8 @@ fn draining_never_ends_inside_both_a_batch_and_a_sector() {
     let disk = MemDisk::new(1);
     let node = Harness::on(&disk).start_with(JournalConfig { areas: 3, area_bytes: 20_000, block_bytes: 1_300 });
     open(&node, large_segments());
-    let (mut batch_ends, mut partial_batches) = (vec![0], 0);
+    let mut batch_ends = vec![0];
+    let mut partial_batches = 0;
     for n in 0..100 {
         let batch = large(n, 300 + 7 * usize::try_from(n).unwrap());
         batch_ends.push(batch_ends.last().unwrap() + batch.bytes.len() as u64);

@@ -150,7 +150,8 @@ fn deleted_topic_in_another_log_dir_is_not_mistaken_for_the_log(harness: &Harnes
             append_to(&node, log, vec![Content::with_timestamps(&[1]).batch(Offset::ZERO, 0)]).unwrap();
             node.stop(1).unwrap();
         };
-        let (deleted, log) = (log_id(2), log_id(3));
+        let deleted = log_id(2);
+        let log = log_id(3);
         put(&c, deleted, &b);
         put(&b, log, &c);
         // It must not matter whether the controller has assigned a directory, or whether the old log is already a

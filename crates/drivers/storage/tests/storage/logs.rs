@@ -505,7 +505,8 @@ fn recreated_log_opens_while_the_old_log_is_marked_stray(harness: &Harness) {
         assert!(opened.unwrap().created);
         append_to(&node, next, vec![batch(0, &[1])]).unwrap();
         node.delete(next).unwrap();
-        (stray, next) = (LogId { topic_id: Uuid::from_u128(stray.topic_id.as_u128() + 2), ..LOG }, stray);
+        next = stray;
+        stray = LogId { topic_id: Uuid::from_u128(stray.topic_id.as_u128() + 2), ..LOG };
         next = LogId { topic_id: Uuid::from_u128(next.topic_id.as_u128() + 3), ..LOG };
     }
 }
@@ -663,7 +664,8 @@ fn log_dir_of_another_node_or_cluster_is_rejected(harness: &Harness) {
     };
     assert_eq!(owner(), None);
     let cluster_id = harness.start().cluster_id().to_owned();
-    let (log_dir, node_id) = (harness.root.join("d0"), ottla_protocol::ids::NodeId::new(1));
+    let log_dir = harness.root.join("d0");
+    let node_id = ottla_protocol::ids::NodeId::new(1);
     assert_eq!(owner(), Some(ottla_storage::LogDirOwner { log_dir, node_id, cluster_id }));
     let start = |manager_config| {
         ottla_storage::LogManager::start(Arc::clone(&harness.disk), manager_config, &mut ids()).map(drop)

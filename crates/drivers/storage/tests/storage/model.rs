@@ -87,7 +87,10 @@ impl Model {
 
     fn truncate_fully(&mut self, at: i64) {
         self.batches.clear();
-        (self.start, self.flushed, self.high_watermark, self.reset_offset) = (at, at, at, at);
+        self.start = at;
+        self.flushed = at;
+        self.high_watermark = at;
+        self.reset_offset = at;
     }
 }
 
@@ -149,7 +152,8 @@ impl Simulation {
                 }
             }
             Step::Truncate(percent) | Step::TruncateFully(percent) => {
-                let (to, is_full_truncation) = (end * percent / 100, matches!(step, Step::TruncateFully(_)));
+                let to = end * percent / 100;
+                let is_full_truncation = matches!(step, Step::TruncateFully(_));
                 let truncation = if is_full_truncation { LogManager::truncate_fully } else { LogManager::truncate };
                 let truncation = truncation(self.node(), LOG, at(to));
                 let is_truncated = self.unless_full(truncation).is_some();
@@ -161,7 +165,8 @@ impl Simulation {
                     (false, _) if state.log_end_offset == at(end) => {}
                     (false, _) => self.model.truncate(self.model.start),
                 }
-                let (start, end) = (self.model.start, self.model.end());
+                let start = self.model.start;
+                let end = self.model.end();
                 assert_eq!((state.log_start_offset, state.log_end_offset), (at(start), at(end)));
             }
             Step::DisableFlushes => {
@@ -276,7 +281,8 @@ impl Simulation {
     }
 
     fn check(&self) {
-        let (model, node) = (&self.model, self.node());
+        let model = &self.model;
+        let node = self.node();
         let expected: Vec<_> = model.visible().map(|batch| batch.base).collect();
         assert_eq!(all(node, model.start), expected);
         let records: Vec<_> = model

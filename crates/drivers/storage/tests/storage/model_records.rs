@@ -138,7 +138,9 @@ impl Model {
         let config = LogConfig { cleanup_policy, ..small_config() };
         open(&manager, config.clone());
         let zero = Offset::ZERO;
-        let (start, flushed, high_watermark) = (zero, zero, zero);
+        let start = zero;
+        let flushed = zero;
+        let high_watermark = zero;
         Self {
             harness,
             manager: Some(manager),
@@ -183,7 +185,8 @@ impl Model {
     fn records(&self) -> impl Iterator<Item = TimestampAndOffset> {
         let start = self.start;
         let each = |stored: &Stored| {
-            let (base, leader_epoch) = (stored.base().get(), stored.pending.leader_epoch);
+            let base = stored.base().get();
+            let leader_epoch = stored.pending.leader_epoch;
             let found = (0i64..).zip(stored.timestamps.clone()).map(move |(delta, timestamp)| TimestampAndOffset {
                 offset: Offset::new(base + delta),
                 timestamp: Timestamp::new(timestamp),
@@ -246,7 +249,8 @@ impl Model {
                 let advanced = self.manager().advance_log_start(LOG, to);
                 if let Some(start) = self.unless_full(advanced)? {
                     prop_assert_eq!(start, to);
-                    (self.start, self.acked_start) = (to, to);
+                    self.start = to;
+                    self.acked_start = to;
                 }
             }
             Op::RetainBytes(bytes) => self.retain(u64::from(*bytes) / 8)?,
@@ -289,7 +293,8 @@ impl Model {
 
     fn append(&mut self, specs: &[Spec]) -> Outcome {
         let mut write_batches = Vec::new();
-        let (end, from) = (self.end(), self.batches.len());
+        let end = self.end();
+        let from = self.batches.len();
         for spec in specs {
             let producer = spec.producer.map(|id| {
                 let id = ProducerId::new(id);
@@ -366,7 +371,8 @@ impl Model {
             prop_assert_eq!(state.truncated_bytes, 0);
         }
         prop_assert!(state.log_start_offset >= self.acked_start && state.log_start_offset <= self.start);
-        let (removed_to, is_restored) = (self.start, state.log_start_offset < self.start);
+        let removed_to = self.start;
+        let is_restored = state.log_start_offset < self.start;
         prop_assert!(state.log_end_offset >= self.flushed.max(removed_to), "{:?} lost flushed data", state);
         self.start = state.log_start_offset;
         self.batches.retain(|stored| stored.next() <= state.log_end_offset);
@@ -395,7 +401,8 @@ impl Model {
         let all = read_all(self.manager(), self.start);
         let expected: Vec<u8> = self.live_batches().flat_map(|stored| stored.bytes.to_vec()).collect();
         prop_assert_eq!(&all[..], &expected[..]);
-        let (table, found) = (self.table(), state.derived.producers());
+        let table = self.table();
+        let found = state.derived.producers();
         for stored in self.live_batches() {
             let Some(producer) = stored.pending.summary.producer else { continue };
             prop_assert!(found.get(producer.id).is_some(), "{:?} is missing from the producer state", producer);

@@ -70,7 +70,8 @@ impl Node {
     fn contents(&self) -> Vec<(Bytes, Vec<AbortedTransaction>)> {
         let state = self.open(0).unwrap();
         let read = |from| {
-            let (from, upper) = (at(from), state.log_end_offset);
+            let from = at(from);
+            let upper = state.log_end_offset;
             let read = LogRead {
                 log: LOG,
                 from,
@@ -125,7 +126,8 @@ fn copies(harness: &Harness) -> Vec<String> {
 
 fn moved_log_equals_one_that_has_stayed(harness: &Harness) {
     let other = Harness::memory();
-    let (node, stayed) = (Node::with_log(harness), Node::with_log(&other));
+    let node = Node::with_log(harness);
+    let stayed = Node::with_log(&other);
     let derived = node.open(0).unwrap().derived;
     let changes: [&dyn Fn(&Node); 6] = [
         &|node| assert_eq!(node.fill(40, 5), Ok(60)),
@@ -167,7 +169,8 @@ fn checkpoints_and_derived_state_move_with_the_log() {
     assert!(node.clean());
     node.manager.advance_log_start(LOG, at(3)).unwrap();
     node.manager.update_high_watermark(LOG, at(36));
-    let (before, contents) = (node.open(0).unwrap(), node.contents());
+    let before = node.open(0).unwrap();
+    let contents = node.contents();
     node.move_to(1);
     assert!(node.manager.run_housekeeping(Timestamp::new(0)).is_empty());
     for name in harness.names("a").iter().filter(|name| name.ends_with("-checkpoint")) {
@@ -238,7 +241,8 @@ fn assert_recovers(disk: &MemDisk, acked: &Acked, context: &str) {
     assert!(copies(&harness).iter().filter(is_current).count() <= 1, "Apache Kafka would not start: {context}");
     let node = Node::start(&harness);
     let state = node.open(acked.assigned).unwrap_or_else(|error| panic!("{error}: {context}"));
-    let (start, end) = (state.log_start_offset.get(), state.log_end_offset.get());
+    let start = state.log_start_offset.get();
+    let end = state.log_end_offset.get();
     assert!(start >= acked.start && end >= acked.end && state.lost_below.is_none(), "{state:?}: {context}");
     let expected = (0..end).filter(|offset| offset % 4 != 1 && *offset >= start);
     assert_eq!(all(&node.manager, start), Vec::from_iter(expected), "{context}");
@@ -274,7 +278,8 @@ fn failure_of_either_log_dir_leaves_the_other_online_and_loses_nothing() {
         .flat_map(|it| paths.map(|path| (it, path)))
         .flat_map(|(operation, path)| [false, true].map(|is_full| (operation, path, is_full)))
     {
-        let (disk, context) = (MemDisk::new(1), format!("{operation:?} of {path}, full: {is_full}"));
+        let disk = MemDisk::new(1);
+        let context = format!("{operation:?} of {path}, full: {is_full}");
         let node = Node::with_log(&Harness::on(&disk));
         let mut acked = Acked { start: 0, end: 40, assigned: 1 };
         node.manager.flush(LOG, at(acked.end)).unwrap();
@@ -344,12 +349,14 @@ fn future_log_of_apache_kafka_is_promoted_only_if_its_log_is_gone() {
 fn steps_are_bounded_and_report_their_progress() {
     let harness = Harness::memory();
     let node = Node::with_log(&harness);
-    let (mut size_bytes, mut end_offset) = (0, at(0));
+    let mut size_bytes = 0;
+    let mut end_offset = at(0);
     for step in [MoveStep::Copy, MoveStep::Swap].into_iter().cycle().take(8) {
         let Ok(MoveReport::Copied(progress)) = node.step(1, step, 300) else { panic!("not copied") };
         assert_eq!((progress.copied_bytes, progress.size_bytes), (300, size_bytes + 300));
         assert!(!progress.is_caught_up && (end_offset..at(40)).contains(&progress.end_offset));
-        (size_bytes, end_offset) = (progress.size_bytes, progress.end_offset);
+        size_bytes = progress.size_bytes;
+        end_offset = progress.end_offset;
     }
     assert!(end_offset > at(0));
 }
@@ -401,7 +408,8 @@ fn moves_that_fit_only_one_at_a_time_do_not_start_together() {
 
 #[test]
 fn damage_that_was_copied_is_replaced_by_its_repair() {
-    let (disk, intact) = (MemDisk::new(1), Node::with_log(&Harness::on(&MemDisk::new(1))));
+    let disk = MemDisk::new(1);
+    let intact = Node::with_log(&Harness::on(&MemDisk::new(1)));
     let harness = Harness::on(&disk);
     let node = Node::with_log(&harness);
     disk.flip_bit(&harness.root.join(FIRST_SEGMENT), 100, 0).unwrap();
@@ -417,7 +425,8 @@ fn damage_that_was_copied_is_replaced_by_its_repair() {
 
 fn reads_and_flushes_succeed_during_swaps(harness: &Harness) {
     let node = Node::with_log(harness);
-    let (expected, is_done) = (all(&node.manager, 0), AtomicBool::new(false));
+    let expected = all(&node.manager, 0);
+    let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
         scope.spawn(|| {
             while !is_done.load(Ordering::Acquire) {

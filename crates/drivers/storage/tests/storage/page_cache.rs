@@ -32,7 +32,8 @@ fn write_and_read(flush_messages: Option<u64>) -> Reads {
     for n in 1..BATCHES {
         append(&node, vec![large(n, VALUE_BYTES)]).unwrap();
     }
-    let (mut next, mut reads) = (at(0), Reads { file_bytes: 0, cached_bytes: 0 });
+    let mut next = at(0);
+    let mut reads = Reads { file_bytes: 0, cached_bytes: 0 };
     while next < at(BATCHES) {
         let max_bytes = 1 << 20;
         let read = LogRead {

@@ -46,7 +46,8 @@ fn on_tmpfs(name: &str, size: &str, test: fn(&Harness)) {
     let script = format!("{mount}; exec \"$2\" --exact real_full_disk::{name} --nocapture");
     let mut inner = in_namespace(&script, &harness.root);
     let done = inner.arg(again).env(MOUNTED_AT, &harness.root).output().unwrap();
-    let (out, err) = (String::from_utf8_lossy(&done.stdout), String::from_utf8_lossy(&done.stderr));
+    let out = String::from_utf8_lossy(&done.stdout);
+    let err = String::from_utf8_lossy(&done.stderr);
     assert!(done.status.success() && out.contains("1 passed"), "{out}\n{err}");
 }
 

@@ -12,7 +12,8 @@ const LAST: &str = "/data/log-0/00000000000000000035.log";
 
 /// Returns the log with the segments at 0, 20 and 35. It ends at offset 42.
 fn kafka_log_dir() -> MemDisk {
-    let (disk, source) = (MemDisk::new(1), Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/kafka-log"));
+    let disk = MemDisk::new(1);
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/kafka-log");
     for dir in ["", "log-0"] {
         let target = Path::new("/data").join(dir);
         disk.create_dir_all(&target).unwrap();

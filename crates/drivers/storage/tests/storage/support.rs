@@ -269,7 +269,8 @@ pub(crate) fn bases(bytes: &[u8]) -> Vec<i64> {
 
 /// Returns the base offsets of all batches from `from` to the end of the log.
 pub(crate) fn all(node: &LogManager, from: i64) -> Vec<i64> {
-    let (mut found, mut next) = (Vec::new(), from);
+    let mut found = Vec::new();
+    let mut next = from;
     loop {
         let loaded = node.load_records(LOG, at(next), 300).unwrap();
         if loaded.is_empty() {

@@ -93,7 +93,8 @@ impl Fixture {
         let mut builder = BatchBuilder::new().producer(producer).transactional(is_transactional);
         for record in records.split(' ') {
             let (key, value) = record.split_once('=').map_or((record, None), |(key, value)| (key, Some(value)));
-            let (key, value) = (Some(key.as_bytes()), value.map(str::as_bytes));
+            let key = Some(key.as_bytes());
+            let value = value.map(str::as_bytes);
             builder.push(&NewRecord { timestamp: Timestamp::new(base), key, value, headers: &[] });
         }
         append(&self.node, vec![pending(base, 0, builder.build())]).unwrap();
@@ -203,7 +204,9 @@ impl Fixture {
 
 /// Reads `[from, upper)` and drops aborted records as the Java consumer does.
 fn read_committed(node: &LogManager, from: i64, upper: i64, max_bytes: u32) -> Records {
-    let (mut found, mut from, upper) = (Records::new(), at(from), at(upper));
+    let mut found = Records::new();
+    let mut from = at(from);
+    let upper = at(upper);
     while from < upper {
         let read =
             LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted: true, is_recent: false };

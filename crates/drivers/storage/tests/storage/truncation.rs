@@ -24,7 +24,8 @@ on_both_disks!(
 
 /// Returns batches from three producers across several leader epochs, with committed and aborted transactions.
 fn history() -> Vec<PendingBatch> {
-    let (mut end, mut all) = (0, Vec::new());
+    let mut end = 0;
+    let mut all = Vec::new();
     let mut sequences = [0; 4];
     for round in 0..5i32 {
         for step in 0..7 {
@@ -286,7 +287,8 @@ fn snapshot_is_read_in_chunks(harness: &Harness) {
     let node = harness.start();
     open_metadata(&node, 1);
     let content = snapshot(b"image");
-    let (len, size) = (content.len(), i64::try_from(content.len()).unwrap());
+    let len = content.len();
+    let size = i64::try_from(content.len()).unwrap();
     node.write_snapshot(at(20), 1, &content).unwrap();
     let part = |end, epoch, position, max_bytes| {
         let job = DiskJob::ReadSnapshot { end_offset: at(end), epoch, position, max_bytes };

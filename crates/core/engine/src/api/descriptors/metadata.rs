@@ -166,7 +166,8 @@ impl Api for FindCoordinatorRequest {
     };
 
     fn error_response(&self, version: i16, error: &ApiError) -> Self::Response {
-        let (error_code, error_message) = (error.code.code(), error.to_message());
+        let error_code = error.code.code();
+        let error_message = error.to_message();
         if version < FIRST_VERSION_WITH_KEYS {
             return Self::Response { error_code, error_message, node_id: -1, port: -1, ..Default::default() };
         }

@@ -26,7 +26,8 @@ impl Api for CreateAclsRequest {
     const SIZE: Size<Self> = Size::Atomic { cost: |request| request.creations.len() };
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
-        let (error_code, error_message) = (error.code.code(), error.to_message());
+        let error_code = error.code.code();
+        let error_message = error.to_message();
         let failed = AclCreationResult { error_code, error_message, ..Default::default() };
         Self::Response { results: alloc::vec![failed; self.creations.len()], ..Default::default() }
     }
@@ -36,7 +37,8 @@ impl Api for DeleteAclsRequest {
     const SIZE: Size<Self> = Size::Atomic { cost: |request| request.filters.len() };
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
-        let (error_code, error_message) = (error.code.code(), error.to_message());
+        let error_code = error.code.code();
+        let error_message = error.to_message();
         let failed = DeleteAclsFilterResult { error_code, error_message, ..Default::default() };
         Self::Response { filter_results: alloc::vec![failed; self.filters.len()], ..Default::default() }
     }
@@ -46,7 +48,8 @@ impl Api for DescribeUserScramCredentialsRequest {
     const SIZE: Size<Self> = Size::Atomic { cost: |request| request.users.as_ref().map_or(0, Vec::len) };
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
-        let (error_code, error_message) = (error.code.code(), error.to_message());
+        let error_code = error.code.code();
+        let error_message = error.to_message();
         let failed =
             DescribeUserScramCredentialsResult { error_code, error_message: error.to_message(), ..Default::default() };
         let results = alloc::vec![failed; self.users.as_ref().map_or(0, Vec::len)];
@@ -74,7 +77,8 @@ impl Api for DescribeClientQuotasRequest {
     const SIZE: Size<Self> = Size::Atomic { cost: |request| request.components.len() };
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
-        let (error_code, error_message) = (error.code.code(), error.to_message());
+        let error_code = error.code.code();
+        let error_message = error.to_message();
         Self::Response { error_code, error_message, entries: None, ..Default::default() }
     }
 }
@@ -90,7 +94,8 @@ impl Api for AlterClientQuotasRequest {
                 entity_name: part.entity_name.clone(),
                 ..Default::default()
             });
-            let (error_code, error_message) = (error.code.code(), error.to_message());
+            let error_code = error.code.code();
+            let error_message = error.to_message();
             EntryData { error_code, error_message, entity: entity.collect(), ..Default::default() }
         });
         Self::Response { entries: entries.collect(), ..Default::default() }

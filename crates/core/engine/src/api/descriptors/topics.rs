@@ -182,7 +182,8 @@ impl Api for AlterPartitionReassignmentsRequest {
     };
 
     fn error_response(&self, _version: i16, error: &ApiError) -> Self::Response {
-        let (error_code, error_message) = (error.code.code(), error.to_message());
+        let error_code = error.code.code();
+        let error_message = error.to_message();
         let failed = |partition_index| ReassignablePartitionResponse {
             partition_index,
             error_code,

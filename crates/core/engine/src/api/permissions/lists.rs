@@ -19,7 +19,8 @@ pub(super) struct Denied<E>(Vec<(usize, E)>);
 impl<E> Denied<E> {
     /// Removes the entries for which `deny` returns a result.
     pub(super) fn extract<T>(entries: &mut Vec<T>, mut deny: impl FnMut(&T) -> Option<E>) -> Self {
-        let (mut denied, mut positions) = (Vec::new(), 0..);
+        let mut denied = Vec::new();
+        let mut positions = 0..;
         entries.retain(|entry| {
             let result = positions.next().zip(deny(entry));
             let is_allowed = result.is_none();

@@ -58,7 +58,8 @@ fn deny_topic(
         let created = name.filter(|name| auto_creates && guard.access.image.topics.by_name(name).is_none())?;
         if guard.access.may_on_cluster(Create) { None } else { guard.on_topic(Create, created).err() }
     })?;
-    let (name, topic_id) = (name.map(Into::into), topic.topic_id);
+    let name = name.map(Into::into);
+    let topic_id = topic.topic_id;
     Some(MetadataResponseTopic { error_code: code.code(), name, topic_id, ..Default::default() })
 }
 

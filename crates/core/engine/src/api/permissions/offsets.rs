@@ -59,7 +59,8 @@ impl Authorize for OffsetDeleteRequest {
 /// of OffsetFetch have separate types.
 macro_rules! failed_partitions {
     ($result:ident, $topic:ident, $code:ident) => {{
-        let (error_code, metadata) = ($code.code(), Some(String::new()));
+        let error_code = $code.code();
+        let metadata = Some(String::new());
         let failed = $result { committed_offset: -1, metadata, error_code, ..Default::default() };
         $topic.partition_indexes.iter().map(|index| $result { partition_index: *index, ..failed.clone() }).collect()
     }};
@@ -95,7 +96,8 @@ fn remove_denied_topics(
     Denied::extract(group.topics.as_mut().unwrap_or(&mut Vec::new()), |topic| {
         let identity = TopicIds::OFFSET_FETCH.topic(check.version, &topic.name, topic.topic_id);
         let code = check.guard.on_topic_ref(Describe, identity).err()?;
-        let (name, partitions) = (topic.name.clone(), failed_partitions!(OffsetFetchResponsePartitions, topic, code));
+        let name = topic.name.clone();
+        let partitions = failed_partitions!(OffsetFetchResponsePartitions, topic, code);
         Some(OffsetFetchResponseTopics { name, topic_id: topic.topic_id, partitions, ..Default::default() })
     })
 }

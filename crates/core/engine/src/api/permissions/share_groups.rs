@@ -67,7 +67,8 @@ impl Authorize for DescribeShareGroupOffsetsRequest {
                 error_code,
                 ..Default::default()
             });
-            let (topic_name, partitions) = (topic.topic_name.clone(), partitions.collect());
+            let topic_name = topic.topic_name.clone();
+            let partitions = partitions.collect();
             Some(DescribeShareGroupOffsetsResponseTopic { topic_name, partitions, ..Default::default() })
         };
         let groups = self.groups.iter_mut();
@@ -93,7 +94,8 @@ impl Authorize for AlterShareGroupOffsetsRequest {
                 error_code,
                 ..Default::default()
             });
-            let (topic_name, partitions) = (topic.topic_name.clone(), partitions.collect());
+            let topic_name = topic.topic_name.clone();
+            let partitions = partitions.collect();
             Some(AlterShareGroupOffsetsResponseTopic { topic_name, partitions, ..Default::default() })
         });
         amend(|response: &mut Self::Response, _| {

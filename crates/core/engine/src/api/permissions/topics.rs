@@ -37,7 +37,9 @@ impl Authorize for CreateTopicsRequest {
             let created = response.topics.iter_mut().filter(|topic| topic.error_code == 0);
             for topic in created.filter(|topic| !access.may(DescribeConfigs, ResourceType::Topic, &topic.name)) {
                 topic.topic_config_error_code = ErrorCode::TopicAuthorizationFailed.code();
-                (topic.num_partitions, topic.replication_factor, topic.configs) = (-1, -1, Some(Vec::new()));
+                topic.num_partitions = -1;
+                topic.replication_factor = -1;
+                topic.configs = Some(Vec::new());
             }
             denied.merge_into(&mut response.topics);
         })

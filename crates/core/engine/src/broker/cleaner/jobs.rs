@@ -105,7 +105,9 @@ impl Cleaner {
             && let Some(replica) = replicas.get(log)
         {
             self.mark_uncleanable(log, cx.timers);
-            let (part, node, reason) = (replica.name.clone(), cx.config.node_id, error.detail.clone());
+            let part = replica.name.clone();
+            let node = cx.config.node_id;
+            let reason = error.detail.clone();
             cx.events.report(Cause::Storage, || EventKind::LogUncleanable { part, node, reason });
         }
     }

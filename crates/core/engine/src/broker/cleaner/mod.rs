@@ -145,7 +145,8 @@ mod tests {
 
     #[test]
     fn logs_are_cleaned_in_deadline_order() {
-        let (mut cleaner, mut timers) = (Cleaner::default(), Timers::default());
+        let mut cleaner = Cleaner::default();
+        let mut timers = Timers::default();
         for (partition, micros) in [(0, 30), (1, 20), (2, 10), (0, 5), (2, 40)] {
             cleaner.schedule_at(log(partition), Mono::from_micros(micros), &mut timers);
         }
@@ -161,7 +162,8 @@ mod tests {
 
     #[test]
     fn log_is_never_cleaned_concurrently() {
-        let (mut cleaner, mut timers) = (Cleaner::default(), Timers::default());
+        let mut cleaner = Cleaner::default();
+        let mut timers = Timers::default();
         cleaner.schedule_at(log(0), Mono::from_micros(1), &mut timers);
         advance_time(&mut cleaner, &mut timers, 1);
         assert_eq!(cleaner.begin(9), Some(log(0)));
@@ -174,7 +176,8 @@ mod tests {
 
     #[test]
     fn deleted_and_uncleanable_logs_are_skipped() {
-        let (mut cleaner, mut timers) = (Cleaner::default(), Timers::default());
+        let mut cleaner = Cleaner::default();
+        let mut timers = Timers::default();
         for partition in 0..3 {
             cleaner.schedule_at(log(partition), Mono::from_micros(1), &mut timers);
         }

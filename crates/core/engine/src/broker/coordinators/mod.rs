@@ -47,7 +47,8 @@ pub(super) struct Coordinators {
 
 impl Coordinators {
     pub(super) fn new(seed: u128) -> Self {
-        let (groups, transactions) = (GroupCoordinator::new(seed), TransactionCoordinator::new());
+        let groups = GroupCoordinator::new(seed);
+        let transactions = TransactionCoordinator::new();
         Self { groups, transactions, share_state: ShareCoordinator::new(), awaiting_producer_id: VecDeque::new() }
     }
 

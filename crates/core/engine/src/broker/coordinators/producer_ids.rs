@@ -77,7 +77,8 @@ impl Coordinators {
 /// Requests a block of ids, unless a request is already in flight.
 pub(in crate::broker) fn request_producer_ids(shared: &mut Shared, cx: &Context<'_>) {
     let Some(epoch) = shared.epoch_for(&Purpose::ProducerIds) else { return };
-    let (broker_id, broker_epoch) = (cx.config.node_id.get(), epoch.get());
+    let broker_id = cx.config.node_id.get();
+    let broker_epoch = epoch.get();
     let body = AllocateProducerIdsRequest { broker_id, broker_epoch, ..Default::default() };
     shared.channel.send(Purpose::ProducerIds, MetadataCause::Node, body);
 }

@@ -98,7 +98,8 @@ impl Fetcher {
         let logs = self.partitions.keys().copied().chain(self.session.logs());
         logs.filter(|log| !self.changed.contains(log) && !retried.contains(log)).find_map(|log| {
             let replica = if self.partitions.contains_key(&log) { replicas.get(log) } else { None };
-            let (actual, planned) = (replica.and_then(Replica::fetch_position), self.session.next_position(log));
+            let actual = replica.and_then(Replica::fetch_position);
+            let planned = self.session.next_position(log);
             // Tolerate a missing `last_epoch`: the storage drops the epochs of deleted records before it reports the
             // deletion (ADR 0006). A missed report is still detected, because the log start offsets then differ.
             // A scan or a repair likewise corrects an epoch before it is reported.

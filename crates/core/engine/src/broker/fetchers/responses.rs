@@ -68,7 +68,8 @@ impl Fetchers {
         cx: &mut Context<'_>,
     ) -> Option<LeaderProgress> {
         let fetcher = self.by_id.get_mut(&id).expect("a response never removes its fetcher");
-        let (sent, backoff) = (fetcher.session.sent_position(log)?, fetcher.partitions.get_mut(&log)?);
+        let sent = fetcher.session.sent_position(log)?;
+        let backoff = fetcher.partitions.get_mut(&log)?;
         let replica = replicas.get_mut(log)?;
         // Discard stale data: the leader, its epoch or the local log end offset may have changed since the request.
         if !replica.fetch_position().is_some_and(|position| position.has_same_offset_and_epoch(&sent)) {
@@ -92,7 +93,9 @@ impl Fetchers {
             return None;
         }
         if code == Some(ErrorCode::CorruptMessage) {
-            let (part, leader, reason) = (replica.name.clone(), id.leader, "a batch is corrupt".into());
+            let part = replica.name.clone();
+            let leader = id.leader;
+            let reason = "a batch is corrupt".into();
             cx.events.report(Cause::Node, || EventKind::FetchedRecordsRejected { part, leader, reason });
         }
         if code != Some(ErrorCode::None) {

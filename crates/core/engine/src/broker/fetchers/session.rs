@@ -92,7 +92,8 @@ impl Session {
     pub(super) fn on_response(&mut self, id: i32) {
         self.declines = if id == 0 && self.epoch == 0 { (self.declines + 1) % DECLINES_PER_ATTEMPT } else { 0 };
         if id == 0 {
-            (self.id, self.epoch) = (0, 0);
+            self.id = 0;
+            self.epoch = 0;
         } else {
             self.epoch = if self.id == id && self.epoch < i32::MAX { self.epoch + 1 } else { 1 };
             self.id = id;
@@ -174,7 +175,8 @@ impl Session {
 /// Adds the updates for one topic, of which there is at least one, to a request.
 fn add_topic(request: &mut FetchRequest, updates: &[Update], partition_max_bytes: i32) {
     let topic_id = updates[0].0.topic_id;
-    let (mut partitions, mut forgotten) = (Vec::new(), Vec::new());
+    let mut partitions = Vec::new();
+    let mut forgotten = Vec::new();
     for (log, position) in updates {
         match position {
             Some(position) => partitions.push(FetchPartition {
@@ -233,7 +235,8 @@ mod tests {
     #[test]
     fn incremental_fetch_contains_only_changes() {
         let mut session = Session::default();
-        let (a, b) = (log(1, 0), log(1, 1));
+        let a = log(1, 0);
+        let b = log(1, 1);
         assert_eq!(next_request(&mut session, &[(a, 0), (b, 0)]), (0, 0, alloc::vec![(a, 0), (b, 0)], 0));
         session.on_response(7);
         assert_eq!(next_request(&mut session, &[(a, 5), (b, 0)]), (7, 1, alloc::vec![(a, 5)], 0));
@@ -254,7 +257,8 @@ mod tests {
     #[test]
     fn rejoining_partition_leaves_the_session_for_one_request() {
         let mut session = Session::default();
-        let (a, b) = (log(1, 0), log(1, 1));
+        let a = log(1, 0);
+        let b = log(1, 1);
         next_request(&mut session, &[(a, 0), (b, 0)]);
         session.on_response(7);
         session.rejoin(a);
@@ -265,7 +269,8 @@ mod tests {
 
     #[test]
     fn every_partition_of_a_large_and_busy_session_gets_its_turn() {
-        let (mut session, count) = (Session::default(), i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap() * 5 / 4);
+        let mut session = Session::default();
+        let count = i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap() * 5 / 4;
         let mut listed = OrdSet::new();
         for round in 0..6 {
             let requested: Vec<_> = (0..count).map(|partition| (log(1, partition), round)).collect();
@@ -280,7 +285,8 @@ mod tests {
 
     #[test]
     fn follower_without_a_session_lists_all_partitions_but_retries_creating_one() {
-        let (mut session, count) = (Session::default(), i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap() + 1);
+        let mut session = Session::default();
+        let count = i32::try_from(MAX_PARTITIONS_PER_FETCH).unwrap() + 1;
         let requested: Vec<_> = (0..count).map(|partition| (log(1, partition), 0)).collect();
         let mut lists_all = || {
             let listed = next_request(&mut session, &requested).2.len();

@@ -80,7 +80,8 @@ impl Moves {
         self.running_jobs -= 1;
         if let Ok(MoveReport::Copied(progress) | MoveReport::Swapped { progress, .. }) = result {
             self.throttle.record(cx.now.mono, progress.copied_bytes);
-            (it.progress, it.is_paused) = (*progress, false);
+            it.progress = *progress;
+            it.is_paused = false;
         }
         match (result, replicas.get(log).filter(|replica| replica.is_online())) {
             // A future log that could not be deleted is found again at the next start.

@@ -98,7 +98,9 @@ impl Move {
     }
 
     fn report(&self, replica: &Replica, change: MoveChange, cx: &mut Context<'_>) {
-        let (part, node, log_dir) = (replica.name.clone(), cx.config.node_id, self.target.path.clone());
+        let part = replica.name.clone();
+        let node = cx.config.node_id;
+        let log_dir = self.target.path.clone();
         cx.events.report(Cause::Node, || EventKind::ReplicaMove { part, node, log_dir, change });
     }
 }
@@ -159,7 +161,8 @@ impl Moves {
     /// Discards the future log of a deleted replica.
     pub(super) fn on_replica_deleted(&mut self, log: LogId, replicas: &Replicas, cx: &mut Context<'_>) {
         if let Some(it) = self.moves.get_mut(&log) {
-            (it.requested, it.phase) = (None, Phase::Discarding);
+            it.requested = None;
+            it.phase = Phase::Discarding;
             self.advance(log, replicas, cx);
         }
     }
@@ -225,7 +228,8 @@ impl Moves {
     /// Describes the moves that are requested and have not completed.
     pub(super) fn future_replicas(&self, replicas: &Replicas) -> impl Iterator<Item = FutureReplica> {
         self.moves.iter().filter_map(|(log, it)| {
-            let (replica, log_dir) = (replicas.get(*log)?, it.requested.as_ref()?.id);
+            let replica = replicas.get(*log)?;
+            let log_dir = it.requested.as_ref()?.id;
             let is_copying = !it.is_cancelled() && it.phase != Phase::Discarding;
             let progress = if is_copying { it.progress } else { MoveProgress::default() };
             let end_offset = progress.end_offset.max(replica.log_start_offset());

@@ -64,7 +64,8 @@ impl Moves {
                     ErrorCode::KafkaStorageError
                 });
             }
-            let (known, is_there) = (self.moves.get_mut(&replica.log), replica.log_dir() == Some(target.id));
+            let known = self.moves.get_mut(&replica.log);
+            let is_there = replica.log_dir() == Some(target.id);
             let target = Directory { id: target.id, path: target.path.as_str().into() };
             // As in Apache Kafka, because the offline directory may have a future log that cannot be discarded.
             if has_offline_dir && !is_there && known.as_ref().is_none_or(|it| it.requested.as_ref() != Some(&target)) {
@@ -100,7 +101,8 @@ mod tests {
     #[test]
     fn remembered_directories_are_bounded() {
         let name = |partition| PartitionName { topic: "t".into(), partition: PartitionId::new(partition) };
-        let (mut moves, last) = (Moves::default(), i32::try_from(MAX_PREFERRED).unwrap());
+        let mut moves = Moves::default();
+        let last = i32::try_from(MAX_PREFERRED).unwrap();
         (0..=last).for_each(|partition| moves.prefer(name(partition), Uuid::ZERO));
         assert_eq!(moves.preferred.len(), MAX_PREFERRED);
         assert_eq!(moves.take_preferred(&name(last)), Some(Uuid::ZERO));

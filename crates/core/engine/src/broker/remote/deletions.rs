@@ -56,7 +56,9 @@ pub(super) fn expire(log: LogId, local_bytes: u64, replicas: &mut Replicas, cx: 
     if !replica.config.log.cleanup_policy.delete {
         return;
     }
-    let (config, start, uploaded_end) = (&replica.config.log, replica.log_start_offset(), replica.uploaded_end());
+    let config = &replica.config.log;
+    let start = replica.log_start_offset();
+    let uploaded_end = replica.uploaded_end();
     let Some(lineage) = replica.lineage() else { return };
     let uploaded = lineage.from(start).iter().take_while(|link| link.offsets.end <= uploaded_end);
     let size_bytes = uploaded.clone().map(Link::size_bytes).sum::<u64>() + local_bytes;

@@ -334,7 +334,8 @@ impl Remote {
         let mut gap = lineage.as_ref().and_then(|lineage| lineage.first_gap(&remote));
         let links = lineage.as_ref().map_or(&[][..], |lineage| lineage.from(remote.start));
         let task = self.tasks.entry(log).or_default();
-        (task.segments, task.size_bytes) = (links.len(), links.iter().map(|link| link.size_bytes()).sum());
+        task.segments = links.len();
+        task.size_bytes = links.iter().map(|link| link.size_bytes()).sum();
         replica.set_lineage(lineage);
         if !replica.is_tiered() {
             // Tiering has been turned off, which deletes the records that are only remote (KIP-950).
@@ -352,7 +353,8 @@ impl Remote {
         self.advance_probe(replica);
         match gap {
             Some(gap) => {
-                let (first, last) = (gap.start, gap.end.get() - 1);
+                let first = gap.start;
+                let last = gap.end.get() - 1;
                 let reason = format!(
                     "offsets {first} to {last} are neither on this broker nor in a remote segment that is listed in \
                      __remote_log_metadata. To give them up, delete the records before offset {}",

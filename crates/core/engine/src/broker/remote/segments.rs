@@ -73,7 +73,8 @@ impl Segments {
     pub(super) fn apply(&mut self, record: RemoteRecord, image: &Image) -> LogId {
         match record {
             RemoteRecord::Added { segment, metadata_offset } => {
-                let (log, key) = (segment.log, (segment.offsets.start, segment.id));
+                let log = segment.log;
+                let key = (segment.offsets.start, segment.id);
                 let own = self.logs.entry(log).or_default();
                 let seen_at = image.topics.by_id(log.topic_id).map(|_| image.end_offset);
                 own.metadata_offset = [own.metadata_offset, metadata_offset, seen_at].into_iter().flatten().min();

@@ -101,7 +101,8 @@ pub(super) fn has_store_failed(result: &Result<RemoteOutcome, StorageError>) -> 
 }
 
 pub(super) fn report(log: LogId, change: RemoteChange, replicas: &Replicas, cx: &mut Context<'_>) {
-    let (part, node) = (replicas.get(log).map(|replica| replica.name.clone()), cx.config.node_id);
+    let part = replicas.get(log).map(|replica| replica.name.clone());
+    let node = cx.config.node_id;
     cx.events.report(Cause::Storage, || EventKind::Remote { part, node, change });
 }
 
@@ -113,7 +114,8 @@ impl Health {
     /// Checks the store at start-up, and after any job has failed.
     pub(super) fn check_store(&mut self, cx: &mut Context<'_>) {
         if !self.is_checked && !self.is_checking && !self.check_backoff.is_running(cx.now.mono) {
-            (self.is_checked, self.is_checking) = (true, true);
+            self.is_checked = true;
+            self.is_checking = true;
             start(RemoteJob::Check { is_read_only: cx.config.remote_storage.is_read_only }, cx);
         }
     }

@@ -102,7 +102,8 @@ impl MetadataTopic {
             return false;
         }
         // Keep the call ids, so that late responses match no new call.
-        let (mut reads, mut writes) = (core::mem::take(&mut self.reads), core::mem::take(&mut self.writes));
+        let mut reads = core::mem::take(&mut self.reads);
+        let mut writes = core::mem::take(&mut self.writes);
         drop((reads.remove_where(|_| true), writes.remove_where(|_| true)));
         for (topic_id, count) in topic.iter().copied() {
             let partitions = (0..).take(count).map(|it| LogId { topic_id, partition: PartitionId::new(it) });
@@ -225,7 +226,8 @@ impl MetadataTopic {
                         changes.logs.extend(record.map(|record| self.segments.apply(record, image)));
                     }
                     Some(Err(_)) | None => {
-                        let (partition, offset) = (log.partition, batch.header().base_offset);
+                        let partition = log.partition;
+                        let offset = batch.header().base_offset;
                         changes.malformed = Some(format!(
                             "skipped a malformed record in the batch at \
                              {REMOTE_LOG_METADATA_TOPIC}/{partition}@{offset}"
@@ -263,7 +265,8 @@ impl CallItem for Position {
     }
 
     fn request(batch: &[Self]) -> RequestBody {
-        let (topic, topic_id) = (String::from(REMOTE_LOG_METADATA_TOPIC), batch[0].0.topic_id);
+        let topic = String::from(REMOTE_LOG_METADATA_TOPIC);
+        let topic_id = batch[0].0.topic_id;
         if batch[0].1.is_none() {
             let lookup = |it: &Self| ListOffsetsPartition {
                 partition_index: it.0.partition.get(),

@@ -83,7 +83,9 @@ impl Remote {
         while let Some(log) = self.lookups.pop(MAX_LOOKUPS, cx.now.mono) {
             let is_ready = |it: &&Replica| it.is_tiered() && it.lineage().is_some() && it.check_leader(None).is_ok();
             let Some(replica) = replicas.get(log).filter(is_ready) else { continue };
-            let (ticket, from, upper) = (cx.tickets.next(), replica.uploaded_end(), replica.last_stable_offset());
+            let ticket = cx.tickets.next();
+            let from = replica.uploaded_end();
+            let upper = replica.last_stable_offset();
             cx.effects
                 .push(Effect::Disk(DiskJob::FindUpload(ticket, UploadQuery { log, from, upper, now: cx.now.wall })));
             self.running_lookups.insert(ticket, (log, from));

@@ -198,7 +198,8 @@ impl Repairs {
         cx: &mut Context<'_>,
     ) -> Option<LogId> {
         let attempt = self.attempt.take_if(|attempt| attempt.call.is_none())?;
-        let (log, offsets) = (attempt.log, attempt.range.offsets.clone());
+        let log = attempt.log;
+        let offsets = attempt.range.offsets.clone();
         let ranges = shared.replicas.get(log).map(|replica| replica.derived().damage().ranges).unwrap_or_default();
         let rest = ranges.iter().map(|range| range.offsets.start).find(|start| *start >= offsets.start);
         let repaired_to: Offset = rest.map_or(offsets.end, |rest| rest.min(offsets.end));
@@ -217,7 +218,9 @@ impl Repairs {
 
 /// Returns the read of a damaged range, if remote storage has its first record.
 fn remote_read(replica: &Replica, range: &DamagedRange) -> Option<LogRead> {
-    let (log, from, upper) = (replica.log, range.offsets.start.max(replica.log_start_offset()), range.offsets.end);
+    let log = replica.log;
+    let from = range.offsets.start.max(replica.log_start_offset());
+    let upper = range.offsets.end;
     replica.lineage()?.contiguous_from(from).next()?;
     let max_bytes = u32::try_from(MAX_FETCH_BYTES).expect("the constant is small");
     Some(LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false })

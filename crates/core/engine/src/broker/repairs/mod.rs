@@ -107,7 +107,8 @@ impl Repairs {
             let Some(replica) = replicas.get(*log).filter(|replica| replica.is_online()) else { return };
             let end = if outlook == Outlook::Lost { offsets.end } else { offsets.end.min(replica.log_end_offset()) };
             let offsets = offsets.start.max(replica.log_start_offset())..end;
-            let (name, is_leader) = (replica.name.clone(), replica.is_leader());
+            let name = replica.name.clone();
+            let is_leader = replica.is_leader();
             problems.extend((!offsets.is_empty()).then_some(DamageProblem { name, is_leader, offsets, outlook }));
         };
         for (log, DamagedLog { damage, unrepairable, .. }) in &self.logs {
@@ -240,7 +241,8 @@ impl Repairs {
 
 pub(super) fn report_damage(log: LogId, change: DamageChange, replicas: &Replicas, cx: &mut Context<'_>) {
     if let Some(replica) = replicas.get(log) {
-        let (part, node) = (replica.name.clone(), cx.config.node_id);
+        let part = replica.name.clone();
+        let node = cx.config.node_id;
         cx.events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
     }
 }

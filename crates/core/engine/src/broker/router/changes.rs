@@ -104,7 +104,8 @@ impl Broker {
             && !replica.has_min_isr()
             && self.warning_limiter.should_warn(format!("isr:{}", replica.name.topic), cx.now.mono)
         {
-            let (part, in_sync) = (replica.name.clone(), replica.isr().len());
+            let part = replica.name.clone();
+            let in_sync = replica.isr().len();
             cx.events.report(Cause::Node, || EventKind::UnderMinIsr { part, in_sync });
         }
         if (replica.leader(), replica.leader_epoch()) == previous {

@@ -222,7 +222,8 @@ impl Broker {
     /// records. Requests that this node sends to itself can queue more work, so the caller repeats this call until no
     /// work is left.
     pub(crate) fn flush_coordinators(&mut self, cx: &mut Context<'_>) {
-        let (replicas, coordinators) = (&mut self.shared.replicas, &mut self.coordinators);
+        let replicas = &mut self.shared.replicas;
+        let coordinators = &mut self.coordinators;
         while let Some((requester, verdicts)) = self.verifier.poll(cx) {
             match requester {
                 WriteRequest::Produce(id) => self.produces.on_verified(id, verdicts, replicas, &mut self.verifier, cx),

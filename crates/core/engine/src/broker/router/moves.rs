@@ -12,7 +12,8 @@ impl Broker {
     /// Completes a DescribeLogDirs or AlterReplicaLogDirs request with the state of the log directories.
     pub(super) fn on_log_dirs_described(&mut self, ticket: Ticket, dirs: Vec<LogDirUsage>, cx: &mut Context<'_>) {
         let Some((id, request)) = self.queries.take_log_dirs_request(ticket) else { return };
-        let (replicas, cordoned) = (&self.shared.replicas, self.log_dirs.cordoned(cx).unwrap_or_default());
+        let replicas = &self.shared.replicas;
+        let cordoned = self.log_dirs.cordoned(cx).unwrap_or_default();
         let response = match request {
             LogDirsRequest::Describe(request) => query::describe_log_dirs(
                 &request,

@@ -52,7 +52,8 @@ impl Broker {
             }
             Route::Metadata => self.look_up(request, cx),
             Route::Controller => {
-                let (from, cause) = (Requester::Client(request.id), cause_of(&request));
+                let from = Requester::Client(request.id);
+                let cause = cause_of(&request);
                 let Request { version, body, .. } = *request;
                 self.shared.channel.forward(ControllerRequest { from, cause, version, body });
             }

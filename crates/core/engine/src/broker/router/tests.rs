@@ -63,7 +63,8 @@ impl Leader {
 
     fn at(&mut self, ms: u64, action: impl FnOnce(&mut Broker, &mut Context<'_>)) {
         let now = Now { mono: Mono::from_micros(ms * 1000), wall: Timestamp::new(0) };
-        let (mut last_event, mut events) = (0, Vec::<Event>::new());
+        let mut last_event = 0;
+        let mut events = Vec::<Event>::new();
         let mut cx = Context {
             now,
             config: &self.config,

@@ -29,7 +29,8 @@ impl Update {
         action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> (Advance, Option<StorageError>),
     ) -> Option<Self> {
         let replica = replicas.get_mut(log)?;
-        let (was_online, mut done) = (replica.is_online(), Vec::new());
+        let was_online = replica.is_online();
+        let mut done = Vec::new();
         let (advance, error) = action(replica, &mut done, cx);
         replica.follow_log_start(cx.effects);
         if let Some(due) = replica.flush_due() {

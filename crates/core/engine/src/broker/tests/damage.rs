@@ -15,10 +15,12 @@ const DAMAGED: Range<Offset> = Offset::new(4)..Offset::new(6);
 impl Fixture {
     /// Opens the log with [`DAMAGED`] unreadable, and with all records committed.
     fn damaged(replicas: &[i32]) -> (Self, DerivedStateWriter) {
-        let (mut this, storage) = (Self::unopened(replicas, &[]), DerivedStateWriter::default());
+        let mut this = Self::unopened(replicas, &[]);
+        let storage = DerivedStateWriter::default();
         let range = DamagedRange { offsets: DAMAGED, size_bytes: Some(100), detail: String::new() };
         storage.update_damage(|damage| damage.ranges = vec![range]);
-        let (end, derived) = (Offset::new(10), storage.state().clone());
+        let end = Offset::new(10);
+        let derived = storage.state().clone();
         let state = LogState { log_end_offset: end, high_watermark: end, derived, ..Disk::default().state() };
         this.report(DiskReport::Opened(this.log, Ok(state)));
         (this, storage)
@@ -28,7 +30,8 @@ impl Fixture {
     fn respond_to_repair(&mut self, result: Result<Bytes, ErrorCode>) {
         let calls = &mut self.cluster.node.calls;
         let call = calls.remove(calls.iter().position(|call| call.id.link == Link::Repair).expect("a repair fetch"));
-        let (error_code, records) = (result.as_ref().err().map_or(0, |it| it.code()), result.ok().map(Records::Memory));
+        let error_code = result.as_ref().err().map_or(0, |it| it.code());
+        let records = result.ok().map(Records::Memory);
         self.respond_to_fetch(&call, PartitionData { error_code, records, ..partition_data(10, 0) });
     }
 
@@ -83,7 +86,8 @@ fn missing_end_of_a_log_is_lost_only_if_the_replica_leads_before_it_follows() {
             Ok(LogState { lost_below: Some(Offset::new(1)), ..Disk::default().state() }),
         ));
         if follows {
-            let (call, records) = (f.call(), Some(Records::Memory(batch_at(0))));
+            let call = f.call();
+            let records = Some(Records::Memory(batch_at(0)));
             f.respond_to_fetch(&call, PartitionData { records, ..partition_data(1, 0) });
         }
         f.fence(2);
@@ -173,7 +177,8 @@ fn re_added_replica_does_not_take_the_flush_of_its_predecessor_for_its_own() {
     let mut f = Fixture::unopened(&[2, 3, 1], &[("log.flush.interval.messages", "1")]);
     let is_flushed_after_append = |f: &mut Fixture| {
         f.opened();
-        let (call, records) = (f.call(), Some(Records::Memory(batch_at(10))));
+        let call = f.call();
+        let records = Some(Records::Memory(batch_at(10)));
         f.respond_to_fetch(&call, PartitionData { records, ..partition_data(10, 0) });
         f.has_job(|job| matches!(job, DiskJob::Flush(..)))
     };

@@ -123,7 +123,8 @@ fn partitions_are_divided_among_the_fetchers() {
     for call in core::mem::take(&mut f.cluster.node.calls) {
         f.respond(&call, FetchResponse::default());
     }
-    let (mut links, mut partitions) = (OrdSet::new(), Vec::new());
+    let mut links = OrdSet::new();
+    let mut partitions = Vec::new();
     for call in &f.cluster.node.calls {
         let RequestBody::Fetch(request) = &call.body else { panic!() };
         links.insert(call.id.link);

@@ -104,7 +104,8 @@ impl Withdrawals {
     /// `LOST_DIRECTORY`. Otherwise the directory that a move is waiting for (`moved`) is reported, or that of an online
     /// replica if the metadata has a different one.
     fn assignment(&self, log: LogId, moved: Option<Uuid>, replicas: &Replicas, cx: &Context<'_>) -> Option<Assignment> {
-        let (replica, is_withdrawn) = (replicas.get(log), self.is_withdrawn(log));
+        let replica = replicas.get(log);
+        let is_withdrawn = self.is_withdrawn(log);
         if is_withdrawn || replica.is_some_and(|replica| tiered::must_withdraw(replica, cx)) {
             // The periodic check decides whether to retry a withdrawal.
             return Some(Assignment { directory: LOST_DIRECTORY, is_retried: !is_withdrawn || moved.is_some() });

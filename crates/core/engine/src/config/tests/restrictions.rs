@@ -76,7 +76,8 @@ const HARMLESS: [(&str, &[&str]); 5] = [
 fn only_properties_that_restrict_nothing_are_ignored() {
     let is_ignored = |key: &&ConfigKey| matches!(key.status, Status::NoEffect | Status::Unsupported);
     let ignored = broker::keys().filter(is_ignored).map(|key| key.name).chain(broker::NOT_APPLICABLE.iter().copied());
-    let (ignored, prefixes) = (Vec::from_iter(ignored), Vec::from_iter(HARMLESS.iter().flat_map(|it| it.1)));
+    let ignored = Vec::from_iter(ignored);
+    let prefixes = Vec::from_iter(HARMLESS.iter().flat_map(|it| it.1));
     for name in &ignored {
         assert!(prefixes.iter().any(|it| name.starts_with(*it)), "does ignoring {name} lift a restriction?");
     }

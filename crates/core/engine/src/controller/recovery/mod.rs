@@ -180,11 +180,13 @@ impl Controller {
         match recovery.next(partition, &self.image, now, timeout_ms) {
             Next::Elect(leader) => {
                 let config = self.election_config(topic, &mut run.election_config);
-                let (next, preference) = (partition.clone(), Preference::BestLog(leader));
+                let next = partition.clone();
+                let preference = Preference::BestLog(leader);
                 if let Some(change) =
                     self.plan_change(topic, log.partition, next, config, preference, Excluded::default())
                 {
-                    let (topic, logs) = (topic.name.clone(), recovery.describe(partition));
+                    let topic = topic.name.clone();
+                    let logs = recovery.describe(partition);
                     let event = MetadataEventKind::UncleanRecovery { topic, partition: log.partition, leader, logs };
                     self.recoveries.events.push(event);
                     self.emit(change);
@@ -192,9 +194,12 @@ impl Controller {
                 }
             }
             Next::Dispute(best) if !recovery.has_disputed => {
-                (recovery.has_warned, recovery.has_disputed) = (true, true);
-                let (topic, logs) = (topic.name.clone(), recovery.describe(partition));
-                let (partition, leader_epoch) = (log.partition, current_epoch);
+                recovery.has_warned = true;
+                recovery.has_disputed = true;
+                let topic = topic.name.clone();
+                let logs = recovery.describe(partition);
+                let partition = log.partition;
+                let leader_epoch = current_epoch;
                 let event = MetadataEventKind::RecoveryDisputed { topic, partition, leader_epoch, best, logs };
                 self.recoveries.events.push(event);
             }
@@ -233,7 +238,9 @@ impl Controller {
         let event = overdue.first().and_then(|log| {
             let topic = self.image.topics.by_id(log.topic_id)?;
             let logs = self.recoveries.partitions.get(log)?.describe(topic.partition(log.partition)?);
-            let (topic, partition, partitions) = (topic.name.clone(), log.partition, overdue.len());
+            let topic = topic.name.clone();
+            let partition = log.partition;
+            let partitions = overdue.len();
             Some(MetadataEventKind::RecoveryWaiting { topic, partition, logs, partitions })
         });
         self.recoveries.events.extend(event);

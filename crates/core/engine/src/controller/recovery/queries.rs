@@ -145,7 +145,8 @@ fn request(queries: &[Query]) -> OffsetForLeaderEpochRequest {
 fn replica_log(entry: &EpochEndOffset) -> Option<ReplicaLog> {
     match ErrorCode::from_code(entry.error_code) {
         Some(ErrorCode::None) => {
-            let (epoch, offset) = (LeaderEpoch::from_wire(entry.leader_epoch), Offset::from_wire(entry.end_offset)?);
+            let epoch = LeaderEpoch::from_wire(entry.leader_epoch);
+            let offset = Offset::from_wire(entry.end_offset)?;
             let field = entry.unknown_tagged_fields.iter().find(|(tag, _)| *tag == COMMITTED_END_TAG);
             let committed = field.and_then(|(_, field)| {
                 let (epoch, offset) = field.split_first_chunk()?;

@@ -169,8 +169,8 @@ fn leader_after_log_dir_change(replicas: &[i32], log_dirs: &[i32]) -> Option<i32
         cluster.heartbeat(broker, |request| request.want_fence = true);
     }
     assert_eq!(cluster.state("orders", 0), (None, vec![], vec![2]));
-    let (log_dirs, previous_broker_epoch) =
-        (log_dirs.iter().copied().map(log_dir).collect(), cluster.brokers[&2].epoch);
+    let log_dirs = log_dirs.iter().copied().map(log_dir).collect();
+    let previous_broker_epoch = cluster.brokers[&2].epoch;
     cluster.register(BrokerRegistrationRequest { log_dirs, previous_broker_epoch, ..Cluster::registration(2, 8) });
     assert_eq!(assign(&mut cluster, 2, id, log_dir(21), 0), 0);
     assert!(!cluster.send_heartbeat(2).is_fenced);

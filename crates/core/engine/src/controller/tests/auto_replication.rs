@@ -86,7 +86,8 @@ fn transaction_state_topic_expands_by_its_own_settings() {
     for (property, expected) in [(("transaction.state.log.replication.factor", "2"), 2), (disabled, 1)] {
         let mut cluster = Cluster::with(&[], &[property]);
         let mut request = create_topics_request("__transaction_state", &[]);
-        (request.topics[0].num_partitions, request.topics[0].replication_factor) = (1, 1);
+        request.topics[0].num_partitions = 1;
+        request.topics[0].replication_factor = 1;
         cluster.node.request(7, request);
         cluster.start(2);
         cluster.start(3);

@@ -261,7 +261,8 @@ impl Simulation {
     /// Checks that a partition's leader, ISR and ELR are consistent with each other and with the broker states.
     fn check_state(&self, partition: &Partition, min_isr: usize) {
         let image = self.cluster.node.image();
-        let (isr, eligible) = (&partition.isr, &partition.eligible_leader_replicas);
+        let isr = &partition.isr;
+        let eligible = &partition.eligible_leader_replicas;
         assert!(partition.leader.is_none_or(|leader| isr.contains(&leader)), "{partition:?}");
         let members: OrdSet<_> = isr.iter().chain(eligible).collect();
         assert_eq!(

@@ -209,7 +209,8 @@ pub(crate) fn create_topics_request(name: &str, replicas: &[&[i32]]) -> CreateTo
 
 /// A broker's listener. Its port is the broker's id.
 pub(crate) fn listener(id: i32) -> broker_registration_request::Listener {
-    let (name, port) = ("PLAINTEXT".into(), u16::try_from(id).unwrap());
+    let name = "PLAINTEXT".into();
+    let port = u16::try_from(id).unwrap();
     broker_registration_request::Listener { name, port, ..Default::default() }
 }
 

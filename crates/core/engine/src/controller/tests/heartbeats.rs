@@ -175,7 +175,8 @@ fn controller_node_stops_immediately_without_other_brokers() {
 #[test]
 fn failed_log_dir_moves_only_the_leaders_of_its_partitions() {
     let mut cluster = Cluster::new(&[3]);
-    let (a, b) = (log_dir(20), log_dir(21));
+    let a = log_dir(20);
+    let b = log_dir(21);
     cluster.register(BrokerRegistrationRequest { log_dirs: vec![a, b], ..Cluster::registration(2, 7) });
     cluster.send_heartbeat(2);
     cluster.create("orders", &[&[2, 3], &[2, 3]]);

@@ -65,7 +65,8 @@ impl<S: Shard> Runtime<S> {
 
 impl<S: Shard> ShardHandle<'_, S> {
     fn append_round(&mut self, replica: &mut Replica, last_batch: &mut u64, cx: &mut Context<'_>) {
-        let (compression, timestamp) = (S::write_options(cx.config).compression, cx.now.wall);
+        let compression = S::write_options(cx.config).compression;
+        let timestamp = cx.now.wall;
         let max_bytes = replica.config.log.max_message_bytes as usize;
         // To keep the step short, end the round once its total size exceeds half the batch size limit.
         let mut round_bytes = 0;
@@ -78,7 +79,8 @@ impl<S: Shard> ShardHandle<'_, S> {
                 Some(Next::Append(append)) => {
                     *last_batch = number;
                     round_bytes += append.batch.bytes.len();
-                    let (waiter, mut done) = (Waiter::Coordinator { log: self.log, batch: number }, Vec::new());
+                    let waiter = Waiter::Coordinator { log: self.log, batch: number };
+                    let mut done = Vec::new();
                     replica.append(append, Acks::All, waiter, cx.now, &mut done, cx.effects);
                     for Completion { outcome, .. } in done {
                         self.finish_batch(number, &outcome, cx);

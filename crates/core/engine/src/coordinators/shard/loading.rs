@@ -99,7 +99,8 @@ impl<S: Shard> Runtime<S> {
         match bytes.and_then(|bytes| loader.replay(bytes, state, cx.now)) {
             Ok(()) => self.continue_loading(log, replicas, cx),
             Err(reason) => {
-                (*phase, *state) = (Phase::Failed(reason.clone()), S::default());
+                *phase = Phase::Failed(reason.clone());
+                *state = S::default();
                 let part = replicas
                     .get(log)
                     .map(|replica| replica.name.clone())

@@ -234,7 +234,8 @@ impl<S: Shard> WriteQueue<S> {
             if !rest.is_empty() {
                 let records = pending.write.records.drain(..encoded.len()).collect();
                 let write = Write { records, completion: None, cause: pending.write.cause, kind };
-                let (since, batch) = (pending.since, Some(options.number));
+                let since = pending.since;
+                let batch = Some(options.number);
                 self.in_flight.push_back(PendingWrite { write, since, batch, is_partially_appended: true });
                 self.queued.push_front(PendingWrite { is_partially_appended: true, ..pending });
                 break;

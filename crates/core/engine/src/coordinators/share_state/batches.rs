@@ -21,7 +21,8 @@ pub(super) fn merge(stored: &mut Vec<StateBatch>, changes: &[StateBatch], start_
 }
 
 fn insert(stored: &mut Vec<StateBatch>, new: StateBatch) {
-    let (first, last) = (new.first_offset.get(), new.last_offset.get());
+    let first = new.first_offset.get();
+    let last = new.last_offset.get();
     // Include the adjacent batches, which may be coalesced with the new one.
     let from = stored.partition_point(|it| it.last_offset.get() < first - 1);
     let to = stored.partition_point(|it| it.first_offset.get() - 1 <= last);
@@ -86,7 +87,9 @@ mod tests {
         fn batches_match_a_model_that_tracks_each_offset(
             writes in prop::collection::vec((prop::collection::vec(batch(), 0..4), 0..3_i64), 0..12),
         ) {
-            let (mut stored, mut model, mut start) = (Vec::new(), OrdMap::new(), 0);
+            let mut stored = Vec::new();
+            let mut model = OrdMap::new();
+            let mut start = 0;
             for (changes, advance) in writes {
                 start += advance;
                 merge(&mut stored, &changes, Some(Offset::new(start)));
@@ -103,7 +106,8 @@ mod tests {
 
     #[test]
     fn the_highest_offset_does_not_overflow() {
-        let (first_offset, last_offset) = (Offset::ZERO, Offset::new(i64::MAX));
+        let first_offset = Offset::ZERO;
+        let last_offset = Offset::new(i64::MAX);
         let all = |state| StateBatch { first_offset, last_offset, state, delivery_count: 1 };
         let mut stored = Vec::new();
         merge(

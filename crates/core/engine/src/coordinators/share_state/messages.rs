@@ -86,7 +86,8 @@ pub(super) fn parse_request(body: ShareStateBody) -> (StateApi, Arc<str>, Vec<Re
         }
         ShareStateBody::WriteShareGroupState(body) => {
             let operations = flatten!(body.topics, |it| batches_from_wire!(it.state_batches).map(|batches| {
-                let (state_epoch, delivery_complete_count) = (it.state_epoch, it.delivery_complete_count);
+                let state_epoch = it.state_epoch;
+                let delivery_complete_count = it.delivery_complete_count;
                 let start_offset = Offset::from_wire(it.start_offset);
                 let state = ShareState { state_epoch, start_offset, delivery_complete_count, batches };
                 StateOperation::Write { leader_epoch: LeaderEpoch::new(it.leader_epoch), state }

@@ -114,7 +114,8 @@ impl Shard for ShareShard {
     }
 
     fn on_loaded(shard: &mut SharePartitions<'_>, took_us: u64, cx: &mut Context<'_>) {
-        let (partition, share_partitions) = (shard.log.partition, shard.state.entries.len());
+        let partition = shard.log.partition;
+        let share_partitions = shard.state.entries.len();
         cx.events.report(Cause::Node, || EventKind::ShareStateLoaded { partition, share_partitions, took_us });
         // This node has applied all metadata that an earlier leader had, so a topic that it does not know is deleted.
         shard.delete_orphans(cx);
@@ -270,7 +271,8 @@ impl SharePartitions<'_> {
 
     /// Writes old snapshots again, so that idle share-partitions do not keep the log from being pruned.
     fn write_cold_snapshots(&mut self, cx: &Context<'_>) {
-        let (first_needed, count) = (self.state.first_needed_offset(), self.state.entries.len());
+        let first_needed = self.state.first_needed_offset();
+        let count = self.state.entries.len();
         let cold_below = self.state.usage.next_cold_offset(first_needed, count);
         let cold =
             self.state.entries.iter().filter(|(_, it)| it.committed.is_some() && it.snapshot_offset < cold_below);

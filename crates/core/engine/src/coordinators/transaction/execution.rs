@@ -71,7 +71,8 @@ impl Transactions<'_> {
                     if operation.is_takeover()
                         && let Some(producer) = current.map(|it| it.producer)
                     {
-                        let (client, by) = (entry.owner.clone(), operation.client.clone());
+                        let client = entry.owner.clone();
+                        let by = operation.client.clone();
                         let change = TransactionChange::Fenced { producer, client, by };
                         cx.events.report(operation.cause(), || EventKind::Transaction { id: id.clone(), change });
                     }

@@ -95,7 +95,8 @@ impl Shard for TransactionShard {
     fn on_loaded(shard: &mut Transactions<'_>, took_us: u64, cx: &mut Context<'_>) {
         let ids: Vec<_> = shard.state.entries.keys().cloned().collect();
         ids.iter().for_each(|id| shard.enter_state(id, cx));
-        let (partition, ids) = (shard.log.partition, ids.len());
+        let partition = shard.log.partition;
+        let ids = ids.len();
         cx.events.report(Cause::Node, || EventKind::TransactionsLoaded { partition, ids, took_us });
     }
 
@@ -116,7 +117,8 @@ impl Shard for TransactionShard {
             producer: it.producer,
         });
         cx.events.report(cause, || EventKind::Transaction { id: id.clone(), change });
-        (entry.committed, entry.is_timeout_reported) = (transaction, false);
+        entry.committed = transaction;
+        entry.is_timeout_reported = false;
         shard.enter_state(&id, cx);
         shard.resume(&id, cx);
     }

@@ -90,7 +90,8 @@ fn records_round_trip_the_fields_that_their_version_supports() {
 /// Apache Kafka writes this state when a producer restarts and keeps its open transaction (KIP-939).
 #[test]
 fn next_producer_of_a_two_phase_commit_is_preserved_and_can_end_the_transaction() {
-    let (first, restarted) = (ProducerIdAndEpoch::new(7, 3), ProducerIdAndEpoch::new(9, 4));
+    let first = ProducerIdAndEpoch::new(7, 3);
+    let restarted = ProducerIdAndEpoch::new(9, 4);
     let open = Transaction {
         producer: first,
         next_producer_id: Some(restarted.id),

@@ -206,7 +206,8 @@ impl<'a> Events<'a> {
 
     /// Sets the reporting node and the step's default cause.
     pub(crate) const fn for_step(mut self, node: NodeId, default_cause: Cause) -> Self {
-        (self.node, self.default_cause) = (node, default_cause);
+        self.node = node;
+        self.default_cause = default_cause;
         self
     }
 
@@ -242,7 +243,9 @@ impl<'a> Events<'a> {
         let seq = *self.last_seq;
         if self.observer.is_enabled() {
             let cause = if cause == Cause::Node { self.default_cause } else { cause };
-            let (node, at, wall) = (self.node, self.now.mono, self.now.wall);
+            let node = self.node;
+            let at = self.now.mono;
+            let wall = self.now.wall;
             self.observer.event(&Event { seq, node, at, wall, cause, caller, kind: kind() });
         }
         seq
@@ -273,7 +276,8 @@ mod tests {
     #[test]
     fn node_cause_is_replaced_by_the_default_cause_of_the_step() {
         let now = Now { mono: Mono::from_micros(5), wall: Timestamp::new(1) };
-        let (mut last_seq, mut observed): (u64, Vec<Event>) = (0, Vec::new());
+        let mut last_seq: u64 = 0;
+        let mut observed: Vec<Event> = Vec::new();
         let kind = || EventKind::InvariantViolated { name: "I6", detail: "test".into() };
         let mut events =
             Events::new(now, &mut last_seq, &mut observed).for_step(NodeId::new(2), Cause::Record(Offset::new(17)));

@@ -34,7 +34,8 @@ impl Input {
         {
             let partitions = response.responses.iter_mut().flat_map(|topic| &mut topic.partitions);
             for partition in partitions.filter(|partition| has_wrong_checksum(partition)) {
-                (partition.error_code, partition.records) = (ErrorCode::CorruptMessage.code(), None);
+                partition.error_code = ErrorCode::CorruptMessage.code();
+                partition.records = None;
             }
         }
         Self::PeerResponse(call, Some(VerifiedResponse(body)))

@@ -117,7 +117,8 @@ mod tests {
             0 => RemoveTopicRecord { topic_id, ..Default::default() }.into(),
             1..3 => TopicRecord { name: format!("topic-{partition_id}"), topic_id, ..Default::default() }.into(),
             3..8 => {
-                let (replicas, directories) = (replicas.unwrap_or_default(), directories.unwrap_or_default());
+                let replicas = replicas.unwrap_or_default();
+                let directories = directories.unwrap_or_default();
                 PartitionRecord { partition_id, topic_id, replicas, leader, directories, ..Default::default() }.into()
             }
             _ => PartitionChangeRecord { partition_id, topic_id, leader, replicas, directories, ..Default::default() }

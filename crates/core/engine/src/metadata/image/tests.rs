@@ -106,7 +106,8 @@ fn clear_elr_record_clears_eligible_leader_replicas() {
         image.replay(&ClearElrRecord { topic_name: topic_name.into(), ..Default::default() }.into()).unwrap();
         let after = image.topics.by_id(ID).unwrap();
         assert_eq!(after.partitions[0], before.partitions[0], "a partition without an ELR is unchanged");
-        let (before, after) = (&before.partitions[1], &after.partitions[1]);
+        let before = &before.partitions[1];
+        let after = &after.partitions[1];
         assert!(after.eligible_leader_replicas.is_empty() && after.last_known_elr.is_empty());
         assert_eq!(after.partition_epoch.get(), before.partition_epoch.get() + 1);
         assert_eq!(after.leader_epoch, before.leader_epoch);

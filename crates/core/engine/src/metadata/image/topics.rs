@@ -218,7 +218,8 @@ impl Topics {
     pub(super) fn change_partition(&mut self, record: &PartitionChangeRecord) -> Option<()> {
         let Topic { name, partitions, .. } = Arc::make_mut(self.by_id.get_mut(&record.topic_id)?);
         let partition = partitions.get_mut(usize::try_from(record.partition_id).ok()?)?;
-        let (id, previous_leader) = (PartitionId::new(record.partition_id), partition.leader);
+        let id = PartitionId::new(record.partition_id);
+        let previous_leader = partition.leader;
         self.counts.remove(partition);
         if record.replicas.is_some() || record.directories.is_some() {
             self.by_broker.remove_replicas(name, id, partition);

@@ -120,7 +120,8 @@ impl Node {
     }
 
     pub(crate) fn start(&mut self) {
-        let (clean_broker_epoch, futures) = (self.clean_broker_epoch.take(), core::mem::take(&mut self.futures));
+        let clean_broker_epoch = self.clean_broker_epoch.take();
+        let futures = core::mem::take(&mut self.futures);
         self.step(Input::Start(StartupScan { clean_broker_epoch, futures, ..self.disk.found(&self.log_dirs) }.into()));
     }
 
@@ -144,7 +145,8 @@ impl Node {
         self.millis += 1;
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
-            let (mut effects, mut events) = (Effects::new(), Vec::<Event>::new());
+            let mut effects = Effects::new();
+            let mut events = Vec::<Event>::new();
             self.node.step(self.now(), input, &mut effects, &mut events);
             assert_eq!(self.node.find_lost_wakeup(), None);
             self.events.extend(events.into_iter().filter_map(metadata_event));
@@ -359,7 +361,8 @@ fn topic_job_report(job: DiskJob) -> Option<DiskReport> {
 }
 
 fn appended(write: &LogWrite) -> AppendReport {
-    let (first, last) = (write.batches.first().unwrap(), write.batches.last().unwrap());
+    let first = write.batches.first().unwrap();
+    let last = write.batches.last().unwrap();
     AppendReport {
         base_offset: first.base_offset,
         log_end_offset: last.base_offset.checked_add(last.summary.offset_count).unwrap(),
@@ -390,7 +393,8 @@ pub(crate) fn alter_config_request(
     name: &str,
     value: Option<&str>,
 ) -> IncrementalAlterConfigsRequest {
-    let (config_operation, value) = (value.is_none().into(), value.map(String::from));
+    let config_operation = value.is_none().into();
+    let value = value.map(String::from);
     let configs = vec![AlterableConfig { name: name.into(), config_operation, value, ..Default::default() }];
     let resource =
         AlterConfigsResource { resource_type, resource_name: resource.into(), configs, ..Default::default() };
@@ -398,7 +402,8 @@ pub(crate) fn alter_config_request(
 }
 
 pub(crate) fn node(config: &NodeConfig, incarnation: u128) -> crate::node::Node {
-    let (config, incarnation_id) = (config.clone(), Uuid::from_u128(incarnation << 64));
+    let config = config.clone();
+    let incarnation_id = Uuid::from_u128(incarnation << 64);
     crate::node::Node::new(NodeSetup { config, incarnation_id, seed: incarnation })
 }
 

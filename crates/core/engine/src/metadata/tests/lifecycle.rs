@@ -89,7 +89,8 @@ fn restart_replays_the_log_and_bumps_epochs() {
         let partition = topic.partition(PartitionId::new(2)).unwrap();
         (topic.id, partition.leader, partition.leader_epoch, partition.isr.clone())
     };
-    let (id, isr) = (leader(&before).0, vec![NodeId::new(1)]);
+    let id = leader(&before).0;
+    let isr = vec![NodeId::new(1)];
     assert_eq!(leader(&before), (id, Some(NodeId::new(1)), LeaderEpoch::new(0), isr.clone()));
     // The leader epoch is bumped twice: when the old incarnation loses leadership, and when the new incarnation is
     // elected. So no epoch is reused.

@@ -306,7 +306,8 @@ fn describe_topic_partitions_paginates() {
     for (name, partitions) in [("b", 3), ("a", 2), ("c", 1)] {
         node.request(7, create(name, partitions));
     }
-    let (mut described, mut cursor): (Vec<(String, i32)>, Option<(String, i32)>) = (Vec::new(), None);
+    let mut described: Vec<(String, i32)> = Vec::new();
+    let mut cursor: Option<(String, i32)> = None;
     for _ in 0..10 {
         let from = cursor.as_ref().map(|(name, partition)| (name.as_str(), *partition));
         let page = pages(&mut node, &[], 2, from);

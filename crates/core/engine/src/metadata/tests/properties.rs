@@ -231,7 +231,8 @@ proptest! {
     #[test]
     fn random_histories_preserve_invariants(steps in steps(), bytes in prop_oneof![Just("1500"), Just("20971520")]) {
         let mut node = Node::with(&[("metadata.log.max.record.bytes.between.snapshots", bytes)]);
-        let (mut client, mut observer) = (Client::default(), Observer::default());
+        let mut client = Client::default();
+        let mut observer = Observer::default();
         observer.observe_start(&node);
         for step in steps {
             match &step {

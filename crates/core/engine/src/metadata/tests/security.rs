@@ -81,7 +81,9 @@ fn delete_acls(node: &mut Node, topics: &[Option<&str>]) -> Vec<(i16, usize)> {
 }
 
 fn upsertion(name: &str, mechanism: i8, iterations: i32) -> ScramCredentialUpsertion {
-    let (name, salt, salted_password) = (name.into(), "salt".into(), "salted".into());
+    let name = name.into();
+    let salt = "salt".into();
+    let salted_password = "salted".into();
     ScramCredentialUpsertion { name, mechanism, iterations, salt, salted_password, ..Default::default() }
 }
 
@@ -236,8 +238,11 @@ fn spellings_of_an_address_name_one_quota_entity() {
 #[test]
 fn quotas_are_validated_described_and_announced_after_a_restart() {
     let mut node = Node::new();
-    let (ann, any_client, ip) = (("user", Some("ann")), ("client-id", None), ("ip", Some("10.0.0.1")));
-    let (bytes, connections) = ("producer_byte_rate", "connection_creation_rate");
+    let ann = ("user", Some("ann"));
+    let any_client = ("client-id", None);
+    let ip = ("ip", Some("10.0.0.1"));
+    let bytes = "producer_byte_rate";
+    let connections = "connection_creation_rate";
     for (entity, key) in [(&[ann][..], bytes), (&[ann, any_client], bytes), (&[ip], connections)] {
         assert_eq!(set_quota(&mut node, entity, key, 10.0), OK);
     }
@@ -307,7 +312,8 @@ fn exceeded_mutation_quota_rejects_new_request_versions_and_delays_old_ones() {
 fn registrations_report_the_security_protocol_of_each_listener() {
     let map = ("listener.security.protocol.map", "SSL:SSL,CONTROLLER:SSL");
     let node = Node::with(&[("listeners", "SSL://localhost:9092,CONTROLLER://localhost:9093"), map]);
-    let (image, id) = (node.image(), NodeId::new(1));
+    let image = node.image();
+    let id = NodeId::new(1);
     assert_eq!(image.brokers[&id].endpoints["SSL"].security_protocol, 1);
     assert_eq!(image.controllers[&id].end_points[0].security_protocol, 1);
 }

@@ -20,7 +20,9 @@ use crate::quorum::raft::batches::{Content, VersionedRecord, encode_records};
 use crate::quorum::raft::snapshot_file;
 
 fn config(resource_type: i8, resource_name: &str, name: &str, value: &str) -> MetadataRecord {
-    let (resource_name, name, value) = (resource_name.into(), name.into(), Some(value.into()));
+    let resource_name = resource_name.into();
+    let name = name.into();
+    let value = Some(value.into());
     ConfigRecord { resource_type, resource_name, name, value, ..Default::default() }.into()
 }
 

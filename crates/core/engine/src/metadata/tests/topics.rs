@@ -163,7 +163,8 @@ fn delete_topics_accepts_names_or_ids() {
         node.request(7, create(name, 2));
     }
     let id = |node: &Node, name: &str| node.image().topics.by_name(name).unwrap().id;
-    let (a, c) = (id(&node, "a"), id(&node, "c"));
+    let a = id(&node, "a");
+    let c = id(&node, "c");
     let state = |name: Option<&str>, topic_id: Uuid| DeleteTopicState {
         name: name.map(String::from),
         topic_id,

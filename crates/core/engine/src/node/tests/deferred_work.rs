@@ -48,7 +48,8 @@ fn snapshot_waits_for_the_end_of_a_metadata_transaction() {
     m.create_topic("orders", 1, &[]);
     // Only an Apache Kafka controller begins transactions, so apply the records directly instead of through the log.
     let mut takes_snapshot_after = |record: MetadataRecord| {
-        let (end_offset, epoch) = (m.node.image().end_offset, m.node.image().epoch);
+        let end_offset = m.node.image().end_offset;
+        let epoch = m.node.image().epoch;
         let offset = Offset::new(end_offset.get() - 1);
         let entries = vec![Entry { offset, timestamp: m.now().wall, content: Content::Record(record) }];
         let batch = Batch { base_offset: offset, end_offset, epoch, size_bytes: 1, entries };

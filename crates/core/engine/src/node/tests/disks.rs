@@ -64,7 +64,8 @@ impl Disks {
             DiskJob::ApplyRetention { log, now, producer_id_expiration_ms, .. } => {
                 let removed = self.log(log).map(|log| {
                     log.derived.expire_producers(None, now, producer_id_expiration_ms);
-                    let (reason, log_start_offset) = (RemovalReason::LogStart, log.log_start);
+                    let reason = RemovalReason::LogStart;
+                    let log_start_offset = log.log_start;
                     let expired = log.log.extract_if(.., |batch| end_of(batch) <= log_start_offset);
                     let segments = u32::try_from(expired.count()).unwrap();
                     let removal = RemovedSegments {

@@ -308,7 +308,8 @@ impl TestNode {
 
     /// Appends a record to partition 0 of an internal topic behind the node's back. The node sees it after a restart.
     pub(super) fn plant_record(&mut self, topic: &str, key: &[u8], value: Option<&[u8]>) {
-        let (log, epoch) = (self.log_id(topic, 0), self.leader_epoch(topic, 0));
+        let log = self.log_id(topic, 0);
+        let epoch = self.leader_epoch(topic, 0);
         let log = self.disk.logs.get_mut(&log).unwrap();
         let mut batch = BatchBuilder::new();
         batch.push(&NewRecord { timestamp: Timestamp::new(1), key: Some(key), value, headers: &[] });

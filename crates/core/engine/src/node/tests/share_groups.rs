@@ -73,7 +73,8 @@ impl Member {
         m.advance(2);
         let response = m.call(1, request(self.id, self.epoch));
         assert_eq!(response.error_code, 0, "{:?}", response.error_message);
-        (self.epoch, self.interval_ms) = (response.member_epoch, response.heartbeat_interval_ms.try_into().unwrap());
+        self.epoch = response.member_epoch;
+        self.interval_ms = response.heartbeat_interval_ms.try_into().unwrap();
         if let Some(assignment) = response.assignment {
             self.assigned = assignment.topic_partitions.into_iter().flat_map(|topic| topic.partitions).collect();
         }
@@ -156,7 +157,8 @@ fn members_share_partitions_and_survive_a_restart() {
     assert_eq!(error_of(&mut m, "a", 99), ErrorCode::FencedMemberEpoch);
     assert_eq!(error_of(&mut m, "a", 0), ErrorCode::None);
 
-    let (described, end) = (describe(&mut m), m.log(OFFSETS_TOPIC, 0).end());
+    let described = describe(&mut m);
+    let end = m.log(OFFSETS_TOPIC, 0).end();
     m.restart();
     members.iter_mut().for_each(|member| drop(member.heartbeat(&mut m).to_vec()));
     assert_eq!((describe(&mut m), m.log(OFFSETS_TOPIC, 0).end()), (described, end));
@@ -178,7 +180,8 @@ fn a_compacted_log_yields_the_same_group() {
         if id == "c" {
             members.remove(0).leave(&mut m);
         }
-        let (before, log) = ((describe(&mut m), offsets(&mut m)), m.log_id(OFFSETS_TOPIC, 0));
+        let before = (describe(&mut m), offsets(&mut m));
+        let log = m.log_id(OFFSETS_TOPIC, 0);
         let bytes = core::mem::take(&mut m.disk.logs.get_mut(&log).unwrap().log).concat();
         let views: Vec<_> = ottla_protocol::records::batches(&bytes).map(Result::unwrap).collect();
         let records: Vec<_> = views.iter().flat_map(|view| view.records().unwrap().map(Result::unwrap)).collect();
@@ -277,7 +280,8 @@ fn a_reset_needs_an_empty_group_and_fences_the_leader() {
     let member = Member::join(&mut m, "a");
     assert_eq!(offsets(&mut m), [(4, 6), (-1, -1)]);
 
-    let (log, epoch) = (m.log_id("jobs", 0), state_epoch(&mut m).unwrap());
+    let log = m.log_id("jobs", 0);
+    let epoch = state_epoch(&mut m).unwrap();
     run(&mut m, log, write((epoch, 0), 5, 2, &[])).unwrap();
     assert_eq!(offsets(&mut m)[0], (5, 3));
     assert_eq!([alter(&mut m, 0, 0), delete_offsets(&mut m), delete_group(&mut m)], [ErrorCode::NonEmptyGroup; 3]);

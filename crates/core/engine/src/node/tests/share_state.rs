@@ -60,7 +60,8 @@ pub(super) const fn read(leader_epoch: i32) -> StateOperation {
 
 /// `epochs` are the state epoch and the leader epoch.
 pub(super) fn write(epochs: (i32, i32), start_offset: i64, count: i32, batches: &[StateBatch]) -> StateOperation {
-    let (start_offset, batches) = (Offset::from_wire(start_offset), batches.to_vec());
+    let start_offset = Offset::from_wire(start_offset);
+    let batches = batches.to_vec();
     let state = ShareState { state_epoch: epochs.0, start_offset, delivery_complete_count: count, batches };
     StateOperation::Write { leader_epoch: LeaderEpoch::new(epochs.1), state }
 }
@@ -173,7 +174,8 @@ fn a_failed_write_changes_nothing() {
 fn the_log_shrinks_despite_idle_partitions_and_deleted_topics() {
     let (mut m, busy) = start(&[]);
     m.create_topic("old", 1, &[]);
-    let (idle, deleted) = (m.log_id("jobs", 1), m.log_id("old", 0));
+    let idle = m.log_id("jobs", 1);
+    let deleted = m.log_id("old", 0);
     for log in [deleted, idle, busy] {
         run(&mut m, log, initialize(1, 0)).unwrap();
         run(&mut m, log, write((1, 0), 1, 1, &[range(90, 90, Archived, 5)])).unwrap();

@@ -329,7 +329,8 @@ fn create_topics_request_is_split() {
                 .map(|topic| (topic.name, topic.error_code, topic.error_message))
                 .collect::<Vec<_>>()
         };
-        let (response, whole) = (outcome(response), outcome(whole));
+        let response = outcome(response);
+        let whole = outcome(whole);
         assert_eq!(response.len(), all.len() - 4, "each name appears once");
         let of = |name: &str| response.iter().find(|topic| topic.0 == name).unwrap().1;
         assert_eq!(["new-0", "new-3000", "orders"].map(of), [ErrorCode::InvalidRequest.code(); 3]);
@@ -448,7 +449,8 @@ fn group_requests_are_split() {
 fn group_error_in_an_earlier_part_is_kept() {
     let error_code = ErrorCode::CoordinatorLoadInProgress.code();
     let merged = |version, request: RequestBody, failed: ResponseBody, succeeded: ResponseBody| {
-        let (mut parts, mut failed) = (in_parts(version, request), Some(failed));
+        let mut parts = in_parts(version, request);
+        let mut failed = Some(failed);
         while parts.next_part().is_some() {
             parts.add_response(Response::Body(failed.take().unwrap_or_else(|| succeeded.clone()).into()));
         }

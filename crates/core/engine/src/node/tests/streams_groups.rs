@@ -95,7 +95,8 @@ fn group_creates_its_changelog_and_survives_a_restart() {
     let response = m.call(1, heartbeat(2));
     assert_eq!(response.active_tasks.unwrap()[0].partitions, [0, 1]);
     let before = m.call(1, describe());
-    let (group, subtopologies) = (&before.groups[0], before.groups[0].topology.clone().unwrap().subtopologies.unwrap());
+    let group = &before.groups[0];
+    let subtopologies = before.groups[0].topology.clone().unwrap().subtopologies.unwrap();
     assert_eq!((group.topology_description_status, subtopologies[0].state_changelog_topics[0].partitions), (1, 2));
 
     m.restart();

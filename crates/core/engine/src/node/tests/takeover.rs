@@ -16,10 +16,13 @@ use crate::quorum::raft::batches::{Batch, Content, Entry};
 fn replica_goes_offline_when_its_topic_becomes_tiered() {
     let mut m = TestNode::new();
     m.create_topic("orders", 1, &[]);
-    let (resource_name, name, value) = ("orders".into(), "remote.storage.enable".into(), Some("true".into()));
+    let resource_name = "orders".into();
+    let name = "remote.storage.enable".into();
+    let value = Some("true".into());
     let record = ConfigRecord { resource_type: 2, resource_name, name, value, ..Default::default() };
     let entry = Entry { offset: Offset::ZERO, timestamp: Timestamp::new(0), content: Content::Record(record.into()) };
-    let (end_offset, epoch) = (m.node.image().end_offset, m.node.image().epoch);
+    let end_offset = m.node.image().end_offset;
+    let epoch = m.node.image().epoch;
     let from_kafka = Batch { base_offset: Offset::ZERO, end_offset, epoch, size_bytes: 1, entries: vec![entry] };
     m.node.metadata.apply(from_kafka, &MetadataCause::Node).unwrap();
     // The next commit passes the change on to the broker.

@@ -58,7 +58,8 @@ impl Fetch {
     ///
     /// If `is_over_rate` is set, throttled replicas return no records to a follower outside the ISR (KIP-73).
     pub(super) fn plan(&mut self, view: View<'_>, is_over_rate: bool, now: Mono) -> Reads {
-        let (mut reads, requester) = (Reads::default(), &self.requester);
+        let mut reads = Reads::default();
+        let requester = &self.requester;
         let is_held_back = |log: LogId| {
             let Some(follower) = requester.follower else { return false };
             is_over_rate
@@ -68,7 +69,8 @@ impl Fetch {
                     .is_some_and(|it| it.is_leader_throttled() && !it.isr().contains(&follower.node))
         };
         for (index, slot) in self.slots.iter_mut().enumerate() {
-            (slot.read, slot.remote_read) = (None, None);
+            slot.read = None;
+            slot.remote_read = None;
             slot.lookup = slot.denial.map_or_else(|| requester.look_up(&slot.request, view), Err);
             let error = slot.lookup.as_ref().err();
             slot.awaits = error.and_then(|code| requester.awaited_log(&slot.request, *code, view.replicas));
@@ -89,7 +91,8 @@ impl Fetch {
             };
             if replica.is_remote(found.from) {
                 let upper = found.bound.min(replica.local_log_start_offset());
-                (slot.remote_read, reads.has_remote) = (Some(Box::new(LogRead { upper, ..read })), true);
+                slot.remote_read = Some(Box::new(LogRead { upper, ..read }));
+                reads.has_remote = true;
                 continue;
             }
             reads.jobs.push(read);

@@ -59,7 +59,9 @@ impl RemoteReads {
         replicas: &Replicas,
         cx: &mut Context<'_>,
     ) -> bool {
-        let (now, mut has_records, mut is_waiting) = (cx.now.mono, false, false);
+        let now = cx.now.mono;
+        let mut has_records = false;
+        let mut is_waiting = false;
         let mut wanted = fetch.slots.iter().filter_map(|slot| slot.remote_read.as_deref());
         let has_read = wanted.any(|read| self.reads.contains_key(&key_of(read)));
         let mut max_reads = if has_read { MAX_READS } else { MAX_FIRST_READS };
@@ -69,7 +71,8 @@ impl RemoteReads {
             let has_room = self.reads.len() < max_reads && !self.throttle.is_exceeded(now);
             match self.reads.get_mut(&key) {
                 Some(State::Done(records @ Some(_), _)) => {
-                    (slot.read, has_records) = (records.take(), true);
+                    slot.read = records.take();
+                    has_records = true;
                     self.reads.remove(&key);
                     continue;
                 }
@@ -84,7 +87,8 @@ impl RemoteReads {
                     }
                 }
             }
-            (slot.remote_read, is_waiting) = (Some(read), true);
+            slot.remote_read = Some(read);
+            is_waiting = true;
         }
         if is_waiting {
             fetch.limit_wait(fetch.arrived.plus_ms(cx.config.remote_storage.fetch_max_wait_ms));

@@ -146,8 +146,8 @@ impl Session {
 
     /// Returns the additional partitions for the latest request to visit, given that it has `count` partitions already.
     pub(super) fn list_activated(&mut self, count: usize) -> Vec<PartitionRequest> {
-        let (activated, capacity) =
-            (core::mem::take(&mut self.activated), MAX_PARTITIONS_PER_FETCH.saturating_sub(count));
+        let activated = core::mem::take(&mut self.activated);
+        let capacity = MAX_PARTITIONS_PER_FETCH.saturating_sub(count);
         self.has_backlog |= activated.len() > capacity;
         self.requests(activated.iter().take(capacity))
     }

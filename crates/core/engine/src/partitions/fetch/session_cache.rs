@@ -156,7 +156,8 @@ impl SessionCache {
         self.partition_count += session.partitions.len();
         // Update `last_used` only after activating the partitions above. Activation records the follower's last fetch
         // of a partition, and that record must carry the time of the previous request.
-        (session.last_used, session.request) = (now, request);
+        session.last_used = now;
+        session.request = request;
         session.next_epoch = session.next_epoch.checked_add(1).unwrap_or(1);
         // Only a follower's session may hold more partitions than one request. Such a session is closed if its
         // requester changes, because each change activates all partitions.

@@ -33,7 +33,8 @@ fn consumer() -> FetchRequester {
         address: [127, 0, 0, 1].into(),
         principal: Principal::anonymous(),
     };
-    let (origin, isolation) = (Arc::new(origin), Isolation::ReadUncommitted);
+    let origin = Arc::new(origin);
+    let isolation = Isolation::ReadUncommitted;
     FetchRequester {
         origin,
         version: 12,

@@ -57,7 +57,8 @@ impl PendingProduce {
                 partitions.push(replica.name.clone());
             }
         }
-        let (requester, started_at) = (WriteRequest::Produce(self.id), cx.now.mono);
+        let requester = WriteRequest::Produce(self.id);
+        let started_at = cx.now.mono;
         (!partitions.is_empty()).then_some(Verification {
             requester,
             transactional_id,

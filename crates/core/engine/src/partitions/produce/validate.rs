@@ -56,7 +56,8 @@ pub(super) fn admit(request: &Request, body: ProduceRequest, replicas: &Replicas
     };
     let admin = request.client_id.as_deref() == Some(ADMIN_CLIENT_ID);
     let is_registry = request.client_id.as_deref() == Some(REGISTRY_CLIENT_ID);
-    let (jobs, logs) = (Vec::with_capacity(partition_count), (partition_count > 1).then(OrdSet::new));
+    let jobs = Vec::with_capacity(partition_count);
+    let logs = (partition_count > 1).then(OrdSet::new);
     let mut admitter =
         Admitter { pending: &mut pending, jobs, logs, replicas, is_registry, viewer: Viewer::of(request) };
     for topic in body.topic_data {
@@ -108,7 +109,8 @@ impl Admitter<'_> {
             self.slot(topic_index, partition.index, located.ok(), result, cx);
         }
         let response = &mut self.pending.response.responses[topic_index];
-        (response.name, response.topic_id) = (topic.name, topic.topic_id);
+        response.name = topic.name;
+        response.topic_id = topic.topic_id;
     }
 
     fn admit(&mut self, log: LogId, data: &PartitionProduceData, cx: &Context<'_>) -> Result<Admitted, ErrorCode> {
@@ -179,6 +181,7 @@ fn rules(config: &TopicConfig, produce_version: i16, now: Timestamp) -> Validati
 }
 
 fn schema_rules(config: &TopicConfig, topic: &str) -> Option<Box<SchemaRules>> {
-    let (key, value) = (config.key_schema, config.value_schema);
+    let key = config.key_schema;
+    let value = config.value_schema;
     (key.is_some() || value.is_some()).then(|| Box::new(SchemaRules { topic: topic.to_string(), key, value }))
 }

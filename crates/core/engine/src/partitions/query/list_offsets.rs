@@ -77,7 +77,8 @@ impl Queries {
             is_debugging: body.replica_id == DEBUGGING_REPLICA_ID,
         };
         let mut response = ListOffsetsResponse::default();
-        let (mut remaining, mut has_remote) = (0, false);
+        let mut remaining = 0;
+        let mut has_remote = false;
         let timeout_ms =
             if body.timeout_ms > 0 { body.timeout_ms.into() } else { cx.config.remote_storage.list_offsets_timeout_ms };
         for (topic_index, topic) in body.topics.into_iter().enumerate() {
@@ -105,14 +106,16 @@ impl Queries {
                     }
                     Ok(Lookup::Search { replica, query, upper, error_if_not_found }) => {
                         let ticket = cx.tickets.next();
-                        let (position, include_epoch) = ((topic_index, index), options.supports_leader_epoch());
+                        let position = (topic_index, index);
+                        let include_epoch = options.supports_leader_epoch();
                         let job = replica.find_offset(ticket, query, upper);
                         let is_remote = matches!(job, Effect::Remote(..));
                         self.searches.insert(
                             ticket,
                             (id, Search { is_remote, position, upper, error_if_not_found, include_epoch }),
                         );
-                        (remaining, has_remote) = (remaining + 1, has_remote || is_remote);
+                        remaining += 1;
+                        has_remote = has_remote || is_remote;
                         cx.effects.push(job);
                     }
                 }

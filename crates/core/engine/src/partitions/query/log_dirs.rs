@@ -39,7 +39,8 @@ pub(crate) fn describe_log_dirs(
     });
     let mut topics: OrdMap<Uuid, OrdMap<&str, Vec<DescribeLogDirsPartition>>> = OrdMap::new();
     let mut add = |log_dir, log: LogId, size_bytes, partition| {
-        let (topic, partition_index) = (image.topics.by_id(log.topic_id), log.partition.get());
+        let topic = image.topics.by_id(log.topic_id);
+        let partition_index = log.partition.get();
         let is_requested = |name: &&str| requested.as_ref().is_none_or(|it| it.contains(&(*name, partition_index)));
         if let Some(name) = topic.map(|topic| &*topic.name).filter(is_requested) {
             let partition =

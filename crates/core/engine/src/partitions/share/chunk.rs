@@ -62,14 +62,18 @@ impl Chunk {
         let ReadSlice { records, next_offset, mut aborted, .. } = read;
         let bytes = records.in_memory().expect("the storage loads the batches into memory").clone();
         aborted.sort_unstable_by_key(|it| it.first_offset);
-        let (mut aborted, mut aborting) = (aborted.iter().peekable(), OrdSet::new());
-        let (mut deliverable, mut position, mut end) = (Vec::new(), 0..0, Offset::ZERO);
+        let mut aborted = aborted.iter().peekable();
+        let mut aborting = OrdSet::new();
+        let mut deliverable = Vec::new();
+        let mut position = 0..0;
+        let mut end = Offset::ZERO;
         for batch in batches(&bytes) {
             let header = *batch.ok()?.header();
             if header.base_offset < end {
                 return None;
             }
-            (position, end) = (position.end..position.end + header.size_bytes as usize, header.next_offset());
+            position = position.end..position.end + header.size_bytes as usize;
+            end = header.next_offset();
             while let Some(transaction) = aborted.next_if(|it| it.first_offset < end) {
                 aborting.insert(Some(transaction.producer_id));
             }
@@ -103,7 +107,8 @@ impl Chunk {
 
     /// Selects the available records that fit into `budget`, and charges them to it.
     pub(super) fn select(&self, window: &Window, max_record_locks: u64, limit: i16, budget: &mut Budget) -> Selection {
-        let (mut ranges, mut positions) = (Vec::<(Range<Offset>, i16)>::new(), Vec::<Range<usize>>::new());
+        let mut ranges = Vec::<(Range<Offset>, i16)>::new();
+        let mut positions = Vec::<Range<usize>>::new();
         // The delivery count of the records that are delivered apart from all others.
         let mut isolated = None;
         let first = window.available(self.offsets.clone(), max_record_locks).next();
@@ -124,7 +129,8 @@ impl Chunk {
                 match (isolated, isolated_size(&span, limit)) {
                     (None, Some(size)) if budget.is_untouched => {
                         isolated = Some(span.delivery_count);
-                        (budget.records, budget.is_exact) = (budget.records.min(size), true);
+                        budget.records = budget.records.min(size);
+                        budget.is_exact = true;
                     }
                     (None, None) => {}
                     (Some(count), _) if count == span.delivery_count => {}

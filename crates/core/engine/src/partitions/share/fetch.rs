@@ -91,7 +91,8 @@ struct Supply {
 impl Shares {
     /// Offers a share-partition's records to the requests that wait for it, the oldest first.
     pub(super) fn serve_waiting(&mut self, key: &SharePartitionKey, replicas: &Replicas, cx: &mut Context<'_>) {
-        let (image, mut after) = (cx.image, Bound::Unbounded);
+        let image = cx.image;
+        let mut after = Bound::Unbounded;
         let settings = settings(&key.group, cx.config, image);
         while let Some(entry) = self.table.get_mut(key.log, &key.group)
             && let Some(id) = entry.waiting.range((after, Bound::Unbounded)).next().copied()
@@ -117,7 +118,8 @@ impl Shares {
 
     /// Acquires records, or parks the request. Returns whether the request is complete.
     fn try_fetch(&mut self, id: RequestId, replicas: &Replicas, cx: &mut Context<'_>) -> bool {
-        let (image, now) = (cx.image, cx.now.mono);
+        let image = cx.image;
+        let now = cx.now.mono;
         let member = self.pending[&id].member.clone();
         let settings = settings(&member.group, cx.config, image);
         let supply = self.find_supply(id, &settings, replicas, cx);
@@ -184,7 +186,8 @@ impl Shares {
                     .insert(ticket, Read { requester: id, group: member.group.clone(), reads: [(read, load)].into() });
             }
             if !local.is_empty() {
-                let (ticket, reads) = (cx.tickets.next(), local.iter().map(|(read, _)| *read).collect());
+                let ticket = cx.tickets.next();
+                let reads = local.iter().map(|(read, _)| *read).collect();
                 cx.effects.push(Effect::Disk(DiskJob::Load(ticket, reads, fetch.budget.bytes.min(MAX_JOB_BYTES))));
                 self.reads.insert(ticket, Read { requester: id, group: member.group, reads: local });
             }
@@ -204,7 +207,8 @@ impl Shares {
         let pending = self.pending.get_mut(&id).expect("the caller has looked the request up");
         let session = self.sessions.get_mut(&pending.member).expect("the caller has looked the session up");
         let fetch = pending.fetch.as_ref().expect("the caller has checked that the request fetches");
-        let (group, mut supply) = (&pending.member.group, Supply::default());
+        let group = &pending.member.group;
+        let mut supply = Supply::default();
         let checks = Checks { origin: &pending.origin, api: ApiKey::ShareFetch, replicas };
         for (log, added_at) in session.partitions() {
             if supply.records >= fetch.budget.records || supply.reads.len() == MAX_READS_PER_JOB {
@@ -283,7 +287,8 @@ impl Shares {
         };
         self.ready.insert(requester);
         for (read, load) in reads {
-            let (key, result) = (key_of(&group, read.log), results.next());
+            let key = key_of(&group, read.log);
+            let result = results.next();
             let Some(partition) = self.table.of_load(&key, load).and_then(|it| it.active()) else { continue };
             partition.is_reading = false;
             match result.map(|result| result.map(|slice| Chunk::parse(read.from, read.with_aborted, slice))) {

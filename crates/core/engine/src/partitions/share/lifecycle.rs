@@ -64,7 +64,8 @@ impl Shares {
         let is_needed = match &mut entry.phase {
             Phase::Unloaded if entry.sessions > 0 && !entry.waiting.is_empty() && !self.is_stopping => {
                 if let Ok(replica) = replicas.get_leader(key.log, None) {
-                    let (load, leader_epoch) = (cx.tickets.next(), replica.leader_epoch());
+                    let load = cx.tickets.next();
+                    let leader_epoch = replica.leader_epoch();
                     entry.phase = Phase::Loading(load, leader_epoch);
                     submit(load, load, JobKind::Read(cx.now.mono), StateOperation::Read { leader_epoch });
                 }
@@ -145,7 +146,8 @@ impl Shares {
                     self.fail_waiting(&key, &fetch_error(code));
                 }
                 if is_lost {
-                    let (group, name) = (key.group.clone(), replica.name.clone());
+                    let group = key.group.clone();
+                    let name = replica.name.clone();
                     let reason = "the share coordinator has no state".into();
                     self.missing_state.insert(key.clone(), ShareProblem { group, name, reason });
                 }
@@ -220,7 +222,8 @@ impl Shares {
         let start = state.start_offset.expect("the caller has chosen a start offset");
         let window =
             Window::load(start, &state.batches, settings(&key.group, cx.config, cx.image).delivery_count_limit);
-        let (end_offset, log_end_offset) = (window.end(), replica.log_end_offset());
+        let end_offset = window.end();
+        let log_end_offset = replica.log_end_offset();
         let jitter = Random::stream(self.seeds.next_u64().into(), "jitter");
         let writer = Writer::new(leader_epoch, state, read_at);
         let mut partition = SharePartition::new(replica.name.clone(), window, writer, jitter);

@@ -136,7 +136,8 @@ impl SharePartition {
         for (offsets, delivery_count) in &selection.ranges {
             for span in self.window.range_mut(offsets.clone()) {
                 assert_eq!(span.state, State::Available, "{}: {:?} is acquired", self.name, span.offsets);
-                (span.state, span.delivery_count) = (lock.clone(), delivery_count.saturating_add(1));
+                span.state = lock.clone();
+                span.delivery_count = delivery_count.saturating_add(1);
                 if *delivery_count == 0 {
                     span.batch_size = len(offsets);
                 }
@@ -277,7 +278,8 @@ impl SharePartition {
                     holder.lock_expires_in_ms = holder.lock_expires_in_ms.min(lock_expires_in_ms);
                 }
                 None => {
-                    let (member_id, first_offset) = (member_id.clone(), span.offsets.start);
+                    let member_id = member_id.clone();
+                    let first_offset = span.offsets.start;
                     holders.push(Holder { member_id, records: span.len(), first_offset, lock_expires_in_ms });
                 }
             }

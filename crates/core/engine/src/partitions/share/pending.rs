@@ -59,7 +59,8 @@ pub(super) struct PartitionResult {
 
 impl Pending {
     pub(super) fn new(request: &Request, member: Member, is_share_fetch: bool) -> Self {
-        let (origin, results) = (request.origin.clone(), OrdMap::new());
+        let origin = request.origin.clone();
+        let results = OrdMap::new();
         Self {
             member,
             origin,
@@ -90,7 +91,8 @@ impl Pending {
             // A leader of 0 would send some clients to broker 0, so an unknown leader is written as -1.
             let mut current_leader = LeaderIdAndEpoch { leader_id: -1, leader_epoch: -1, ..Default::default() };
             if let Some(LeaderHint { leader_id, leader_epoch, endpoint }) = hint {
-                (current_leader.leader_id, current_leader.leader_epoch) = (leader_id, leader_epoch);
+                current_leader.leader_id = leader_id;
+                current_leader.leader_epoch = leader_epoch;
                 if let Some((host, port, rack)) = endpoint {
                     let endpoint = NodeEndpoint { node_id: leader_id, host, port, rack, ..Default::default() };
                     push_unique(&mut response.node_endpoints, endpoint);

@@ -85,7 +85,8 @@ impl Shares {
     ) -> Result<(), ApiError> {
         let invalid = |message| Err(ApiError::new(ErrorCode::InvalidRequest, message));
         let member = member_of(body.group_id.as_ref(), body.member_id.as_ref(), cx)?;
-        let (epoch, now) = (body.share_session_epoch, cx.now.mono);
+        let epoch = body.share_session_epoch;
+        let now = cx.now.mono;
         let mut parsed = Parsed::new();
         for (topic, partition) in body.topics.iter().flat_map(|it| it.partitions.iter().map(move |one| (it, one))) {
             if !partition.acknowledgement_batches.is_empty() {
@@ -189,7 +190,8 @@ impl Shares {
         checks: Checks<'_>,
         cx: &mut Context<'_>,
     ) {
-        let (member, image) = (pending.member.clone(), cx.image);
+        let member = pending.member.clone();
+        let image = cx.image;
         let settings = settings(&member.group, cx.config, image);
         for (log, acknowledgements) in parsed {
             let result = checks.leader(log, cx).map_err(ApiError::from).and(acknowledgements).and_then(|parsed| {

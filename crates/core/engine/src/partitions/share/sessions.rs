@@ -84,7 +84,8 @@ impl Sessions {
         if epoch != session.epoch && epoch != CLOSE {
             return Err(ErrorCode::InvalidShareSessionEpoch);
         }
-        (session.epoch, session.request) = (session.epoch.checked_add(1).unwrap_or(1), request.id);
+        session.epoch = session.epoch.checked_add(1).unwrap_or(1);
+        session.request = request.id;
         let previous = core::mem::replace(&mut session.connection, request.origin.connection);
         if previous != request.origin.connection {
             self.unbind(member, previous);

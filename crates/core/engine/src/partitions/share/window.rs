@@ -87,7 +87,8 @@ impl Span {
             State::Acknowledged => (DeliveryState::Acknowledged, self.delivery_count),
             State::Archived => (DeliveryState::Archived, self.delivery_count),
         };
-        let (first_offset, last_offset) = (self.offsets.start, Offset::new(self.offsets.end.get() - 1));
+        let first_offset = self.offsets.start;
+        let last_offset = Offset::new(self.offsets.end.get() - 1);
         let is_default = state == DeliveryState::Available && delivery_count == 0;
         (!is_default).then_some(StateBatch { first_offset, last_offset, state, delivery_count })
     }
@@ -111,7 +112,8 @@ impl Window {
             };
             let batch_size = len(&offsets);
             for span in window.range_mut(offsets) {
-                (span.state, span.delivery_count) = (state.clone(), batch.delivery_count.max(0));
+                span.state = state.clone();
+                span.delivery_count = batch.delivery_count.max(0);
                 span.batch_size = batch_size;
             }
         }
@@ -154,7 +156,8 @@ impl Window {
         if offsets.is_empty() {
             return &mut [];
         }
-        let (first, end) = (self.split_at(offsets.start), self.split_at(offsets.end));
+        let first = self.split_at(offsets.start);
+        let end = self.split_at(offsets.end);
         &mut self.spans[first..end]
     }
 

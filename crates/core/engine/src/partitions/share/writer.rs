@@ -119,11 +119,13 @@ impl Writer {
                 Err(ErrorCode::FencedStateEpoch)
             }
             Ok(_) => {
-                (self.confirmed, self.succeeded) = (Some((submitted_at, start_offset)), self.submitted);
+                self.confirmed = Some((submitted_at, start_offset));
+                self.succeeded = self.submitted;
                 Ok(self.confirm_since.take_if(|since| *since <= submitted_at).is_some())
             }
             Err(code) => {
-                (self.confirmed, self.retry_at) = (None, Some(now.plus_ms(RETRY_MS)));
+                self.confirmed = None;
+                self.retry_at = Some(now.plus_ms(RETRY_MS));
                 self.changed.extend(changed.into_iter().flatten());
                 Err(*code)
             }

@@ -24,7 +24,8 @@ pub(super) fn read(bytes: &[u8]) -> Result<Vec<MetadataRecord>, String> {
         )
     };
     let damaged = |reason: String| unusable(format!("is damaged: {reason}"));
-    let (mut image, mut records) = (Image::default(), Vec::new());
+    let mut image = Image::default();
+    let mut records = Vec::new();
     for entry in snapshot_file::read(bytes).map_err(damaged)? {
         if let Content::Record(record) = entry.content {
             image.replay(&record).map_err(|error| damaged(error.to_string()))?;

@@ -330,7 +330,8 @@ impl Publisher {
         }
         match record {
             MetadataRecord::RegisterBrokerRecord(r) => {
-                let (node, epoch) = (NodeId::new(r.broker_id), BrokerEpoch::new(r.broker_epoch));
+                let node = NodeId::new(r.broker_id);
+                let epoch = BrokerEpoch::new(r.broker_epoch);
                 self.report(cause, MetadataEventKind::BrokerRegistered { node, epoch });
                 delta.changed.push(Change::BrokerChanged(node));
             }
@@ -388,13 +389,15 @@ impl Publisher {
         cause: &MetadataCause,
         delta: &mut BatchDelta,
     ) {
-        let (from, was_hosted) = (before.leader, before.is_hosted);
+        let from = before.leader;
+        let was_hosted = before.is_hosted;
         let topic = self.image.topics.by_id(r.topic_id).cloned().expect("the image has accepted the record");
         let id = PartitionId::new(r.partition_id);
         let partition = topic.partition(id).expect("the image has accepted the record");
         self.partition_changes.count(self.node, from, &before.isr, partition);
         if partition.leader != from {
-            let (to, epoch) = (partition.leader, partition.leader_epoch);
+            let to = partition.leader;
+            let epoch = partition.leader_epoch;
             let topic = topic.name.clone();
             self.report(cause, MetadataEventKind::LeaderChanged { topic, partition: id, from, to, epoch });
         }
@@ -467,7 +470,8 @@ impl Publisher {
     fn report_growth(&mut self, id: TopicId, before: usize, is_new: bool, cause: &MetadataCause) {
         let Some(topic) = self.image.topics.by_id(id).cloned() else { return };
         let count = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
-        let (name, partitions) = (topic.name.clone(), count(topic.partitions.len()));
+        let name = topic.name.clone();
+        let partitions = count(topic.partitions.len());
         let kind = if is_new {
             let replication_factor = count(topic.partitions.first().map_or(0, |p| p.replicas.len()));
             MetadataEventKind::TopicCreated { topic: name, topic_id: id, partitions, replication_factor }

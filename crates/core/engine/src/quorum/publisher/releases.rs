@@ -35,8 +35,10 @@ pub(super) fn name(level: i16) -> String {
 ///
 /// Returns upgrade or downgrade instructions for the operator.
 pub fn check(level: i16) -> Result<(), String> {
-    let (min, max) = (name(METADATA.min), name(METADATA.max));
-    let (oldest, newest) = (&min[..3], &max[..3]);
+    let min = name(METADATA.min);
+    let max = name(METADATA.max);
+    let oldest = &min[..3];
+    let newest = &max[..3];
     let step = if level < METADATA.min {
         format!(
             "Upgrade the cluster to Apache Kafka {oldest} or later, run kafka-features --bootstrap-server HOST:PORT \

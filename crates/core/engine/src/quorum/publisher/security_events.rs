@@ -27,7 +27,8 @@ pub(super) fn security_event(record: &MetadataRecord, before: &SecurityMetadata)
         }
         MetadataRecord::ClientQuotaRecord(r) => {
             let entity = entity_of(r)?;
-            let (old, new) = (before.quotas().get(&entity, &r.key), (!r.remove).then_some(r.value));
+            let old = before.quotas().get(&entity, &r.key);
+            let new = (!r.remove).then_some(r.value);
             MetadataEventKind::QuotaChanged { entity: entity.to_string(), key: r.key.clone(), old, new }
         }
         _ => return None,

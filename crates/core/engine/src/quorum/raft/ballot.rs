@@ -55,7 +55,9 @@ impl Raft {
 
     /// Sends the Vote requests that are due.
     pub(super) fn send_vote_requests(&mut self, now: Now) {
-        let (candidate, log_end, epoch) = (self.me(), self.claimed_log_end(), self.leader_and_epoch.epoch);
+        let candidate = self.me();
+        let log_end = self.claimed_log_end();
+        let epoch = self.leader_and_epoch.epoch;
         let is_pre_vote = matches!(self.role, Role::Prospective(_));
         let (Role::Prospective(ballot) | Role::Candidate(ballot)) = &mut self.role else {
             unreachable!("the caller holds a ballot")

@@ -65,7 +65,8 @@ impl Raft {
             ..Default::default()
         };
         if key.matches(self.me()) {
-            let (log_end_offset, time) = (self.log.end_offset().get(), now.wall.get());
+            let log_end_offset = self.log.end_offset().get();
+            let time = now.wall.get();
             return ReplicaState {
                 log_end_offset,
                 last_fetch_timestamp: time,

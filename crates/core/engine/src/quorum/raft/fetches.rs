@@ -89,7 +89,8 @@ impl Raft {
 
     /// Completes the parked fetches that have new records or a new high watermark to return.
     pub(super) fn complete_fetches(&mut self, effects: &mut Effects) {
-        let (written, high_watermark) = (self.log.written_offset(), self.announced_high_watermark());
+        let written = self.log.written_offset();
+        let high_watermark = self.announced_high_watermark();
         let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         let is_ready = |fetch: &mut ParkedFetch| {
             fetch.position.log_end.1 < written || high_watermark > fetch.position.high_watermark
@@ -191,7 +192,8 @@ impl Raft {
             self.record_contact(now, replica);
         }
         self.snapshots.reads.push_back((request, id, position));
-        let (end_offset, epoch) = (id.end_offset, id.epoch);
+        let end_offset = id.end_offset;
+        let epoch = id.epoch;
         let max_bytes = FETCH_BYTES.unsigned_abs();
         effects.push(Effect::Disk(DiskJob::ReadSnapshot { end_offset, epoch, position, max_bytes }));
     }

@@ -125,7 +125,8 @@ impl Raft {
                 let fetch_state =
                     if is_persisted { FetchState::Due(now.mono) } else { FetchState::Writing(end_offset) };
                 let voter_request = self.initial_voter_request(now);
-                let (has_fetched, keep_alive) = (false, None);
+                let has_fetched = false;
+                let keep_alive = None;
                 Role::Follower(Follower { endpoint, deadline, has_fetched, fetch_state, keep_alive, voter_request })
             }
             None => Role::Unattached(Unattached::new(deadline, now.mono.plus_ms(self.setup.timeouts.retry_backoff_ms))),
@@ -151,7 +152,8 @@ impl Raft {
     /// Handles a refused connection to the leader. This member assumes that the leader's process has died. The voters
     /// skip the fetch timeout and start elections one after another, in order of node id.
     pub(super) fn on_leader_connection_refused(&mut self, now: Now, id: CallId) {
-        let (me, leader) = (self.me(), self.leader_and_epoch.leader);
+        let me = self.me();
+        let leader = self.leader_and_epoch.leader;
         let has_lower_id = |voter: &&voters::Voter| voter.key.id < me.id && Some(voter.key.id) != leader;
         let rank = self.voters.current().iter().filter(has_lower_id).count();
         let election_at = now.mono.plus_ms(i64::try_from(rank).unwrap_or(0) * ELECTION_STAGGER_MS);
@@ -189,14 +191,17 @@ impl Raft {
     }
 
     fn send_fetch(&mut self) {
-        let (position, end_offset, is_stable) = (self.fetch_position(), self.log.end_offset(), self.log.is_stable());
+        let position = self.fetch_position();
+        let end_offset = self.log.end_offset();
+        let is_stable = self.log.is_stable();
         let Role::Follower(it) = &mut self.role else { unreachable!("the caller is a follower") };
         if !is_stable {
             it.fetch_state = FetchState::Writing(end_offset);
             return;
         }
         let id = self.calls.send(&it.endpoint, messages::build_fetch_request(&self.setup.cluster_id, position));
-        (it.fetch_state, it.keep_alive) = (FetchState::Sent(id), None);
+        it.fetch_state = FetchState::Sent(id);
+        it.keep_alive = None;
     }
 
     /// Handles a Fetch response, or a failed request (`None`).
@@ -231,7 +236,9 @@ impl Raft {
             }
             return Ok(());
         }
-        (it.deadline, it.has_fetched, it.fetch_state) = (deadline, true, FetchState::Due(now.mono));
+        it.deadline = deadline;
+        it.has_fetched = true;
+        it.fetch_state = FetchState::Due(now.mono);
         match result {
             FetchResult::Records(records) => {
                 self.append_fetched(now, &records, effects)?;

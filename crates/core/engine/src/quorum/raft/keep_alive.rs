@@ -28,7 +28,8 @@ pub(super) struct KeepAlive {
 impl Raft {
     /// Schedules a repeat of the last fetch. Call this before appending the fetched records.
     pub(super) fn start_keep_alive(&mut self, now: Now) {
-        let (log_end, request) = (self.log.end(), RequestState::Due(self.next_keep_alive(now)));
+        let log_end = self.log.end();
+        let request = RequestState::Due(self.next_keep_alive(now));
         if let Role::Follower(it) = &mut self.role {
             it.keep_alive = Some(KeepAlive { log_end, request });
         }

@@ -180,7 +180,8 @@ impl Raft {
         for (key, replica) in &mut leader.replicas {
             match voters.iter().any(|voter| voter.key.matches(*key)) {
                 true if replica.begin_epoch_request.is_none() => {
-                    (replica.begin_epoch_request, replica.last_contact) = (Some(RequestState::Due(now.mono)), now.mono);
+                    replica.begin_epoch_request = Some(RequestState::Due(now.mono));
+                    replica.last_contact = now.mono;
                 }
                 true => {}
                 false => replica.begin_epoch_request = None,
@@ -196,7 +197,8 @@ impl Raft {
     /// Sends the BeginQuorumEpoch requests that are due. A voter that has fetched in this epoch does not need the
     /// request.
     fn send_begin_quorum_epoch(&mut self, now: Now) {
-        let (node, epoch) = (self.setup.node, self.leader_and_epoch.epoch);
+        let node = self.setup.node;
+        let epoch = self.leader_and_epoch.epoch;
         let Role::Leader(leader) = &mut self.role else { unreachable!("the caller is the leader") };
         for (key, replica) in &mut leader.replicas {
             if !replica.begin_epoch_request.is_some_and(|request| request.is_due(now.mono)) {
@@ -298,7 +300,8 @@ impl Raft {
         now: Timestamp,
         effects: &mut Effects,
     ) {
-        let (base_offset, epoch) = (self.log.end_offset(), self.leader_and_epoch.epoch);
+        let base_offset = self.log.end_offset();
+        let epoch = self.leader_and_epoch.epoch;
         let size_bytes = self.log.append(batch, epoch, now, effects);
         let offsets = (base_offset.get()..).map(Offset::new);
         let entries =
@@ -320,7 +323,8 @@ impl Raft {
     /// them. A sole voter is exempt from this rule, because no other node can become the leader. For records of this
     /// epoch, the leader counts itself toward the majority only once the epoch is persisted in `quorum-state`.
     pub(super) fn advance_high_watermark(&mut self, effects: &mut Effects) {
-        let (me, majority) = (self.me(), self.majority());
+        let me = self.me();
+        let majority = self.majority();
         let Role::Leader(leader) = &self.role else { return };
         let durable = self.log.flushed_offset();
         let own = if self.pending_state_writes == 0 { durable } else { durable.min(leader.epoch_start) };

@@ -36,7 +36,12 @@ impl Raft {
             ($body:ident) => {
                 $body.node_endpoints.retain_mut(|node| {
                     let found = self.endpoint_on(node.node_id, &listener);
-                    found.map(|it| (node.host, node.port) = (it.host, From::from(it.port))).is_some()
+                    found
+                        .map(|it| {
+                            node.host = it.host;
+                            node.port = From::from(it.port);
+                        })
+                        .is_some()
                 })
             };
         }

@@ -117,7 +117,9 @@ impl MetadataLog {
             segment_ms: self.config.segment_ms,
             ..LogConfig::default()
         };
-        let (log, topic, config) = (LogId::METADATA, METADATA_TOPIC.into(), Arc::new(config));
+        let log = LogId::METADATA;
+        let topic = METADATA_TOPIC.into();
+        let config = Arc::new(config);
         LogOpen { log, topic, config, log_dir: self.log_dir, has_remote_leader: false }
     }
 
@@ -216,7 +218,8 @@ impl MetadataLog {
     /// Requests a read starting at `from`.
     pub(super) fn load(&mut self, from: Offset, purpose: LoadPurpose, effects: &mut Effects) {
         self.loads.push_back((purpose, from));
-        let (log, max_bytes) = (LogId::METADATA, LOAD_BYTES);
+        let log = LogId::METADATA;
+        let max_bytes = LOAD_BYTES;
         effects.push(Effect::Disk(DiskJob::LoadRecords { log, from, max_bytes }));
     }
 
@@ -275,7 +278,8 @@ impl MetadataLog {
     /// Requests that the log be replaced with the batches after `snapshot`, all of which must be in memory.
     pub(super) fn rebuild_from_memory(&mut self, snapshot: Option<SnapshotId>, effects: &mut Effects) {
         self.release(snapshot.map_or(Offset::ZERO, |id| id.end_offset));
-        (self.start_offset, self.epoch_before) = (self.first_in_memory(), snapshot.map_or(0, |id| id.epoch));
+        self.start_offset = self.first_in_memory();
+        self.epoch_before = snapshot.map_or(0, |id| id.epoch);
         let batches = self.in_memory.iter().map(|(_, bytes)| &bytes[..]).collect::<Vec<_>>().concat().into();
         let rebuild =
             MetadataRebuild { open: self.open_request(), start: self.start_offset, batches, salvaged: Bytes::new() };
@@ -310,7 +314,8 @@ impl MetadataLog {
             let view = view.map_err(|error| error.to_string())?;
             let summary = view.to_summary().map_err(|error| error.to_string())?;
             let header = view.header();
-            let (base_offset, leader_epoch) = (header.base_offset, header.leader_epoch.unwrap_or(LeaderEpoch::new(0)));
+            let base_offset = header.base_offset;
+            let leader_epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
             if base_offset != next {
                 return Err(format!("a batch starts at offset {base_offset}, expected {next}"));
             }
@@ -396,9 +401,13 @@ impl MetadataLog {
     /// Discards the whole log and restarts it at the snapshot's end offset.
     pub(super) fn reset_to_snapshot(&mut self, id: SnapshotId, effects: &mut Effects) {
         let at = id.end_offset;
-        (self.epoch_before, self.last_epoch) = (id.epoch, id.epoch);
-        (self.start_offset, self.end_offset, self.written_offset) = (at, at, at);
-        (self.flushed_offset, self.flush_limit) = (at, self.flush_limit.map(|_| at));
+        self.epoch_before = id.epoch;
+        self.last_epoch = id.epoch;
+        self.start_offset = at;
+        self.end_offset = at;
+        self.written_offset = at;
+        self.flushed_offset = at;
+        self.flush_limit = self.flush_limit.map(|_| at);
         self.in_memory.clear();
         self.pending_truncations.push_back(at);
         effects.push(Effect::Disk(DiskJob::TruncateFully(LogId::METADATA, at)));
@@ -445,7 +454,8 @@ impl MetadataLog {
     pub(super) fn on_truncated(&mut self, state: &LogState) -> Result<(), Fatal> {
         self.derived = state.derived.clone();
         let known = self.pending_truncations.pop_front();
-        let (found, known) = (state.log_end_offset, known.unwrap_or(self.end_offset));
+        let found = state.log_end_offset;
+        let known = known.unwrap_or(self.end_offset);
         if found == known {
             return Ok(());
         }

@@ -107,7 +107,8 @@ impl Raft {
     pub fn finish_recovery(&mut self, end_offset: Offset, effects: &mut Effects) -> bool {
         let is_finished = self.is_recovering() && self.is_persisted(end_offset);
         if is_finished {
-            (self.recovery, self.salvage) = (None, Default::default());
+            self.recovery = None;
+            self.salvage = Default::default();
             self.persist_quorum_state(effects);
         }
         is_finished

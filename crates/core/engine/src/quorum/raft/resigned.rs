@@ -90,7 +90,8 @@ impl Raft {
     }
 
     fn send_end_quorum_epoch(&mut self, now: Now) {
-        let (node, epoch) = (self.setup.node, self.leader_and_epoch.epoch);
+        let node = self.setup.node;
+        let epoch = self.leader_and_epoch.epoch;
         let Role::Resigned(it) = &mut self.role else { unreachable!("the caller has resigned") };
         for (key, request) in it.requests.iter_mut().filter(|(_, request)| request.is_due(now.mono)) {
             *request = match self.voters.endpoint_of(*key) {

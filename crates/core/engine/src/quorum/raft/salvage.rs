@@ -47,9 +47,12 @@ impl Default for Salvage {
 impl Salvage {
     /// Returns the contiguous batches that are known to continue a log with this last epoch and end offset.
     fn continuation(&self, (epoch, end_offset): (i32, Offset)) -> Bytes {
-        let (mut from, mut to, mut previous) = (0, 0, None);
+        let mut from = 0;
+        let mut to = 0;
+        let mut previous = None;
         for view in batches(&self.batches).map_while(Result::ok) {
-            let (header, size) = (view.header(), view.bytes().len());
+            let header = view.header();
+            let size = view.bytes().len();
             let batch_epoch = header.leader_epoch.map_or(0, LeaderEpoch::get);
             let is_first =
                 header.base_offset == end_offset && (batch_epoch == epoch || previous == Some((epoch, end_offset)));
@@ -60,7 +63,8 @@ impl Salvage {
             } else if from < to && !is_next {
                 break;
             }
-            (to, previous) = (to + size, Some((batch_epoch, header.next_offset())));
+            to += size;
+            previous = Some((batch_epoch, header.next_offset()));
         }
         self.batches.slice(from..to)
     }
@@ -99,7 +103,8 @@ impl Raft {
             let mut request = messages::build_fetch_request(&self.setup.cluster_id, position);
             request.replica_state.replica_id = DEBUGGING_REPLICA_ID;
             self.salvage.request = RequestState::Sent(self.calls.send(to, request));
-            (self.salvage.requested_from, self.salvage.attempts) = (position.log_end, self.salvage.attempts + 1);
+            self.salvage.requested_from = position.log_end;
+            self.salvage.attempts += 1;
         }
     }
 

@@ -19,7 +19,8 @@ use crate::primitives::time::Now;
 impl Raft {
     /// Requests the next chunk if the request is due.
     pub(super) fn send_fetch_snapshot(&mut self, now: Now) {
-        let (me, epoch) = (self.me(), self.leader_and_epoch.epoch);
+        let me = self.me();
+        let epoch = self.leader_and_epoch.epoch;
         let Role::Follower(it) = &mut self.role else { unreachable!("the caller is a follower") };
         let FetchState::Snapshot(download) = &mut it.fetch_state else { unreachable!("the caller is downloading") };
         if download.request.is_due(now.mono) {
@@ -61,12 +62,14 @@ impl Raft {
         download.bytes.extend_from_slice(chunk.bytes.in_memory().map_or(&[], |bytes| bytes));
         download.request = RequestState::Due(now.mono);
         if usize::try_from(chunk.size) == Ok(download.bytes.len()) {
-            let (id, bytes) = (download.id, core::mem::take(&mut download.bytes).freeze());
+            let id = download.id;
+            let bytes = core::mem::take(&mut download.bytes).freeze();
             let entries = snapshot_file::read(&bytes)
                 .map_err(|reason| Fatal(alloc::format!("the leader sent a snapshot that cannot be read: {reason}")))?;
             // The fetch timeout is suspended during the write, so this member would not notice a dead leader. Clear
             // `has_fetched`, so that this member grants pre-votes and does not block an election.
-            (it.has_fetched, it.fetch_state) = (false, FetchState::PersistingSnapshot(id, entries));
+            it.has_fetched = false;
+            it.fetch_state = FetchState::PersistingSnapshot(id, entries);
             let SnapshotId { end_offset, epoch } = id;
             effects.push(Effect::Disk(DiskJob::WriteSnapshot { end_offset, epoch, batches: bytes }));
             return Ok(());

@@ -303,7 +303,8 @@ impl Raft {
 
     /// Returns whether this member's endpoints in the voter set differ from its configured ones.
     pub(super) fn has_endpoint_changed(&self) -> bool {
-        let (latest, me) = (self.voters.latest(), self.me());
+        let latest = self.voters.latest();
+        let me = self.me();
         let known = latest.record().and_then(|record| record.voters.iter().find(|voter| key_of(voter) == me));
         !self.setup.endpoints.is_empty() && known.is_some_and(|known| known.endpoints != self.setup.endpoints)
     }
@@ -317,7 +318,8 @@ impl Raft {
         if let Role::Leader(leader) = &mut self.role {
             leader.is_endpoint_current = true;
         }
-        let (me, own) = (self.me(), self.as_voter());
+        let me = self.me();
+        let own = self.as_voter();
         let mut voters = self.voters.latest().record().map(|record| record.voters.clone()).unwrap_or_default();
         if let Ok(at) = position(&voters, me) {
             voters[at] = own;
@@ -343,7 +345,8 @@ fn position(voters: &[voters_record::Voter], key: ReplicaKey) -> Result<usize, V
 }
 
 fn check_kraft_version(supported: &KRaftVersionFeature, level: i16) -> Result<(), VoterChangeError> {
-    let (min, max) = (supported.min_supported_version, supported.max_supported_version);
+    let min = supported.min_supported_version;
+    let max = supported.max_supported_version;
     if (min..=max).contains(&level) {
         return Ok(());
     }

@@ -42,7 +42,9 @@ impl Raft {
     fn send_voter_request(&mut self) -> RequestState {
         let Role::Follower(it) = &self.role else { return RequestState::Done };
         let to = it.endpoint.clone();
-        let (me, own, cluster_id) = (self.me(), self.as_voter(), &self.setup.cluster_id);
+        let me = self.me();
+        let own = self.as_voter();
+        let cluster_id = &self.setup.cluster_id;
         let is_static = self.voters.latest().kraft_version() == 0;
         if self.is_voter() {
             self.was_voter = true;

@@ -84,7 +84,8 @@ impl Harness {
     /// Simulates the controller committing `isr`, which raises the partition epoch to `partition_epoch`.
     fn changed(&mut self, partition_epoch: i32, isr: &[i32], now: Now) -> Advance {
         let based_on = partition_epoch - 1;
-        let (leader_epoch, partition_epoch) = (LeaderEpoch::new(LEADER_EPOCH), PartitionEpoch::new(partition_epoch));
+        let leader_epoch = LeaderEpoch::new(LEADER_EPOCH);
+        let partition_epoch = PartitionEpoch::new(partition_epoch);
         self.apply_outcome(based_on, &IsrOutcome::Changed { leader_epoch, partition_epoch, isr: nodes(isr) }, now)
     }
 }
@@ -273,7 +274,8 @@ fn duplicate_partition_state_does_not_clear_the_next_proposal() {
 /// The metadata arrives before the AlterPartition response.
 #[test]
 fn late_response_does_not_clear_the_next_proposal() {
-    let (leader_epoch, partition_epoch) = (LeaderEpoch::new(LEADER_EPOCH), PartitionEpoch::new(2));
+    let leader_epoch = LeaderEpoch::new(LEADER_EPOCH);
+    let partition_epoch = PartitionEpoch::new(2);
     let made = IsrOutcome::Changed { leader_epoch, partition_epoch, isr: nodes(&[1, 2]) };
     for outcome in [made, IsrOutcome::Rejected] {
         let mut b = leader(&[1], 1);

@@ -137,7 +137,8 @@ impl Inode {
     /// Ranges that no surviving write covers read as zeros.
     pub(super) fn after_power_loss(&self, rng: &mut Rng) -> Self {
         let mut surviving = self.durable.clone();
-        let (short, long) = (self.durable.len().min(self.written.len()), self.durable.len().max(self.written.len()));
+        let short = self.durable.len().min(self.written.len());
+        let long = self.durable.len().max(self.written.len());
         let len = match rng.below(4) {
             0 => self.durable.len(),
             1 => short + usize::try_from(rng.below((long - short) as u64 + 1)).unwrap_or(0),

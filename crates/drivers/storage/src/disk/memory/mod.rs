@@ -320,7 +320,8 @@ impl DiskFile for MemFile {
     fn read_at(&self, position: u64, buffer: &mut [u8]) -> io::Result<usize> {
         let mut state = self.state.lock();
         state.injector.check(Operation::Read, &self.path)?;
-        let (inode, end) = (state.inode(self.inode), position.saturating_add(buffer.len() as u64));
+        let inode = state.inode(self.inode);
+        let end = position.saturating_add(buffer.len() as u64);
         if inode.bad_sectors.iter().any(|bad| bad.start < end && position < bad.end) {
             return Err(io::Error::other("input/output error"));
         }
@@ -334,7 +335,8 @@ impl DiskFile for MemFile {
         let mut state = self.state.lock();
         let result = state.injector.check_write(&self.path, bytes.len());
         let free = state.free_bytes();
-        let (now, allocated) = (state.now, state.inode(self.inode).allocated_bytes());
+        let now = state.now;
+        let allocated = state.inode(self.inode).allocated_bytes();
         let growth = (position + bytes.len() as u64).saturating_sub(allocated);
         let fits = bytes.len().saturating_sub(usize::try_from(growth.saturating_sub(free)).unwrap_or(usize::MAX));
         let allowed = result.as_ref().map_or_else(|torn| torn.written, |()| bytes.len()).min(fits);

@@ -90,7 +90,9 @@ impl RecordFilter {
         is_needed: impl Fn() -> bool,
     ) -> Result<FilterResult, String> {
         let horizon = header.delete_horizon();
-        let (mut kept, mut tombstones, mut all) = (0_usize, 0_usize, 0_usize);
+        let mut kept = 0_usize;
+        let mut tombstones = 0_usize;
+        let mut all = 0_usize;
         each_record(batch, |record| {
             all += 1;
             if self.should_retain(record, horizon) {

@@ -34,7 +34,8 @@ pub(super) struct Output {
 
 impl Output {
     pub(super) fn create(log: &Log, base: Offset) -> Result<Self, StorageError> {
-        let (disk, dir) = (Arc::clone(&log.shared.disk), log.dir.clone());
+        let disk = Arc::clone(&log.shared.disk);
+        let dir = log.dir.clone();
         let log = CleanedFile::create(&*disk, &FileKind::Log.path(&dir, base))?;
         Ok(Self { disk, dir, base, log, txn_index: None, is_changed: false, has_dropped_marker: false })
     }

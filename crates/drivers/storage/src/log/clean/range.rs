@@ -83,7 +83,8 @@ impl Log {
     fn is_dirty_enough(&self, clean: &[SealedSegment], dirty: &[SealedSegment]) -> bool {
         let size_bytes =
             |part: &[SealedSegment]| part.iter().map(|sealed| u128::from(sealed.segment.size_bytes())).sum::<u128>();
-        let (clean, dirty) = (size_bytes(clean), size_bytes(dirty));
+        let clean = size_bytes(clean);
+        let dirty = size_bytes(dirty);
         dirty * 1_000_000 > (clean + dirty) * u128::from(self.config().min_cleanable_dirty_ratio_ppm)
     }
 

@@ -105,7 +105,8 @@ pub(in crate::log) fn recover_swap_files(disk: &dyn Disk, dir: &Path) -> Result<
         found.sort_unstable();
         found
     };
-    let (cleaned, mut swaps) = (with_suffix(CLEANED), with_suffix(SWAP));
+    let cleaned = with_suffix(CLEANED);
+    let mut swaps = with_suffix(SWAP);
     // Apache Kafka renames a segment's files one by one, so a swap is committed only if no `.cleaned` file remains at
     // or below its base offset.
     let committed_count = match cleaned.first() {

@@ -95,11 +95,14 @@ impl Log {
 
     /// Returns what a scan of `segment` should find.
     pub(super) fn expected(&self, segment: &Segment) -> Expected {
-        let (state, allows_gaps) = (segment.state(), self.allows_gaps());
+        let state = segment.state();
+        let allows_gaps = self.allows_gaps();
         // Apache Kafka's compaction can remove the last batches of a segment, so a gap there is not damage by itself.
         let is_end_exact = (!allows_gaps || segment.health().is_marked)
             && state.next_offset.get() - segment.base.get() <= MAX_RELATIVE_OFFSET + 1;
-        let (size_bytes, end_offset, epochs_end) = (state.size_bytes, state.next_offset, self.offsets().end);
+        let size_bytes = state.size_bytes;
+        let end_offset = state.next_offset;
+        let epochs_end = self.offsets().end;
         Expected { size_bytes, end_offset, is_end_exact, allows_gaps, epochs: self.derived().epochs(), epochs_end }
     }
 
@@ -152,7 +155,10 @@ impl Log {
         change()?;
         let (new, _) = Segment::load(&self.shared, &self.dir, old.base, next_base).map_err(failed_midway)?;
         let is_damaged = !damage.is_empty();
-        new.update_health(|health| (health.damage, health.is_marked) = (damage, old.health().is_marked));
+        new.update_health(|health| {
+            health.damage = damage;
+            health.is_marked = old.health().is_marked;
+        });
         let indexed = new.rebuild_indexes(Some(next_base), self.config().index_interval_bytes);
         let indexed = indexed.and_then(|()| new.set_marked(is_damaged));
         new.close_indexes();

@@ -46,7 +46,8 @@ impl Log {
     /// Rebuilds the transaction index of the segment that contains `from`, and the producer snapshot at its end. After
     /// the last segment, replaces the producer state and returns a description of the rebuild.
     pub(super) fn rebuild_segment(&self, from: Offset) -> Result<Option<String>, StorageError> {
-        let (flushing, writer) = (self.flushing.write(), self.writer.lock());
+        let flushing = self.flushing.write();
+        let writer = self.writer.lock();
         let segments = self.segments_from(from);
         let segment = segments.first().expect("an open log always has a segment");
         let next_base = self.roll_past(segment, &writer)?;

@@ -79,7 +79,8 @@ impl Log {
                 break;
             }
             let next = ranges.remove(0);
-            (damage.bytes.end, damage.offsets.end) = (next.bytes.end, next.offsets.end);
+            damage.bytes.end = next.bytes.end;
+            damage.offsets.end = next.offsets.end;
             damage.is_unreadable |= next.is_unreadable;
         }
         let mut replacement = self.replacement(&damage.offsets, records, self.space_for(segment, &damage));
@@ -87,7 +88,8 @@ impl Log {
             // Compaction has removed the other offsets. The replicas that could confirm this may be damaged there too.
             replacement.next_offset = damage.offsets.end;
         }
-        let (end, last) = (damage.offsets.end, replacement.headers.last().map(BatchHeader::next_offset));
+        let end = damage.offsets.end;
+        let last = replacement.headers.last().map(BatchHeader::next_offset);
         let ends_with_gap = replacement.next_offset == end && last.unwrap_or(damage.offsets.start) < end;
         if ends_with_gap && damage.bytes.end == segment.size_bytes() {
             // Like compaction, end the segment with a batch, which shows that the file is complete.
@@ -111,7 +113,8 @@ impl Log {
     /// than fit in `max_bytes`.
     fn replacement(&self, offsets: &Range<Offset>, records: &[u8], max_bytes: u64) -> Replacement {
         let mut replacement = Replacement { bytes: Vec::new(), headers: Vec::new(), next_offset: offsets.start };
-        let (log_start, allows_gaps) = (self.offsets().start, self.allows_gaps());
+        let log_start = self.offsets().start;
+        let allows_gaps = self.allows_gaps();
         let skip_to = |replacement: &mut Replacement, to: Offset| {
             let gap = replacement.next_offset..to.min(offsets.end);
             if !gap.is_empty() && !allows_gaps {
@@ -174,7 +177,8 @@ impl Log {
 
     /// Moves the range that is missing from the end of a full segment into a new, empty segment.
     fn split(&self, segment: &Segment, before: Vec<Damage>, missing: Damage) -> Result<(), StorageError> {
-        let (base, end) = (missing.offsets.start, missing.offsets.end);
+        let base = missing.offsets.start;
+        let end = missing.offsets.end;
         let next = Segment::create(&self.shared, &self.dir, base)?;
         next.assume_end(end);
         next.update_health(|health| health.damage = vec![Damage { bytes: 0..0, ..missing }]);
@@ -196,9 +200,11 @@ impl Log {
         (before, damage, after): (Vec<Damage>, Damage, Vec<Damage>),
         replacement: &Replacement,
     ) -> Result<(), StorageError> {
-        let (path, size_bytes) = (segment.path(), segment.size_bytes());
+        let path = segment.path();
+        let size_bytes = segment.size_bytes();
         let is_complete = replacement.next_offset == damage.offsets.end;
-        let (written_end, is_last) = (damage.bytes.start + replacement.len(), damage.bytes.end == size_bytes);
+        let written_end = damage.bytes.start + replacement.len();
+        let is_last = damage.bytes.end == size_bytes;
         let fits =
             is_last || if is_complete { written_end == damage.bytes.end } else { written_end < damage.bytes.end };
         // In the middle of a file, some bytes must stand for the rest of the range. A gap alone could pass for the work
@@ -254,7 +260,8 @@ impl Replacement {
             return false;
         }
         let Some(last) = self.headers.last() else { return false };
-        let (position, mut stored) = (end - u64::from(last.size_bytes), [0; HEADER_BYTES]);
+        let position = end - u64::from(last.size_bytes);
+        let mut stored = [0; HEADER_BYTES];
         segment.file().is_ok_and(|file| file.read_exact_at(position, &mut stored).is_ok())
             && parse_header(&stored).is_ok_and(|it| (it.base_offset, it.crc) == (last.base_offset, last.crc))
     }

@@ -47,7 +47,8 @@ struct SegmentScan {
 impl LogScrubber {
     /// Starts with the segment that contains `from`.
     pub(crate) fn new(log: &Log, from: Offset) -> Self {
-        let (end_offset, transactions) = (log.offsets().end, TransactionCheck::default());
+        let end_offset = log.offsets().end;
+        let transactions = TransactionCheck::default();
         Self { next_offset: from, end_offset, scan: None, transactions, changes: (0, 0) }
     }
 
@@ -204,7 +205,8 @@ impl Log {
 
     /// Scans a whole segment, and records its damage.
     fn scan_segment(&self, segment: &Arc<Segment>) -> Result<SegmentScan, StorageError> {
-        let (mut scan, mut transactions) = (SegmentScan::new(self, segment), TransactionCheck::default());
+        let mut scan = SegmentScan::new(self, segment);
+        let mut transactions = TransactionCheck::default();
         while !scan.is_done {
             self.check_not_aborted()?;
             scan.advance(self, &mut transactions, ABORT_CHECK_BYTES)?;
@@ -212,7 +214,8 @@ impl Log {
         // Failed reads are damage only if the device still works.
         if !segment.is_file_missing()? && segment.health().is_marked {
             // The process may have been killed before it flushed the batches that a repair had written.
-            let (disk, path) = (self.disk(), segment.path());
+            let disk = self.disk();
+            let path = segment.path();
             let file = disk.open(path, FileMode::Write).context("open", path)?;
             file.sync_data().map_err(into_fatal).context("flush", path)?;
         }

@@ -34,7 +34,8 @@ impl Recovery<'_> {
         // segments were deleted, their producer state survives only in that snapshot.
         let front = segments.first().map_or(recovery_point, |front| front.base);
         let (producers, snapshot_at) = self.load_snapshot(recovery_point.max(front))?;
-        (self.producers, self.producers_at) = (producers, snapshot_at);
+        self.producers = producers;
+        self.producers_at = snapshot_at;
         if snapshot_at < first.base {
             replay(&mut self.producers, segments, snapshot_at..first.base, drop)?;
             self.producers_at = first.base;
@@ -203,7 +204,8 @@ impl Recovery<'_> {
 
     fn recover_batch(&mut self, segment: &Segment, batch: &BatchInfo) -> Result<(), StorageError> {
         let BatchHeader { base_offset, leader_epoch, .. } = batch.header;
-        let (epoch, offsets) = (leader_epoch.unwrap_or(LeaderEpoch::new(0)), base_offset..batch.header.next_offset());
+        let epoch = leader_epoch.unwrap_or(LeaderEpoch::new(0));
+        let offsets = base_offset..batch.header.next_offset();
         segment.recover_batch(batch, self.config.index_interval_bytes)?;
         if offsets.end > self.recovery_point() {
             self.epochs.assign(epoch, base_offset);
@@ -223,7 +225,8 @@ impl Recovery<'_> {
     /// leader epochs. A header counts only if its last offset agrees with its record count.
     fn follow_headers(&mut self, segment: &Segment, damage: &Damage) -> Result<Option<Offset>, StorageError> {
         let mut scanner = BatchScanner::new(segment.file()?, damage.bytes.start, damage.bytes.end);
-        let (mut end, mut epochs) = (damage.offsets.start, self.epochs.clone());
+        let mut end = damage.offsets.start;
+        let mut epochs = self.epochs.clone();
         while scanner.position() < damage.bytes.end {
             let Ok(Step::Batch { header, .. }) = scanner.next_header() else { return Ok(None) };
             let count = header.next_offset().get() - header.base_offset.get();
@@ -247,7 +250,8 @@ impl Recovery<'_> {
 
     /// Returns whether `damage` stays in the log. Otherwise the segment is truncated at its start.
     fn keep_damage(&mut self, segment: &Segment, damage: &Damage) -> Result<bool, StorageError> {
-        let (file, path) = (segment.file()?, segment.path());
+        let file = segment.file()?;
+        let path = segment.path();
         let len = file.len().context("stat", path)?;
         let first = BatchScanner::new(Arc::clone(&file), damage.bytes.start, len).next_header();
         let is_last = damage.bytes.end >= len;

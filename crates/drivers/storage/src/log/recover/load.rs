@@ -49,14 +49,16 @@ impl Recovery<'_> {
     /// Finds the end offset of the last segment after a clean shutdown, by scanning the headers from the last index
     /// entry. The end stays unknown if the scan does not reach the end of the file.
     fn find_end(&self, segment: &Segment) -> Result<(), StorageError> {
-        let (mut next_offset, mut indexed_at) = (segment.base, 0);
+        let mut next_offset = segment.base;
+        let mut indexed_at = 0;
         if segment.size_bytes() > 0 {
             // Use the same lookup as crash recovery, so that the next startup finds the same end offset if the node
             // crashes before its next checkpoint.
             let Some((position, from)) = self.last_indexed(segment, self.recovery_point())? else {
                 return segment.clear_offset_index();
             };
-            (next_offset, indexed_at) = (from, position);
+            next_offset = from;
+            indexed_at = position;
             let mut scanner = segment.scanner_from(position)?;
             loop {
                 match scanner.next_header() {

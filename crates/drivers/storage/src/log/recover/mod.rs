@@ -164,7 +164,8 @@ impl Recovery<'_> {
     fn reset(&mut self, removed: &[Segment], start: Offset) -> Result<Segment, StorageError> {
         self.remove_last(removed)?;
         remove_derived_state_files(self.shared.disk.as_ref(), self.dir)?;
-        (self.producers, self.snapshot) = (ProducerTable::default(), None);
+        self.producers = ProducerTable::default();
+        self.snapshot = None;
         self.epochs.clear();
         self.epochs_changed = true;
         Segment::create(self.shared, self.dir, start)

@@ -86,7 +86,8 @@ impl Recovery<'_> {
         replayed: &mut Replayed,
     ) -> Result<(), StorageError> {
         let Some(segment) = segments.last() else { return Ok(()) };
-        let (index, path) = (&segment.txn_index, segment.txn_index.file().path());
+        let index = &segment.txn_index;
+        let path = segment.txn_index.file().path();
         index.truncate_invalid(end).context("truncate", path)?;
         let from = index.last_offset().context("read", path)?.map_or(segment.base, Offset::next);
         if producers_with_markers(segments, from..end)?.is_empty() {

@@ -51,7 +51,9 @@ impl RemoteStorage {
         {
             prefix = Some(LogPrefix { epochs: epochs.clone(), ..self.load_prefix(&anchor.segment).await? });
         }
-        let (logs, known, offsets) = (Arc::clone(&self.logs), epochs.clone(), plan.offsets.clone());
+        let logs = Arc::clone(&self.logs);
+        let known = epochs.clone();
+        let offsets = plan.offsets.clone();
         let LogState { log_dir, log_end_offset: mut end, .. } = self
             .blocking(move || {
                 let state = logs.open(&open)?;

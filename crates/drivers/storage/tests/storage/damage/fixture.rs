@@ -62,7 +62,8 @@ impl Replica {
         let replica = Self::start(MemDisk::new(1), topic);
         // Each group of six offsets has two plain batches and a transaction. Every other transaction is aborted.
         for group in 0..END / 6 {
-            let (base, epoch) = (6 * group, i32::try_from(group / 3).unwrap());
+            let base = 6 * group;
+            let epoch = i32::try_from(group / 3).unwrap();
             let sequence = Sequence::new(i32::try_from(group).unwrap());
             let producer =
                 ProducerBatch { id: ProducerId::new(7), epoch: ProducerEpoch::new(0), base_sequence: Some(sequence) };
@@ -147,7 +148,8 @@ impl Replica {
     }
 
     pub(super) fn harm(&self, name: &str, harm: Harm) {
-        let (path, len) = (self.path(name), self.len(name));
+        let path = self.path(name);
+        let len = self.len(name);
         let file = self.disk.open(&path, FileMode::Write).unwrap();
         let write = |at: u64, bytes: &[u8]| {
             let fitting = bytes.len().min(usize::try_from(len - at).unwrap());
@@ -176,14 +178,16 @@ impl Replica {
     }
 
     fn read_bytes(&self, offset: i64, max_bytes: u32, with_aborted: bool) -> Result<Read, StorageError> {
-        let (from, upper) = (at(offset), at(END));
+        let from = at(offset);
+        let upper = at(END);
         let read = LogRead { log: LOG, from, upper, max_bytes, at_least_one: true, with_aborted, is_recent: false };
         self.node().read(&read).map(|slice| (bytes(&slice.records), slice.aborted))
     }
 
     /// Reads the batch at `offset` as one that was appended moments ago.
     pub(super) fn read_recent(&self, offset: i64) -> Result<Bytes, StorageError> {
-        let (from, upper) = (at(offset), at(END));
+        let from = at(offset);
+        let upper = at(END);
         let read =
             LogRead { log: LOG, from, upper, max_bytes: 1, at_least_one: true, with_aborted: false, is_recent: true };
         self.node().read(&read).map(|slice| bytes(&slice.records))
@@ -299,7 +303,8 @@ fn visible((bytes, aborted): &Read) -> (Bytes, bool) {
 fn records(offsets: Range<i64>, mut builder: BatchBuilder) -> Bytes {
     for offset in offsets {
         let key = if offset % 6 < 2 { format!("key {}", offset % 12) } else { format!("key {offset}") };
-        let (timestamp, value) = (Timestamp::new(offset), format!("the value of the record at offset {offset}"));
+        let timestamp = Timestamp::new(offset);
+        let value = format!("the value of the record at offset {offset}");
         builder.push(&NewRecord { timestamp, key: Some(key.as_bytes()), value: Some(value.as_bytes()), headers: &[] });
     }
     builder.build()

@@ -85,7 +85,8 @@ impl Model {
     }
 
     fn pick_around(&self, at: u8) -> Offset {
-        let (first, last) = (self.start.get() - MARGIN, self.end().get() + MARGIN);
+        let first = self.start.get() - MARGIN;
+        let last = self.end().get() + MARGIN;
         Offset::new((first + i64::from(at) * (last - first) / 255).max(0))
     }
 
@@ -111,7 +112,8 @@ impl Model {
         if batches.len() == self.batches.len() && start == self.start {
             return;
         }
-        (self.start, self.batches) = (start, batches);
+        self.start = start;
+        self.batches = batches;
         // The next batches may have a lower leader epoch than the truncated ones.
         self.epoch = self.batches.last().map_or(0, |last| last.pending.leader_epoch.get());
         self.acked_start = self.acked_start.min(start);

@@ -172,7 +172,8 @@ fn last_batch_of_an_active_producer_is_retained_with_its_marker() {
     for round in 0..3 {
         assert_eq!(log.compact(round * RETENTION_MS), ["empty", "Abort"]);
     }
-    let (follower, id) = (log.new_follower(), ProducerId::new(0));
+    let follower = log.new_follower();
+    let id = ProducerId::new(0);
     let state = follower.state().derived.producer(id).unwrap();
     assert_eq!((state.next_sequence(), state.current_txn_first_offset), (Sequence::new(2), None));
 }
@@ -275,11 +276,14 @@ fn lost_transaction_index_fails_the_round_until_it_is_rebuilt() {
 #[test]
 fn concurrent_reader_sees_no_aborted_record_while_segments_are_removed() {
     let log = Fixture::new();
-    let (from, upper, is_done) = (AtomicI64::new(0), AtomicI64::new(0), AtomicBool::new(false));
+    let from = AtomicI64::new(0);
+    let upper = AtomicI64::new(0);
+    let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
         scope.spawn(|| {
             while !is_done.load(Ordering::Acquire) {
-                let (from, upper) = (from.load(Ordering::Acquire), upper.load(Ordering::Acquire));
+                let from = from.load(Ordering::Acquire);
+                let upper = upper.load(Ordering::Acquire);
                 assert_eq!(read_committed(&log.node, from, upper, 1000), Records::new());
             }
         });

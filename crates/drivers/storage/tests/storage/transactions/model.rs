@@ -127,7 +127,8 @@ impl Model {
     }
 
     fn apply(&mut self, log: &mut Fixture, step: &Step) {
-        let (offset, high_watermark) = (log.end(), log.state().high_watermark.get());
+        let offset = log.end();
+        let high_watermark = log.state().high_watermark.get();
         match *step {
             Step::Write { producer, ref records } => {
                 let text = |(key, has_value): &(u8, bool)| {
@@ -198,7 +199,8 @@ impl Model {
     fn check(&self, log: &Fixture) {
         let stable = self.last_stable_offset(log.state().high_watermark.get());
         assert_eq!(log.last_stable_offset(), stable);
-        let (found, committed) = (log.read_committed(), self.committed(stable));
+        let found = log.read_committed();
+        let committed = self.committed(stable);
         assert!(found.iter().all(|(offset, record)| committed.get(offset) == Some(record)), "{found:?}, {committed:?}");
         assert_eq!(latest_values(&found), latest_values(&committed));
     }
@@ -248,7 +250,8 @@ fn latest_values(records: &Records) -> Records {
 }
 
 fn run(seed: u64, steps: &[Step]) {
-    let (mut log, mut model) = (Fixture::seeded(seed), Model::default());
+    let mut log = Fixture::seeded(seed);
+    let mut model = Model::default();
     for step in steps {
         model.apply(&mut log, step);
     }

@@ -140,7 +140,8 @@ fn read_uses_only_the_index_entries_near_its_range() {
     }
     log.roll();
     let aborted = |from, upper| {
-        let (from, upper) = (at(from), at(upper));
+        let from = at(from);
+        let upper = at(upper);
         let read = LogRead {
             log: LOG,
             from,

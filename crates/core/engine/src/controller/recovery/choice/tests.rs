@@ -196,7 +196,9 @@ impl History {
             }
             Step::LeaveIsr => replica.was_complete = at == self.leader,
             Step::Elect if replica.was_complete => {
-                (self.leader, self.epoch, self.has_fetched) = (at, self.epoch + 1, [false; 3]);
+                self.leader = at;
+                self.epoch += 1;
+                self.has_fetched = [false; 3];
             }
             Step::Elect => {}
             Step::Checkpoint => replica.committed = common_prefix(&replica.log, &self.committed),
@@ -229,7 +231,8 @@ fn an_outdated_disk_never_replaces_committed_records_unless_an_operator_elects_i
             let is_intact = |it: &Replica| it.log.starts_with(&history.committed);
             assert!(is_intact(&replicas[compare(&replicas, history.epoch + 1).0]), "{history:?}");
             let Some((at, backup)) = history.backup.clone() else { continue };
-            (replicas[at].log, replicas[at].committed) = (backup.log, backup.committed);
+            replicas[at].log = backup.log;
+            replicas[at].committed = backup.committed;
             let (best, is_disputed) = compare(&replicas, history.epoch + 1);
             if replicas.iter().any(is_intact) && !is_intact(&replicas[best]) {
                 assert!(is_disputed, "{history:?}");

@@ -47,7 +47,8 @@ pub fn range(members: &[Subscriber], topics: &OrdMap<TopicId, i32>, racks: &Rack
 /// Splits `count` partitions into one range per member. If they do not divide evenly, the first ranges get one extra
 /// partition each.
 fn split_into_ranges(count: i32, members: usize) -> Vec<Vec<PartitionId>> {
-    let (each, rest) = (count.unsigned_abs() as usize / members, count.unsigned_abs() as usize % members);
+    let each = count.unsigned_abs() as usize / members;
+    let rest = count.unsigned_abs() as usize % members;
     let mut numbers = (0..count).map(PartitionId::new);
     (0..members).map(|nth| numbers.by_ref().take(each + usize::from(nth < rest)).collect()).collect()
 }

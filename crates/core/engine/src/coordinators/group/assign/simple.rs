@@ -36,8 +36,10 @@ pub fn simple(members: &[Subscriber], assignable: &Partitions) -> Vec<Partitions
 fn assign_pool(members: &[&Subscriber], partitions: &[TopicIdPartition]) -> Vec<Vec<usize>> {
     let sharing = members.len().div_ceil(partitions.len());
     let slots = sharing * partitions.len();
-    let (quota, mut above_quota) = (slots / members.len(), slots % members.len());
-    let (mut holders, mut loads) = (vec![Vec::new(); partitions.len()], vec![0; members.len()]);
+    let quota = slots / members.len();
+    let mut above_quota = slots % members.len();
+    let mut holders = vec![Vec::new(); partitions.len()];
+    let mut loads = vec![0; members.len()];
     let topics: OrdSet<_> = partitions.iter().map(|(topic, _)| topic).collect();
     for limit in [quota, quota + 1] {
         for (member, subscriber) in members.iter().enumerate() {
@@ -86,7 +88,8 @@ mod tests {
     }
 
     fn member(index: usize, topics: impl Iterator<Item = Uuid>, previous: &[Partitions]) -> Subscriber {
-        let (member_id, target) = (format!("m{index}").into(), previous.get(index).cloned().unwrap_or_default());
+        let member_id = format!("m{index}").into();
+        let target = previous.get(index).cloned().unwrap_or_default();
         Subscriber { member_id, instance_id: None, rack: None, topics: topics.collect(), target }
     }
 
@@ -107,7 +110,8 @@ mod tests {
                 };
                 targets = simple(&members(count, &targets), &all);
                 let loads: Vec<usize> = targets.iter().map(|target| flat(target).len()).collect();
-                let (min, max) = (*loads.iter().min().unwrap(), *loads.iter().max().unwrap());
+                let min = *loads.iter().min().unwrap();
+                let max = *loads.iter().max().unwrap();
                 prop_assert!(min >= 1 && max - min <= 1, "{loads:?}");
                 for partition in flat(&all) {
                     let holders = targets.iter().filter(|target| flat(target).contains(&partition)).count();
@@ -130,7 +134,8 @@ mod tests {
             let all = assignable(&partitions);
             let topics = |mask: u8| all.keys().copied().filter(move |id| mask & (1 << (id.as_u128() - 1)) != 0);
             let members: Vec<_> = masks.iter().zip(0..).map(|(mask, at)| member(at, topics(*mask), &[])).collect();
-            let (mut assigned, mut subscribed) = (OrdSet::new(), OrdSet::new());
+            let mut assigned = OrdSet::new();
+            let mut subscribed = OrdSet::new();
             for (member, target) in members.iter().zip(simple(&members, &all)) {
                 let own: OrdSet<_> = flat(&all).into_iter().filter(|it| member.topics.contains(&it.0)).collect();
                 prop_assert!(flat(&target).is_subset(&own) && target.is_empty() == own.is_empty());

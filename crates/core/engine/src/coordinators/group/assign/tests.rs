@@ -227,7 +227,8 @@ proptest! {
             Subscriber { rack, ..member(&format!("m{at}"), &topics.iter().copied().collect::<Vec<_>>()) }
         };
         let mut members: Vec<_> = subscriptions.iter().enumerate().map(subscriber).collect();
-        let (plain, runs) = (range(&members, &topics, &Racks::new()), range(&members, &topics, &racks));
+        let plain = range(&members, &topics, &Racks::new());
+        let runs = range(&members, &topics, &racks);
         check(&members, &topics, &runs);
         for (plain, run) in plain.iter().zip(&runs) {
             prop_assert!(plain.iter().all(|(topic, partitions)| run[topic].len() == partitions.len()), "racks must not change range sizes");
@@ -264,8 +265,10 @@ proptest! {
         let topics = counts(&[count]);
         let runs = range(&members, &topics, &Racks::new()).iter().map(load).collect::<Vec<_>>();
         // Enumerate all assignments: each digit of `way` in base `size` is the owner of one partition.
-        let (count, size) = (u32::try_from(count).unwrap(), members.len());
-        let (mut best, mut best_of_runs) = (0, 0);
+        let count = u32::try_from(count).unwrap();
+        let size = members.len();
+        let mut best = 0;
+        let mut best_of_runs = 0;
         for way in 0..size.pow(count) {
             let mut others = vec![Partitions::new(); size];
             for partition in 0..count {

@@ -153,7 +153,8 @@ impl ClassicGroup {
     /// while the other responses are sent.
     fn send_join_responses(&mut self, now: Now, out: &mut Outcome) {
         let mut list = self.member_list();
-        let (first, mut leader_at) = (out.replies.len(), out.replies.len());
+        let first = out.replies.len();
+        let mut leader_at = out.replies.len();
         let mut members = core::mem::take(&mut self.members);
         for member in members.iter_mut() {
             let Some(parked) = member.join.take() else { continue };

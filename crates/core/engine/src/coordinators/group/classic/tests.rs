@@ -256,7 +256,8 @@ fn initial_rebalance_delay_extends_while_members_join() {
     assert!(harness.out.replies.is_empty());
     assert_eq!(harness.group.next_deadline(), Some(at(6_000).mono));
     harness.advance(3_000);
-    let (a, b) = (harness.joined(a), harness.joined(b));
+    let a = harness.joined(a);
+    let b = harness.joined(b);
     assert_eq!((a.generation_id, b.generation_id), (1, 1));
     assert_eq!((&a.leader, &b.leader), (&a.member_id, &a.member_id));
     assert_eq!((a.members.len(), b.members.len()), (2, 0));

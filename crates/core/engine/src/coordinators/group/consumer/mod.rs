@@ -150,7 +150,8 @@ impl Protocol for Consumer {
             return group.join_or_heartbeat(caller, request, cx, new_uuid, out);
         }
         group.leave(Self::header(request), cx, out)?;
-        let (member_id, member_epoch) = (Some(request.member_id.clone()), request.member_epoch);
+        let member_id = Some(request.member_id.clone());
+        let member_epoch = request.member_epoch;
         Ok(ConsumerGroupHeartbeatResponse { member_id, member_epoch, ..Default::default() })
     }
 

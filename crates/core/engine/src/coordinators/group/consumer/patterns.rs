@@ -45,7 +45,8 @@ impl Resolution {
     /// Records that a round has just run. Called after the group's first pattern is added, because matching the only
     /// pattern amounts to a full round.
     pub(super) const fn begin(&mut self, cx: &Context<'_>) {
-        (self.version, self.at) = (Some(cx.version), Some(cx.now.mono));
+        self.version = Some(cx.version);
+        self.at = Some(cx.now.mono);
     }
 }
 
@@ -77,7 +78,9 @@ fn invalid_regex(message: String) -> ApiError {
 /// a record.
 pub(super) fn find(pattern: &str, cx: &Context<'_>) -> Result<Matches, ApiError> {
     let mut regex = Regex::new(pattern).map_err(|error| invalid_regex(format!("SubscribedTopicRegex {error}")))?;
-    let (mut topics, mut name_bytes, mut found_bytes) = (OrdSet::new(), 0, 0);
+    let mut topics = OrdSet::new();
+    let mut name_bytes = 0;
+    let mut found_bytes = 0;
     // Filter out hidden topics before matching. Otherwise the cost of matching would leak information about their
     // names.
     let is_visible = |name: &str| match cx.visible_topics {
@@ -132,7 +135,8 @@ impl ConsumerGroup {
             && !self.durable.protocol.patterns.is_empty()
         {
             let is_first = version.is_none();
-            (*version, *at) = (Some(cx.version), Some(cx.now.mono));
+            *version = Some(cx.version);
+            *at = Some(cx.now.mono);
             *round = Some(Round { last: String::new(), next_at: cx.now.mono, has_changed: false, is_first });
         }
         round.take_if(|round| cx.now.mono >= round.next_at).is_some_and(|round| self.continue_round(round, cx, out))

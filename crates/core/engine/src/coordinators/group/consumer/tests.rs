@@ -300,7 +300,8 @@ fn commit_epoch_is_validated_per_partition() {
     harness.join("m1", &["a"]);
     harness.advance(1_000);
     let mut request = join("m1", &["a", "b"]);
-    (request.member_epoch, request.topic_partitions) = (2, None);
+    request.member_epoch = 2;
+    request.topic_partitions = None;
     assert_eq!(harness.send(1, &request).member_epoch, 3);
     assert_eq!(epoch(&harness, "m1", 3, "b", 0), Ok(()));
     assert_eq!(epoch(&harness, "m1", 2, "a", 0), Ok(()), "the member owned this partition at epoch 2");

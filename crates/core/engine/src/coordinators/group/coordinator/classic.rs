@@ -38,7 +38,8 @@ pub(super) fn join(
     let (id, group) = groups.state.get_or_create(&body.group_id, cx.now);
     group.note_sender(Some(&body.protocol_type), request, cx);
     let mut new_uuid = || groups.shared.new_member_uuid();
-    let (caller, cause) = (caller(request), Cause::Request(request.id));
+    let caller = caller(request);
+    let cause = Cause::Request(request.id);
     let mut modern_out = modern::Outcome::default();
     if let Members::Modern(modern) = &mut group.members {
         if modern.is_empty() && body.member_id.is_empty() && modern.group_type() != GroupType::Share {
@@ -133,7 +134,8 @@ impl Groups<'_> {
     ) -> Result<(), ErrorCode> {
         let id = self.state.groups.get_key_value(group_id).ok_or(ErrorCode::UnknownMemberId)?.0.clone();
         let group = self.state.groups.get_mut(&id).ok_or(ErrorCode::UnknownMemberId)?;
-        let (caller, cause) = (caller(request), Cause::Request(request.id));
+        let caller = caller(request);
+        let cause = Cause::Request(request.id);
         match &mut group.members {
             Members::Classic(group) => {
                 let mut out = Outcome::default();

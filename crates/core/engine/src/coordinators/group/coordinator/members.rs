@@ -164,7 +164,8 @@ impl Members {
         body: &OffsetCommitRequest,
         cx: &Context<'_>,
     ) -> Result<(), ErrorCode> {
-        let (member_id, epoch) = (&body.member_id, body.generation_id_or_member_epoch);
+        let member_id = &body.member_id;
+        let epoch = body.generation_id_or_member_epoch;
         match self {
             Self::Classic(group) => group.check_commit(member_id, body.group_instance_id.as_deref(), epoch, cx.now),
             Self::Modern(group) => group.check_commit_request(version, body, cx.image),
@@ -178,7 +179,8 @@ impl Members {
         body: &OffsetCommitRequest,
         cx: &Context<'_>,
     ) -> Result<(), ErrorCode> {
-        let (member_id, epoch) = (&body.member_id, body.generation_id_or_member_epoch);
+        let member_id = &body.member_id;
+        let epoch = body.generation_id_or_member_epoch;
         match self {
             Self::Classic(it) => it.check_transactional_commit(member_id, body.group_instance_id.as_deref(), epoch),
             Self::Modern(it) => it.check_commit_request(version, body, cx.image),

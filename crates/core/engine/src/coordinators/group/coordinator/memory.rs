@@ -132,8 +132,10 @@ impl Groups<'_> {
     /// Returns whether the budget allows a request. Reports an event at the first rejection, and another when memory is
     /// available again.
     pub(super) fn has_memory_for(&mut self, sent: &MemberRequest<'_>, request: &Request, cx: &mut Context<'_>) -> bool {
-        let (held_bytes, max_bytes) = (self.shared.memory.held_bytes, cx.config.groups.memory_max_bytes);
-        let (node, sent_bytes) = (cx.config.node_id, sent.bytes(request.client_id.as_deref()));
+        let held_bytes = self.shared.memory.held_bytes;
+        let max_bytes = cx.config.groups.memory_max_bytes;
+        let node = cx.config.node_id;
+        let sent_bytes = sent.bytes(request.client_id.as_deref());
         if held_bytes + sent_bytes <= max_bytes - max_bytes / 4 {
             // Report available memory only once usage has dropped to half of the budget, so that the events do not
             // flap.

@@ -109,7 +109,8 @@ impl Groups<'_> {
         let mut environment = Environment::of(cx);
         let access = Access::of(&request.origin, cx.config, cx.image);
         environment.visible_topics = access.map_or(VisibleTopics::All, VisibleTopics::Describable);
-        let (caller, mut out) = (caller(request), Outcome::default());
+        let caller = caller(request);
+        let mut out = Outcome::default();
         let mut new_uuid = || self.shared.new_member_uuid();
         let (id, group) = self.state.get_or_create(header.group_id, cx.now);
         environment.enter(&id, |group_cx| {

@@ -121,7 +121,8 @@ impl Groups<'_> {
             }
             self.apply_outcome(&id, out, Cause::Node, cx);
         }
-        let (partition, groups) = (self.log.partition, self.state.groups.len());
+        let partition = self.log.partition;
+        let groups = self.state.groups.len();
         self.remove_orphaned_offsets(cx);
         self.schedule_expiry(cx);
         cx.events.report(Cause::Node, || EventKind::GroupsLoaded { partition, groups, took_us });
@@ -176,7 +177,8 @@ mod tests {
 
     #[test]
     fn aborted_offsets_leave_no_group_behind() {
-        let ([[offset, _], ..], producer_id) = (records(), ProducerId::new(1));
+        let [[offset, _], ..] = records();
+        let producer_id = ProducerId::new(1);
         for (result, is_held) in [(TransactionResult::Commit, true), (TransactionResult::Abort, false)] {
             let shard = &mut GroupShard::default();
             assert!(holds_group_after(shard, entry(&offset, Some(producer_id))));

@@ -78,7 +78,8 @@ impl GroupCoordinator {
                         group_cx: &crate::coordinators::group::share::Context<'_>| {
             group.map_or_else(
                 |error| {
-                    let (error_code, error_message) = (error.code.code(), error.to_message());
+                    let error_code = error.code.code();
+                    let error_message = error.to_message();
                     DescribedGroup { group_id: id.to_string(), error_code, error_message, ..Default::default() }
                 },
                 |group| DescribedGroup { authorized_operations, ..group.describe(group_cx) },
@@ -122,7 +123,8 @@ pub(super) fn alter_offsets(
         let partitions = topic.partitions.iter().map(|it| {
             let log = locate_for(Viewer::of(request), cx.image, TopicRef::Name(&topic.topic_name), it.partition_index);
             start_offsets.extend(log.map(|log| (log, Offset::from_wire(it.start_offset))));
-            let (partition_index, error_code) = (it.partition_index, log.err().map_or(0, ErrorCode::code));
+            let partition_index = it.partition_index;
+            let error_code = log.err().map_or(0, ErrorCode::code);
             AlterShareGroupOffsetsResponsePartition { partition_index, error_code, ..Default::default() }
         });
         AlterShareGroupOffsetsResponseTopic {
@@ -166,7 +168,8 @@ pub(super) fn delete_offsets(
 ) -> Result<(), ApiError> {
     let not_found = || ApiError::new(ErrorCode::GroupIdNotFound, format!("Group {} not found.", body.group_id));
     let (id, group) = groups.idle_share_group(&body.group_id)?.ok_or_else(not_found)?;
-    let (with_state, mut deleted) = (group.topics_with_state(), OrdSet::new());
+    let with_state = group.topics_with_state();
+    let mut deleted = OrdSet::new();
     let topics = body.topics.iter().map(|topic| {
         let result =
             DeleteShareGroupOffsetsResponseTopic { topic_name: topic.topic_name.clone(), ..Default::default() };
@@ -237,7 +240,8 @@ impl Groups<'_> {
             return Ok(false);
         }
         let Some((id, group)) = self.idle_share_group(id).map_err(|error| error.code)? else { return Ok(false) };
-        let (topics, mut out) = (group.topics_with_state(), Outcome::default());
+        let topics = group.topics_with_state();
+        let mut out = Outcome::default();
         let operations = Environment::of(cx).enter(&id, |cx| group.begin_deletion(&topics, cx, &mut out));
         let has_state = !operations.is_empty();
         if has_state {

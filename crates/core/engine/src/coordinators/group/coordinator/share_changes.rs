@@ -88,7 +88,9 @@ impl Groups<'_> {
         self.apply_modern_outcome(id, out, Cause::Request(purpose.request()), cx);
         let changes = &mut self.shared.share_changes;
         let results = operations.iter().map(|(log, _)| (log.topic_id, Ok(()))).collect();
-        let (shard, group, remaining) = (self.log, id.clone(), operations.len());
+        let shard = self.log;
+        let group = id.clone();
+        let remaining = operations.len();
         changes.last_number += 1;
         let number = changes.last_number;
         changes.pending.insert(number, PendingChange { shard, group, purpose, operations, remaining, results });
@@ -119,7 +121,8 @@ impl Groups<'_> {
         let mut out = Outcome::default();
         Environment::of(cx).enter(&id, |cx| group.end_change(&results, cx, &mut out));
         let error_code = |topic: TopicId| results.get(&topic).and_then(|result| result.err()).map(ErrorCode::code);
-        let (cause, mut deletion) = (Cause::Request(purpose.request()), None);
+        let cause = Cause::Request(purpose.request());
+        let mut deletion = None;
         match purpose {
             Purpose::Subscription(_) => {}
             Purpose::AlterOffsets(request, mut response) => {

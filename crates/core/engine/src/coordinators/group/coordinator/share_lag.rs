@@ -70,7 +70,8 @@ impl GroupCoordinator {
         if !check_enabled(request, body, cx) {
             return;
         }
-        let (mut response, mut reads) = (DescribeShareGroupOffsetsResponse::default(), Vec::new());
+        let mut response = DescribeShareGroupOffsetsResponse::default();
+        let mut reads = Vec::new();
         for (group_index, requested) in body.groups.iter().enumerate() {
             let found = self.group(&requested.group_id, Visibility::Latest, cx.image);
             let group = found.ok().flatten().and_then(|group| group.members.get::<Share>());
@@ -87,7 +88,8 @@ impl GroupCoordinator {
                     }
                 }
             }
-            let (group_id, error_code) = (requested.group_id.clone(), found.err().map_or(0, ErrorCode::code));
+            let group_id = requested.group_id.clone();
+            let error_code = found.err().map_or(0, ErrorCode::code);
             response.groups.push(GroupResult { group_id, topics, error_code, ..Default::default() });
         }
         if let Some(response) = self.shared.lag.responses.insert(request.id, response, reads.len()) {
@@ -98,7 +100,8 @@ impl GroupCoordinator {
 
     /// Handles the summary of a share-partition's state.
     pub(crate) fn on_state_summary(&mut self, entry: OffsetsEntry, outcome: StateOutcome, cx: &mut Context<'_>) {
-        let (lag, log) = (&mut self.shared.lag, outcome.key.log);
+        let lag = &mut self.shared.lag;
+        let log = outcome.key.log;
         let mut result = unknown_offset(log.partition.get());
         let state = match outcome.result {
             Ok(state) => state,
@@ -109,12 +112,13 @@ impl GroupCoordinator {
             }
             Err(code) => return lag.complete(entry, result, Err(code), cx),
         };
-        (result.start_offset, result.leader_epoch) =
-            (state.start_offset.map_or(-1, |it| it.get()), outcome.leader_epoch.get());
+        result.start_offset = state.start_offset.map_or(-1, |it| it.get());
+        result.leader_epoch = outcome.leader_epoch.get();
         let delivery_complete_count = state.delivery_complete_count;
         match cx.image.topics.by_id(log.topic_id) {
             Some(topic) if result.start_offset >= 0 && delivery_complete_count >= 0 => {
-                let (topic, deadline) = (topic.name.clone(), cx.now.mono.plus_ms(RETRY_TIMEOUT_MS));
+                let topic = topic.name.clone();
+                let deadline = cx.now.mono.plus_ms(RETRY_TIMEOUT_MS);
                 lag.calls.push(EndOffsetQuery { entry, log, topic, result, delivery_complete_count, deadline });
             }
             Some(_) | None => lag.complete(entry, result, Ok(-1), cx),

@@ -210,7 +210,8 @@ fn to_offset_commit(body: &TxnOffsetCommitRequest, version: i16) -> (OffsetCommi
             committed_metadata: it.committed_metadata.clone(),
             ..Default::default()
         });
-        let (name, topic_id) = (topic.name.clone(), topic.topic_id);
+        let name = topic.name.clone();
+        let topic_id = topic.topic_id;
         OffsetCommitRequestTopic { name, topic_id, partitions: partitions.collect(), ..Default::default() }
     });
     let request = OffsetCommitRequest {

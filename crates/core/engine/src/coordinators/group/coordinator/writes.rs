@@ -75,7 +75,8 @@ impl Groups<'_> {
                     if transaction.is_none()
                         && let Some(value) = &value
                     {
-                        let (topic, partition) = (key.topic.as_str().into(), PartitionId::new(key.partition));
+                        let topic = key.topic.as_str().into();
+                        let partition = PartitionId::new(key.partition);
                         report(&id, PartitionName { topic, partition }, Offset::new(value.offset));
                     }
                     self.state.apply_offset(&key, value, offset, transaction, now);

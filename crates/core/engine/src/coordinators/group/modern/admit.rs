@@ -153,7 +153,8 @@ impl<P: Protocol> ModernGroup<P> {
 
     fn check_epoch(&self, member_id: &str, received: i32, owned: Option<&Assignment<P::Key>>) -> Result<(), ApiError> {
         let Some(member) = self.durable.members.get(member_id) else { return Ok(()) };
-        let (current, group_type) = (&member.current, P::TYPE.name());
+        let current = &member.current;
+        let group_type = P::TYPE.name();
         let fenced = |what: &str| {
             let message = format!(
                 "The {group_type} group member has a {what} member epoch ({received}) than the one known by the group \

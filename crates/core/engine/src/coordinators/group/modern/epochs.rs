@@ -108,7 +108,8 @@ impl AssignmentSchedule {
 
     /// Lets the next member get its assignment without waiting for the interval.
     pub(super) const fn on_emptied(&mut self) {
-        (self.assigned_at, self.trigger) = (None, None);
+        self.assigned_at = None;
+        self.trigger = None;
     }
 
     pub(super) fn was_bumped_recently(&self, now: Mono) -> bool {

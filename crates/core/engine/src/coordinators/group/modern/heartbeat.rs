@@ -111,7 +111,8 @@ impl<P: Protocol> ModernGroup<P> {
         if member.current.is_reconciled_to(epoch) && !has_resubscribed {
             return;
         }
-        let (subscription, nothing) = (P::subscription(self, member, cx), Assignment::new());
+        let subscription = P::subscription(self, member, cx);
+        let nothing = Assignment::new();
         let reconciliation = Reconciliation {
             epoch,
             target: self.durable.targets.get(member_id).unwrap_or(&nothing),

@@ -67,7 +67,8 @@ pub(in crate::coordinators::group) struct CurrentAssignment<K> {
 
 impl<K> Default for CurrentAssignment<K> {
     fn default() -> Self {
-        let (assigned, revoking) = (OrdMap::new(), OrdMap::new());
+        let assigned = OrdMap::new();
+        let revoking = OrdMap::new();
         Self { epoch: 0, previous_epoch: 0, state: MemberState::Stable, assigned, revoking }
     }
 }

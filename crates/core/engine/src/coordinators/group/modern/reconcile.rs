@@ -137,7 +137,8 @@ fn split<K: Ord + Clone>(
     held: &AssignmentWithEpochs<K>,
     is_first: impl Fn(&K, PartitionId) -> bool,
 ) -> (AssignmentWithEpochs<K>, AssignmentWithEpochs<K>) {
-    let (mut first, mut second) = (OrdMap::new(), OrdMap::new());
+    let mut first = OrdMap::new();
+    let mut second = OrdMap::new();
     for (key, partitions) in held {
         let all = partitions.iter().map(|(partition, epoch)| (*partition, *epoch));
         let (yes, no): (OrdMap<_, _>, OrdMap<_, _>) = all.partition(|(partition, _)| is_first(key, *partition));

@@ -33,7 +33,8 @@ impl<P: Protocol> ModernGroup<P> {
         cx: &Context<'_, P>,
         out: &mut Outcome,
     ) {
-        let (epoch, members) = (self.durable.epochs.group, self.durable.members.len());
+        let epoch = self.durable.epochs.group;
+        let members = self.durable.members.len();
         let is_due = self.schedule.is_due(cx.settings.as_ref().assignment_interval_ms, members, cx.now.mono);
         if !self.durable.epochs.is_assigning() || !is_due {
             return;
@@ -41,7 +42,8 @@ impl<P: Protocol> ModernGroup<P> {
         let Some(targets) = P::assign(self, cx) else { return };
         assert_eq!(targets.len(), members, "the assignor of {} must return one target per member", self.id);
         let member_ids: Vec<_> = self.durable.members.keys().cloned().collect();
-        let (mut moved, nothing) = (0, Assignment::new());
+        let mut moved = 0;
+        let nothing = Assignment::new();
         for (member_id, target) in member_ids.iter().zip(&targets) {
             let before = self.durable.targets.get(member_id).unwrap_or(&nothing);
             if before != target {

@@ -34,7 +34,8 @@ impl<P: Protocol> ModernGroup<P> {
     /// Removes every member whose timer has expired, with a single epoch bump.
     pub(in crate::coordinators::group) fn tick(&mut self, cx: &Context<'_, P>, out: &mut Outcome) {
         let before = self.stable_epoch();
-        let (mut first_reason, mut is_protocol_due) = (None, false);
+        let mut first_reason = None;
+        let mut is_protocol_due = false;
         while let Some(timer) = self.timers.pop_due(cx.now.mono) {
             let (member_id, reason) = match timer {
                 Timer::Session(member_id) => (member_id, LeaveReason::SessionExpired),

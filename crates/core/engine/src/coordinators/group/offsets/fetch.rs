@@ -40,7 +40,8 @@ pub fn fetch_response<'a>(
     image: &Image,
     offsets: impl Fn(&OffsetFetchRequestGroup) -> Result<Option<&'a Offsets>, ErrorCode>,
 ) -> OffsetFetchResponse {
-    let (left, require_stable) = (Cell::new(MAX_OFFSET_FETCH_BYTES), request.require_stable);
+    let left = Cell::new(MAX_OFFSET_FETCH_BYTES);
+    let require_stable = request.require_stable;
     let group_response = |group: &OffsetFetchRequestGroup| match offsets(group) {
         Ok(offsets) if !reserve(group, version, image, offsets, &left) => too_large_group_response(group),
         Ok(offsets) => {

@@ -117,14 +117,16 @@ fn fetch(version: i16, topics: Option<&[(&str, Uuid, &[i32])]>) -> OffsetFetchRe
 fn rows(response: &OffsetFetchResponse) -> Vec<(String, i32, i64, i32, Option<String>, i16)> {
     let one = response.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(|p| {
-            let (epoch, metadata) = (p.committed_leader_epoch, p.metadata.clone());
+            let epoch = p.committed_leader_epoch;
+            let metadata = p.metadata.clone();
             (topic.name.clone(), p.partition_index, p.committed_offset, epoch, metadata, p.error_code)
         })
     });
     let many = response.groups.iter().flat_map(|group| &group.topics).flat_map(|topic| {
         let name = if topic.name.is_empty() { topic.topic_id.to_string() } else { topic.name.clone() };
         topic.partitions.iter().map(move |p| {
-            let (epoch, metadata) = (p.committed_leader_epoch, p.metadata.clone());
+            let epoch = p.committed_leader_epoch;
+            let metadata = p.metadata.clone();
             (name.clone(), p.partition_index, p.committed_offset, epoch, metadata, p.error_code)
         })
     });

@@ -179,7 +179,8 @@ impl ShareGroup {
         cx: &Context<'_>,
         out: &mut Outcome,
     ) -> StateOperations {
-        let (mut states, mut operations) = (self.durable.protocol.topics.clone(), Vec::new());
+        let mut states = self.durable.protocol.topics.clone();
+        let mut operations = Vec::new();
         for topic in ids.iter().filter_map(|id| cx.topics.by_id(*id)) {
             states.insert(topic.id, TopicState { name: topic.name.to_string(), ..Default::default() });
             operations.extend(

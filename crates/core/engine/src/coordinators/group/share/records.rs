@@ -34,7 +34,8 @@ pub(super) fn replay(durable: &mut DurableState, record: &GroupRecord) {
         }
         GroupRecord::ShareCurrentAssignment(key, value) => {
             let current = value.as_ref().map(|value| {
-                let (epoch, previous_epoch) = (value.member_epoch, value.previous_member_epoch);
+                let epoch = value.member_epoch;
+                let previous_epoch = value.previous_member_epoch;
                 let topic = |it: &TopicPartitions| (it.topic_id, with_epochs(&it.partitions, None, epoch).collect());
                 let assigned = value.assigned_partitions.iter().map(topic).collect();
                 CurrentAssignment { epoch, previous_epoch, assigned, ..Default::default() }

@@ -106,9 +106,11 @@ pub(super) fn assign(members: &[Candidate<'_>], sets: &[TaskSet<'_>]) -> Vec<Tas
 }
 
 fn list_tasks<'a>(members: &[Candidate<'_>], sets: &[TaskSet<'a>], processes: usize) -> Vec<Task<'a>> {
-    let (mut tasks, mut ranges) = (Vec::new(), OrdMap::new());
+    let mut tasks = Vec::new();
+    let mut ranges = OrdMap::new();
     for TaskSet { subtopology, count, standbys } in sets {
-        let (start, standbys) = (tasks.len(), (*standbys).min(processes - 1));
+        let start = tasks.len();
+        let standbys = (*standbys).min(processes - 1);
         let task = |partition| Task { subtopology, partition, standbys, claims: Vec::new(), holders: Vec::new() };
         tasks.extend((0..*count).map(PartitionId::new).map(task));
         ranges.insert(&***subtopology, start..tasks.len());
@@ -171,7 +173,8 @@ impl<'a> Loads<'a> {
     fn new(members: &'a [Candidate<'a>]) -> Self {
         let mut loads = Self::default();
         let has_zones = members.iter().map(|member| &member.tags).collect::<OrdSet<_>>().len() <= MAX_ZONES;
-        let (mut processes, mut zones) = (OrdMap::new(), OrdMap::new());
+        let mut processes = OrdMap::new();
+        let mut zones = OrdMap::new();
         for (index, member) in members.iter().enumerate() {
             let process = *processes.entry(member.process_id).or_insert_with(|| {
                 let tags = if has_zones { &member.tags[..] } else { &[] };

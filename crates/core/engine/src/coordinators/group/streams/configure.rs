@@ -89,7 +89,8 @@ fn configure(topology: &Topology, topics: &Topics) -> Result<OrdMap<Arc<str>, i3
             copartition(subtopology, group, topics, &mut counts)?;
         }
     }
-    let (mut tasks, mut input_partitions) = (OrdMap::new(), 0_usize);
+    let mut tasks = OrdMap::new();
+    let mut input_partitions = 0_usize;
     for subtopology in &subtopologies {
         let id = subtopology.subtopology_id.as_str();
         let sizes: Vec<i32> = inputs(subtopology).filter_map(|name| effective_count(name, topics, &counts)).collect();
@@ -128,7 +129,8 @@ fn in_kafka_order(subtopologies: &[Subtopology]) -> Vec<&Subtopology> {
 /// The result is that of repeated passes over the subtopologies, in which each one is decided as soon as the count of
 /// any of its inputs is known. A queue ordered by pass and position avoids the quadratic cost of making those passes.
 fn repartition_counts<'a>(subtopologies: &[&'a Subtopology], topics: &Topics) -> Result<Counts<'a>, Problem> {
-    let (mut counts, mut readers) = (Counts::new(), OrdMap::<&str, Vec<usize>>::new());
+    let mut counts = Counts::new();
+    let mut readers = OrdMap::<&str, Vec<usize>>::new();
     for (position, subtopology) in subtopologies.iter().enumerate() {
         for topic in &subtopology.repartition_source_topics {
             readers.entry(&topic.name).or_default().push(position);

@@ -130,7 +130,8 @@ impl StreamsGroup {
         request: &StreamsGroupHeartbeatRequest,
         out: &mut Outcome,
     ) -> (Arc<str>, Option<Trigger>) {
-        let (is_new, is_successor) = (matches!(sender, Sender::New(_)), matches!(sender, Sender::Successor { .. }));
+        let is_new = matches!(sender, Sender::New(_));
+        let is_successor = matches!(sender, Sender::Successor { .. });
         let has_moved = metadata.process_id != before.metadata.process_id;
         let has_changed = has_moved
             || metadata.topology_epoch != before.metadata.topology_epoch

@@ -157,7 +157,8 @@ impl Protocol for Streams {
         }
         group.leave(Self::header(request), cx, out)?;
         group.note_shutdown_request(request, out);
-        let (member_id, member_epoch) = (request.member_id.clone(), request.member_epoch);
+        let member_id = request.member_id.clone();
+        let member_epoch = request.member_epoch;
         Ok(StreamsGroupHeartbeatResponse { member_id, member_epoch, ..Default::default() })
     }
 

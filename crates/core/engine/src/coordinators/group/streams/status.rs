@@ -121,7 +121,8 @@ impl StreamsGroup {
 
     /// Returns as many of the missing topics as the controller should create in one step, and at least one.
     fn next_topics(&self, missing: &OrdMap<String, i32>) -> Vec<CreatableTopic> {
-        let (mut topics, mut cost) = (Vec::<CreatableTopic>::new(), 0);
+        let mut topics = Vec::<CreatableTopic>::new();
+        let mut cost = 0;
         for topic in self.durable.protocol.topology.iter().flat_map(|topology| topology.internal_topics()) {
             let Some(partitions) = missing.get(&topic.name) else { continue };
             if topics.iter().any(|listed| listed.name == topic.name) {

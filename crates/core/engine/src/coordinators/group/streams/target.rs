@@ -14,7 +14,8 @@ use crate::coordinators::group::modern::{Change, Outcome, Trigger};
 impl StreamsGroup {
     /// Returns the configuration of the group's topology for the current topics, or `None` if there is no topology.
     pub(super) fn configuration(&self, cx: &Context<'_>) -> Option<Arc<Configuration>> {
-        let (topology, cached) = (self.durable.protocol.topology.as_ref()?, self.transient.configuration.as_ref());
+        let topology = self.durable.protocol.topology.as_ref()?;
+        let cached = self.transient.configuration.as_ref();
         Some(match cached {
             Some((cached, version)) if *version == cx.version => cached.clone(),
             Some(_) | None => Configuration::of(topology, cx.topics, cached.map(|(cached, _)| cached)),
@@ -62,7 +63,8 @@ impl StreamsGroup {
 
     /// Returns the target of every member. All targets are empty while the topology cannot run.
     pub(super) fn assign(&self, cx: &Context<'_>) -> Vec<Tasks> {
-        let (configuration, topology) = (self.configuration(cx), self.durable.protocol.topology.as_ref());
+        let configuration = self.configuration(cx);
+        let topology = self.durable.protocol.topology.as_ref();
         let counts = configuration.iter().flat_map(|it| &it.tasks).flatten();
         let sets = counts.map(|(id, count)| {
             let subtopology = topology.and_then(|topology| topology.subtopology(id));

@@ -142,7 +142,8 @@ fn static_member_restarts_without_a_rebalance() {
     let with_instance = |request| Request { instance_id: Some("one".into()), ..request };
     h.send(&with_instance(h.request("a1")));
     h.converge(&["a1", "b"]);
-    let (epoch, tasks) = (h.group.epoch(), h.tasks("a1"));
+    let epoch = h.group.epoch();
+    let tasks = h.tasks("a1");
     assert_eq!(h.send(&with_instance(h.request("a2"))).error_code, ErrorCode::UnreleasedInstanceId.code());
     h.send(&with_instance(Request { member_epoch: -2, ..h.request("a1") }));
     h.send(&with_instance(h.request("a2")));
@@ -218,7 +219,8 @@ fn cold_start_assigns_tasks_to_the_process_with_their_state() {
 #[test]
 fn standby_goes_to_another_zone_and_missing_tags_are_reported() {
     let mut h = Harness::new(1);
-    (h.settings.standby_replicas, h.settings.rack_aware_tags) = (1, vec!["zone".into()]);
+    h.settings.standby_replicas = 1;
+    h.settings.rack_aware_tags = vec!["zone".into()];
     for (id, zone) in [("a", "east"), ("b", "east"), ("c", "west")] {
         let tag = KeyValue { key: "zone".into(), value: zone.into(), ..Default::default() };
         assert!(codes(&h.send(&Request { client_tags: Some(vec![tag]), ..h.request(id) })).is_empty());

@@ -67,7 +67,8 @@ pub(super) fn validate(request: &StreamsGroupHeartbeatRequest, settings: &Settin
 }
 
 fn validate_topology(topology: &Topology, settings: &Settings) -> Result<(), ApiError> {
-    let (record, max_bytes) = (topology::to_record(topology), settings.common.member_max_bytes);
+    let record = topology::to_record(topology);
+    let max_bytes = settings.common.member_max_bytes;
     let bytes = topology::size(&record, ENCODED_OVERHEAD_BYTES);
     if bytes > max_bytes {
         return Err(invalid_topology(format!(

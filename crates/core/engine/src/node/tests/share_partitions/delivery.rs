@@ -14,8 +14,10 @@ const SMALL_WINDOW: (&str, &str) = ("share.partition.max.record.locks", "100");
 fn acquire_modes_differ_in_how_they_end_a_batch() {
     let (mut m, log) = start(&[], &[]);
     (0..4).for_each(|_| append(&mut m, 0, 10));
-    let (mut exact, mut rounded) = (Member::new(1, log).limited(3), Member::new(2, log));
-    (rounded.template.max_records, rounded.template.batch_size) = (20, 15);
+    let mut exact = Member::new(1, log).limited(3);
+    let mut rounded = Member::new(2, log);
+    rounded.template.max_records = 20;
+    rounded.template.batch_size = 15;
     assert_eq!(exact.fetch(&mut m), [(0, 2, 1)]);
     assert_eq!(rounded.fetch(&mut m), [(3, 19, 1), (20, 29, 1)]);
     exact.template.max_records = 11;
@@ -37,7 +39,8 @@ fn a_response_exceeds_max_bytes_only_with_its_first_batch() {
 fn only_the_holder_can_acknowledge_and_a_failure_changes_nothing() {
     let (mut m, log) = start(&[], &[]);
     append(&mut m, 0, 10);
-    let (mut one, mut other) = (Member::new(1, log).limited(5), Member::new(2, log));
+    let mut one = Member::new(1, log).limited(5);
+    let mut other = Member::new(2, log);
     assert_eq!((one.fetch(&mut m), other.fetch(&mut m)), (vec![(0, 4, 1)], vec![(5, 9, 1)]));
     for acks in [&[(0, 5, ACCEPT)][..], &[(0, 0, ACCEPT), (7, 7, REJECT)], &[(0, 0, ACCEPT), (10, 10, ACCEPT)]] {
         assert_eq!(one.ack(&mut m, acks), ErrorCode::InvalidRecordState);
@@ -55,7 +58,8 @@ fn only_the_holder_can_acknowledge_and_a_failure_changes_nothing() {
 fn locks_expire_unless_they_are_renewed() {
     let (mut m, log) = start(&[], &[]);
     append(&mut m, 0, 3);
-    let (mut slow, mut other) = (Member::new(1, log), Member::new(2, log));
+    let mut slow = Member::new(1, log);
+    let mut other = Member::new(2, log);
     slow.fetch(&mut m);
     let waiting = other.wait(&mut m, &[]);
     m.advance(LOCK_MS - 1000);
@@ -75,7 +79,8 @@ fn locks_expire_unless_they_are_renewed() {
 fn one_unfinished_record_holds_the_window_until_it_is_acknowledged() {
     let (mut m, log) = start(&[], &[SMALL_WINDOW]);
     (0..15).for_each(|_| append(&mut m, 0, 10));
-    let (mut one, mut other) = (Member::new(1, log), Member::new(2, log).limited(500));
+    let mut one = Member::new(1, log);
+    let mut other = Member::new(2, log).limited(500);
     assert_eq!(one.fetch(&mut m), [(0, 99, 1)]);
     assert_eq!(one.ack(&mut m, &[(1, 49, ACCEPT), (50, 99, RELEASE)]), ErrorCode::None);
     assert_eq!(other.fetch(&mut m), [(50, 99, 2)]);
@@ -90,7 +95,8 @@ fn one_unfinished_record_holds_the_window_until_it_is_acknowledged() {
 fn a_member_that_holds_back_the_window_waits_only_as_long_as_it_has_held_its_records() {
     let (mut m, log) = start(&[], &[SMALL_WINDOW]);
     (0..10).for_each(|_| append(&mut m, 0, 10));
-    let (mut holder, mut other) = (Member::new(1, log), Member::new(2, log));
+    let mut holder = Member::new(1, log);
+    let mut other = Member::new(2, log);
     assert_eq!(holder.fetch(&mut m), [(0, 99, 1)]);
     let without_backlog = holder.wait(&mut m, &[]);
     m.advance(10);
@@ -126,7 +132,8 @@ fn a_lock_expires_on_time_even_if_its_timer_is_late() {
 fn a_record_that_crashes_its_consumer_uses_up_only_its_own_attempts() {
     let (mut m, log) = start(&[], &[]);
     append(&mut m, 0, 20);
-    let (mut member, mut accepted) = (Member::new(1, log), Vec::new());
+    let mut member = Member::new(1, log);
+    let mut accepted = Vec::new();
     for _ in 0..100 {
         for (first, last, _) in member.fetch(&mut m) {
             if (first..=last).contains(&13) {

@@ -116,7 +116,8 @@ impl Member {
 
     /// Makes the member acquire at most `records` records at a time.
     fn limited(mut self, records: i32) -> Self {
-        (self.template.max_records, self.template.share_acquire_mode) = (records, 1);
+        self.template.max_records = records;
+        self.template.share_acquire_mode = 1;
         self
     }
 
@@ -127,7 +128,8 @@ impl Member {
             acknowledge_types: vec![*kind],
             ..Default::default()
         };
-        let (partition_index, acknowledgement_batches) = (self.log.partition.get(), acks.iter().map(batch).collect());
+        let partition_index = self.log.partition.get();
+        let acknowledgement_batches = acks.iter().map(batch).collect();
         let partitions = vec![FetchPartition { partition_index, acknowledgement_batches, ..Default::default() }];
         let mut request = self.template.clone();
         request.topics.push(FetchTopic { topic_id: self.log.topic_id, partitions, ..Default::default() });

@@ -41,7 +41,10 @@ fn ops() -> impl Strategy<Value = Vec<Op>> {
 }
 
 fn release<'a>(records: impl Iterator<Item = &'a mut Record>) {
-    records.for_each(|record| (record.holder, record.is_finished) = (None, record.delivery_count >= LIMIT));
+    records.for_each(|record| {
+        record.holder = None;
+        record.is_finished = record.delivery_count >= LIMIT;
+    });
 }
 
 /// Applies a response to the model, and returns the acquired ranges.
@@ -56,7 +59,8 @@ fn fetch(m: &mut TestNode, members: &mut [Member], member: usize, records: &mut 
         assert!(*delivery_count > 1 || first < start + 100, "the window is full");
         for record in &mut records[first..=last] {
             assert!(is_deliverable(record), "{record:?}");
-            (record.holder, record.delivery_count) = (Some(member), record.delivery_count + 1);
+            record.holder = Some(member);
+            record.delivery_count += 1;
             assert_eq!(record.delivery_count, *delivery_count);
         }
     }
@@ -69,7 +73,8 @@ proptest! {
     #[test]
     fn the_leader_agrees_with_the_model(ops in ops()) {
         let (mut m, log) = start(&[], &[("share.partition.max.record.locks", "100")]);
-        let (mut members, mut records) = ([0, 1, 2].map(|number| Member::new(number, log)), Vec::<Record>::new());
+        let mut members = [0, 1, 2].map(|number| Member::new(number, log));
+        let mut records = Vec::<Record>::new();
         for op in ops.into_iter().chain([Op::Restart]) {
             match op {
                 Op::Append(count) => {
@@ -78,7 +83,8 @@ proptest! {
                 }
                 Op::Fetch { member, max_records, is_exact } => {
                     let template = &mut members[member].template;
-                    (template.max_records, template.share_acquire_mode) = (max_records, is_exact.into());
+                    template.max_records = max_records;
+                    template.share_acquire_mode = is_exact.into();
                     let acquired = fetch(&mut m, &mut members, member, &mut records);
                     let count: i64 = acquired.iter().map(|it| it.1 - it.0 + 1).sum();
                     prop_assert!(!is_exact || count <= max_records.into());
@@ -91,7 +97,8 @@ proptest! {
                         prop_assert_eq!(members[member].ack(&mut m, &acks), ErrorCode::None);
                     }
                     for record in held {
-                        (record.holder, record.is_finished) = (None, kind != RELEASE || record.delivery_count >= LIMIT);
+                        record.holder = None;
+                        record.is_finished = kind != RELEASE || record.delivery_count >= LIMIT;
                     }
                 }
                 Op::Disconnect(member) => {
@@ -106,7 +113,8 @@ proptest! {
                     m.restart();
                     members.iter_mut().for_each(|member| member.template.share_session_epoch = 0);
                     for record in records.iter_mut().filter(|record| record.holder.is_some()) {
-                        (record.holder, record.delivery_count) = (None, record.delivery_count - 1);
+                        record.holder = None;
+                        record.delivery_count -= 1;
                     }
                 }
             }

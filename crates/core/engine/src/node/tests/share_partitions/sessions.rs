@@ -33,7 +33,8 @@ fn invalid_requests_get_the_errors_of_the_protocol() {
     for (share_session_epoch, expected) in
         [(0, ErrorCode::InvalidShareSessionEpoch), (-1, ErrorCode::None), (-1, ErrorCode::ShareSessionNotFound)]
     {
-        let (group_id, member_id) = (Some(GROUP.into()), member.template.member_id.clone());
+        let group_id = Some(GROUP.into());
+        let member_id = member.template.member_id.clone();
         let request = ShareAcknowledgeRequest { group_id, member_id, share_session_epoch, ..Default::default() };
         assert_eq!(code(m.call(2, request).error_code), expected);
     }
@@ -45,7 +46,8 @@ fn invalid_requests_get_the_errors_of_the_protocol() {
 fn nothing_remains_of_a_closed_session() {
     let (mut m, log) = start(&[], &[]);
     append(&mut m, 0, 10);
-    let (mut crashed, mut closing) = (Member::new(1, log), Member::new(2, log));
+    let mut crashed = Member::new(1, log);
+    let mut closing = Member::new(2, log);
     crashed.fetch(&mut m);
     let abandoned = crashed.wait(&mut m, &[]);
     let waiting = closing.wait(&mut m, &[]);

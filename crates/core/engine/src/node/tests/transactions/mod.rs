@@ -110,7 +110,8 @@ impl Producer {
     /// Builds the request for the partition's next record.
     fn produce_request(&mut self, partition: i32) -> ProduceRequest {
         let sequence = &mut self.sequences[usize::try_from(partition).unwrap()];
-        let (id, epoch) = (ProducerId::new(self.id), ProducerEpoch::new(self.epoch));
+        let id = ProducerId::new(self.id);
+        let epoch = ProducerEpoch::new(self.epoch);
         let producer = ProducerBatch { id, epoch, base_sequence: Some(Sequence::new(*sequence)) };
         *sequence += 1;
         let mut batch = BatchBuilder::new().producer(Some(producer)).transactional(true);
@@ -138,14 +139,16 @@ impl Producer {
     }
 
     fn end_request(&self, committed: bool) -> EndTxnRequest {
-        let (producer_id, producer_epoch) = (self.id, self.epoch);
+        let producer_id = self.id;
+        let producer_epoch = self.epoch;
         EndTxnRequest { transactional_id: ID.into(), producer_id, producer_epoch, committed, ..Default::default() }
     }
 
     fn end(&mut self, m: &mut TestNode, committed: bool) -> Result<(), ErrorCode> {
         let next = outcome(m.request(self.end_version(), self.end_request(committed)))?;
         if self.protocol == Protocol::Kip890 {
-            ((self.id, self.epoch), self.sequences) = (next, [0; 2]);
+            (self.id, self.epoch) = next;
+            self.sequences = [0; 2];
         }
         Ok(())
     }

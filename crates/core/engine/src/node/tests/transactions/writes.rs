@@ -91,7 +91,8 @@ fn a_batch_cannot_overtake_one_whose_verification_is_retried() {
     for protocol in super::PROTOCOLS {
         let mut m = test_node(&[]);
         let mut producer = Producer::init(&mut m, protocol);
-        let (version, [first, second]) = (producer.produce_version(), [(); 2].map(|()| producer.produce_request(0)));
+        let version = producer.produce_version();
+        let [first, second] = [(); 2].map(|()| producer.produce_request(0));
         m.hold(is_state_append);
         m.send(3, producer.add_request("orders", &[0]));
         let attempt = m.send(version, first.clone());

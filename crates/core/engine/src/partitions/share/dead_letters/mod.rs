@@ -117,7 +117,9 @@ impl Shares {
         let Some(from) = from else {
             return self.build_dead_letters(job, &[], cx);
         };
-        let (log, max_bytes, ticket) = (key.log, MAX_READ_BYTES, cx.tickets.next());
+        let log = key.log;
+        let max_bytes = MAX_READ_BYTES;
+        let ticket = cx.tickets.next();
         let read = LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
         cx.effects.push(replica.load(ticket, read));
         self.dead_letters.reads.insert(ticket, job);
@@ -157,7 +159,8 @@ impl Shares {
         if self.is_stopping {
             return;
         }
-        let (source_topic_id, max_bytes) = (key.log.topic_id, target.max_bytes as usize);
+        let source_topic_id = key.log.topic_id;
+        let max_bytes = target.max_bytes as usize;
         let builder =
             Builder { source: &partition.name, source_topic_id, group: &key.group, now: cx.now.wall, max_bytes };
         let Built { batch, count, omitted } = match builder.build(&letters, originals) {
@@ -223,7 +226,8 @@ impl Shares {
         if failures >= DEAD_LETTER_ALARM_FAILURES {
             // The group may have been deleted or reset, which only the share coordinator knows.
             partition.writer.confirm_since(cx.now.mono);
-            let (group, name) = (key.group.clone(), partition.name.clone());
+            let group = key.group.clone();
+            let name = partition.name.clone();
             self.dead_letters
                 .problems
                 .insert(key.clone(), ShareProblem { group, name, reason: reason.as_str().into() });

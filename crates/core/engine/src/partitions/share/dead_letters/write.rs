@@ -130,7 +130,9 @@ impl CallItem for Write {
 
     /// Takes at most one write per partition, because a Produce request carries one batch for each (KAFKA-20771).
     fn take_batch(queue: &mut VecDeque<Self>) -> Vec<Self> {
-        let (mut batch, mut logs, mut size_bytes) = (Vec::new(), OrdSet::new(), 0);
+        let mut batch = Vec::new();
+        let mut logs = OrdSet::new();
+        let mut size_bytes = 0;
         for write in core::mem::take(queue) {
             if size_bytes < MAX_REQUEST_BYTES && logs.insert(write.target.log) {
                 size_bytes += write.batch.len();
@@ -145,7 +147,8 @@ impl CallItem for Write {
     fn request(batch: &[Self]) -> RequestBody {
         let mut topic_data = Vec::<TopicProduceData>::new();
         for Self { target, batch, .. } in batch {
-            let (index, records) = (target.log.partition.get(), Some(batch.clone().into()));
+            let index = target.log.partition.get();
+            let records = Some(batch.clone().into());
             let data = PartitionProduceData { index, records, ..Default::default() };
             match topic_data.iter_mut().find(|topic| topic.topic_id == target.log.topic_id) {
                 Some(topic) => topic.partition_data.push(data),

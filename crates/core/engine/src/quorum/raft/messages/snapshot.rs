@@ -94,7 +94,8 @@ pub(in crate::quorum::raft) fn build_fetch_snapshot_response(
     };
     match part {
         Ok(part) => {
-            (partition.size, partition.position) = (part.size, part.position);
+            partition.size = part.size;
+            partition.position = part.position;
             partition.unaligned_records = Some(part.bytes);
         }
         Err(code) => partition.error_code = code.code(),

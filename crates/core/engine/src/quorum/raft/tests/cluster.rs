@@ -186,7 +186,9 @@ impl Cluster {
         raft.mark_registered();
         member.raft = Some(raft);
         member.incarnation += 1;
-        (member.end, member.leader_epoch, member.jobs_at) = (Offset::ZERO, None, 0);
+        member.end = Offset::ZERO;
+        member.leader_epoch = None;
+        member.jobs_at = 0;
         member.applied.clear();
         self.execute_effects(id, effects);
     }
@@ -341,7 +343,9 @@ impl Cluster {
             raft.finish_recovery(member.end, &mut effects);
         }
         raft.flush(&mut effects);
-        let (calls, responses, deadline) = (raft.take_calls(), raft.take_responses(), raft.next_deadline());
+        let calls = raft.take_calls();
+        let responses = raft.take_responses();
+        let deadline = raft.next_deadline();
         for effect in effects {
             let Effect::Disk(job) = effect else { panic!("{effect:?}") };
             // Give each job a random delay, but keep the jobs in order, as the real storage does for one log.
@@ -392,11 +396,13 @@ impl Cluster {
             RaftEvent::Snapshot(snapshot, entries) => {
                 assert!(snapshot.end_offset >= member.end, "a snapshot never moves a member backwards");
                 member.applied = from_snapshot(&entries);
-                (member.end, member.epoch) = (snapshot.end_offset, snapshot.epoch);
+                member.end = snapshot.end_offset;
+                member.epoch = snapshot.epoch;
             }
             RaftEvent::Committed(batch) => {
                 assert_eq!(batch.base_offset, member.end, "batches are delivered in order, without gaps");
-                (member.end, member.epoch) = (batch.end_offset, batch.epoch);
+                member.end = batch.end_offset;
+                member.epoch = batch.epoch;
                 for Entry { offset, content, .. } in batch.entries {
                     let record = if let Content::Record(record) = content { Some(record) } else { None };
                     let first = self.committed.entry(offset).or_insert_with(|| record.clone());
@@ -447,7 +453,8 @@ impl Cluster {
         let topic_id = Uuid::from_u128(self.next_record);
         let record = TopicRecord { name: format!("{topic_id}"), topic_id, ..Default::default() };
         let raft = self.members.get_mut(&id).unwrap().raft.as_mut().unwrap();
-        let (offset, mut effects) = (raft.log_end_offset(), Effects::new());
+        let offset = raft.log_end_offset();
+        let mut effects = Effects::new();
         raft.append(Vec::from([VersionedRecord::of(record.into())]), now.wall, &mut effects).unwrap();
         self.execute_effects(id, effects);
         offset
@@ -456,7 +463,9 @@ impl Cluster {
     /// Submits a voter change to leader `id`. Returns the key of the outcome in [`Self::changes`].
     pub(super) fn change_voters(&mut self, id: i32, change: VoterChange) -> u64 {
         self.last += 1;
-        let (now, number, mut effects) = (self.now(), self.last, Effects::new());
+        let now = self.now();
+        let number = self.last;
+        let mut effects = Effects::new();
         let raft = self.members.get_mut(&id).unwrap().raft.as_mut().unwrap();
         raft.change_voters(now, number, change, &mut effects);
         self.execute_effects(id, effects);
@@ -466,7 +475,8 @@ impl Cluster {
     /// Submits a voter change to leader `id` and fails its append with a disk-full error. Removes the leader from the
     /// simulation and returns it with the current time.
     pub(super) fn fail_voter_change(&mut self, id: i32, change: VoterChange) -> (Raft, Now) {
-        let (now, mut effects) = (self.now(), Effects::new());
+        let now = self.now();
+        let mut effects = Effects::new();
         let mut raft = self.members.get_mut(&id).unwrap().raft.take().unwrap();
         raft.change_voters(now, 0, change, &mut effects);
         let full = StorageError { kind: StorageErrorKind::Full, log_dir: None, detail: "full".into() };
@@ -481,7 +491,8 @@ impl Cluster {
 
     /// Upgrades the quorum to `kraft.version` 1 on leader `id`.
     pub(super) fn upgrade_kraft_version(&mut self, id: i32) {
-        let (now, mut effects) = (self.now(), Effects::new());
+        let now = self.now();
+        let mut effects = Effects::new();
         let raft = self.members.get_mut(&id).unwrap().raft.as_mut().unwrap();
         raft.upgrade_kraft_version(raft.voters_for_upgrade().unwrap(), now, &mut effects);
         self.execute_effects(id, effects);
@@ -489,7 +500,8 @@ impl Cluster {
 
     /// Starts a member's graceful shutdown.
     pub(super) fn begin_shutdown(&mut self, id: i32) {
-        let (now, mut effects) = (self.now(), Effects::new());
+        let now = self.now();
+        let mut effects = Effects::new();
         self.members.get_mut(&id).unwrap().raft.as_mut().unwrap().begin_shutdown(now, &mut effects);
         self.execute_effects(id, effects);
     }

@@ -50,8 +50,11 @@ impl Default for Disk {
 
 impl Clone for Disk {
     fn clone(&self) -> Self {
-        let (topic, quorum_state, snapshot) = (self.topic.clone(), self.quorum_state.clone(), self.snapshot.clone());
-        let (bootstrap, log) = (self.bootstrap.clone(), self.log.clone());
+        let topic = self.topic.clone();
+        let quorum_state = self.quorum_state.clone();
+        let snapshot = self.snapshot.clone();
+        let bootstrap = self.bootstrap.clone();
+        let log = self.log.clone();
         Self { topic, quorum_state, snapshot, bootstrap, log, derived: DerivedStateWriter::default(), ..*self }
     }
 }
@@ -130,7 +133,8 @@ impl Disk {
     }
 
     pub(crate) fn load(&self, from: Offset, max_bytes: u32) -> Bytes {
-        let (log, upper) = (LogId::METADATA, self.end());
+        let log = LogId::METADATA;
+        let upper = self.end();
         let read = LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
         self.read(&read).records.in_memory().unwrap().clone()
     }
@@ -206,7 +210,8 @@ impl Disk {
             }
             DiskJob::TruncateFully(log, at) => {
                 self.log.clear();
-                (self.log_start, self.flushed) = (at, at);
+                self.log_start = at;
+                self.flushed = at;
                 self.derived.update_epochs(EpochCache::clear);
                 DiskReport::Opened(log, Ok(self.state()))
             }

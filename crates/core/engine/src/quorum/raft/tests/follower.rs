@@ -14,7 +14,8 @@ fn partial_trailing_batch_is_fetched_again() {
     let mut member = Member::new(Disk { quorum_state: state(4, Some(2), None), ..Disk::default() });
     member.run_disk_jobs();
     member.advance(0);
-    let (first, second) = (batch(0, 4), batch(1, 4));
+    let first = batch(0, 4);
+    let second = batch(1, 4);
     let sent = [&first[..], &second[..second.len() - 9]].concat();
     let records = FetchResult::Records(Records::Memory(sent.into()));
     member.respond(2, Some(messages::build_fetch_response(records, &led_by(2, 4), None, Offset::ZERO).into()));

@@ -72,7 +72,9 @@ fn run(seed: u64, steps: &[Step], max_record_bytes_between_snapshots: u64) {
             known.extend(member.applied.iter().map(|(offset, record)| (*offset, record.clone())));
         }
     }
-    (cluster.loss, cluster.stalls, cluster.blocked_links) = (0, 0, Default::default());
+    cluster.loss = 0;
+    cluster.stalls = 0;
+    cluster.blocked_links = Default::default();
     for id in 1..=4 {
         if !cluster.is_alive(id) {
             cluster.start(id);

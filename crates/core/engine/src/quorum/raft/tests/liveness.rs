@@ -85,7 +85,8 @@ fn parked_fetch_gets_new_records_before_the_leader_has_flushed_them() {
 fn leader_with_full_disk_rolls_back_its_appends_and_resigns() {
     let mut member = leader(Disk::default());
     while member.raft.next_event().is_some() {}
-    let (now, mut effects) = (member.now(), Effects::new());
+    let now = member.now();
+    let mut effects = Effects::new();
     let record = VersionedRecord::of(TopicRecord::default().into());
     member.raft.append(Vec::from([record]), now.wall, &mut effects).unwrap();
     let error = StorageError { kind: StorageErrorKind::Full, log_dir: None, detail: String::new() };

@@ -13,7 +13,8 @@ use crate::quorum::raft::log::MetadataLog;
 /// leader would report a divergence on every fetch.
 #[test]
 fn log_truncated_to_its_snapshot_ends_with_the_snapshot_epoch() {
-    let (mut log, mut effects) = (MetadataLog::new(NodeConfig::default().metadata_log, None), Effects::new());
+    let mut log = MetadataLog::new(NodeConfig::default().metadata_log, None);
+    let mut effects = Effects::new();
     let snapshot = SnapshotId { end_offset: Offset::new(65), epoch: 1 };
     log.reset_to_snapshot(snapshot, &mut effects);
     let now = Timestamp::new(1_700_000_000_000);
@@ -27,7 +28,8 @@ fn log_truncated_to_its_snapshot_ends_with_the_snapshot_epoch() {
 /// A flush runs outside the log's job queue, so its report can arrive after a truncation and later appends.
 #[test]
 fn a_late_flush_report_does_not_cover_records_appended_after_a_truncation() {
-    let (mut log, mut effects) = (MetadataLog::new(NodeConfig::default().metadata_log, None), Effects::new());
+    let mut log = MetadataLog::new(NodeConfig::default().metadata_log, None);
+    let mut effects = Effects::new();
     let now = Timestamp::new(1_700_000_000_000);
     let batch = || encode_records(&[VersionedRecord::of(TopicRecord::default().into())], now).unwrap();
     (0..2).for_each(|_| _ = log.append(batch(), 1, now, &mut effects));

@@ -44,7 +44,8 @@ impl Member {
 
     /// Creates node 1 with the given static voters. With no voters, it bootstraps a standalone quorum.
     pub(super) fn of(disk: Disk, voters: Vec<Voter>) -> Self {
-        let (name, Endpoint { host, port }) = ("QUORUM".into(), endpoint(1));
+        let name = "QUORUM".into();
+        let Endpoint { host, port } = endpoint(1);
         let raft = Raft::new(RaftSetup {
             node: NodeId::new(1),
             cluster_id: CLUSTER.into(),
@@ -178,7 +179,8 @@ pub(super) fn batch(offset: i64, epoch: i32) -> Bytes {
 
 /// Builds the contents of a `quorum-state` file.
 pub(super) fn state(epoch: i32, leader: Option<i32>, voted: Option<i32>) -> Option<Bytes> {
-    let (leader, voted) = (leader.map(NodeId::new), voted.map(|id| (NodeId::new(id), Uuid::ZERO)));
+    let leader = leader.map(NodeId::new);
+    let voted = voted.map(|id| (NodeId::new(id), Uuid::ZERO));
     Some(QuorumState { leader_epoch: epoch, leader, voted, data_version: 0, recovering: None }.to_json(&[]))
 }
 

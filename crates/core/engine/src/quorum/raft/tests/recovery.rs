@@ -76,7 +76,8 @@ fn a_static_voter_with_an_empty_disk_does_not_elect_a_replica_that_lacks_committ
         let mut cluster = Cluster::new(seed, 0);
         cluster.run_until(10_000, |cluster| cluster.leader().is_some() && cluster.has_converged());
         let leader = cluster.leader().unwrap();
-        let (lagging, wiped) = (leader % 3 + 1, (leader + 1) % 3 + 1);
+        let lagging = leader % 3 + 1;
+        let wiped = (leader + 1) % 3 + 1;
         cluster.kill(lagging, false);
         let offset = cluster.append(leader);
         cluster.run_until(2000, |cluster| cluster.members[&leader].end > offset);

@@ -83,7 +83,8 @@ fn late_write_of_an_older_snapshot_does_not_replace_the_newest() {
 
 #[test]
 fn read_superseded_by_a_snapshot_is_not_delivered() {
-    let (mut committed, mut events) = (Committed::default(), VecDeque::<RaftEvent>::new());
+    let mut committed = Committed::default();
+    let mut events = VecDeque::<RaftEvent>::new();
     assert_eq!(committed.deliver(Offset::new(2), &mut events), Some(Offset::ZERO));
     committed.reset_to(FIVE.end_offset);
     committed.on_loaded(batches::decode(&batch(0, 1)).unwrap(), FIVE.end_offset, &mut events);

@@ -225,7 +225,8 @@ impl Simulation {
         self.process_outcome();
         assert!(self.in_flight.is_empty(), "unloading left a request without a response");
         self.writes.clear();
-        let (id, now) = ("g".to_string(), at(self.harness.ms));
+        let id = "g".to_string();
+        let now = at(self.harness.ms);
         self.harness.group = match self.log.clone() {
             Some(record) => ClassicGroup::load(id, record, now),
             None => ClassicGroup::new(id, now),

@@ -20,8 +20,22 @@ fn malformed_requests_get_kafka_error_messages() {
     type Edit = fn(&mut ConsumerGroupHeartbeatRequest);
     let cases: [(i16, Edit, &str); 13] = [
         (1, |r| r.member_id.clear(), "MemberId can't be empty."),
-        (0, |r| (r.member_id, r.member_epoch) = (String::new(), 1), "MemberId can't be empty."),
-        (0, |r| (r.member_id, r.member_epoch) = (String::new(), -1), "MemberId can't be empty."),
+        (
+            0,
+            |r| {
+                r.member_id = String::new();
+                r.member_epoch = 1;
+            },
+            "MemberId can't be empty.",
+        ),
+        (
+            0,
+            |r| {
+                r.member_id = String::new();
+                r.member_epoch = -1;
+            },
+            "MemberId can't be empty.",
+        ),
         (1, |r| r.group_id = " ".to_string(), "GroupId can't be empty."),
         (1, |r| r.instance_id = Some(String::new()), "InstanceId can't be empty."),
         (1, |r| r.rack_id = Some(String::new()), "RackId can't be empty."),
@@ -108,14 +122,16 @@ fn full_group_accepts_only_existing_members() {
     assert_eq!(message, "The consumer group has reached its maximum capacity of 1 members.");
     request.member_epoch = -2;
     assert_eq!(harness.send(1, &request).error_code, 0);
-    (request.member_id, request.member_epoch) = ("m2".to_string(), 0);
+    request.member_id = "m2".to_string();
+    request.member_epoch = 0;
     assert_eq!(harness.send(1, &request).error_code, 0, "replacing a static member does not grow the group");
 }
 
 #[test]
 fn coordinator_generates_member_ids_for_version_0() {
     let mut harness = Harness::new(&[("a", 1)]);
-    let (first, second) = (harness.send(0, &join("", &["a"])), harness.send(0, &join("", &["a"])));
+    let first = harness.send(0, &join("", &["a"]));
+    let second = harness.send(0, &join("", &["a"]));
     assert_eq!(first.error_code, 0);
     assert_ne!(first.member_id, second.member_id);
     assert_eq!(harness.group.len(), 2);

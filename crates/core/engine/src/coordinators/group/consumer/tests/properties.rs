@@ -117,7 +117,8 @@ struct Client {
 impl Client {
     fn reset(&mut self) {
         self.next = Next::Join;
-        (self.epoch, self.reported) = (0, None);
+        self.epoch = 0;
+        self.reported = None;
         self.owns.clear();
         self.assigned.clear();
     }
@@ -292,7 +293,9 @@ impl Simulation {
     /// Asserts that a member can commit offsets for all partitions that it owns. If its epoch is stale, also asserts
     /// that it cannot commit offsets for partitions that other members own.
     fn commit(&mut self, index: usize) {
-        let (member_id, client, group) = (self.member_id(index), &self.clients[index], &self.harness.group);
+        let member_id = self.member_id(index);
+        let client = &self.clients[index];
+        let group = &self.harness.group;
         let commit =
             |tps: &[TopicIdPartition]| group.check_commit(9, &member_id, client.epoch, tps.iter().copied().map(Some));
         // Commits for deleted topics are rejected regardless of the epoch.
@@ -374,7 +377,8 @@ impl Simulation {
 
     /// Asserts that the assignor is idempotent: given the current target, it returns the same assignment.
     fn check_assignment(&self) {
-        let (group, cx) = (&self.harness.group, self.harness.context());
+        let group = &self.harness.group;
+        let cx = self.harness.context();
         let members = group.subscribers(&cx);
         let racks = group.racks(&group.subscribed(&cx), &cx);
         let topics = cx.topics.iter().map(|topic| (topic.id, i32::try_from(topic.partitions.len()).unwrap()));

@@ -90,7 +90,8 @@ impl Harness {
     }
 
     pub(super) fn set_topics(&mut self, topics: &[(&str, i32)]) {
-        (self.image, self.version) = (Image::default(), self.version + 1);
+        self.image = Image::default();
+        self.version += 1;
         for (id, (name, count)) in (1..).zip(topics) {
             let topic_id = Uuid::from_u128(id << 8);
             self.image.replay(&TopicRecord { name: (*name).into(), topic_id, ..Default::default() }.into()).unwrap();
@@ -116,7 +117,8 @@ impl Harness {
         let mut out = Outcome::default();
         step(&mut group, &self.context(), &mut out);
         self.log.append(&mut out.records);
-        (self.group, self.last) = (group, out);
+        self.group = group;
+        self.last = out;
     }
 
     /// Returns a member's next request, which is a join if it has no epoch. The first letter of the member id is the
@@ -144,7 +146,8 @@ impl Harness {
 
     /// Sends a request, but does not deliver the response to the member.
     pub(super) fn lose(&mut self, request: &StreamsGroupHeartbeatRequest) -> StreamsGroupHeartbeatResponse {
-        let (caller, end) = (Caller { request: RequestId(1), version: 1, client_id: "c", peer: "h:1" }, self.log.len());
+        let caller = Caller { request: RequestId(1), version: 1, client_id: "c", peer: "h:1" };
+        let end = self.log.len();
         self.step(|group, cx, out| {
             group.heartbeat(&caller, request, cx, &mut || unreachable!("members have their own ids"), out);
         });
@@ -161,7 +164,8 @@ impl Harness {
             return response;
         }
         let client = self.clients.entry(request.member_id.clone()).or_default();
-        (client.epoch, client.endpoint_epoch) = (response.member_epoch, response.endpoint_information_epoch);
+        client.epoch = response.member_epoch;
+        client.endpoint_epoch = response.endpoint_information_epoch;
         if let [Some(a), Some(b), Some(c)] = [&response.active_tasks, &response.standby_tasks, &response.warmup_tasks] {
             client.tasks = from_lists([&a[..], b, c], |ids| (&ids.subtopology_id, &ids.partitions));
         }

@@ -60,7 +60,9 @@ fn apply(h: &mut Harness, op: &Op) {
         Op::Heartbeat(id) => drop(h.heartbeat(id)),
         Op::LoseResponse(id) => drop(h.lose(&h.request(id))),
         Op::Brief(id) if h.clients.contains_key(id) => {
-            let (active_tasks, standby_tasks, warmup_tasks) = (None, None, None);
+            let active_tasks = None;
+            let standby_tasks = None;
+            let warmup_tasks = None;
             h.send(&StreamsGroupHeartbeatRequest { active_tasks, standby_tasks, warmup_tasks, ..h.request(id) });
         }
         Op::Brief(_) => {}
@@ -81,7 +83,8 @@ fn apply(h: &mut Harness, op: &Op) {
 
 /// Asserts that the tasks which the members run have at most one active owner, and one role per process.
 fn check_ownership(h: &Harness) {
-    let (mut active, mut by_process) = (OrdMap::new(), OrdMap::new());
+    let mut active = OrdMap::new();
+    let mut by_process = OrdMap::new();
     for (id, client) in h.clients.iter().filter(|(id, _)| h.group.durable.members.contains_key(id.as_str())) {
         for (key, task) in client.tasks.iter().flat_map(|(key, tasks)| tasks.iter().map(move |task| (key, task))) {
             assert_eq!(by_process.insert((&id[..1], task), id), None, "{id} runs {task} too: {:?}", h.clients);
@@ -96,7 +99,8 @@ proptest! {
     #[test]
     fn tasks_have_one_owner_and_the_group_converges(ops in ops(), interval_ms in prop_oneof![Just(0), Just(1_000)]) {
         let mut h = Harness::new(4);
-        (h.settings.standby_replicas, h.settings.common.assignment_interval_ms) = (1, Some(interval_ms));
+        h.settings.standby_replicas = 1;
+        h.settings.common.assignment_interval_ms = Some(interval_ms);
         h.settings.initial_rebalance_delay_ms = interval_ms;
         for op in &ops {
             apply(&mut h, op);

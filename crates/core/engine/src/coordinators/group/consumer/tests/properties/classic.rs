@@ -71,7 +71,8 @@ impl Simulation {
             self.may_own.insert(member_id, owns);
             if !is_lost {
                 let client = &mut self.clients[index];
-                (client.epoch, client.next) = (response.generation_id, Next::Sync);
+                client.epoch = response.generation_id;
+                client.next = Next::Sync;
             }
         }
         response.error_code
