@@ -232,7 +232,10 @@ fn read_committed(node: &LogManager, from: i64, upper: i64, max_bytes: u32) -> R
 }
 
 fn marker_type(view: &BatchView<'_>) -> Option<ControlType> {
-    let record = view.records().unwrap().next().filter(|_| view.header().attributes.is_control())?;
+    if !view.header().attributes.is_control() {
+        return None;
+    }
+    let record = view.records().unwrap().next()?;
     ControlType::from_key(record.unwrap().key.unwrap())
 }
 
@@ -240,8 +243,12 @@ fn marker_type(view: &BatchView<'_>) -> Option<ControlType> {
 fn records_of(view: &BatchView<'_>) -> Records {
     view.check_crc().unwrap();
     let text = |bytes| str::from_utf8(bytes).unwrap();
-    let records = view.records().unwrap().map(Result::unwrap).filter(|_| !view.header().attributes.is_control());
+    let records: Vec<_> = view.records().unwrap().map(Result::unwrap).collect();
+    if view.header().attributes.is_control() {
+        return Records::new();
+    }
     records
+        .into_iter()
         .map(|record| {
             let key = text(record.key.unwrap());
             (record.offset.get(), record.value.map_or(key.to_owned(), |value| format!("{key}={}", text(value))))

@@ -277,7 +277,9 @@ mod tests {
             let (_, _, named, _) = next_request(&mut session, &requested);
             assert_eq!(named.len(), MAX_PARTITIONS_PER_FETCH);
             // The first four requests complete the session.
-            listed.extend(named.into_iter().map(|(log, _)| log.partition.get()).filter(|_| round >= 4));
+            if round >= 4 {
+                listed.extend(named.into_iter().map(|(log, _)| log.partition.get()));
+            }
             session.on_response(7);
         }
         assert!(listed.into_iter().eq(0..count));

@@ -233,7 +233,10 @@ impl Simulation {
         self.cluster.node.advance_with_ticks(1);
         self.cluster.respond_to_log_requests(|broker, name| {
             let topic = TOPICS.iter().position(|(known, _)| *known == name)?;
-            let end = self.logs[topic].ends.get(&broker).filter(|_| self.running.contains(&broker))?;
+            if !self.running.contains(&broker) {
+                return None;
+            }
+            let end = self.logs[topic].ends.get(&broker)?;
             Some(Ok(i64::try_from(*end).unwrap()))
         });
         self.cluster.node.advance_with_ticks(1);

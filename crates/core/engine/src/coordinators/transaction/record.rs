@@ -3,6 +3,7 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 use ottla_protocol::ids::{PartitionId, ProducerEpoch, ProducerId, ProducerIdAndEpoch, Timestamp};

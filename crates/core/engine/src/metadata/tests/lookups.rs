@@ -133,8 +133,8 @@ fn metadata_returns_the_requested_topics_at_every_version() {
     node.request(7, create("a", 1));
     let id = node.image().topics.by_name("b").unwrap().id;
     for version in 0..=13 {
-        let all = MetadataRequest { topics: (version > 0).then_some(vec![]).filter(|_| false), ..Default::default() };
-        let all = if version == 0 { MetadataRequest { topics: Some(vec![]), ..all } } else { all };
+        let topics = if version == 0 { Some(vec![]) } else { None };
+        let all = MetadataRequest { topics, ..Default::default() };
         assert_eq!(topic_errors(&metadata(&mut node, version, all)), [(Some("a"), 0), (Some("b"), 0)]);
         if version > 0 {
             let none = MetadataRequest { topics: Some(vec![]), ..Default::default() };

@@ -12,10 +12,11 @@ use crate::coordinators::group::embedded;
 impl ClassicGroup {
     /// Returns each member's id and partitions, if the group is stable and its protocol type is `consumer`. The
     /// assignments of other protocol types are opaque to the broker.
-    pub fn assigned(&self) -> impl Iterator<Item = (&str, Vec<TopicPartition>)> {
-        let is_readable = self.state == State::Stable && self.protocol_type() == Some("consumer");
-        let members = self.members.iter().filter(move |_| is_readable);
-        members.filter_map(|member| Some((member.id.as_str(), partitions(&member.assignment)?)))
+    pub fn assigned(&self) -> Option<impl Iterator<Item = (&str, Vec<TopicPartition>)>> {
+        if self.state != State::Stable || self.protocol_type() != Some("consumer") {
+            return None;
+        }
+        Some(self.members.iter().filter_map(|member| Some((member.id.as_str(), partitions(&member.assignment)?))))
     }
 
     /// Returns the number of members.

@@ -1,6 +1,6 @@
 //! Converts a group to its `__consumer_offsets` record and its DescribeGroups entry.
 
-use alloc::string::ToString;
+use alloc::string::{String, ToString};
 
 use bytes::Bytes;
 use ottla_protocol::messages::GroupMetadataValue;

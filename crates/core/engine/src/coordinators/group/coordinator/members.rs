@@ -223,7 +223,8 @@ impl Members {
     pub(super) fn owners(&self) -> Owners {
         let mut owners = Owners::new();
         let Self::Classic(group) = self else { return owners };
-        for (member_id, topics) in group.assigned() {
+        let Some(assigned) = group.assigned() else { return owners };
+        for (member_id, topics) in assigned {
             let member_id: Arc<str> = member_id.into();
             for topic in topics {
                 let partitions = topic.partitions.into_iter().map(|id| (PartitionId::new(id), member_id.clone()));

@@ -259,7 +259,10 @@ impl Disk {
 
 fn marker_of(batch: &[u8]) -> Option<EndTxn> {
     let view = BatchView::parse(batch).unwrap();
-    let producer = view.header().producer().filter(|_| view.header().attributes.is_control())?;
+    if !view.header().attributes.is_control() {
+        return None;
+    }
+    let producer = view.header().producer()?;
     let record = view.records().unwrap().next()?.unwrap();
     let coordinator_epoch = end_txn_coordinator_epoch(record.value?)?;
     Some(EndTxn {
