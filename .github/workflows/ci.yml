@@ -12,37 +12,77 @@ concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
-# rustup installs the toolchain in rust-toolchain.toml.
+# Together, these jobs run `cargo xtask check`. A test in xtask/src/suites.rs fails if a step is missing.
 jobs:
-  linux:
-    name: All checks on Linux
+  style:
+    name: Style
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - xtask: format imports ruff idioms workflows
+          - xtask: codegen web
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    env:
-      # Use the runner image's Chrome, because Ubuntu packages Chromium only as a snap.
-      CHROMIUM: /usr/bin/google-chrome
+    timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5
-      - uses: actions/setup-java@v5
         with:
-          distribution: temurin
-          java-version: 21
-      - uses: actions/setup-go@v6
+          persist-credentials: false
+      - uses: ./.github/actions/setup
         with:
-          go-version: stable
-          cache: false
-      - uses: actions/setup-node@v5
+          cache: style
+      - run: cargo xtask check --strict ${{ matrix.xtask }}
+
+  linux:
+    name: ${{ matrix.xtask }}
+    needs: style
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - xtask: clippy rustdoc macos msrv
+            cache: lints
+          - xtask: tests simulation simulator sweep
+            cache: tests
+          - xtask: conformance registry security
+            cache: tests
+            # For network partitions.
+            prefix: .ci/as-root
+          - xtask: kafka-tests
+            cache: tests
+          - xtask: browser
+            cache: tests
+          - xtask: fuzz licenses advisories
+            cache: fuzz
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
         with:
-          node-version: 22
-      - run: rustup toolchain install
-      - run: sudo apt-get update -qq && sudo apt-get install -qq kcat
-      - run: .ci/run
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+        with:
+          cache: ${{ matrix.cache }}
+          save: ${{ github.ref == 'refs/heads/main' }}
+      - run: ${{ matrix.prefix }} cargo xtask check --strict ${{ matrix.xtask }}
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: reports-${{ strategy.job-index }}
+          path: target/reports
+          if-no-files-found: ignore
 
   macos:
     name: Tests on macOS
+    needs: style
     runs-on: macos-15
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
       - run: rustup toolchain install
+      - uses: Swatinem/rust-cache@v2
+        with:
+          save-if: ${{ github.ref == 'refs/heads/main' }}
       - run: cargo xtask test

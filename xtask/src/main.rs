@@ -5,6 +5,7 @@
 mod codegen;
 mod dist;
 mod imports;
+mod lints;
 mod process;
 mod start;
 mod steps;
@@ -32,7 +33,7 @@ Usage: cargo xtask COMMAND
       Run everything that CI runs: `test`, lints, browser tests, conformance tests and fuzzing.
 
   soak [STEP...]
-      Run the long simulation, conformance and fuzzing suites. Takes more than an hour.
+      Run the long simulation, conformance and fuzzing suites. The nightly workflow runs them too. Takes many hours.
 
       `--help` after test, check or soak lists the steps.
 
@@ -91,8 +92,14 @@ fn codegen_options(mut args: &[&str]) -> Result<codegen::Options> {
     loop {
         match args {
             [] => return Ok(options),
-            ["--check", rest @ ..] => (options.check, args) = (true, rest),
-            ["--definitions", dir, rest @ ..] => (options.definitions, args) = (Some(PathBuf::from(dir)), rest),
+            ["--check", rest @ ..] => {
+                options.check = true;
+                args = rest;
+            }
+            ["--definitions", dir, rest @ ..] => {
+                options.definitions = Some(PathBuf::from(dir));
+                args = rest;
+            }
             [other, ..] => bail!("unknown or incomplete option `{other}`\n\n{HELP}"),
         }
     }

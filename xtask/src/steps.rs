@@ -1,31 +1,61 @@
 //! Runs a suite step by step: checks the prerequisites first, then times each step.
 
+use std::fmt;
 use std::process::Command;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 
-use crate::process::BackgroundBuild;
+use crate::process::{BackgroundBuild, Run as _};
 use crate::tools::{self, Tool};
 use crate::workspace::Workspace;
 
 /// An `xtask` command that consists of steps.
 pub(crate) struct Suite {
     pub(crate) name: &'static str,
+    /// Whether its conformance steps include the tests that are marked `soak`.
+    pub(crate) is_long: bool,
     pub(crate) steps: &'static [Step],
 }
 
 pub(crate) struct Step {
-    name: &'static str,
+    pub(crate) name: &'static str,
     description: &'static str,
     tools: &'static [Tool],
-    run: fn(&Workspace) -> Result<()>,
+    action: Action,
     prebuild: fn(&Workspace) -> Option<Command>,
+}
+
+#[derive(Clone, Copy)]
+enum Action {
+    Call(fn(&Workspace) -> Result<()>),
+    Pytest,
+}
+
+/// The error of a step that cannot download what it needs. The step is skipped, unless the run is strict.
+#[derive(Debug)]
+pub(crate) struct Unreachable(pub(crate) &'static str);
+
+impl fmt::Display for Unreachable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "cannot download {}", self.0)
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Skips {
+    Allowed,
+    Fail,
 }
 
 impl Step {
     pub(crate) const fn new(name: &'static str, description: &'static str, run: fn(&Workspace) -> Result<()>) -> Self {
-        Self { name, description, tools: &[], run, prebuild: |_| None }
+        Self { name, description, tools: &[], action: Action::Call(run), prebuild: |_| None }
+    }
+
+    /// Returns a step that runs the tests in `conformance/` that have its name as their marker.
+    pub(crate) const fn pytest(name: &'static str, description: &'static str) -> Self {
+        Self { name, description, tools: &[], action: Action::Pytest, prebuild: |_| None }
     }
 
     pub(crate) const fn needs(self, tools: &'static [Tool]) -> Self {
@@ -39,35 +69,78 @@ impl Step {
 }
 
 impl Suite {
-    /// Runs the named steps in the suite's order, or all steps if `names` is empty. Stops at the first failure.
-    pub(crate) fn run(&self, workspace: &Workspace, names: &[&str]) -> Result<()> {
-        if names.iter().any(|name| matches!(*name, "--help" | "-h")) {
-            println!("Usage: cargo xtask {} [STEP...]\n\nSteps:", self.name);
-            self.steps.iter().for_each(|step| println!("  {:12} {}", step.name, step.description));
-            return Ok(());
+    /// Runs the steps that `args` names, in the suite's order, or else all steps. Stops at the first failure.
+    pub(crate) fn run(&self, workspace: &Workspace, args: &[&str]) -> Result<()> {
+        let mut skips = Skips::Allowed;
+        let mut names = Vec::new();
+        for arg in args {
+            match *arg {
+                "--help" | "-h" => {
+                    self.print_help();
+                    return Ok(());
+                }
+                "--strict" => skips = Skips::Fail,
+                name => names.push(name),
+            }
         }
-        let steps = self.select(names)?;
+        let steps = self.select(&names)?;
         tools::require(steps.iter().flat_map(|step| step.tools.iter().copied()))?;
 
         let mut builds = vec![None];
         for step in steps.iter().skip(1) {
             builds.push((step.prebuild)(workspace).as_ref().map(BackgroundBuild::start).transpose()?);
         }
-        let mut times = Vec::new();
-        for (Step { name, description, run, .. }, build) in steps.into_iter().zip(builds) {
-            println!("== {name}: {description}");
+        let suite_start = Instant::now();
+        let mut summary = Vec::new();
+        for (step, build) in steps.into_iter().zip(builds) {
+            let name = step.name;
+            println!("== {name}: {}", step.description);
             let start = Instant::now();
             // Stop the background build. The step builds whatever is left, on all cores and with visible errors.
             drop(build);
-            run(workspace)
-                .with_context(|| format!("step {name} failed; rerun it: cargo xtask {} {name}", self.name))?;
-            println!("== {name} passed in {} s", start.elapsed().as_secs());
-            times.push((*name, start.elapsed()));
+            let outcome = self.run_step(workspace, step, skips)?;
+            let seconds = start.elapsed().as_secs();
+            println!("== {name} {outcome} ({seconds} s)");
+            summary.push(format!("  {name:12} {seconds:5} s  {outcome}"));
         }
-        times.push(("total", times.iter().map(|(_, time)| *time).sum::<Duration>()));
-        println!("\nAll steps passed.");
-        times.iter().for_each(|(name, time)| println!("  {name:12} {:5} s", time.as_secs()));
+        println!("\n{}\n  {:12} {:5} s", summary.join("\n"), "total", suite_start.elapsed().as_secs());
         Ok(())
+    }
+
+    /// Returns the step's outcome for the summary, unless it fails.
+    fn run_step(&self, workspace: &Workspace, step: &Step, skips: Skips) -> Result<String> {
+        let name = step.name;
+        let result = match step.action {
+            Action::Call(run) => run(workspace),
+            Action::Pytest => self.run_pytest(workspace, name, skips),
+        };
+        match result {
+            Ok(()) => Ok("passed".to_owned()),
+            Err(error) if error.is::<Unreachable>() && skips == Skips::Allowed => Ok(format!("SKIPPED: {error}")),
+            Err(error) => Err(error.context(format!("step {name} failed; rerun it: cargo xtask {} {name}", self.name))),
+        }
+    }
+
+    fn run_pytest(&self, workspace: &Workspace, name: &str, skips: Skips) -> Result<()> {
+        let mut markers = name.replace('-', "_");
+        if !self.is_long {
+            markers.push_str(" and not soak");
+        }
+        let report = workspace.target.join(format!("reports/{}-{name}.xml", self.name));
+        let mut pytest = workspace.command(workspace.root.join("conformance/run"), &["-m", &markers]);
+        pytest.arg(format!("--junitxml={}", report.display()));
+        if skips == Skips::Fail {
+            pytest.arg("--strict-prerequisites");
+        }
+        pytest.env("OTTLA_BINARY", workspace.test_binary()?).run()
+    }
+
+    fn print_help(&self) {
+        println!("Usage: cargo xtask {} [--strict] [STEP...]\n", self.name);
+        println!("With --strict, a missing download or prerequisite is a failure instead of a skip.\n\nSteps:");
+        for step in self.steps {
+            println!("  {:12} {}", step.name, step.description);
+        }
     }
 
     fn select(&self, names: &[&str]) -> Result<Vec<&Step>> {
@@ -75,5 +148,30 @@ impl Suite {
             bail!("unknown step `{unknown}`; `cargo xtask {} --help` lists the steps", self.name);
         }
         Ok(self.steps.iter().filter(|step| names.is_empty() || names.contains(&step.name)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use anyhow::anyhow;
+
+    use super::*;
+
+    const SUITE: Suite = Suite {
+        name: "check",
+        is_long: false,
+        steps: &[
+            Step::new("offline", "", |_| Err(anyhow!("no route").context(Unreachable("a database")))),
+            Step::new("broken", "", |_| bail!("a finding")),
+        ],
+    };
+
+    #[test]
+    fn only_a_failed_download_is_skipped_and_not_in_a_strict_run() -> Result<()> {
+        let workspace = Workspace::locate()?;
+        SUITE.run(&workspace, &["offline"])?;
+        assert!(SUITE.run(&workspace, &["--strict", "offline"]).is_err());
+        assert!(SUITE.run(&workspace, &[]).is_err());
+        Ok(())
     }
 }

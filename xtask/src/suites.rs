@@ -14,9 +14,8 @@ use crate::tools::{
     self, CC, CHROMIUM, CXX, GO, JAVA, KCAT, MAVEN, NODE, OPENSSL, POSTGRES, PROMETHEUS, PYTHON, Tool, XZ,
 };
 use crate::workspace::Workspace;
-use crate::{codegen, imports, web};
+use crate::{imports, lints, web};
 
-const MACOS_TARGET: &str = "aarch64-apple-darwin";
 const CLIENT_TOOLS: &[Tool] = &[CC, GO, JAVA, KCAT, MAVEN, NODE, PYTHON];
 const JAVA_TOOLS: &[Tool] = &[CC, JAVA, MAVEN, PYTHON];
 const LOAD_TOOLS: &[Tool] = &[CC, GO, JAVA, MAVEN, PYTHON];
@@ -32,70 +31,75 @@ const SIMULATOR_TESTS: [&str; 4] = [
 const TESTS: Step = Step::new("tests", "unit, property and integration tests", tests).needs(&[CC]);
 const SIMULATION: Step = Step::new("simulation", "100 simulated runs with injected faults", simulation).needs(&[CC]);
 
-pub(crate) const TEST: Suite = Suite { name: "test", steps: &[TESTS, SIMULATION] };
+pub(crate) const TEST: Suite = Suite { name: "test", is_long: false, steps: &[TESTS, SIMULATION] };
 
+/// The cheap steps come first. Those with a background build come last, so that it has time to finish.
 pub(crate) const CHECK: Suite = Suite {
     name: "check",
+    is_long: false,
     steps: &[
+        Step::new("format", "rustfmt", lints::format),
+        Step::new("imports", "no import cycles in Rust or TypeScript, and the order of the layers", imports::check),
+        Step::new("ruff", "Python lints and formatting", lints::ruff).needs(&[PYTHON]),
+        Step::new("idioms", "no Rust idioms that save a line at the reader's expense", lints::idioms).needs(&[PYTHON]),
+        Step::new("workflows", "actionlint", lints::workflows).needs(&[GO]),
+        Step::new("codegen", "the generated messages are current", lints::codegen).needs(&[JAVA, MAVEN]),
+        Step::new("web", "TypeScript types, lints, formatting and unit tests", web::check).needs(&[NODE]),
+        Step::new("clippy", "Rust lints", lints::clippy).needs(&[CC]),
+        Step::new("rustdoc", "API documentation, including private items", lints::rustdoc).needs(&[CC]),
+        Step::new("macos", "type check and lints for macOS", lints::macos).needs(&[CC]),
+        Step::new("msrv", "type check with the minimum Rust version", lints::minimum_rust).needs(&[CC]),
         TESTS,
         SIMULATION,
-        Step::new("format", "rustfmt", |workspace| workspace.cargo(&["fmt", "--all", "--check"])),
-        Step::new("imports", "no import cycles in Rust or TypeScript, and the order of the layers", imports::check),
-        Step::new("clippy", "Rust lints", |workspace| clippy(workspace, &[]).run()).needs(&[CC]),
-        Step::new("macos", "type check and lints for macOS", macos).needs(&[CC]),
-        Step::new("rustdoc", "API documentation, including private items", rustdoc).needs(&[CC]),
-        Step::new("ruff", "Python lints and formatting", ruff).needs(&[PYTHON]),
-        Step::new("eslint", "TypeScript types, lints and formatting", web::lint).needs(&[NODE]),
-        Step::new("codegen", "the generated messages are current", check_codegen).needs(&[JAVA, MAVEN]),
         Step::new("simulator", "the checkers find injected bugs; scenarios survive random faults", simulator)
             .needs(&[CC]),
         Step::new("sweep", "100 more simulated runs", sweep).needs(&[CC]),
-        Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
-        Step::new("conformance", "real clients, compared with Apache Kafka", conformance).needs(CLIENT_TOOLS),
-        Step::new("kafka-tests", "a selection of Apache Kafka's own integration tests", kafka_tests).needs(JAVA_TOOLS),
-        Step::new("registry", "the schema registry, with Python's serializers and the commands", registry)
+        Step::pytest("conformance", "real clients, compared with Apache Kafka").needs(CLIENT_TOOLS),
+        Step::pytest("kafka-tests", "a selection of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
+        Step::pytest("registry", "the schema registry, with Python's serializers and the commands")
             .needs(&[CC, PYTHON]),
-        Step::new("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands", security)
+        Step::pytest("security", "TLS, SASL and ACLs, with Java, librdkafka and the commands")
             .needs(&[CC, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
+        Step::new("browser", "the web pages in Chromium, against a real node", web::test).needs(&[CC, CHROMIUM, NODE]),
         Step::new("fuzz", "the fuzz targets, on their corpus and on mutated seeds", |it| replay_corpus(it).run())
             .needs(&[CC])
             .prebuild(|workspace| Some(replay_corpus(workspace))),
-        Step::new("licenses", "licenses, bans and sources of dependencies", licenses)
+        Step::new("licenses", "licenses, bans and sources of dependencies", lints::licenses)
             .prebuild(tools::install_cargo_deny),
+        Step::new("advisories", "known vulnerabilities in dependencies", lints::advisories),
     ],
 };
 
 pub(crate) const SOAK: Suite = Suite {
     name: "soak",
+    is_long: true,
     steps: &[
         Step::new("simulation", "2,000 new seeds on one node and 11,000 on three", soak_simulation).needs(&[CC]),
         Step::new("disasters", "5,000 new seeds in which clusters are lost and restored", disasters).needs(&[CC]),
-        Step::new("conformance", "all cases on three nodes, then 1,000 faults", soak_conformance).needs(CLIENT_TOOLS),
-        Step::new("kafka-tests", "all of Apache Kafka's own integration tests", soak_kafka_tests).needs(JAVA_TOOLS),
-        Step::new("damage", "each kind of file of three nodes, damaged in each way", damage).needs(&[CC, PYTHON]),
-        Step::new("upgrade", "a rolling upgrade and rollback under load", upgrade).needs(LOAD_TOOLS),
-        Step::new("migration", "the migration guide under load, from each Apache Kafka release", migration)
-            .needs(JAVA_TOOLS),
-        Step::new("tiering", "tiered storage with Apache Kafka and object stores, restores, and their guides", tiering)
+        Step::pytest("conformance", "all cases on three nodes, then 1,000 faults").needs(CLIENT_TOOLS),
+        Step::pytest("kafka-tests", "all of Apache Kafka's own integration tests").needs(JAVA_TOOLS),
+        Step::pytest("damage", "each kind of file of three nodes, damaged in each way").needs(&[CC, PYTHON]),
+        Step::pytest("upgrade", "a rolling upgrade and rollback under load").needs(LOAD_TOOLS),
+        Step::pytest("migration", "the migration guide under load, from each Apache Kafka release").needs(JAVA_TOOLS),
+        Step::pytest("tiering", "tiered storage with Apache Kafka and object stores, restores, and their guides")
             .needs(&[CC, JAVA, MAVEN, NODE, PYTHON]),
-        Step::new("endurance", "an hour of mixed load with faults, checked for leaks", endurance).needs(LOAD_TOOLS),
-        Step::new("exactly-once", "Kafka Streams, Flink and Connect, with processes killed", exactly_once)
-            .needs(JAVA_TOOLS),
-        Step::new("registry", "the schema registry, with serializers in four languages", soak_registry)
+        Step::pytest("endurance", "an hour of mixed load with faults, checked for leaks").needs(LOAD_TOOLS),
+        Step::pytest("exactly-once", "Kafka Streams, Flink and Connect, with processes killed").needs(JAVA_TOOLS),
+        Step::pytest("registry", "the schema registry, with serializers in four languages")
             .needs(&[CC, GO, JAVA, MAVEN, NODE, PYTHON]),
-        Step::new("security", "TLS, SASL and ACLs with all clients, and secured clusters under load", soak_security)
+        Step::pytest("security", "TLS, SASL and ACLs with all clients, and secured clusters under load")
             .needs(&[CC, GO, JAVA, MAVEN, NODE, OPENSSL, PYTHON]),
         Step::new("pipeline", "examples/pipeline, with both protocols of Kafka Streams, and Flink", pipeline)
             .needs(&[CC, JAVA, MAVEN, POSTGRES, PYTHON]),
-        Step::new("client", "the client library and commands on Apache Kafka, and in mixed groups", client)
+        Step::pytest("client", "the client library and commands on Apache Kafka, and in mixed groups")
             .needs(JAVA_TOOLS),
-        Step::new("fixtures", "the packages for pytest, Node.js and JUnit, with their guide's examples", fixtures)
+        Step::pytest("fixtures", "the packages for pytest, Node.js and JUnit, with their guide's examples")
             .needs(&[CC, JAVA, MAVEN, NODE, PYTHON]),
-        Step::new("deploy", "the image, chart, Compose file and unit, with rolling restarts", deploy)
+        Step::pytest("deploy", "the image, chart, Compose file and unit, with rolling restarts")
             .needs(&[CC, OPENSSL, PYTHON]),
-        Step::new("containers", "the images with Docker, the Testcontainers modules and Compose", containers)
+        Step::pytest("containers", "the images with Docker, the Testcontainers modules and Compose")
             .needs(CLIENT_TOOLS),
-        Step::new("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults", monitoring)
+        Step::pytest("monitoring", "the alert rules and dashboard queries, with Prometheus and real faults")
             .needs(&[CC, PROMETHEUS, PYTHON]),
         Step::new("portable", "the storage, server and process tests with the macOS fallbacks", portable).needs(&[CC]),
         Step::new("console", "the web console with 5,000 topics and 1,000 groups", web::test_at_scale)
@@ -159,23 +163,6 @@ fn sweep_seeds(workspace: &Workspace, ottla: &Path, first_seed: u64, counts: [u6
     Ok(())
 }
 
-fn clippy(workspace: &Workspace, args: &[&str]) -> Command {
-    let mut command = workspace.command("cargo", &["clippy", "--quiet", "--workspace", "--all-targets"]);
-    command.args(args).args(["--", "-D", "warnings"]);
-    command
-}
-
-/// Runs clippy for macOS. Nothing is linked, so the C dependencies can be "built" with a no-op compiler, which avoids
-/// the need for Apple's SDK.
-fn macos(workspace: &Workspace) -> Result<()> {
-    tools::require_rust_target(MACOS_TARGET)?;
-    let mut command = clippy(workspace, &["--target", MACOS_TARGET]);
-    if !cfg!(target_os = "macos") {
-        command.envs([("CC_aarch64_apple_darwin", "true"), ("AR_aarch64_apple_darwin", "true"), ("SDKROOT", "/")]);
-    }
-    command.run()
-}
-
 /// Runs tests with the portable fallbacks for Linux-only system calls. Uses a separate target directory, because
 /// different compiler flags would invalidate the normal build.
 fn portable(workspace: &Workspace) -> Result<()> {
@@ -183,134 +170,10 @@ fn portable(workspace: &Workspace) -> Result<()> {
     command.env("RUSTFLAGS", "--cfg ottla_portable").env("CARGO_TARGET_DIR", workspace.target.join("portable")).run()
 }
 
-fn rustdoc(workspace: &Workspace) -> Result<()> {
-    let args = ["doc", "--quiet", "--workspace", "--no-deps", "--document-private-items"];
-    workspace.command("cargo", &args).env("RUSTDOCFLAGS", "-D warnings -A rustdoc::private_intra_doc_links").run()
-}
-
-fn ruff(workspace: &Workspace) -> Result<()> {
-    let ruff = tools::ruff(workspace)?;
-    workspace.command(&ruff, &["check", "--no-cache"]).run()?;
-    workspace.command(&ruff, &["format", "--no-cache", "--check"]).run()
-}
-
-fn check_codegen(workspace: &Workspace) -> Result<()> {
-    codegen::run(workspace, &codegen::Options { definitions: None, check: true })
-}
-
-fn conformance(workspace: &Workspace) -> Result<()> {
-    run_conformance(
-        workspace,
-        &[
-            ("run", &[]),
-            ("cluster", &[]),
-            ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "30"]),
-            ("exactly-once", &["copier"]),
-        ],
-    )
-}
-
-fn soak_conformance(workspace: &Workspace) -> Result<()> {
-    run_conformance(
-        workspace,
-        &[
-            ("run", &["--nodes", "3"]),
-            ("cluster", &["--nodes", "ottla,ottla,ottla", "--faults", "1000", "--share-group"]),
-        ],
-    )
-}
-
-fn kafka_tests(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("kafka-tests", &["--quick"])])
-}
-
-fn soak_kafka_tests(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("kafka-tests", &[])])
-}
-
-fn damage(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("damage", &[])])
-}
-
-fn upgrade(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("upgrade", &[])])
-}
-
-fn tiering(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("tiering", &[])])
-}
-
-fn migration(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("migration", &[])])
-}
-
-fn endurance(workspace: &Workspace) -> Result<()> {
-    if !cfg!(target_os = "linux") {
-        println!("skipped, because the endurance test reads /proc");
-        return Ok(());
-    }
-    run_conformance(workspace, &[("endurance", &[])])
-}
-
-fn registry(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("registry", &["--clients", "confluent-kafka,ottla"])])
-}
-
-fn soak_registry(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("registry", &[])])
-}
-
-fn security(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("security", &["--clients", "java,confluent-kafka,ottla"])])
-}
-
-fn soak_security(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("security", &[])])
-}
-
-fn exactly_once(workspace: &Workspace) -> Result<()> {
-    run_conformance(
-        workspace,
-        &[
-            ("exactly-once", &["streams", "flink", "connect", "takeover"]),
-            ("exactly-once", &["copier", "--nodes", "ottla,kafka,ottla"]),
-            ("exactly-once", &["copier", "--nodes", "ottla,kafka,ottla", "--transaction-version", "1"]),
-        ],
-    )
-}
-
 fn pipeline(workspace: &Workspace) -> Result<()> {
     let ottla = workspace.test_binary()?;
     for args in [&["streams"][..], &["streams", "--group-protocol", "streams"], &["flink"]] {
         workspace.command(workspace.root.join("examples/pipeline/run"), args).env("OTTLA_BINARY", &ottla).run()?;
-    }
-    Ok(())
-}
-
-fn client(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("client", &[]), ("client", &["--broker", "ottla", "--only", "groups"])])
-}
-
-fn fixtures(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("fixtures", &[])])
-}
-
-fn deploy(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("deploy", &[])])
-}
-
-fn containers(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("containers", &[])])
-}
-
-fn monitoring(workspace: &Workspace) -> Result<()> {
-    run_conformance(workspace, &[("monitoring", &[])])
-}
-
-fn run_conformance(workspace: &Workspace, runs: &[(&str, &[&str])]) -> Result<()> {
-    let ottla = workspace.test_binary()?;
-    for (script, args) in runs {
-        workspace.command(workspace.root.join("conformance").join(script), args).env("OTTLA_BINARY", &ottla).run()?;
     }
     Ok(())
 }
@@ -323,6 +186,26 @@ fn fuzz(workspace: &Workspace) -> Result<()> {
     workspace.command("fuzz/run", &["--seconds", "300"]).run()
 }
 
-fn licenses(workspace: &Workspace) -> Result<()> {
-    workspace.command(tools::cargo_deny(workspace)?, &["check", "bans", "licenses", "sources"]).run()
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the steps that a workflow's matrix lists under the key `xtask`.
+    fn listed_steps(workflow: &str) -> Vec<&str> {
+        let lists = workflow.lines().filter_map(|line| line.trim().strip_prefix("- xtask: "));
+        lists.flat_map(str::split_whitespace).collect()
+    }
+
+    #[test]
+    fn the_workflows_run_every_step_once() {
+        let ci = include_str!("../../.github/workflows/ci.yml");
+        let nightly = include_str!("../../.github/workflows/nightly.yml");
+        for (suite, workflow) in [(CHECK, ci), (SOAK, nightly)] {
+            let mut expected: Vec<&str> = suite.steps.iter().map(|step| step.name).collect();
+            expected.sort_unstable();
+            let mut listed = listed_steps(workflow);
+            listed.sort_unstable();
+            assert_eq!(listed, expected, "the steps of {}", suite.name);
+        }
+    }
 }

@@ -9,6 +9,7 @@ use anyhow::{Result, ensure};
 use crate::process::{Run as _, output};
 use crate::workspace::Workspace;
 
+const AST_GREP: &str = "ast-grep-cli==0.51.3";
 const CARGO_DENY: &str = "cargo-deny@0.20.2";
 const RUFF: &str = "ruff==0.14.10";
 const ZIGBUILD: [&str; 2] = ["cargo-zigbuild==0.24.1", "ziglang==0.17.1"];
@@ -95,7 +96,8 @@ pub(crate) fn require(tools: impl IntoIterator<Item = Tool>) -> Result<()> {
         missing.retain(|tool| !tool.is_installed());
     }
     let names: Vec<&str> = missing.iter().map(|tool| tool.name).collect();
-    let (names, packages) = (names.join("\n  - "), packages(&missing).join(" "));
+    let names = names.join("\n  - ");
+    let packages = packages(&missing).join(" ");
     ensure!(
         missing.is_empty(),
         "missing prerequisites:\n  - {names}\nOn Debian or Ubuntu: sudo apt-get install {packages}"
@@ -136,6 +138,11 @@ pub(crate) fn install_cargo_deny(workspace: &Workspace) -> Option<Command> {
 /// Returns the path of ruff, installing the pinned version into the target directory on first use.
 pub(crate) fn ruff(workspace: &Workspace) -> Result<PathBuf> {
     Ok(python_environment(workspace, &[RUFF])?.join("bin/ruff"))
+}
+
+/// Returns the path of ast-grep, installing the pinned version into the target directory on first use.
+pub(crate) fn ast_grep(workspace: &Workspace) -> Result<PathBuf> {
+    Ok(python_environment(workspace, &[AST_GREP])?.join("bin/ast-grep"))
 }
 
 /// Returns the command `cargo zigbuild`, installing it and Zig into the target directory on first use.

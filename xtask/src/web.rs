@@ -42,10 +42,11 @@ pub(crate) fn build(workspace: &Workspace) -> Result<()> {
     npm(workspace, &["run", "--silent", "build", "--", "--logLevel", "warn"]).run()
 }
 
-/// Runs the TypeScript compiler, ESLint and Prettier.
-pub(crate) fn lint(workspace: &Workspace) -> Result<()> {
+/// Runs the TypeScript compiler, ESLint, Prettier and the unit tests.
+pub(crate) fn check(workspace: &Workspace) -> Result<()> {
     install_packages(workspace)?;
-    npm(workspace, &["run", "check"]).run()
+    npm(workspace, &["run", "check"]).run()?;
+    npm(workspace, &["run", "unit"]).run()
 }
 
 /// Runs the browser tests. A debug build of the node reads `web/dist` at run time, so it needs no rebuild.

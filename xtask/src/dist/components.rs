@@ -66,7 +66,8 @@ pub(super) fn list(workspace: &Workspace) -> Result<Components> {
         components.insert(id, package);
     }
     for (package, name, license, origin) in EMBEDDED {
-        let (package, id) = (find(&mut components, package)?, format!("{package}/{name}"));
+        let id = format!("{package}/{name}");
+        let package = find(&mut components, package)?;
         package.dependencies.insert(id.clone());
         let mut code = Component { name: name.to_owned(), license: license.to_owned(), ..Component::default() };
         // The versions of `lz4-sys` and `zstd-sys` end in those of their libraries: `1.11.1+lz4-1.10.0`.
@@ -109,7 +110,8 @@ fn crates(workspace: &Workspace) -> Result<Components> {
     let metadata: Value = serde_json::from_str(&metadata.read()?)?;
     let mut crates = Components::new();
     for package in metadata["packages"].as_array().into_iter().flatten() {
-        let (name, version) = (required(package, "name")?, required(package, "version")?);
+        let name = required(package, "name")?;
+        let version = required(package, "version")?;
         let id = package_url("cargo", name, version);
         let Some(dependencies) = graph.remove(&id) else { continue };
         let is_listed = package["links"].is_null() || EMBEDDED.iter().any(|(listed, ..)| *listed == name);
@@ -164,7 +166,8 @@ fn npm_packages(workspace: &Workspace) -> Result<Components> {
         }
         let dir = web.join(path);
         let package: Value = serde_json::from_str(&read(&dir.join("package.json"))?)?;
-        let (name, version) = (required(&package, "name")?, required(&package, "version")?);
+        let name = required(&package, "name")?;
+        let version = required(&package, "version")?;
         let component = Component {
             name: name.to_owned(),
             version: Some(version.to_owned()),

@@ -56,9 +56,12 @@ impl Source {
         }
         let mut name = path.last().cloned();
         if let ["as", alias, after @ ..] = *rest {
-            (name, *rest) = (Some((*alias).to_owned()), after);
+            name = Some((*alias).to_owned());
+            *rest = after;
         }
-        self.aliases.extend(name.filter(|_| is_use).map(|name| (name, path.clone())));
+        if is_use && let Some(name) = name {
+            self.aliases.insert(name, path.clone());
+        }
         self.paths.push(path);
     }
 }

@@ -1,0 +1,81 @@
+name: Nightly
+
+# Runs `cargo xtask soak`, with one job per step. A test in xtask/src/suites.rs fails if a step is missing.
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency: nightly-${{ github.ref }}
+
+jobs:
+  soak:
+    name: ${{ matrix.xtask }}
+    if: github.event_name == 'workflow_dispatch' || !github.event.repository.fork
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - xtask: simulation
+          - xtask: disasters
+          - xtask: conformance
+            prefix: .ci/as-root
+          - xtask: kafka-tests
+          - xtask: damage
+          - xtask: upgrade
+          - xtask: migration
+          - xtask: tiering
+            micromamba: true
+          - xtask: endurance
+          - xtask: exactly-once
+          - xtask: registry
+          - xtask: security
+            prefix: .ci/as-root
+          - xtask: pipeline
+            apt: postgresql
+          - xtask: client
+          - xtask: fixtures
+          - xtask: deploy
+            prefix: .ci/as-root
+            micromamba: true
+            apt: buildah
+          - xtask: containers
+            prefix: .ci/as-root
+            micromamba: true
+            apt: busybox-static
+          - xtask: monitoring
+            apt: prometheus
+          - xtask: portable
+          - xtask: console
+          - xtask: site
+          - xtask: fuzz
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The upgrade test builds an earlier commit.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+        with:
+          cache: tests
+      - if: matrix.apt
+        run: sudo apt-get install -qq ${{ matrix.apt }}
+      - if: matrix.micromamba
+        uses: mamba-org/setup-micromamba@v2
+      - run: ${{ matrix.prefix }} cargo xtask soak --strict ${{ matrix.xtask }}
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: ${{ matrix.xtask }}
+          path: |
+            target/reports
+            target/conformance/run/**/*.log
+            !target/conformance/run/**/0000*.log
+            fuzz/artifacts
+          if-no-files-found: ignore
+          retention-days: 14

@@ -1,0 +1,81 @@
+//! The checks that read the code without running it.
+
+use std::process::Command;
+
+use anyhow::{Context as _, Result};
+
+use crate::process::{Run as _, output};
+use crate::steps::Unreachable;
+use crate::workspace::Workspace;
+use crate::{codegen, tools};
+
+const ACTIONLINT: &str = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12";
+const MACOS_TARGET: &str = "aarch64-apple-darwin";
+const MINIMUM_RUST: &str = concat!(env!("CARGO_PKG_RUST_VERSION"), ".0");
+
+pub(crate) fn format(workspace: &Workspace) -> Result<()> {
+    workspace.cargo(&["fmt", "--all", "--check"])
+}
+
+pub(crate) fn idioms(workspace: &Workspace) -> Result<()> {
+    workspace.command(tools::ast_grep(workspace)?, &["scan", "--config", ".config/ast-grep/sgconfig.yml"]).run()
+}
+
+pub(crate) fn workflows(workspace: &Workspace) -> Result<()> {
+    workspace.command("go", &["run", ACTIONLINT]).run()
+}
+
+pub(crate) fn clippy(workspace: &Workspace) -> Result<()> {
+    clippy_command(workspace, &[]).run()
+}
+
+fn clippy_command(workspace: &Workspace, args: &[&str]) -> Command {
+    let mut command = workspace.command("cargo", &["clippy", "--quiet", "--workspace", "--all-targets"]);
+    command.args(args).args(["--", "-D", "warnings"]);
+    command
+}
+
+/// Runs clippy for macOS. Nothing is linked, so the C dependencies can be "built" with a no-op compiler, which avoids
+/// the need for Apple's SDK.
+pub(crate) fn macos(workspace: &Workspace) -> Result<()> {
+    tools::require_rust_target(MACOS_TARGET)?;
+    let mut command = clippy_command(workspace, &["--target", MACOS_TARGET]);
+    if !cfg!(target_os = "macos") {
+        command.envs([("CC_aarch64_apple_darwin", "true"), ("AR_aarch64_apple_darwin", "true"), ("SDKROOT", "/")]);
+    }
+    command.run()
+}
+
+pub(crate) fn rustdoc(workspace: &Workspace) -> Result<()> {
+    let args = ["doc", "--quiet", "--workspace", "--no-deps", "--document-private-items"];
+    workspace.command("cargo", &args).env("RUSTDOCFLAGS", "-D warnings -A rustdoc::private_intra_doc_links").run()
+}
+
+pub(crate) fn ruff(workspace: &Workspace) -> Result<()> {
+    let ruff = tools::ruff(workspace)?;
+    workspace.command(&ruff, &["check", "--no-cache"]).run()?;
+    workspace.command(&ruff, &["format", "--no-cache", "--check"]).run()
+}
+
+pub(crate) fn codegen(workspace: &Workspace) -> Result<()> {
+    codegen::run(workspace, &codegen::Options { definitions: None, check: true })
+}
+
+pub(crate) fn minimum_rust(workspace: &Workspace) -> Result<()> {
+    if output("rustup", &["run", MINIMUM_RUST, "rustc", "--version"]).is_none() {
+        let install = ["toolchain", "install", MINIMUM_RUST, "--profile", "minimal", "--no-self-update"];
+        workspace.command("rustup", &install).run().context(Unreachable("the minimum Rust version"))?;
+    }
+    let check = ["run", MINIMUM_RUST, "cargo", "check", "--quiet", "--workspace", "--locked"];
+    workspace.command("rustup", &check).run()
+}
+
+pub(crate) fn licenses(workspace: &Workspace) -> Result<()> {
+    workspace.command(tools::cargo_deny(workspace)?, &["check", "bans", "licenses", "sources"]).run()
+}
+
+pub(crate) fn advisories(workspace: &Workspace) -> Result<()> {
+    let cargo_deny = tools::cargo_deny(workspace)?;
+    workspace.command(&cargo_deny, &["fetch", "db"]).run().context(Unreachable("the RustSec database"))?;
+    workspace.command(&cargo_deny, &["check", "advisories"]).run()
+}
