@@ -97,7 +97,8 @@ impl IsrProposals {
                 }),
             }
         }
-        let (broker_id, broker_epoch) = (cx.config.node_id.get(), epoch.get());
+        let broker_id = cx.config.node_id.get();
+        let broker_epoch = epoch.get();
         let body = AlterPartitionRequest { broker_id, broker_epoch, topics, ..Default::default() };
         shared.channel.send(Purpose::AlterPartition, MetadataCause::Node, body);
     }
@@ -109,7 +110,8 @@ impl IsrProposals {
         response: &AlterPartitionResponse,
     ) -> Vec<(LogId, PartitionEpoch, IsrOutcome)> {
         let mut outcomes = Vec::new();
-        for topic in response.topics.iter().filter(|_| response.error_code == ErrorCode::None.code()) {
+        let topics = if response.error_code == ErrorCode::None.code() { response.topics.as_slice() } else { &[] };
+        for topic in topics {
             for data in &topic.partitions {
                 let log = LogId { topic_id: topic.topic_id, partition: PartitionId::new(data.partition_index) };
                 if let Some(outcome) = isr_outcome(data)

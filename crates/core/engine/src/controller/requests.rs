@@ -214,8 +214,10 @@ impl Controller {
         if raft.check_appends().is_err() {
             // The log does not accept appends, so defer the work. An expired session will be detected again shortly,
             // and a rebalance that is due will be rescheduled.
-            self.rebalance_at = self.rebalance_at.filter(|_| !is_rebalance_due);
-            self.has_imbalance |= is_rebalance_due;
+            if is_rebalance_due {
+                self.rebalance_at = None;
+                self.has_imbalance = true;
+            }
             self.recoveries.postpone(now.mono);
             return;
         }
@@ -246,7 +248,8 @@ impl Controller {
         operation: Operation,
         raft: &Raft,
     ) -> ResponseBody {
-        let (version, quota) = (request.version, self.mutation_quota(request, operation.now));
+        let version = request.version;
+        let quota = self.mutation_quota(request, operation.now);
         match body {
             ControllerBody::CreateTopics(r) => self.create_topics(r, quota).into(),
             ControllerBody::DeleteTopics(r) => self.delete_topics(r, version, quota).into(),

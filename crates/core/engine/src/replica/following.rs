@@ -60,7 +60,7 @@ impl Replica {
 
     /// Returns the epoch of the last record, ignoring epochs that have no records.
     fn last_epoch(&self) -> Option<LeaderEpoch> {
-        self.epoch_below(self.log_end_offset).filter(|_| self.log_start_offset < self.log_end_offset)
+        if self.log_start_offset < self.log_end_offset { self.epoch_below(self.log_end_offset) } else { None }
     }
 
     /// Appends batches fetched from the leader. A partial batch at the end is dropped. The batches must come from a
@@ -89,7 +89,8 @@ impl Replica {
             };
             let summary = batch.to_summary().map_err(|error| error.to_string())?;
             let header = batch.header();
-            let (base_offset, next) = (header.base_offset, header.next_offset());
+            let base_offset = header.base_offset;
+            let next = header.next_offset();
             let leader_epoch = header.leader_epoch.unwrap_or(LeaderEpoch::new(0));
             if leader_epoch > self.leader_epoch {
                 break;

@@ -277,7 +277,9 @@ impl Replica {
             });
         }
         for kept_in in state.kept_files {
-            let (part, node, change) = (self.name.clone(), self.node, DamageChange::Cut { kept_in });
+            let part = self.name.clone();
+            let node = self.node;
+            let change = DamageChange::Cut { kept_in };
             events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
         }
         if let Some(expected) = state.lost_below {
@@ -310,7 +312,7 @@ impl Replica {
         }
         let has_changed = hosted.partition_epoch > self.partition_epoch;
         self.partition_epoch = hosted.partition_epoch;
-        self.leader = hosted.leader.filter(|_| self.resigned_epoch != Some(hosted.leader_epoch));
+        self.leader = if self.resigned_epoch == Some(hosted.leader_epoch) { None } else { hosted.leader };
         self.replica_count = hosted.replicas.len();
         let is_new_epoch = hosted.leader_epoch > self.leader_epoch;
         self.leader_epoch = hosted.leader_epoch;

@@ -94,7 +94,8 @@ impl Replica {
         effects: &mut Effects,
         events: &mut Events<'_>,
     ) -> Advance {
-        let (from, to) = (self.high_watermark, self.candidate_high_watermark(now));
+        let from = self.high_watermark;
+        let to = self.candidate_high_watermark(now);
         if to <= from || self.is_truncating() {
             return Advance::default();
         }
@@ -102,7 +103,9 @@ impl Replica {
         let mut visible_bytes = 0;
         let mut counted_to = from;
         // A partly committed append counts in full at every advance, so that the total is never too low.
-        while let Some(next) = self.awaiting_commit.front().filter(|_| counted_to < to) {
+        while counted_to < to
+            && let Some(next) = self.awaiting_commit.front()
+        {
             visible_bytes += next.size_bytes;
             counted_to = next.end;
             if next.end <= to {
@@ -133,7 +136,8 @@ impl Replica {
     /// Advances the last stable offset, and returns an upper bound on the bytes that have become stable. The bound is
     /// the number of bytes committed since `last_stable_offset` was last equal to `high_watermark`.
     fn advance_last_stable_offset(&mut self, cause: Cause, events: &mut Events<'_>) -> u64 {
-        let (from, to) = (self.last_stable_offset, self.compute_last_stable_offset());
+        let from = self.last_stable_offset;
+        let to = self.compute_last_stable_offset();
         if to <= from {
             return 0;
         }

@@ -91,7 +91,8 @@ impl Repairs {
             self.attempt = Some(Attempt { source: Some(source), call: Some(id), ..attempt });
             return;
         }
-        if let Some(replica) = shared.replicas.get(attempt.log).filter(|_| attempt.remote_read.is_none())
+        if attempt.remote_read.is_none()
+            && let Some(replica) = shared.replicas.get(attempt.log)
             && let Some(read) = remote_read(replica, &attempt.range)
         {
             let ticket = cx.tickets.next();
@@ -100,18 +101,20 @@ impl Repairs {
             return;
         }
         // A new leader may have missed a deletion that its followers have applied.
-        if let Some(replica) = shared.replicas.get_mut(attempt.log).filter(|_| attempt.is_lacking)
+        if let Some(replica) = shared.replicas.get_mut(attempt.log)
+            && attempt.is_lacking
             && let Some(start) = replica.followers_log_start()
             && start > attempt.range.offsets.start.max(replica.log_start_offset())
         {
             replica.raise_log_start(start);
             return replica.follow_log_start(cx.effects);
         }
-        match attempt.given_up.take().filter(|_| attempt.is_lacking) {
-            Some((source, batch)) => self.write_repair(Attempt { source: Some(source), ..attempt }, batch, cx),
-            None => {
-                self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, &mut shared.replicas, cx)
-            }
+        if attempt.is_lacking
+            && let Some((source, batch)) = attempt.given_up.take()
+        {
+            self.write_repair(Attempt { source: Some(source), ..attempt }, batch, cx);
+        } else {
+            self.on_attempt_failed(attempt.log, attempt.range.offsets, attempt.is_lacking, &mut shared.replicas, cx);
         }
     }
 
@@ -195,7 +198,8 @@ impl Repairs {
         cx: &mut Context<'_>,
     ) -> Option<LogId> {
         let attempt = self.attempt.take_if(|attempt| attempt.call.is_none())?;
-        let (log, offsets) = (attempt.log, attempt.range.offsets.clone());
+        let log = attempt.log;
+        let offsets = attempt.range.offsets.clone();
         let ranges = shared.replicas.get(log).map(|replica| replica.derived().damage().ranges).unwrap_or_default();
         let rest = ranges.iter().map(|range| range.offsets.start).find(|start| *start >= offsets.start);
         let repaired_to: Offset = rest.map_or(offsets.end, |rest| rest.min(offsets.end));
@@ -214,7 +218,9 @@ impl Repairs {
 
 /// Returns the read of a damaged range, if remote storage has its first record.
 fn remote_read(replica: &Replica, range: &DamagedRange) -> Option<LogRead> {
-    let (log, from, upper) = (replica.log, range.offsets.start.max(replica.log_start_offset()), range.offsets.end);
+    let log = replica.log;
+    let from = range.offsets.start.max(replica.log_start_offset());
+    let upper = range.offsets.end;
     replica.lineage()?.contiguous_from(from).next()?;
     let max_bytes = u32::try_from(MAX_FETCH_BYTES).expect("the constant is small");
     Some(LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false })

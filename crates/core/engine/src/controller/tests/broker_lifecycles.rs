@@ -233,7 +233,10 @@ impl Simulation {
         self.cluster.node.advance_with_ticks(1);
         self.cluster.respond_to_log_requests(|broker, name| {
             let topic = TOPICS.iter().position(|(known, _)| *known == name)?;
-            let end = self.logs[topic].ends.get(&broker).filter(|_| self.running.contains(&broker))?;
+            if !self.running.contains(&broker) {
+                return None;
+            }
+            let end = self.logs[topic].ends.get(&broker)?;
             Some(Ok(i64::try_from(*end).unwrap()))
         });
         self.cluster.node.advance_with_ticks(1);
@@ -261,7 +264,8 @@ impl Simulation {
     /// Checks that a partition's leader, ISR and ELR are consistent with each other and with the broker states.
     fn check_state(&self, partition: &Partition, min_isr: usize) {
         let image = self.cluster.node.image();
-        let (isr, eligible) = (&partition.isr, &partition.eligible_leader_replicas);
+        let isr = &partition.isr;
+        let eligible = &partition.eligible_leader_replicas;
         assert!(partition.leader.is_none_or(|leader| isr.contains(&leader)), "{partition:?}");
         let members: OrdSet<_> = isr.iter().chain(eligible).collect();
         assert_eq!(

@@ -34,10 +34,12 @@ impl<S: Shard> Runtime<S> {
                 self.unload(log, cx);
                 self.load(log, replicas, cx);
             } else if !slot.writes.has_batch_in_flight() {
-                let (replica, mut last_batch) = (replicas.get_mut(log).filter(|_| !self.is_stopping), self.last_batch);
+                let replica = replicas.get_mut(log);
+                let is_stopping = self.is_stopping;
+                let mut last_batch = self.last_batch;
                 self.visit(log, cx, |shard, cx| match replica {
-                    Some(replica) => shard.append_round(replica, &mut last_batch, cx),
-                    None => shard.fail_queued(ErrorCode::NotCoordinator, cx),
+                    Some(replica) if !is_stopping => shard.append_round(replica, &mut last_batch, cx),
+                    Some(_) | None => shard.fail_queued(ErrorCode::NotCoordinator, cx),
                 });
                 self.last_batch = last_batch;
             } else if replicas.get(log).is_some_and(|replica| !replica.has_min_isr()) {
@@ -63,7 +65,8 @@ impl<S: Shard> Runtime<S> {
 
 impl<S: Shard> ShardHandle<'_, S> {
     fn append_round(&mut self, replica: &mut Replica, last_batch: &mut u64, cx: &mut Context<'_>) {
-        let (compression, timestamp) = (S::write_options(cx.config).compression, cx.now.wall);
+        let compression = S::write_options(cx.config).compression;
+        let timestamp = cx.now.wall;
         let max_bytes = replica.config.log.max_message_bytes as usize;
         // To keep the step short, end the round once its total size exceeds half the batch size limit.
         let mut round_bytes = 0;
@@ -76,7 +79,8 @@ impl<S: Shard> ShardHandle<'_, S> {
                 Some(Next::Append(append)) => {
                     *last_batch = number;
                     round_bytes += append.batch.bytes.len();
-                    let (waiter, mut done) = (Waiter::Coordinator { log: self.log, batch: number }, Vec::new());
+                    let waiter = Waiter::Coordinator { log: self.log, batch: number };
+                    let mut done = Vec::new();
                     replica.append(append, Acks::All, waiter, cx.now, &mut done, cx.effects);
                     for Completion { outcome, .. } in done {
                         self.finish_batch(number, &outcome, cx);

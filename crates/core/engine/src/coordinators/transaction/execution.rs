@@ -68,8 +68,11 @@ impl Transactions<'_> {
                     self.write(id, Some(next), Some(completion), cause, cx);
                 }
                 (Ok(Transition::Fence(next)), current) => {
-                    if let Some(producer) = current.map(|it| it.producer).filter(|_| operation.is_takeover()) {
-                        let (client, by) = (entry.owner.clone(), operation.client.clone());
+                    if operation.is_takeover()
+                        && let Some(producer) = current.map(|it| it.producer)
+                    {
+                        let client = entry.owner.clone();
+                        let by = operation.client.clone();
                         let change = TransactionChange::Fenced { producer, client, by };
                         cx.events.report(operation.cause(), || EventKind::Transaction { id: id.clone(), change });
                     }

@@ -58,15 +58,19 @@ impl Fetch {
     ///
     /// If `is_over_rate` is set, throttled replicas return no records to a follower outside the ISR (KIP-73).
     pub(super) fn plan(&mut self, view: View<'_>, is_over_rate: bool, now: Mono) -> Reads {
-        let (mut reads, requester) = (Reads::default(), &self.requester);
+        let mut reads = Reads::default();
+        let requester = &self.requester;
         let is_held_back = |log: LogId| {
-            let follower = requester.follower.filter(|_| is_over_rate);
-            follower.is_some_and(|follower| {
-                view.replicas.get(log).is_some_and(|it| it.is_leader_throttled() && !it.isr().contains(&follower.node))
-            })
+            let Some(follower) = requester.follower else { return false };
+            is_over_rate
+                && view
+                    .replicas
+                    .get(log)
+                    .is_some_and(|it| it.is_leader_throttled() && !it.isr().contains(&follower.node))
         };
         for (index, slot) in self.slots.iter_mut().enumerate() {
-            (slot.read, slot.remote_read) = (None, None);
+            slot.read = None;
+            slot.remote_read = None;
             slot.lookup = slot.denial.map_or_else(|| requester.look_up(&slot.request, view), Err);
             let error = slot.lookup.as_ref().err();
             slot.awaits = error.and_then(|code| requester.awaited_log(&slot.request, *code, view.replicas));
@@ -87,7 +91,8 @@ impl Fetch {
             };
             if replica.is_remote(found.from) {
                 let upper = found.bound.min(replica.local_log_start_offset());
-                (slot.remote_read, reads.has_remote) = (Some(Box::new(LogRead { upper, ..read })), true);
+                slot.remote_read = Some(Box::new(LogRead { upper, ..read }));
+                reads.has_remote = true;
                 continue;
             }
             reads.jobs.push(read);
@@ -154,7 +159,7 @@ impl FetchRequester {
         }
         // Ignore the last fetched epoch if this request version does not support it. The fetch session may have cached
         // one from a request with a newer version.
-        let last_epoch = request.last_epoch.filter(|_| self.version >= FIRST_VERSION_WITH_LAST_EPOCH);
+        let last_epoch = if self.version >= FIRST_VERSION_WITH_LAST_EPOCH { request.last_epoch } else { None };
         let redirect = match self.follower {
             Some(follower) => {
                 check_follower(follower, request, log, view.image)?;

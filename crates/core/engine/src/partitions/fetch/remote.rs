@@ -59,7 +59,9 @@ impl RemoteReads {
         replicas: &Replicas,
         cx: &mut Context<'_>,
     ) -> bool {
-        let (now, mut has_records, mut is_waiting) = (cx.now.mono, false, false);
+        let now = cx.now.mono;
+        let mut has_records = false;
+        let mut is_waiting = false;
         let mut wanted = fetch.slots.iter().filter_map(|slot| slot.remote_read.as_deref());
         let has_read = wanted.any(|read| self.reads.contains_key(&key_of(read)));
         let mut max_reads = if has_read { MAX_READS } else { MAX_FIRST_READS };
@@ -69,14 +71,15 @@ impl RemoteReads {
             let has_room = self.reads.len() < max_reads && !self.throttle.is_exceeded(now);
             match self.reads.get_mut(&key) {
                 Some(State::Done(records @ Some(_), _)) => {
-                    (slot.read, has_records) = (records.take(), true);
+                    slot.read = records.take();
+                    has_records = true;
                     self.reads.remove(&key);
                     continue;
                 }
                 Some(State::Done(None, _)) if is_final => slot.lookup = Err(fetch.requester.storage_error()),
                 Some(State::Done(None, _) | State::InFlight(_)) => {}
                 None => {
-                    if let Some(replica) = replicas.get(read.log).filter(|_| has_room) {
+                    if has_room && let Some(replica) = replicas.get(read.log) {
                         let ticket = cx.tickets.next();
                         self.reads.insert(key, State::InFlight(ticket));
                         max_reads = MAX_READS;
@@ -84,7 +87,8 @@ impl RemoteReads {
                     }
                 }
             }
-            (slot.remote_read, is_waiting) = (Some(read), true);
+            slot.remote_read = Some(read);
+            is_waiting = true;
         }
         if is_waiting {
             fetch.limit_wait(fetch.arrived.plus_ms(cx.config.remote_storage.fetch_max_wait_ms));

@@ -92,7 +92,9 @@ impl Writer {
         self.submitted += 1;
         let leader_epoch = self.leader_epoch;
         // A group that was deleted and created again can have the same state epoch, so a write would not notice.
-        if let Some((_, start_offset)) = self.confirmed.filter(|_| self.changed.is_empty()) {
+        if self.changed.is_empty()
+            && let Some((_, start_offset)) = self.confirmed
+        {
             self.in_flight = Some(InFlight { submitted_at: now, start_offset, changed: None });
             return Some((StateOperation::Read { leader_epoch }, Vec::new()));
         }
@@ -117,11 +119,13 @@ impl Writer {
                 Err(ErrorCode::FencedStateEpoch)
             }
             Ok(_) => {
-                (self.confirmed, self.succeeded) = (Some((submitted_at, start_offset)), self.submitted);
+                self.confirmed = Some((submitted_at, start_offset));
+                self.succeeded = self.submitted;
                 Ok(self.confirm_since.take_if(|since| *since <= submitted_at).is_some())
             }
             Err(code) => {
-                (self.confirmed, self.retry_at) = (None, Some(now.plus_ms(RETRY_MS)));
+                self.confirmed = None;
+                self.retry_at = Some(now.plus_ms(RETRY_MS));
                 self.changed.extend(changed.into_iter().flatten());
                 Err(*code)
             }

@@ -90,7 +90,9 @@ impl RecordFilter {
         is_needed: impl Fn() -> bool,
     ) -> Result<FilterResult, String> {
         let horizon = header.delete_horizon();
-        let (mut kept, mut tombstones, mut all) = (0_usize, 0_usize, 0_usize);
+        let mut kept = 0_usize;
+        let mut tombstones = 0_usize;
+        let mut all = 0_usize;
         each_record(batch, |record| {
             all += 1;
             if self.should_retain(record, horizon) {
@@ -104,7 +106,7 @@ impl RecordFilter {
         if kept == all && (tombstones == 0 || horizon.is_some()) {
             return Ok(FilterResult::Unchanged);
         }
-        let new_horizon = horizon.or((tombstones > 0).then_some(self.delete_horizon));
+        let new_horizon = if horizon.is_none() && tombstones > 0 { Some(self.delete_horizon) } else { horizon };
         rebuild(header, batch, new_horizon, |record| self.should_retain(record, horizon)).map(FilterResult::Rewritten)
     }
 

@@ -32,7 +32,10 @@ impl Recovery<'_> {
         segments: &[Segment],
         high_watermark: Offset,
     ) -> Result<(), StorageError> {
-        let Some(snapshot_at) = self.snapshot.filter(|at| *at > high_watermark) else { return Ok(()) };
+        let Some(snapshot_at) = self.snapshot else { return Ok(()) };
+        if snapshot_at <= high_watermark {
+            return Ok(());
+        }
         // Only a marker sets a producer's coordinator epoch. If it is unset for every producer, there are no markers to
         // look for.
         if self.producers.iter().all(|(_, state)| state.coordinator_epoch.is_none()) {
@@ -83,7 +86,8 @@ impl Recovery<'_> {
         replayed: &mut Replayed,
     ) -> Result<(), StorageError> {
         let Some(segment) = segments.last() else { return Ok(()) };
-        let (index, path) = (&segment.txn_index, segment.txn_index.file().path());
+        let index = &segment.txn_index;
+        let path = segment.txn_index.file().path();
         index.truncate_invalid(end).context("truncate", path)?;
         let from = index.last_offset().context("read", path)?.map_or(segment.base, Offset::next);
         if producers_with_markers(segments, from..end)?.is_empty() {

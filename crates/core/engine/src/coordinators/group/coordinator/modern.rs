@@ -109,7 +109,8 @@ impl Groups<'_> {
         let mut environment = Environment::of(cx);
         let access = Access::of(&request.origin, cx.config, cx.image);
         environment.visible_topics = access.map_or(VisibleTopics::All, VisibleTopics::Describable);
-        let (caller, mut out) = (caller(request), Outcome::default());
+        let caller = caller(request);
+        let mut out = Outcome::default();
         let mut new_uuid = || self.shared.new_member_uuid();
         let (id, group) = self.state.get_or_create(header.group_id, cx.now);
         environment.enter(&id, |group_cx| {
@@ -159,8 +160,13 @@ impl Groups<'_> {
     /// committed.
     pub(super) fn apply_modern_outcome(&mut self, id: &Arc<str>, mut out: Outcome, cause: Cause, cx: &mut Context<'_>) {
         let group = self.state.groups.get_mut(id).expect("the group has just produced the outcome");
-        let consumer = group.members.get_mut::<Consumer>().filter(|_| !out.records.is_empty());
-        let downgraded = consumer.and_then(|it| Environment::of(cx).enter(id, |cx| it.downgrade(cx, &mut out)));
+        let downgraded = if let Some(consumer) = group.members.get_mut::<Consumer>()
+            && !out.records.is_empty()
+        {
+            Environment::of(cx).enter(id, |cx| consumer.downgrade(cx, &mut out))
+        } else {
+            None
+        };
         let Outcome { replies, records, changes, topics_to_create } = out;
         if !topics_to_create.is_empty() {
             self.shared.topics_to_create = Some((id.clone(), topics_to_create));

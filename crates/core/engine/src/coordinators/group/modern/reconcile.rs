@@ -56,7 +56,7 @@ impl<K: Ord + Clone> Reconciliation<'_, K> {
     }
 
     fn advance_to_target(&self, current: &CurrentAssignment<K>) -> CurrentAssignment<K> {
-        let target = |key: &K| self.target.get(key).filter(|_| self.is_subscribed(key));
+        let target = |key: &K| if self.is_subscribed(key) { self.target.get(key) } else { None };
         let (mut assigned, mut revoking) =
             split(&current.assigned, |key, partition| target(key).is_some_and(|ids| ids.contains(&partition)));
         self.keep_standbys(current.epoch, &mut assigned, &mut revoking);
@@ -137,7 +137,8 @@ fn split<K: Ord + Clone>(
     held: &AssignmentWithEpochs<K>,
     is_first: impl Fn(&K, PartitionId) -> bool,
 ) -> (AssignmentWithEpochs<K>, AssignmentWithEpochs<K>) {
-    let (mut first, mut second) = (OrdMap::new(), OrdMap::new());
+    let mut first = OrdMap::new();
+    let mut second = OrdMap::new();
     for (key, partitions) in held {
         let all = partitions.iter().map(|(partition, epoch)| (*partition, *epoch));
         let (yes, no): (OrdMap<_, _>, OrdMap<_, _>) = all.partition(|(partition, _)| is_first(key, *partition));

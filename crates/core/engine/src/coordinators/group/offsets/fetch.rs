@@ -40,7 +40,8 @@ pub fn fetch_response<'a>(
     image: &Image,
     offsets: impl Fn(&OffsetFetchRequestGroup) -> Result<Option<&'a Offsets>, ErrorCode>,
 ) -> OffsetFetchResponse {
-    let (left, require_stable) = (Cell::new(MAX_OFFSET_FETCH_BYTES), request.require_stable);
+    let left = Cell::new(MAX_OFFSET_FETCH_BYTES);
+    let require_stable = request.require_stable;
     let group_response = |group: &OffsetFetchRequestGroup| match offsets(group) {
         Ok(offsets) if !reserve(group, version, image, offsets, &left) => too_large_group_response(group),
         Ok(offsets) => {
@@ -133,8 +134,8 @@ fn topic_response(
     let is_unknown = TopicIds::OFFSET_FETCH.are_used(version) && known.is_none();
     let code = if is_unknown { ErrorCode::UnknownTopicId } else { ErrorCode::None };
     let partition = |index: &i32| {
-        let committed = committed(topic, known, *index, offsets);
-        partition_result(*index, committed.filter(|_| code == ErrorCode::None), code.code())
+        let committed = if is_unknown { None } else { committed(topic, known, *index, offsets) };
+        partition_result(*index, committed, code.code())
     };
     OffsetFetchResponseTopics {
         name: topic.name.clone(),
@@ -168,7 +169,7 @@ fn all_topic_offsets(name: &str, version: i16, image: &Image, offsets: &Offsets)
     }
     Some(OffsetFetchResponseTopics {
         name: if is_by_id { String::new() } else { name.to_string() },
-        topic_id: id.filter(|_| is_by_id).unwrap_or_default(),
+        topic_id: if is_by_id { id.unwrap_or_default() } else { TopicId::ZERO },
         partitions,
         ..Default::default()
     })

@@ -72,7 +72,10 @@ impl DeadLetters {
 impl Shares {
     /// Starts to write a share-partition's next dead letters, if it has any.
     pub(super) fn start_dead_letters(&mut self, key: &SharePartitionKey, replicas: &Replicas, cx: &mut Context<'_>) {
-        let Some(entry) = self.table.get_mut(key.log, &key.group).filter(|_| !self.is_stopping) else { return };
+        let Some(entry) = self.table.get_mut(key.log, &key.group) else { return };
+        if self.is_stopping {
+            return;
+        }
         let (Some(load), Some(partition), Some(replica)) = (entry.load(), entry.active(), replicas.get(key.log)) else {
             return;
         };
@@ -108,13 +111,15 @@ impl Shares {
         };
         partition.dead_letters.is_in_flight = true;
         let upper = last.offset.next();
-        let from = letters.iter().map(|it| it.offset).find(|offset| *offset >= replica.log_start_offset());
         let copies_from = settings.copies_dead_letters.then(|| replica.log_start_offset());
+        let from = copies_from.and_then(|start| letters.iter().map(|it| it.offset).find(|offset| *offset >= start));
         let job = Job { key: key.clone(), load, target, letters, copies_from };
-        let Some(from) = from.filter(|_| copies_from.is_some()) else {
+        let Some(from) = from else {
             return self.build_dead_letters(job, &[], cx);
         };
-        let (log, max_bytes, ticket) = (key.log, MAX_READ_BYTES, cx.tickets.next());
+        let log = key.log;
+        let max_bytes = MAX_READ_BYTES;
+        let ticket = cx.tickets.next();
         let read = LogRead { log, from, upper, max_bytes, at_least_one: true, with_aborted: false, is_recent: false };
         cx.effects.push(replica.load(ticket, read));
         self.dead_letters.reads.insert(ticket, job);
@@ -150,9 +155,12 @@ impl Shares {
 
     fn build_dead_letters(&mut self, job: Job, originals: &[u8], cx: &Context<'_>) {
         let Job { key, load, target, letters, copies_from } = job;
-        let partition = self.table.of_load(&key, load).and_then(|it| it.active());
-        let Some(partition) = partition.filter(|_| !self.is_stopping) else { return };
-        let (source_topic_id, max_bytes) = (key.log.topic_id, target.max_bytes as usize);
+        let Some(partition) = self.table.of_load(&key, load).and_then(|it| it.active()) else { return };
+        if self.is_stopping {
+            return;
+        }
+        let source_topic_id = key.log.topic_id;
+        let max_bytes = target.max_bytes as usize;
         let builder =
             Builder { source: &partition.name, source_topic_id, group: &key.group, now: cx.now.wall, max_bytes };
         let Built { batch, count, omitted } = match builder.build(&letters, originals) {
@@ -218,7 +226,8 @@ impl Shares {
         if failures >= DEAD_LETTER_ALARM_FAILURES {
             // The group may have been deleted or reset, which only the share coordinator knows.
             partition.writer.confirm_since(cx.now.mono);
-            let (group, name) = (key.group.clone(), partition.name.clone());
+            let group = key.group.clone();
+            let name = partition.name.clone();
             self.dead_letters
                 .problems
                 .insert(key.clone(), ShareProblem { group, name, reason: reason.as_str().into() });
