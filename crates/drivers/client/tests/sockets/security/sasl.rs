@@ -5,8 +5,8 @@ use ottla_client::{Admin, AdminBuilder, ConnectionFailure, ErrorCode, Target};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::join;
 
-use crate::assert_fails;
-use crate::broker::{Broker, EXPIRED_MS, UNLIMITED_MS, handshake_response};
+use super::assert_fails;
+use super::broker::{Broker, EXPIRED_MS, UNLIMITED_MS, handshake_response};
 
 fn plain(broker: &Broker) -> AdminBuilder {
     Admin::builder(broker.address()).set_all([

@@ -1,5 +1,4 @@
 //! Tests of TLS and SASL against a scripted broker.
-#![allow(clippy::unwrap_used, reason = "the helpers of a test may panic")]
 
 mod broker;
 mod sasl;

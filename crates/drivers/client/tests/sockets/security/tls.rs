@@ -13,8 +13,8 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use crate::assert_fails;
-use crate::broker::{Broker, EXPIRED_MS, Peer, UNLIMITED_MS};
+use super::assert_fails;
+use super::broker::{Broker, EXPIRED_MS, Peer, UNLIMITED_MS};
 
 const HOST: &str = "127.0.0.1";
 
