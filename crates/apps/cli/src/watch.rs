@@ -103,7 +103,7 @@ fn height(line: &str, columns: usize) -> usize {
     let mut column = 0;
     for width in strip_str(line).flat_map(str::chars).filter_map(|c| c.width()) {
         if column + width > columns {
-            rows = rows + 1;
+            rows += 1;
             column = 0;
         }
         column += width;

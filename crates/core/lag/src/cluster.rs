@@ -73,7 +73,7 @@ impl Topics {
             for partition in member.assignment.iter().flatten() {
                 let (owner, count) = owners.entry(partition).or_default();
                 *owner = Some(member);
-                *count = *count + 1;
+                *count += 1;
             }
         }
         let partitions = owners.into_iter().filter_map(|(partition, (owner, members))| {

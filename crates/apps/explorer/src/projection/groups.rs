@@ -185,7 +185,7 @@ fn apply_to_member(group: &mut Group, id: &Name, event: &Event) -> Option<()> {
     match &event.detail {
         HeartbeatReceived { .. } => member.last_heartbeat_us = Some(t_us),
         Processed { .. } => {
-            member.processed = member.processed + 1;
+            member.processed += 1;
             member.error = None;
         }
         Poisoned { policy, .. } => member.error = (*policy == ErrorPolicy::Crash).then_some("DESERIALIZATION_ERROR"),

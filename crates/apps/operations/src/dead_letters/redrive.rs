@@ -116,8 +116,8 @@ impl DeadLetters {
                     .count()
             };
             let succeeded = results.iter().take_while(|result| result.is_ok()).count();
-            done = done + succeeded;
-            sent = sent + count_sent(0);
+            done += succeeded;
+            sent += count_sent(0);
             let (message, why, repeated) = match (self.commit(admin, done).await, results.get(succeeded)) {
                 (Err(error), _) => return Err(unfinished(error, sent, count_sent(0))),
                 (Ok(()), Some(Err(error))) => {

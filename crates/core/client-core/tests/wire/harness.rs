@@ -70,7 +70,7 @@ impl<C: Client> Harness<C> {
         while let Some(at_us) = self.client.next_deadline().filter(|at_us| *at_us <= until_us) {
             assert!(at_us > self.now.mono_us, "the client's deadline is not in the future");
             self.now.mono_us = at_us;
-            self.ticks = self.ticks + 1;
+            self.ticks += 1;
             self.step(Input::Tick);
         }
         self.now.mono_us = until_us;

@@ -251,7 +251,7 @@ mod tests {
         fn step(&mut self, op: u8, amount: i64) {
             match op {
                 0 => {
-                    self.epoch = self.epoch + i32::try_from(amount).unwrap();
+                    self.epoch += i32::try_from(amount).unwrap();
                     self.epoch_start = self.log_end;
                     self.kafka_cache.assign(LeaderEpoch::new(self.epoch), Offset::new(self.log_end));
                 }

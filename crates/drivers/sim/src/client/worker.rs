@@ -79,7 +79,7 @@ impl Client for Worker {
         if process.activity == Activity::Crashed || process.consumer.is_closed() {
             process.link.close(io);
             self.process = None;
-            self.number = self.number + PROCESS_ID_STEP;
+            self.number += PROCESS_ID_STEP;
         }
     }
 

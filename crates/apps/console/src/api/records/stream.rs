@@ -168,7 +168,7 @@ impl Streamer {
             self.send(None).await?;
             sleep_until(started + TAIL_INTERVAL).await;
             self.scan.follow().await?;
-            self.round = self.round + 1;
+            self.round += 1;
             self.sent_at = Instant::now();
         }
         Ok(ScanEnd::TimeLimit)
@@ -251,7 +251,7 @@ impl Streamer {
         let mut line = serde_json::to_vec(&update).expect("all keys are strings");
         line.push(b'\n');
         self.sent_at = Instant::now();
-        self.sent_bytes = self.sent_bytes + line.len();
+        self.sent_bytes += line.len();
         slot.send(line);
         Ok(())
     }

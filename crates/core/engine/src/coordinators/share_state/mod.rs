@@ -1,7 +1,7 @@
 //! The share coordinator (KIP-932), which stores the delivery state of the share-partitions in every
-//! `__share_group_state` partition that this node leads. It runs on the [coordinator runtime](crate::coordinators::shard).
+//! `__share_group_state` partition that this node leads. It runs on the [coordinator runtime](super::shard).
 //!
-//! Its clients are brokers, through their [persister](crate::coordinators::persister). The group coordinator initializes and deletes
+//! Its clients are brokers, through their [persister](super::persister). The group coordinator initializes and deletes
 //! the state of a share-partition, and the partition's leader reads and writes it. A new *state epoch* fences the
 //! leader's cached state when the offsets are reset, and a new *leader epoch* fences the previous leader.
 

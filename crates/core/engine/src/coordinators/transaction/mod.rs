@@ -1,5 +1,5 @@
 //! The transaction coordinator (KIP-98, KIP-360, KIP-890), which manages the transactional ids in every
-//! `__transaction_state` partition that this node leads. It runs on the [coordinator runtime](crate::coordinators::shard).
+//! `__transaction_state` partition that this node leads. It runs on the [coordinator runtime](super::shard).
 //!
 //! A transaction ends in two phases. Once its *prepare* record is committed, the result is final and the producer gets
 //! its response. The coordinator then sends a marker to each partition of the transaction ([`markers`]), and finally
