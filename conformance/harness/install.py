@@ -10,6 +10,16 @@ from .paths import CONFORMANCE_DIR, KAFKA_LIBS, WORK_DIR, HarnessError, java, ru
 CLIENTS = CONFORMANCE_DIR / "clients"
 GO_CLIENTS = {"franz-go": "franz", "sarama": "sarama", "kafka-go": "kafkago"}
 GO_PROGRAMS = (*GO_CLIENTS.values(), "load")
+# The programs that Debian does not package, with their conda-forge packages.
+CONDA_PACKAGES = {
+    "actionlint": "actionlint",
+    "docker-compose": "docker-compose",
+    "etcd": "etcd",
+    "helm": "kubernetes-helm",
+    "kube-apiserver": "kubernetes-server",
+    "kube-controller-manager": "kubernetes-server",
+    "weed": "seaweedfs",
+}
 
 
 def run_if_changed(name, inputs, action):
@@ -129,19 +139,23 @@ def kcat():
         run("apt-get", "install", "-y", "--no-install-recommends", "kcat", env=env)
 
 
-def programs(name, system_tools, conda_tools):
-    """Finds the required programs on PATH.
+def provide(prerequisite):
+    """Returns whether a prerequisite is met: "linux", "root", or the name of a program.
 
-    `conda_tools` maps those that Debian does not package to their conda-forge packages. They are installed with
-    micromamba, if micromamba is available.
+    If micromamba is available, it installs a missing program of `CONDA_PACKAGES`.
     """
-    prefix = WORK_DIR / f"{name}-tools"
-    os.environ["PATH"] += os.pathsep + str(prefix / "bin")
-    if not all(map(shutil.which, conda_tools)) and shutil.which("micromamba"):
-        print(f"installing {', '.join(conda_tools)} ...", flush=True)
-        run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", *{*conda_tools.values()})
-    if missing := [tool for tool in (*system_tools, *conda_tools) if not shutil.which(tool)]:
-        raise HarnessError(f"not installed: {', '.join(missing)}; see conformance/README.md")
+    if prerequisite == "linux":
+        return sys.platform == "linux"
+    if prerequisite == "root":
+        return os.geteuid() == 0
+    if prerequisite in CONDA_PACKAGES and not shutil.which(prerequisite):
+        package = CONDA_PACKAGES[prerequisite]
+        prefix = WORK_DIR / "tools" / package
+        os.environ["PATH"] += os.pathsep + str(prefix / "bin")
+        if not shutil.which(prerequisite) and shutil.which("micromamba"):
+            print(f"installing {package} ...", flush=True)
+            run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", package)
+    return shutil.which(prerequisite) is not None
 
 
 INSTALLERS = {
