@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- One profile for each application of conformance/exactly-once, conformance/migration and conformance/registry. -->
+<!-- One profile for each application of the exactly-once, migration and registry tests. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>conformance</groupId>

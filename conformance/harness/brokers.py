@@ -205,7 +205,7 @@ class Node:
 
 
 class Broker(Node):
-    """The single node of `conformance/run`. It is ready when `start` returns."""
+    """The single node of the comparisons with Apache Kafka. It is ready when `start` returns."""
 
     stop_timeout = 30
 

@@ -5,6 +5,8 @@ import json
 
 from .paths import EXPECTED_DIR
 
+MAX_DIFF_LINES = 200
+
 
 def diff_lines(value):
     """Formats JSON with one value per line, for readable diffs."""
@@ -18,15 +20,15 @@ def path(case):
     return EXPECTED_DIR / f"{group}.json"
 
 
-def write(outcomes):
-    """Writes the outcomes to the expected files. Cases that were not run are preserved."""
-    files = {}
-    for case, outcome in outcomes.items():
-        files.setdefault(path(case), {})[case] = outcome
-    for file, cases in files.items():
-        existing = json.loads(file.read_text()) if file.exists() else {}
-        file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(pretty({**existing, **cases}))
+def read(file):
+    return json.loads(file.read_text()) if file.exists() else {}
+
+
+def write(case, trace):
+    """Records the trace of a case. The other cases in its file are preserved."""
+    file = path(case)
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_text(pretty(read(file) | {case: trace}))
 
 
 def pretty(cases):
@@ -38,27 +40,15 @@ def pretty(cases):
     return "{\n" + ",\n".join(rows) + "\n}\n"
 
 
-def read():
-    cases = {}
-    for file in sorted(EXPECTED_DIR.rglob("*.json")):
-        cases.update(json.loads(file.read_text()))
-    return cases
+def compare(case, trace):
+    """Requires a trace to equal the recorded one."""
+    recorded = read(path(case))
+    assert case in recorded, f"no recorded result; run with --broker kafka --record -k {case}"
+    assert trace == recorded[case], diff(recorded[case], trace)
 
 
-def report(broker, actual, reference, max_lines):
-    """Prints the status of each case and a diff for each failure. Returns the number of failures."""
-    failed = 0
-    for case, outcome in sorted(actual.items()):
-        if case not in reference:
-            failed += 1
-            print(f"FAILED {broker} {case}: no recorded result; run with --broker kafka --record --only '{case}'")
-        elif outcome != reference[case]:
-            failed += 1
-            print(f"FAILED {broker} {case} (- Apache Kafka, + {broker})")
-            rows = list(difflib.unified_diff(diff_lines(reference[case]), diff_lines(outcome), lineterm="", n=2))[2:]
-            print("\n".join("    " + row[:600] for row in rows[:max_lines]))
-            if len(rows) > max_lines:
-                print(f"    ... {len(rows) - max_lines} more lines")
-        else:
-            print(f"passed {broker} {case}")
-    return failed
+def diff(recorded, trace):
+    rows = list(difflib.unified_diff(diff_lines(recorded), diff_lines(trace), "Apache Kafka", "this run", lineterm=""))
+    if len(rows) > MAX_DIFF_LINES:
+        rows[MAX_DIFF_LINES:] = [f"... {len(rows) - MAX_DIFF_LINES} more lines"]
+    return "\n".join(["the trace differs", *(row[:600] for row in rows)])

@@ -5,7 +5,7 @@ import os
 import shutil
 import sys
 
-from .paths import CONFORMANCE_DIR, KAFKA_LIBS, WORK_DIR, HarnessError, java, run
+from .paths import CONFORMANCE_DIR, KAFKA_LIBS, WORK_DIR, java, run
 
 CLIENTS = CONFORMANCE_DIR / "clients"
 GO_CLIENTS = {"franz-go": "franz", "sarama": "sarama", "kafka-go": "kafkago"}
@@ -18,7 +18,7 @@ CONDA_PACKAGES = {
     "helm": "kubernetes-helm",
     "kube-apiserver": "kubernetes-server",
     "kube-controller-manager": "kubernetes-server",
-    "weed": "seaweedfs",
+    "weed": "seaweedfs=4.18",
 }
 
 
@@ -125,20 +125,6 @@ def java_clients():
     )
 
 
-def kcat():
-    if shutil.which("kcat"):
-        return
-    if os.geteuid() != 0:
-        raise HarnessError("kcat is not installed: sudo apt-get install kcat (or your system's package of that name)")
-    print("installing kcat ...", flush=True)
-    env = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-    try:
-        run("apt-get", "install", "-y", "--no-install-recommends", "kcat", env=env)
-    except HarnessError:
-        run("apt-get", "update", env=env)
-        run("apt-get", "install", "-y", "--no-install-recommends", "kcat", env=env)
-
-
 def provide(prerequisite):
     """Returns whether a prerequisite is met: "linux", "root", or the name of a program.
 
@@ -150,7 +136,7 @@ def provide(prerequisite):
         return os.geteuid() == 0
     if prerequisite in CONDA_PACKAGES and not shutil.which(prerequisite):
         package = CONDA_PACKAGES[prerequisite]
-        prefix = WORK_DIR / "tools" / package
+        prefix = WORK_DIR / "tools" / package.replace("=", "-")
         os.environ["PATH"] += os.pathsep + str(prefix / "bin")
         if not shutil.which(prerequisite) and shutil.which("micromamba"):
             print(f"installing {package} ...", flush=True)
@@ -171,8 +157,7 @@ INSTALLERS = {
     "java": java_clients,
     "tools": java_clients,
     "wire": java_clients,
-    "security": java_clients,
-    "kcat": kcat,
+    "kcat": lambda: None,  # a system package
 }
 
 

@@ -19,7 +19,7 @@ PORTS = iter(random.sample(range(20000, 32768), 12768))
 
 
 class HarnessError(Exception):
-    """The harness cannot continue. The message is shown to the user without a traceback."""
+    """A command has failed, or a wait has timed out."""
 
 
 def run(*command, **options):

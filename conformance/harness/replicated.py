@@ -1,4 +1,4 @@
-"""Runs a cluster of Ottla nodes in place of a single broker (`conformance/run --nodes N`)."""
+"""Runs a cluster of Ottla nodes in place of a single broker."""
 
 import itertools
 import threading
@@ -13,20 +13,6 @@ MARKER_TOPIC = "conformance-marker"
 COORDINATOR_TOPICS = {
     "__consumer_offsets": "offsets.topic.num.partitions",
     "__transaction_state": "transaction.state.log.num.partitions",
-}
-# The expected results were recorded from a single broker. These cases differ in a cluster and are skipped.
-SINGLE_NODE_ONLY = {
-    "kafkajs/group/restart": "spans a leader change, after which kafkajs resends acked records with new sequences",
-    "tools/kafka-broker-api-versions": "lists every broker",
-    "tools/kafka-compaction": "prints a replica assignment, and produces to node 1 even if it is not the leader",
-    "tools/kafka-dump-metadata": "prints a replica assignment",
-    "tools/kafka-log-dirs": "lists every broker",
-    "tools/kafka-topics": "prints replica assignments, and expects replication factor 2 to be rejected",
-    "wire/CreatePartitions": "assigns one replica to each new partition",
-    "wire/CreateTopics": "expects replication factor 2 to be rejected",
-    "wire/DescribeCluster": "lists every broker",
-    "wire/DescribeTopicPartitions": "lists replicas",
-    "wire/Metadata": "lists every broker and replica",
 }
 
 

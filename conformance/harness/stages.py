@@ -1,5 +1,6 @@
 """Lists the cases and schedules them in stages, before and after the broker is killed and restarted."""
 
+import concurrent.futures
 import time
 import traceback
 
@@ -22,6 +23,7 @@ from . import (
 )
 from .scenarios import CLIENTS, PARTIAL_CLIENTS, RESTART, Scenario
 
+CONCURRENT_TASKS = 4
 SLOW_SECONDS = 5
 SCENARIOS = {**scenarios.SCENARIOS, **transactions.SCENARIOS}
 # Suites that run in the Java agent, and finish before the broker is restarted.
@@ -75,6 +77,20 @@ def writers_of(cases):
 def clients_of(cases):
     """Returns the clients that must be installed to run `cases`."""
     return sorted({case.split("/")[0] for case in cases} | writers_of(cases))
+
+
+def run(cases, broker):
+    """Starts the broker, runs the cases and stops the broker. Returns {case: trace}."""
+    traces = {}
+    try:
+        broker.start()
+        with concurrent.futures.ThreadPoolExecutor(CONCURRENT_TASKS) as pool:
+            for stage in stages(cases, broker):
+                for result in pool.map(lambda task: task(), stage):
+                    traces.update(result)
+    finally:
+        broker.stop()
+    return traces
 
 
 def stages(cases, broker):
@@ -179,10 +195,8 @@ def run_scenario(scenario, action):
     start_time = time.monotonic()
     try:
         action(scenario)
-    except Exception as error:
-        scenario.trace.append({"harness": f"{type(error).__name__}: {error}"})
-        if not isinstance(error, agents.AgentDied):
-            traceback.print_exc()
+    except Exception:
+        scenario.trace.append({"harness": traceback.format_exc().splitlines()})
     elapsed = time.monotonic() - start_time
     if elapsed > SLOW_SECONDS:
         print(f"slow: {scenario.client}/{scenario.name} took {elapsed:.1f} s", flush=True)

@@ -1,13 +1,15 @@
-"""The prerequisites and the directories of all tests."""
+"""The prerequisites of all tests, and the fixtures that several suites use."""
 
+import contextlib
 import os
 import re
 import shutil
 import signal
+import warnings
 
 import pytest
-
-from harness import install
+from harness import brokers, install
+from harness.cluster import load, network
 from harness.paths import WORK_DIR
 
 # One directory per process, so that runs can overlap.
@@ -62,3 +64,43 @@ def directory(request, run_dir, options):
     yield path
     if request.session.testsfailed == earlier_failures and not options.keep:
         shutil.rmtree(path)
+
+
+@pytest.fixture
+def cleanup(directory):
+    """An ExitStack that is closed after the test, before its directory is deleted."""
+    with contextlib.ExitStack() as stack:
+        yield stack
+
+
+@pytest.fixture(scope="session")
+def kafka():
+    """Installs Apache Kafka's broker, client and tools."""
+    install.java_clients()
+
+
+@pytest.fixture(scope="session")
+def load_clients(kafka):
+    """Installs all load clients, and returns their names."""
+    install.install(load.CLIENTS)
+    return load.CLIENTS
+
+
+@pytest.fixture(scope="session")
+def binary():
+    """The Ottla binary under test, which is built if necessary."""
+    return brokers.ottla_binary()
+
+
+@pytest.fixture
+def partitionable_network(options, binary):
+    """Network namespaces if possible, otherwise loopback. They reach no registry, so `binary` is built first."""
+    with contextlib.ExitStack() as stack:
+        try:
+            net = stack.enter_context(network.namespaces())
+        except network.Unavailable as error:
+            if options.strict_prerequisites:
+                raise
+            warnings.warn(f"running without network partitions: {error}", stacklevel=1)
+            net = network.Network()
+        yield net

@@ -7,8 +7,6 @@ import random
 
 import pytest
 
-pytest.register_assert_rewrite("harness")
-
 
 def pytest_addoption(parser):
     add = parser.getgroup("conformance").addoption
@@ -19,6 +17,13 @@ def pytest_addoption(parser):
     add("--seed", type=int, default=random.randrange(10_000), help="the seed of the random faults")
     add("--faults", type=int, help="the number of random faults, instead of each test's own")
     add("--minutes", type=float, default=60, help="the length of the endurance test (default 60)")
+    add("--upgrade-from", metavar="REV|FILE", help="the old commit or binary of the upgrade test")
+    add(
+        "--client-tests",
+        metavar="FILTER",
+        default="",
+        help="select among the client's Rust tests, as `cargo test` does",
+    )
 
 
 def pytest_configure(config):

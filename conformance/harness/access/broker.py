@@ -1,12 +1,12 @@
 """The secured broker. Ottla and Apache Kafka get the same properties."""
 
-from .. import install
 from ..paths import free_port
 from ..replicated import ReplicatedBroker
+from ..security.logins import LOGIN_MODULES, password_of
 
 ADMIN = "admin"
-PLAIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule"
-SCRAM_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule"
+PLAIN_MODULE = LOGIN_MODULES["PLAIN"]
+SCRAM_MODULE = LOGIN_MODULES["SCRAM-SHA-256"]
 SHORT_SESSION_MS = 1000
 SETTINGS = {
     "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -32,10 +32,6 @@ SETTINGS = {
 }
 
 
-def password_of(user):
-    return f"{user}-secret"
-
-
 def login_module(user, module=PLAIN_MODULE, options=""):
     """Returns a value for `sasl.jaas.config`."""
     return f'{module} required username="{user}" password="{password_of(user)}"{options};'
@@ -52,11 +48,9 @@ class SecuredBroker(ReplicatedBroker):
 
     def __init__(self, name, run_dir, count, users):
         self.name = name
-        super().__init__(run_dir / "secured", count)
+        super().__init__(run_dir, count)
         jaas = login_module(ADMIN, options="".join(f' user_{user}="{password_of(user)}"' for user in (ADMIN, *users)))
         logins = {f"listener.name.{name}.plain.sasl.jaas.config": jaas for name in ("sasl", "expiring", "controller")}
-        if name == "kafka":
-            install.kafka()
         self.listeners = {}  # the ports, by node ID and listener name
         for node in self.nodes:
             ports = self.listeners[node.number] = {

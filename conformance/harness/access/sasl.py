@@ -6,7 +6,8 @@ import hmac
 import struct
 import time
 
-from .broker import SHORT_SESSION_MS, password_of
+from ..security.logins import password_of
+from .broker import SHORT_SESSION_MS
 from .session import encode, plain_token
 
 USERS = ("alice", "bob")

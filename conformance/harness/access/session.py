@@ -5,9 +5,10 @@ import itertools
 
 from .. import topics
 from ..paths import HarnessError, wait_until
+from ..security.logins import password_of
 from ..wire import ABSENT_ID, NO_ID
 from ..wire_transactions import TRANSIENT_ERRORS, error_codes
-from .broker import ADMIN, password_of
+from .broker import ADMIN
 
 AUTHORIZATION_ERRORS = {29, 30, 31, 53}
 ERROR_FIELDS = ("errorCode", "partitionErrorCode")

@@ -4,7 +4,8 @@ import re
 import shlex
 
 from .. import tools
-from .broker import ADMIN, SCRAM_MODULE, login_module, password_of
+from ..security.logins import password_of
+from .broker import ADMIN, SCRAM_MODULE, login_module
 
 CLASSES = {**tools.CLASSES, "kafka-acls": tools.TOOLS_PACKAGE + "AclCommand"}
 

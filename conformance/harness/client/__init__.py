@@ -1,1 +1,1 @@
-"""Tests of Ottla's client library and commands on a three-node cluster, by default Apache Kafka."""
+"""The cluster and the mixed groups on which Ottla's client library and commands are tested."""

@@ -6,12 +6,10 @@ before it reaches the new ones.
 """
 
 import collections
-import contextlib
 import json
 import signal
 import subprocess
 
-from .. import agents
 from ..brokers import ENVIRONMENT
 from ..cluster.nodes import ClusterFailure
 from ..consumer_groups import HEARTBEAT_MS, Member
@@ -20,16 +18,6 @@ from ..scenarios import record
 PARTITIONS = 6  # divisible by every group size
 RECORDS_PER_ROUND = 5  # in each partition
 EXIT_TIMEOUT = 60  # seconds
-AGENTS = ["java", "confluent-kafka"]
-# The first member of a classic group remains its leader. Each client joins first in one of these orders, so each gets
-# to compute the assignments for the other two.
-JOIN_ORDERS = [["ottla", *AGENTS], ["java", "ottla", "confluent-kafka"], ["confluent-kafka", "java", "ottla"]]
-# A strategy of `None` selects the consumer protocol (KIP-848), which has no leader.
-CASES = [
-    *((strategy, order) for strategy in ("range", "roundrobin", "cooperative-sticky") for order in JOIN_ORDERS),
-    (None, JOIN_ORDERS[0]),
-    (None, JOIN_ORDERS[-1]),
-]
 
 
 def request(agent, **message):
@@ -37,29 +25,6 @@ def request(agent, **message):
     if "ok" not in response:
         raise ClusterFailure(f"{message['op']} failed in {agent.name}: {response}")
     return response["ok"]
-
-
-class MixedGroups:
-    def __init__(self, runner):
-        self.runner = runner
-
-    def run(self):
-        """Returns the violations. Stops at the first group that fails, because its members are left running."""
-        runner = self.runner
-        with contextlib.ExitStack() as stack:
-            clients = {}
-            for name in AGENTS:
-                clients[name] = agents.start(name, runner.cluster.bootstrap, runner.dir / f"{name}.log")
-                stack.callback(clients[name].close)
-            for strategy, order in CASES:
-                group = MixedGroup(runner, clients, strategy, order)
-                stack.callback(group.kill)
-                try:
-                    group.run()
-                except ClusterFailure as failure:
-                    return [f"group {group.name}: {failure}"]
-                runner.log(f"group {group.name}: {len(group.written)} records were consumed exactly once")
-        return []
 
 
 class MixedGroup:

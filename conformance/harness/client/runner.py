@@ -11,12 +11,10 @@ from ..cluster.driver import Driver
 from ..cluster.network import Network
 from ..cluster.nodes import Cluster, ClusterFailure
 from ..paths import ROOT, HarnessError, run
-from .groups import MixedGroups
 
 # Without --workspace, Cargo would resolve a different set of features and build everything again.
 CARGO_TEST = ["cargo", "test", "--workspace", "--test", "client", "--"]
 QUICK_SETTINGS = ROOT / "crates/apps/ottla/tests/client/quick.properties"
-EXCLUSIVE = "::exclusive_"
 SETTINGS = {
     # Restore Kafka's defaults, which cluster/nodes.py overrides for fault injection.
     "min.insync.replicas": 1,
@@ -38,12 +36,12 @@ CLUSTER_USES = {
 }
 
 
-def list_tests(filters):
-    """Builds the test binary if necessary, and returns the names of the tests that `filters` select."""
-    rows = run(*CARGO_TEST, "--list", *filters, cwd=ROOT).splitlines()
+def list_tests(pattern):
+    """Builds the test binary if necessary, and returns the names of the tests that contain `pattern`."""
+    rows = run(*CARGO_TEST, "--list", pattern, cwd=ROOT).splitlines()
     names = [row.removesuffix(": test") for row in rows if row.endswith(": test")]
     if not names:
-        raise HarnessError(f"no test matches {' '.join(filters)}; see `{' '.join(CARGO_TEST)} --list`")
+        raise HarnessError(f"no test matches {pattern}; see `{' '.join(CARGO_TEST)} --list`")
     return names
 
 
@@ -60,17 +58,12 @@ class ControlHandler(socketserver.StreamRequestHandler):
 
 
 class Runner(Driver):
-    def __init__(self, directory, kind, runs_groups, tests):
+    def __init__(self, directory, kind):
         quick = dict(row.split("=", 1) for row in QUICK_SETTINGS.read_text().splitlines() if not row.startswith("#"))
         super().__init__(directory, Cluster(directory, [], [kind] * 3, Network(), SETTINGS | quick))
-        self.kind, self.runs_groups, self.tests = kind, runs_groups, tests
+        self.kind = kind
         self.uses = collections.defaultdict(set)  # test name -> "external", "own" or both
         self.has_elr = False
-
-    def test(self):
-        self.start_cluster()
-        violations = MixedGroups(self).run() if self.runs_groups else []
-        return violations + (self.run_tests() if self.tests else [])
 
     def start_cluster(self):
         for node in self.cluster.nodes:
@@ -88,7 +81,8 @@ class Runner(Driver):
             self.ottla_command(*args), stdin=subprocess.DEVNULL, capture_output=True, text=True, env=ENVIRONMENT
         )
 
-    def run_tests(self):
+    def run_tests(self, names, *flags):
+        """Runs Rust tests on the cluster, and returns their exit status."""
         server = socketserver.TCPServer(("127.0.0.1", 0), ControlHandler)
         server.execute = self.execute
         threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -96,23 +90,17 @@ class Runner(Driver):
             "OTTLA_TEST_BOOTSTRAP": self.cluster.bootstrap,
             "OTTLA_TEST_CONTROL": f"127.0.0.1:{server.server_address[1]}",
         }
-        violations = []
-        for label, names, flags in (
-            ("concurrent", [name for name in self.tests if EXCLUSIVE not in name], []),
-            ("exclusive", [name for name in self.tests if EXCLUSIVE in name], ["--test-threads=1"]),
-        ):
-            if names and subprocess.call([*CARGO_TEST, "--exact", *flags, *names], cwd=ROOT, env=environment):
-                violations.append(f"some {label} tests; see the output above")
+        status = subprocess.call([*CARGO_TEST, "--exact", *flags, *names], cwd=ROOT, env=environment)
         server.shutdown()
         server.server_close()
-        self.print_uses()
+        self.print_uses(names)
         for node in self.cluster.nodes:
             node.check()
-        return violations
+        return status
 
-    def print_uses(self):
+    def print_uses(self, tests):
         for uses, text in CLUSTER_USES.items():
-            if names := [name for name in self.tests if self.uses[name] == set(uses)]:
+            if names := [name for name in tests if self.uses[name] == set(uses)]:
                 print(f"{len(names)} tests {text.format(kind=self.kind)}:", *names, sep="\n  ", flush=True)
 
     def execute(self, words):

@@ -1,1 +1,1 @@
-"""Fault-injection tests for clusters of Ottla nodes, Apache Kafka nodes, or both."""
+"""Clusters of Ottla and Apache Kafka nodes, with their load, faults and checks."""

@@ -1,6 +1,5 @@
-"""The base class of the cluster tests. It starts nodes, waits for progress and reports the result."""
+"""The base class for driving a cluster: it starts nodes, runs Kafka's tools and waits for progress."""
 
-import shutil
 import time
 
 from .. import agents, tools
@@ -10,8 +9,18 @@ RECOVERY_TIMEOUT = 180  # seconds
 MAX_REPORTED = 20
 
 
+class Violations(ClusterFailure):
+    """The checks have found lost, duplicated or inconsistent data."""
+
+    def __init__(self, violations):
+        super().__init__("\n".join([f"{len(violations)} violations:", *violations[:MAX_REPORTED]]))
+
+
 class Driver:
-    """Subclasses implement `test`. If they set `load`, it needs `check`, `progress_check`, `violations` and `kill`."""
+    """A context manager that kills all processes on exit.
+
+    If a subclass sets `load`, it needs `check`, `progress_check`, `violations` and `kill`.
+    """
 
     def __init__(self, directory, cluster):
         self.dir, self.cluster = directory, cluster
@@ -19,35 +28,22 @@ class Driver:
         self.agent = agents.start("tools", cluster.bootstrap, directory / "tools.log")
         self.load = None
 
-    def test(self):
-        """Returns the violations that the test found. May also raise ClusterFailure."""
-        raise NotImplementedError
+    def __enter__(self):
+        return self
 
-    def run(self, keep):
-        """Runs the test and prints the result. Returns whether the test passed."""
-        report = self.test_and_close()
-        if report:
-            print("\n".join(report))
-        if report or keep:
-            print(f"data, logs and client events: {self.dir}")
-        else:
-            shutil.rmtree(self.dir)
-        print("failed" if report else "passed")
-        return not report
-
-    def test_and_close(self):
-        """Runs the test and stops all processes. Returns the lines that explain a failure, or an empty list."""
+    def __exit__(self, failure_type, *_):
         try:
-            violations = self.test()
-        except (ClusterFailure, agents.AgentDied, OSError) as failure:
-            violations = [str(failure), *(self.load.violations() if self.load else [])]
+            if failure_type:
+                self.log_problems()
         finally:
-            warnings = [f"last warning of {node}: {node.last_warning()}" for node in self.cluster.nodes]
             self.close()
-        report = [f"FAILED {item}" for item in violations[:MAX_REPORTED]]
-        if len(violations) > MAX_REPORTED:
-            report.append(f"... and {len(violations) - MAX_REPORTED} more")
-        return report and report + warnings
+
+    def log_problems(self):
+        if self.load:
+            for violation in self.load.violations()[:MAX_REPORTED]:
+                self.log(violation)
+        for node in self.cluster.nodes:
+            self.log(f"last warning of {node}: {node.last_warning()}")
 
     def log(self, text):
         print(f"{time.monotonic() - self.start_time:5.0f} s  {text}", flush=True)

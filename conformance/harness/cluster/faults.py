@@ -55,7 +55,7 @@ def kill_all(runner, _):
 
 
 def block(runner, links, context):
-    with runner.network.block(links):
+    with runner.cluster.network.block(links):
         runner.wait_for_records(context)
 
 
@@ -94,7 +94,7 @@ def partition_pair(runner, node):
 
 
 def fixed_schedule(controllers, brokers):
-    """Returns the default list of (fault, node).
+    """Returns a list of (fault, node).
 
     It kills every broker in turn, then gracefully stops one broker of each kind (Ottla and Apache Kafka). If there are
     several controllers, it kills and stops them in the same way, and one controller of each kind also loses its disk.
@@ -123,6 +123,6 @@ def random_fault(rng, runner):
     kinds = [stop, kill, kill, kill_and_restart, pause, kill_all]
     if len(runner.cluster.controllers) > 1 and node in runner.cluster.controllers:
         kinds.append(lose_disk)
-    if runner.network.can_partition:
+    if runner.cluster.network.can_partition:
         kinds += [isolate, drop_inbound, drop_outbound, partition_pair]
     return rng.choice(kinds), node

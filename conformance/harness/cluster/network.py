@@ -6,10 +6,14 @@ import os
 import shutil
 import subprocess
 
-from ..paths import run
+from ..paths import HarnessError, run
 
 CLONE_NEWNET = 0x40000000
 TOOLS = ["ip", "nsenter", "setpriv", "unshare"]
+
+
+class Unavailable(HarnessError):
+    """This process cannot create network namespaces."""
 
 
 class Network:
@@ -78,18 +82,23 @@ class Namespaces(Network):
         for rule in rules:
             run("ip", "rule", "del", *rule)
 
+    def close(self):
+        for holder in self.holders.values():
+            holder.communicate()
 
-def create():
-    """Moves this process into a new network namespace, or falls back to loopback if that is not possible.
 
-    Call this from the main thread before starting other threads.
-    """
-    missing = [tool for tool in TOOLS if not shutil.which(tool)]
-    if missing:
-        reason = f"{', '.join(missing)} not found"
-    elif ctypes.CDLL(None, use_errno=True).unshare(CLONE_NEWNET) == 0:
-        return Namespaces()
-    else:
-        reason = os.strerror(ctypes.get_errno())
-    print(f"skipping network partitions, because network namespaces are unavailable: {reason}", flush=True)
-    return Network()
+@contextlib.contextmanager
+def namespaces():
+    """Moves this thread into a new network namespace for the `with` block. Its new threads and processes follow it."""
+    if missing := [tool for tool in TOOLS if not shutil.which(tool)]:
+        raise Unavailable(f"network namespaces need {', '.join(missing)}")
+    libc = ctypes.CDLL(None, use_errno=True)
+    with open("/proc/thread-self/ns/net") as original:
+        if libc.unshare(CLONE_NEWNET) != 0:
+            raise Unavailable(f"cannot create a network namespace: {os.strerror(ctypes.get_errno())}")
+        try:
+            with contextlib.closing(Namespaces()) as network:
+                yield network
+        finally:
+            if libc.setns(original.fileno(), CLONE_NEWNET) != 0:
+                raise HarnessError(f"cannot leave the network namespace: {os.strerror(ctypes.get_errno())}")

@@ -110,6 +110,7 @@ class Cluster:
     tool_options = ()  # for Kafka's tools, in addition to the bootstrap address
 
     def __init__(self, directory, controllers, broker_kinds, network, overrides=()):
+        self.network = network
         self.overrides = dict(overrides)
         self.brokers = [self.node_class(directory, kind, i + 1, network) for i, kind in enumerate(broker_kinds)]
         self.controllers = [

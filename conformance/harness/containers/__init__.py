@@ -1,1 +1,1 @@
-"""Tests of the container images with Docker, the Testcontainers modules and Compose."""
+"""A private Docker daemon, and the Testcontainers modules."""

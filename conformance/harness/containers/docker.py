@@ -5,8 +5,7 @@ import os
 import shutil
 import subprocess
 
-from ..cluster import network
-from ..deploy.containers import DEPLOY_DIR, TIMEOUT, expect
+from ..deploy.containers import DEPLOY_DIR, TIMEOUT
 from ..paths import run, spawn, wait_until
 
 COMPAT_IMAGE = "localhost/ottla-compat"
@@ -14,19 +13,18 @@ COMPAT_IMAGE = "localhost/ottla-compat"
 
 @contextlib.contextmanager
 def daemon(directory):
-    """Moves this process into a new network namespace, and runs the daemon there."""
-    expect(network.create().can_partition, "the Docker daemon needs a network namespace")
+    """Runs a daemon at DOCKER_HOST. The caller must be in a network namespace of its own."""
     directory.mkdir(parents=True)
-    data, log, host = directory / "docker", directory / "dockerd.log", f"unix://{directory}/docker.sock"
-    os.environ.update(DOCKER_HOST=host, DOCKER_CONFIG=str(directory), DOCKER_BUILDKIT="0", BUILDER="docker")
+    data = directory / "data"
+    log = directory / "dockerd.log"
     # The daemon is the first process of a PID namespace, so all containers and mounts end with it.
     isolate = ["setpriv", "--pdeathsig", "KILL", "unshare", "--pid", "--kill-child", "--mount-proc"]
     script = 'mount -t tmpfs none /run; mount -t tmpfs none /etc/docker; exec dockerd "$@"'
-    options = ["--data-root", data, "--host", host, "--iptables=false", "--ip", "127.0.0.1"]
+    options = ["--data-root", data, "--host", os.environ["DOCKER_HOST"], "--iptables=false", "--ip", "127.0.0.1"]
     process = spawn([*isolate, "sh", "-ec", script, "sh", *options], log)
 
     def is_up():
-        expect(process.poll() is None, f"dockerd has exited; see {log}")
+        assert process.poll() is None, f"dockerd has exited; see {log}"
         return attempt("version").returncode == 0
 
     try:
@@ -44,18 +42,6 @@ def build_images(binary):
     run(DEPLOY_DIR / "image" / "build", "--compat", binary)
 
 
-def run_case(run_dir, name, case):
-    """Runs a case in a new directory. Then saves the logs of the containers that remain, and removes them."""
-    directory = run_dir / name.replace("/", "-")
-    directory.mkdir()
-    try:
-        case(directory)
-    finally:
-        for container in docker("ps", "--all", "--format", "{{.Names}}").split():
-            (directory / f"{container}.log").write_text(docker("logs", container))
-            docker("rm", "--force", "--volumes", container)
-
-
 def docker(*args):
     return run("docker", *args, timeout=TIMEOUT).strip()
 
@@ -68,7 +54,7 @@ def attempt(*args):
 def wait_until_healthy(container):
     def is_healthy():
         state = docker("inspect", "--format", "{{.State.Status}} {{.State.Health.Status}}", container)
-        expect(state.startswith("running"), f"the container has exited:\n{docker('logs', container)}")
+        assert state.startswith("running"), f"the container has exited:\n{docker('logs', container)}"
         return state == "running healthy"
 
     wait_until(is_healthy, "the container is not healthy", interval=0.2)

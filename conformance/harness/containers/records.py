@@ -2,7 +2,7 @@
 
 import subprocess
 
-from ..deploy.containers import TIMEOUT, expect
+from ..deploy.containers import TIMEOUT
 from ..paths import run
 
 TOPIC = "orders"
@@ -17,4 +17,4 @@ def consume(bootstrap):
     """Expects a new group to read exactly the records of one `produce`."""
     command = ["kcat", "-b", bootstrap, "-X", "auto.offset.reset=earliest", "-e", "-G", "billing", TOPIC]
     result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT)
-    expect(sorted(result.stdout.split()) == RECORDS, f"the group read {result.stdout.split()}:\n{result.stderr}")
+    assert sorted(result.stdout.split()) == RECORDS, f"the group read {result.stdout.split()}:\n{result.stderr}"

@@ -1,1 +1,1 @@
-"""Tests of the container image, the Compose file, the systemd unit and the Helm chart."""
+"""A container runtime and a Kubernetes control plane for the files in deploy/."""

@@ -4,7 +4,6 @@ A container runs as the image's user, in the image's read-only file system, and 
 Host names resolve through a shared /etc/hosts. As with Docker and Kubernetes, every start gets a new IP address.
 """
 
-import contextlib
 import itertools
 import json
 import os
@@ -16,8 +15,7 @@ import subprocess
 import urllib.error
 import urllib.request
 
-from ..cluster import network
-from ..paths import ROOT, HarnessError, run
+from ..paths import ROOT, run
 
 DEPLOY_DIR = ROOT / "deploy"
 IMAGE = "localhost/ottla"
@@ -26,11 +24,6 @@ TIMEOUT = 120  # seconds
 OPENER = urllib.request.build_opener(
     urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=ssl._create_unverified_context())
 )
-
-
-def expect(condition, problem):
-    if not condition:
-        raise HarnessError(problem)
 
 
 def request(url, **options):
@@ -45,33 +38,25 @@ def request(url, **options):
 
 
 class Runtime:
-    """Builds the image, and moves this process into a new network namespace."""
+    """Builds the image with buildah, and runs its containers in the namespaces of `network`."""
 
-    def __init__(self, directory, binary):
-        self.run_dir = directory
-        directory.mkdir(parents=True)
-        storage = directory / "storage.conf"
-        storage.write_text(f'[storage]\ndriver="vfs"\ngraphroot="{directory}/images"\nrunroot="{directory}/state"\n')
-        os.environ.update(CONTAINERS_STORAGE_CONF=str(storage), BUILDAH_ISOLATION="chroot", BUILDER="buildah")
+    def __init__(self, binary, network):
         run(DEPLOY_DIR / "image" / "build", binary, IMAGE)
         self.image = json.loads(run("buildah", "inspect", "--type", "image", IMAGE))["OCIv1"]["config"]
         self.uid, self.gid = map(int, self.image["User"].split(":"))
         self.working_container = run("buildah", "from", "--pull-never", IMAGE).strip()
         self.root = pathlib.Path(run("buildah", "mount", self.working_container).strip())
-        self.network = network.create()
-        expect(self.network.can_partition, "containers need network namespaces")
+        self.network = network
         self.numbers = itertools.count(1)
         self.dir = self.hosts = self.cleanup = None
 
-    def run_case(self, name, case):
-        """Runs a case in a new directory, and then kills the processes that it started."""
-        self.dir = self.run_dir / name.replace("/", "-")
-        self.dir.mkdir()
+    def begin_test(self, directory, cleanup):
+        """Keeps volumes and logs in `directory` from now on. The ExitStack `cleanup` kills the processes."""
+        self.dir = directory
+        self.cleanup = cleanup
         self.hosts = self.dir / "hosts"
         self.hosts.touch()
         self.set_hosts([])
-        with contextlib.ExitStack() as self.cleanup:
-            case(self)
 
     def set_hosts(self, entries):
         """Sets the (address, name) pairs that containers resolve. Writes in place, because the file is mounted."""
@@ -132,7 +117,7 @@ class Container:
         return run(*self.runtime.network.wrap_command(self.number, self.runtime.command(args)), timeout=TIMEOUT)
 
     def get(self, path, port=9080, scheme="http"):
-        expect(self.process.poll() is None, f"{self.name} exited with status {self.process.returncode}")
+        assert self.process.poll() is None, f"{self.name} exited with status {self.process.returncode}"
         return request(f"{scheme}://{self.address}:{port}{path}")
 
     def is_ready(self):
@@ -144,4 +129,4 @@ class Container:
 
     def expect_clean_exit(self):
         status = self.process.wait(TIMEOUT)
-        expect(status == 0, f"{self.name} exited with status {status} after SIGTERM")
+        assert status == 0, f"{self.name} exited with status {status} after SIGTERM"

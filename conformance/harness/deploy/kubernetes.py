@@ -9,7 +9,7 @@ import secrets
 import time
 
 from ..paths import free_port, run, wait_until
-from .containers import Container, expect, request
+from .containers import Container, request
 
 NAMESPACE = "events"
 CORE = f"/api/v1/namespaces/{NAMESPACE}"
@@ -66,7 +66,7 @@ class ControlPlane:
 
     def call(self, method, path, body=None):
         status, text = self.send(method, path, body)
-        expect(status in (200, 201), f"{method} {path}: {status} {text}")
+        assert status in (200, 201), f"{method} {path}: {status} {text}"
         return json.loads(text)
 
     def helm(self, *args):
@@ -75,7 +75,7 @@ class ControlPlane:
     def allows_eviction(self, pod):
         eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
         status, text = self.send("POST", f"{CORE}/pods/{pod}/eviction?dryRun=All", eviction)
-        expect(status in (201, 429), f"evicting {pod}: {status} {text}")
+        assert status in (201, 429), f"evicting {pod}: {status} {text}"
         return status == 201
 
 

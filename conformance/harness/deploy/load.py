@@ -5,7 +5,7 @@ import subprocess
 import threading
 
 from ..paths import run, wait_until
-from .containers import TIMEOUT, expect
+from .containers import TIMEOUT
 
 TOPIC = "orders"
 MIN_RECORDS = 100
@@ -42,7 +42,7 @@ class Client:
             wait_until(lambda: len(sent) >= MIN_RECORDS, "the producer accepted too few records")
         finally:
             stopping.set()
-        expect(producer.wait(TIMEOUT) == 0, "the producer failed; see producer.log")
+        assert producer.wait(TIMEOUT) == 0, "the producer failed; see producer.log"
         stored = self.run("consume", TOPIC, "--exit-at-end").split()
-        expect(sorted(stored) == sorted(sent), f"the {len(stored)} records read differ from the {len(sent)} sent")
+        assert sorted(stored) == sorted(sent), f"the {len(stored)} records read differ from the {len(sent)} sent"
         print(f"     {len(sent)} records were each stored once", flush=True)

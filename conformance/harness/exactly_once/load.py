@@ -14,6 +14,7 @@ import threading
 import time
 
 from ..agents import java_program
+from ..cluster.driver import Violations
 from ..cluster.nodes import ClusterFailure
 from .output import STREAMS, Output
 
@@ -67,8 +68,8 @@ class Load:
             raise ClusterFailure(f"the load exited with status {self.process.returncode}; see load.log")
         if not self.reader.is_alive():
             raise ClusterFailure(f"cannot parse a load event; see the end of {self.events}")
-        if self.violations():
-            raise ClusterFailure("the output is wrong")
+        if violations := self.violations():
+            raise Violations(violations)
         self.application.check()
         if self.is_feeding:
             self.feed()

@@ -4,8 +4,7 @@ import collections
 import signal
 
 from .. import topics
-from ..cluster import faults
-from ..cluster.driver import Driver
+from ..cluster.driver import Driver, Violations
 from ..cluster.network import Network
 from ..cluster.nodes import Cluster
 from .load import Load
@@ -13,6 +12,15 @@ from .output import STREAMS
 
 Transaction = collections.namedtuple("Transaction", ["id", "coordinator", "producer_id", "state"])
 SETTINGS = {"transaction.state.log.num.partitions": 3}
+CLEANUP_INTERVAL = "transaction.abort.timed.out.transaction.cleanup.interval.ms"
+SINGLE_NODE_SETTINGS = {
+    **SETTINGS,
+    "min.insync.replicas": 1,
+    "offsets.topic.replication.factor": 1,
+    "transaction.state.log.replication.factor": 1,
+    "transaction.state.log.min.isr": 1,
+    CLEANUP_INTERVAL: 3_600_000,  # Apache Kafka must not abort the transactions itself
+}
 
 
 def combined_nodes(directory, kinds, settings=SETTINGS):
@@ -22,39 +30,31 @@ def combined_nodes(directory, kinds, settings=SETTINGS):
 class Runner(Driver):
     """`create_application(runner)` returns the application under test."""
 
-    def __init__(self, options, directory, create_application, cluster):
+    def __init__(self, directory, create_application, cluster):
         super().__init__(directory, cluster)
-        self.options, self.create_application = options, create_application
+        self.create_application = create_application
         self.application = None
 
-    def test(self):
-        self.start_cluster()
-        self.start_load(self.application.backlog)
-        self.application.start()
-        self.wait_for_records("before the first fault")
-        self.wait(self.cluster.check_balanced, "before the first fault")
-        self.application.check_coverage()
-        for node in self.cluster.brokers:
-            faults.kill(self, node)
-            self.recover(f"kill {node}")
-        self.kill_application()
-        self.kill_application_and_coordinator()
-        return self.verify()
-
-    def start_cluster(self):
+    def start_cluster(self, transaction_version=None):
         self.application = self.create_application(self)
         for node in self.cluster.nodes:
             self.start_node(node)
         self.wait(self.cluster.check_balanced, "during startup")
-        if version := self.options.transaction_version:
-            self.tool("kafka-features", "downgrade", "--feature", f"transaction.version={version}")
+        if transaction_version:
+            self.tool("kafka-features", "downgrade", "--feature", f"transaction.version={transaction_version}")
         for topic in ("input", "output"):
             layout = ["--partitions", len(STREAMS), "--replication-factor", len(self.cluster.brokers)]
             self.tool("kafka-topics", "--create", "--topic", topic, *layout)
         self.log(f"started {', '.join(map(str, self.cluster.nodes))}")
 
-    def start_load(self, input_count):
-        self.load = Load(self.application, self.cluster.bootstrap, self.options.isolation_level, self.dir)
+    def start_application(self, isolation_level="read_committed"):
+        self.start_load(self.application.backlog, isolation_level)
+        self.application.start()
+        self.wait_for_records("after the application started")
+        self.wait(self.cluster.check_balanced, "after the application started")
+
+    def start_load(self, input_count, isolation_level="read_committed"):
+        self.load = Load(self.application, self.cluster.bootstrap, isolation_level, self.dir)
         self.load.extend_input(input_count)
         self.wait(lambda: self.load.acked_count < input_count and "it is not acknowledged", "while writing the input")
 
@@ -112,7 +112,8 @@ class Runner(Driver):
         self.application.kill()
         violations = self.load.finish(counts)
         self.log(f"{sum(counts)} records committed, {self.load.written_count - sum(counts)} aborted")
-        return violations
+        if violations:
+            raise Violations(violations)
 
     def broker(self, node_id):
         return next(node for node in self.cluster.brokers if node.number == int(node_id))

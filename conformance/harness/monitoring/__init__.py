@@ -1,1 +1,1 @@
-"""Tests the files in `deploy/monitoring` with a real Prometheus and real faults."""
+"""Prometheus, the nodes that it scrapes, and the faults that must fire alerts."""

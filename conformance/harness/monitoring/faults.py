@@ -121,5 +121,3 @@ CASES = {
     "full-disk": Case(full_disk, {"OttlaLogDirFull", "OttlaUnderReplicated"}, is_outage=True),
     "failed-log-dir": Case(failed_log_dir, {"OttlaLogDirFailed", "OttlaUnderReplicated"}, is_outage=True),
 }
-if not hasattr(resource, "prlimit"):  # only Linux can change the limits of another process
-    del CASES["full-disk"]

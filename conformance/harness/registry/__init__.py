@@ -1,1 +1,1 @@
-"""Tests of the schema registry with real serializers (`conformance/registry`)."""
+"""The cluster, the clients and the schemas of the registry tests."""

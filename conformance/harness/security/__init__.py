@@ -1,1 +1,1 @@
-"""Tests of secured brokers and clusters with real clients (`conformance/security`)."""
+"""Secured brokers and clusters, with their certificates, logins and clients."""

@@ -1,1 +1,1 @@
-"""Tests tiered storage with Apache Kafka and an S3 server, and restores clusters from their backups."""
+"""Object stores, and the clusters and workloads that use them."""

@@ -8,6 +8,7 @@ import http.client
 import os
 
 from ..paths import WORK_DIR, free_port, run, spawn, wait_until
+from .service import Service
 
 PACKAGE = "azurite@3.35.0"
 ACCOUNT, KEY = "conformance", b"key-of-the-test-store"
@@ -22,28 +23,21 @@ def azurite():
     return program
 
 
-class Server:
-    """Azurite with one empty container, as a context manager."""
+class Server(Service):
+    """Azurite with one empty container."""
 
     def __init__(self, directory, container):
         self.log = directory / "azurite.log"
         self.container = container
         self.port = free_port()
 
-    def __enter__(self):
+    def spawn(self):
         command = [azurite(), "--blobPort", str(self.port), "--inMemoryPersistence", "--disableTelemetry"]
         accounts = {"AZURITE_ACCOUNTS": f"{ACCOUNT}:{base64.b64encode(KEY).decode()}"}
-        self.process = spawn([*command, "--skipApiVersionCheck"], self.log, os.environ | accounts)
-        try:
-            wait_until(self.create_container, f"no container; see {self.log}", interval=0.2)
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
+        return spawn([*command, "--skipApiVersionCheck"], self.log, os.environ | accounts)
 
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
+    def prepare(self):
+        wait_until(self.create_container, f"no container; see {self.log}", interval=0.2)
 
     def options(self):
         """Returns the value of `ottla.remote.storage.options`."""

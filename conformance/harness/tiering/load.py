@@ -9,8 +9,6 @@ import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from .nodes import expect
-
 TIMEOUT = 120
 COMPACTED = "compacted"  # the topic whose records may be replaced by later ones with the same key
 KEYS = 50
@@ -55,7 +53,7 @@ class History:
                     # A transaction marker can have a later timestamp than the records after it.
                     is_marker = 0 <= found.offset < expected and all(it.offset != found.offset for it in records)
                     is_correct = found.offset == expected or is_marker
-                    expect(is_correct, f"the lookup of {sample.timestamp} gives {found}, not offset {expected}")
+                    assert is_correct, f"the lookup of {sample.timestamp} gives {found}, not offset {expected}"
 
     def truncate_to(self, bootstrap, required):
         """Forgets what a restored cluster may lack: the records after its last ones, from the offsets `required` on."""
@@ -71,8 +69,8 @@ def compare_records(partition, isolation, actual, expected):
         missing &= {*{it.key: it for it in expected}.values()} if isolation == "read_committed" else set()
     for problem, records in (("unexpected", extra), ("missing", missing)):
         offsets = sorted(it.offset for it in records)
-        expect(not records, f"{partition}, {isolation}: {len(offsets)} {problem} records, at {offsets[:10]}")
-    expect(actual == sorted(set(actual)), f"{partition}, {isolation}: records are repeated or out of order")
+        assert not records, f"{partition}, {isolation}: {len(offsets)} {problem} records, at {offsets[:10]}"
+    assert actual == sorted(set(actual)), f"{partition}, {isolation}: records are repeated or out of order"
 
 
 def read(bootstrap, partitions, isolation="read_committed", settings=()):
@@ -82,7 +80,7 @@ def read(bootstrap, partitions, isolation="read_committed", settings=()):
         client.assign([TopicPartition(*it, OFFSET_BEGINNING) for it in partitions])
         while pending:
             positions = {it: records[it][-1].offset if records[it] else None for it in pending}
-            expect(time.monotonic() < deadline, f"a {isolation} consumer is stuck after the offsets {positions}")
+            assert time.monotonic() < deadline, f"a {isolation} consumer is stuck after the offsets {positions}"
             for message in client.consume(1000, 0.1):
                 partition = message.topic(), message.partition()
                 if not message.error():
@@ -121,7 +119,7 @@ class Writer:
             # Hexadecimal digits can be compressed, which makes the plugin's zstd chunks differ in size.
             key, value = b"%d" % random.randrange(KEYS), random.randbytes(500).hex()
             self.producer.produce(topic, value, key, index, on_delivery=on_delivery)
-        expect(not self.producer.flush(TIMEOUT) and not errors, f"records were not delivered: {errors[:1]}")
+        assert not self.producer.flush(TIMEOUT) and not errors, f"records were not delivered: {errors[:1]}"
 
     def end(self, commit):
         (self.producer.commit_transaction if commit else self.producer.abort_transaction)(TIMEOUT)
@@ -164,7 +162,7 @@ class Load(threading.Thread):
         target = self.writer.commits + count
 
         def check():
-            expect(not self.error, f"the producer has failed {situation}: {self.error}")
+            assert not self.error, f"the producer has failed {situation}: {self.error}"
             return self.writer.commits < target and f"transactions do not commit {situation}"
 
         cluster.wait(check)

@@ -21,17 +21,12 @@ SEGMENTS = {"segment.bytes": 1 << 20, "retention.ms": -1}
 TIERED = SEGMENTS | {"remote.storage.enable": "true", "local.retention.bytes": 1}
 
 
-def expect(condition, problem):
-    if not condition:
-        raise ClusterFailure(problem)
-
-
 def ottla(*args, statuses=(0,), stdin=""):
     """Runs a command of Ottla, checks its exit status, and returns the process."""
     command = [str(part) for part in (brokers.ottla_binary(), *args)]
     process = subprocess.run(command, input=stdin, capture_output=True, text=True, env=brokers.ENVIRONMENT)
     output = (process.stdout + process.stderr)[-3000:]
-    expect(process.returncode in statuses, f"`{' '.join(command)}` exited with status {process.returncode}:\n{output}")
+    assert process.returncode in statuses, f"`{' '.join(command)}` exited with status {process.returncode}:\n{output}"
     return process
 
 

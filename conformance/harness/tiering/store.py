@@ -15,9 +15,10 @@ import time
 import urllib.parse
 from xml.etree import ElementTree
 
-from ..paths import WORK_DIR, HarnessError, free_port, run, spawn, wait_until
+from .. import install
+from ..paths import HarnessError, free_port, spawn, wait_until
+from .service import Service
 
-PACKAGE = "seaweedfs=4.18"
 # The names are those of the example in docs/tiered-storage.md.
 BUCKET, REGION, ACCESS_KEY, SECRET_KEY = "kafka", "us-east-1", "ottla", "secret-of-the-test-store"
 PREFIX = "production"
@@ -25,18 +26,6 @@ URL = f"s3://{BUCKET}/{PREFIX}"
 LATENCY_SECONDS = 0.05
 BUFFER_BYTES = 1 << 20
 SLOW_DOWN = b"<Error><Code>SlowDown</Code><Message>Injected by the proxy.</Message></Error>"
-
-
-def weed():
-    """Returns the path of SeaweedFS's program. Installs it unless it is on PATH."""
-    prefix = WORK_DIR / "seaweedfs"
-    program = shutil.which("weed") or prefix / "bin" / "weed"
-    if not os.path.exists(program):
-        if not shutil.which("micromamba"):
-            raise HarnessError("SeaweedFS is not installed: put `weed` or `micromamba` on PATH")
-        print("installing SeaweedFS ...", flush=True)
-        run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", PACKAGE)
-    return program
 
 
 class Bucket:
@@ -77,34 +66,29 @@ class Bucket:
             query["continuation-token"] = page.findtext("{*}NextContinuationToken")
 
 
-class Server:
-    """SeaweedFS with one empty bucket, as a context manager."""
+class Server(Service):
+    """SeaweedFS with one empty bucket."""
 
     def __init__(self, directory):
         self.dir, self.port = directory / "s3", free_port()
 
-    def __enter__(self):
+    def spawn(self):
+        if not install.provide("weed"):
+            raise HarnessError("SeaweedFS is not installed: put `weed` or `micromamba` on PATH")
         shutil.rmtree(self.dir, ignore_errors=True)
         self.dir.mkdir(parents=True)
-        command = [weed(), "server", f"-dir={self.dir}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3"]
+        command = ["weed", "server", f"-dir={self.dir}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-s3"]
         command += ["-s3.port.iceberg=0", "-master.peers=none", "-master.telemetry=false", "-volume.max=100"]
         command += ["-master.volumeSizeLimitMB=1024", f"-s3.port={self.port}", f"-s3.port.grpc={free_port()}"]
         command += [f"-{it}.port{kind}={free_port()}" for it in ("master", "volume", "filer") for kind in ("", ".grpc")]
         command += [f"-{it}.localSocket={self.dir / it}.sock" for it in ("filer", "s3")]
         keys = {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY}
-        self.process = spawn(command, self.dir / "weed.log", os.environ | keys)
-        try:
-            wait_until(lambda: self.succeeds("PUT"), f"no bucket; see {self.dir / 'weed.log'}", interval=0.2)
-            # The first write that needs a volume takes about 15 s.
-            wait_until(lambda: self.succeeds("PUT", "probe", bytes(4 << 20)), "the S3 server rejects writes")
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
+        return spawn(command, self.dir / "weed.log", os.environ | keys)
 
-    def __exit__(self, *_):
-        self.process.kill()
-        self.process.wait()
+    def prepare(self):
+        wait_until(lambda: self.succeeds("PUT"), f"no bucket; see {self.dir / 'weed.log'}", interval=0.2)
+        # The first write that needs a volume takes about 15 s.
+        wait_until(lambda: self.succeeds("PUT", "probe", bytes(4 << 20)), "the S3 server rejects writes")
 
     def succeeds(self, *request):
         with contextlib.suppress(OSError, HarnessError):

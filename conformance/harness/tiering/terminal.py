@@ -10,7 +10,6 @@ import time
 from .. import brokers
 from ..cluster.nodes import ClusterFailure
 from ..paths import ROOT, free_port, wait_until
-from .nodes import expect
 
 TIMEOUT = 180  # seconds
 # These commands fail until the cluster has caught up, so an operator repeats them.
@@ -98,6 +97,6 @@ class Terminal:
     def check(self, line, status, output):
         with open(self.dir / "transcript.log", "a") as transcript:
             transcript.write(f"{time.strftime('%X')} $ {line}\n{output}\n")
-        expect(0 <= status < 100, f"`{line}` has crashed with status {status}:\n{output}")
+        assert 0 <= status < 100, f"`{line}` has crashed with status {status}:\n{output}"
         if status:
             raise Rejection(f"`{line}` exited with status {status}:\n{output}")

@@ -33,7 +33,8 @@ impl Cluster {
         Self::exclusive_with(&[])
     }
 
-    /// Like `exclusive`, with more arguments for `ottla start`. `conformance/client` must apply the same settings.
+    /// Like `exclusive`, with more arguments for `ottla start`. `conformance/run -m client` must apply the same
+    /// settings.
     pub(crate) fn exclusive_with(args: &[&str]) -> Self {
         Self::controlled("reset").unwrap_or_else(|| Self::own_process(3, args).await_brokers())
     }

@@ -1,8 +1,8 @@
 //! Tests of the client library and the client commands against a running cluster.
 //!
 //! The tests start their own nodes. To run them against another cluster, such as Apache Kafka, set
-//! `OTTLA_TEST_BOOTSTRAP` to its address. That cluster needs three brokers. `conformance/client` starts one, and also
-//! sets `OTTLA_TEST_CONTROL`, through which tests kill and restart its brokers.
+//! `OTTLA_TEST_BOOTSTRAP` to its address. That cluster needs three brokers. `conformance/run -m client` starts one, and
+//! also sets `OTTLA_TEST_CONTROL`, through which tests kill and restart its brokers.
 //!
 //! | Constructor of `Cluster` | Uses the external cluster |
 //! |---|---|

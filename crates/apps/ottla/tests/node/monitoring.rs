@@ -1,4 +1,5 @@
-//! Checks the alert rules and the dashboard against the documentation. `conformance/monitoring` tests their behaviour.
+//! Checks the alert rules and the dashboard against the documentation. `conformance/run -m monitoring` tests their
+//! behaviour.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -11,7 +11,7 @@ use ottla_protocol::messages::MetadataResponse;
 use super::{Client, Process, TempDir, node_command, wait_until};
 
 pub(crate) const EXTERNAL_CLUSTER: &str = "OTTLA_TEST_BOOTSTRAP";
-/// The address at which `conformance/client` accepts commands for the external cluster.
+/// The address at which `conformance/run -m client` accepts commands for the external cluster.
 pub(crate) const CONTROL_SOCKET: &str = "OTTLA_TEST_CONTROL";
 
 /// Brokers with the ids from 1. Dropping the cluster kills the nodes that it started.

@@ -1,4 +1,4 @@
-//! Schemas and JSON values are written with single quotes, which stand for double quotes. `conformance/registry`
+//! Schemas and JSON values are written with single quotes, which stand for double quotes. `conformance/run -m registry`
 //! compares generated schemas and values with the reference libraries.
 
 use proptest::prelude::*;

@@ -1,0 +1,1 @@
+"""Tiered storage, backups and restores, with Apache Kafka and with object stores."""
