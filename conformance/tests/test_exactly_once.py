@@ -47,7 +47,7 @@ def test_application(kafka, directory, application, kinds, transaction_version):
 def test_checks_detect_aborted_records(kafka, directory):
     with Runner(directory, Copier, combined_nodes(directory, OTTLA)) as runner:
         runner.start_cluster()
-        with pytest.raises(Violations, match="stream"):
+        with pytest.raises(Violations, match="duplicate"):
             runner.start_application("read_uncommitted")
             runner.kill_application()
             runner.verify()
