@@ -9,12 +9,12 @@ use ottla_protocol::messages::{EnvelopeResponse, RequestBody, ResponseBody};
 
 use super::{Controller, Operation};
 use crate::api::{self, ApiError, ControllerBody, MAX_RECORDS_PER_OPERATION};
-use crate::effect::Effects;
-use crate::input::RequestId;
+use crate::interface::effect::Effects;
+use crate::interface::input::RequestId;
 use crate::metadata::{Image, MetadataCause};
-use crate::raft::VoterChange;
-use crate::raft::{AppendError, Raft};
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
+use crate::quorum::raft::VoterChange;
+use crate::quorum::raft::{AppendError, Raft};
 
 /// The origin of a request, which determines where the response goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -214,8 +214,10 @@ impl Controller {
         if raft.check_appends().is_err() {
             // The log does not accept appends, so defer the work. An expired session will be detected again shortly,
             // and a rebalance that is due will be rescheduled.
-            self.rebalance_at = self.rebalance_at.filter(|_| !is_rebalance_due);
-            self.has_imbalance |= is_rebalance_due;
+            if is_rebalance_due {
+                self.rebalance_at = None;
+                self.has_imbalance = true;
+            }
             self.recoveries.postpone(now.mono);
             return;
         }
@@ -246,7 +248,8 @@ impl Controller {
         operation: Operation,
         raft: &Raft,
     ) -> ResponseBody {
-        let (version, quota) = (request.version, self.mutation_quota(request, operation.now));
+        let version = request.version;
+        let quota = self.mutation_quota(request, operation.now);
         match body {
             ControllerBody::CreateTopics(r) => self.create_topics(r, quota).into(),
             ControllerBody::DeleteTopics(r) => self.delete_topics(r, version, quota).into(),

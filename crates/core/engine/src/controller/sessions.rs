@@ -6,7 +6,7 @@
 use ottla_collections::{OrdMap, OrdSet};
 use ottla_protocol::ids::{NodeId, Offset};
 
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// Minimum time between two session expirations, in ms, unless a broker is marked dead in between. After the controller
 /// itself has stalled, all sessions appear expired even though heartbeats may be queued. The interval gives the
@@ -68,7 +68,8 @@ impl Sessions {
     pub(super) fn touch(&mut self, node: NodeId, now: Mono) {
         let fresh = Session { last_contact: now, metadata_offset: -1, connection: ConnectionState::Connected };
         let session = self.brokers.entry(node).or_insert(fresh);
-        (session.last_contact, session.connection) = (now, ConnectionState::Connected);
+        session.last_contact = now;
+        session.connection = ConnectionState::Connected;
         let expires_at = now.plus_ms(self.timeout_ms);
         self.check_at = Some(self.check_at.map_or(expires_at, |at| at.min(expires_at)));
     }

@@ -6,7 +6,7 @@ use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
 
 use crate::config::{ConfigKey, ConfigMap, ConfigType, LayerValue, Layers, Source, broker, format_value, topic};
-use crate::event::Logger;
+use crate::interface::event::Logger;
 
 /// One config of a resource, with its effective value.
 #[derive(Debug, Clone, PartialEq)]
@@ -27,14 +27,15 @@ pub(crate) struct ConfigEntry {
 pub(super) fn entry(key: &'static ConfigKey, layers: &Layers<'_>, own: Option<(&ConfigMap, Source)>) -> ConfigEntry {
     let effective = layers.effective(key, own);
     let source = effective.as_ref().map_or(Source::Default, |(_, source)| *source);
-    let mut value = effective.map(|(value, _)| format_value(key, &value)).filter(|_| !key.is_sensitive());
+    let mut value = if key.is_sensitive() { None } else { effective.map(|(value, _)| format_value(key, &value)) };
     let mut synonyms = synonyms(key, layers, own);
     if key.is_url() {
         for url in value.iter_mut().chain(synonyms.iter_mut().map(|layer| &mut layer.value)) {
             *url = without_credentials(url);
         }
     }
-    let (name, is_sensitive) = (key.name.into(), key.is_sensitive());
+    let name = key.name.into();
+    let is_sensitive = key.is_sensitive();
     ConfigEntry { name, value, source, is_sensitive, synonyms, kind: key.kind, doc: key.doc }
 }
 

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::{Io, Node};
 use crate::metadata::MetadataEventKind;
-use crate::time::Mono;
+use crate::primitives::time::Mono;
 
 /// How long the quorum may be leaderless before a warning. This is longer than a normal election takes.
 const WARN_AFTER_MS: i64 = 5000;
@@ -25,7 +25,7 @@ impl Leaderless {
 
     /// Returns when [`Node::check_missing_controller`] is next due.
     pub(super) fn next_deadline(&self) -> Option<Mono> {
-        self.since.filter(|_| !self.is_reported).map(|since| since.plus_ms(WARN_AFTER_MS))
+        if self.is_reported { None } else { self.since.map(|since| since.plus_ms(WARN_AFTER_MS)) }
     }
 }
 

@@ -20,11 +20,11 @@ use ottla_protocol::messages::{EnvelopeRequest, EnvelopeResponse, RequestBody, R
 
 use crate::api::ApiError;
 use crate::controller::{ControllerRequest, ControllerResponse, Requester};
-use crate::effect::{Effect, Effects};
-use crate::input::RequestId;
+use crate::interface::effect::{Effect, Effects};
+use crate::interface::input::RequestId;
+use crate::interface::peer::{Call, CallId, Endpoint, Link};
 use crate::metadata::{MetadataCause, is_internal};
-use crate::peer::{Call, CallId, Endpoint, Link};
-use crate::time::{Mono, Now};
+use crate::primitives::time::{Mono, Now};
 
 /// The backoff after a failed request. It is short because it adds to the delay that clients see after a controller
 /// failover.
@@ -111,7 +111,9 @@ impl RemoteController {
             self.waiting.extend(core::mem::take(&mut self.sent).into_values());
         }
         let mut failed = Vec::new();
-        if let Some(to) = controller.filter(|_| self.not_before <= now.mono) {
+        if self.not_before <= now.mono
+            && let Some(to) = controller
+        {
             for waiting in core::mem::take(&mut self.waiting) {
                 let request = &waiting.request;
                 let body = if is_for_client(request) { envelope(request) } else { request.body.clone() };

@@ -89,23 +89,27 @@ impl Log {
 
     /// Starts to read the records of `remote`.
     pub(crate) fn begin_export(&self, remote: Arc<RemoteSegment>) -> Result<Export, StorageError> {
-        let (truncations, from) = (self.changes().0, remote.offsets.start);
+        let truncations = self.changes().0;
+        let from = remote.offsets.start;
         let source = Arc::clone(self.segments_from(from).first().expect("an open log always has a segment"));
         let at = boundary_at(&source, from)?;
-        let (size_bytes, end) = (source.size_bytes() - at.position, source.state().next_offset);
+        let size_bytes = source.size_bytes() - at.position;
+        let end = source.state().next_offset;
         if at.next_offset != from || size_bytes != u64::from(remote.size_bytes) || end > remote.offsets.end {
             return Err(self.changed_error());
         }
-        let producers = self.producers_at(from)?.filter(|_| self.derived().damage().rebuild_from.is_none());
-        let producers =
-            producers.ok_or_else(|| corrupt("upload", self.dir.display(), "damage must be repaired first"))?;
+        let producers = match self.producers_at(from)? {
+            Some(producers) if self.derived().damage().rebuild_from.is_none() => producers,
+            Some(_) | None => return Err(corrupt("upload", self.dir.display(), "damage must be repaired first")),
+        };
         let indexes = ExportedIndexes::default();
         Ok(Export { remote, source, truncations, at, size_bytes: 0, indexed_at: 0, newest: None, producers, indexes })
     }
 
     /// Returns about `max_bytes` of verified batches, or `None` after the last one.
     pub(crate) fn continue_export(&self, export: &mut Export, max_bytes: u64) -> Result<Option<Bytes>, StorageError> {
-        let (source, position) = (Arc::clone(&export.source), export.at.position);
+        let source = Arc::clone(&export.source);
+        let position = export.at.position;
         let (bytes, at) = self.with_segments(|| {
             self.check_unchanged(export)?;
             let mut verifier = Verifier::new(source.file()?, self.expected(&source), export.at);
@@ -127,7 +131,7 @@ impl Log {
             export.index(&batch.map_err(|error| source.damaged(position, &error.to_string()))?, interval_bytes);
         }
         export.producers.prune_completed_transactions(export.at.next_offset);
-        Ok(Some(bytes).filter(|bytes| !bytes.is_empty()))
+        Ok(if bytes.is_empty() { None } else { Some(bytes) })
     }
 
     /// Returns the indexes, after checking that the records match the metadata that the engine has recorded.
@@ -215,7 +219,9 @@ fn describe(segment: &Segment, start: Boundary, end: Offset) -> Result<Upload, S
     if start.position > 0 {
         let (mut cursor, mut next) = segment.cursor_at(start.next_offset)?;
         while let Some(batch) = next {
-            newest = newest.max(Some(batch.header.max_timestamp).filter(|it| it.get() >= 0));
+            if batch.header.max_timestamp.get() >= 0 {
+                newest = newest.max(Some(batch.header.max_timestamp));
+            }
             next = cursor.next_batch()?;
         }
     }

@@ -38,15 +38,18 @@ impl TransactionCheck {
     /// Records the next batch.
     pub(super) fn observe(&mut self, segment: &Segment, batch: &BatchInfo) -> Result<(), StorageError> {
         let header = &batch.header;
-        let is_relevant = header.attributes.is_transactional() && header.record_count > 0;
-        let Some(producer_id) = header.producer_id.filter(|_| is_relevant) else { return Ok(()) };
+        if !header.attributes.is_transactional() || header.record_count <= 0 {
+            return Ok(());
+        }
+        let Some(producer_id) = header.producer_id else { return Ok(()) };
         if !header.attributes.is_control() {
             self.open.entry(producer_id).or_insert(header.base_offset);
         } else if let Some(&first_offset) = self.open.get(&producer_id)
             && let ControlBatch::Marker(_, result) = ControlBatch::parse(&segment.cursor()?.load(batch)?)
         {
             self.open.remove(&producer_id);
-            let (marker_offset, is_aborted) = (header.base_offset, result == TransactionResult::Abort);
+            let marker_offset = header.base_offset;
+            let is_aborted = result == TransactionResult::Abort;
             self.ended.push(Ended { producer_id, first_offset, marker_offset, is_aborted });
         }
         Ok(())
@@ -60,7 +63,8 @@ impl TransactionCheck {
         from: Boundary,
         end: Offset,
     ) -> Result<(), StorageError> {
-        let (mut from, mut read_bytes) = (Some(from), 0);
+        let mut from = Some(from);
+        let mut read_bytes = 0;
         for segment in segments {
             if self.open.is_empty() {
                 break;

@@ -57,8 +57,8 @@ impl Segments {
         for (at, base) in bases.iter().copied().enumerate() {
             let path = FileKind::Log.path(dir, base);
             let next_base = bases.get(at + 1).copied().unwrap_or(UNBOUNDED);
-            let (position, first) =
-                if at == 0 { find_indexed(disk, dir, base, from) } else { None }.unwrap_or((0, base));
+            let indexed = if at == 0 { find_indexed(disk, dir, base, from) } else { None };
+            let (position, first) = indexed.unwrap_or((0, base));
             match read_from(disk, &path, position)? {
                 Ok(bytes) => found.add_segment(&path, &bytes, position, first..next_base),
                 Err(error) => found.add_hole(&path, &format!("cannot be read ({error})"), base..next_base, false),
@@ -69,12 +69,16 @@ impl Segments {
 
     /// Adds the `bytes` that a segment has at `position` and beyond. They should hold `offsets`.
     fn add_segment(&mut self, path: &Path, bytes: &Bytes, position: u64, offsets: Range<Offset>) {
-        let (mut at, mut next) = (0, offsets.start);
+        let mut at = 0;
+        let mut next = offsets.start;
         while let Some(rest) = bytes.get(at..).filter(|rest| !rest.is_empty()) {
             let mut position = position + at as u64;
             let view = parse_checked(rest).filter(|view| view.header().base_offset == next);
-            if let Some(view) = view.filter(|view| self.continues_epoch(view)) {
-                (at, next) = (at + view.bytes().len(), view.header().next_offset());
+            if let Some(view) = view
+                && self.continues_epoch(&view)
+            {
+                at += view.bytes().len();
+                next = view.header().next_offset();
                 self.batches.push(IntactBatch {
                     header: *view.header(),
                     bytes: bytes.slice_ref(view.bytes()),
@@ -82,19 +86,18 @@ impl Segments {
                 });
                 continue;
             }
-            let is_later =
-                |view: &BatchView<'_>| next < view.header().base_offset && view.header().base_offset < offsets.end;
-            let resumed = (at + 1..bytes.len())
-                .find_map(|at| Some((at, parse_checked(bytes.get(at..)?).filter(is_later)?.header().base_offset)));
+            let resumed = find_intact(bytes, at + 1, next, offsets.end);
             let may_be_torn = has_unwritten_sector(rest, position, next) || (resumed.is_none() && is_cut_short(rest));
             if view.is_some()
                 && let Some(suspect) = self.take_unconfirmed_epoch()
             {
-                (position, next) = (suspect.position, suspect.header.base_offset);
+                position = suspect.position;
+                next = suspect.header.base_offset;
             }
             let (resume_at, end) = resumed.unwrap_or((bytes.len(), offsets.end));
             self.add_hole(path, &format!("is corrupt at byte {position}"), next..end, may_be_torn);
-            (at, next) = (resume_at, end);
+            at = resume_at;
+            next = end;
         }
         if next != offsets.end && offsets.end != UNBOUNDED {
             self.add_hole(path, "is not continued by the next segment", next..offsets.end, true);
@@ -128,7 +131,8 @@ impl Segments {
 
 /// Checks that a snapshot consists of intact batches and ends with its footer. Returns the problem otherwise.
 pub(super) fn check_snapshot(bytes: &[u8]) -> Result<(), String> {
-    let (mut position, mut is_complete) = (0, false);
+    let mut position = 0;
+    let mut is_complete = false;
     for view in batches(bytes) {
         let view = view.ok().filter(|view| view.check_crc().is_ok());
         let view = view.ok_or_else(|| format!("is corrupt at byte {position}"))?;
@@ -167,6 +171,19 @@ fn find_indexed(disk: &dyn Disk, dir: &Path, base: Offset, from: Offset) -> Opti
     disk.open(&FileKind::Log.path(dir, base), FileMode::Read).ok()?.read_exact_at(position, &mut header).ok()?;
     let header = parse_header(&header).ok().filter(|header| header.last_offset().get() == last_offset)?;
     Some((position, header.base_offset))
+}
+
+/// Returns the position and base offset of the first intact batch at or after byte `from` whose base offset is above
+/// `after` and below `before`.
+fn find_intact(bytes: &[u8], from: usize, after: Offset, before: Offset) -> Option<(usize, Offset)> {
+    for at in from..bytes.len() {
+        let Some(view) = bytes.get(at..).and_then(parse_checked) else { continue };
+        let base_offset = view.header().base_offset;
+        if after < base_offset && base_offset < before {
+            return Some((at, base_offset));
+        }
+    }
+    None
 }
 
 fn parse_checked(bytes: &[u8]) -> Option<BatchView<'_>> {

@@ -11,8 +11,8 @@ use ottla_protocol::messages::{
 
 use super::lists::{Denied, each};
 use super::{Authorize, Check, Verdict, amend};
+use crate::api::authorization::{Access, Guard};
 use crate::api::{ListenerType, is_invalid_metadata_request};
-use crate::authorization::{Access, Guard};
 use crate::metadata::TopicRef;
 
 impl Authorize for MetadataRequest {
@@ -52,13 +52,14 @@ fn deny_topic(
     topic: &MetadataRequestTopic,
     auto_creates: bool,
 ) -> Option<MetadataResponseTopic> {
-    let name = topic.name.as_deref().filter(|_| topic.topic_id.is_zero());
+    let name = if topic.topic_id.is_zero() { topic.name.as_deref() } else { None };
     let allowed = guard.on_topic_ref(Describe, name.map_or(TopicRef::Id(topic.topic_id), TopicRef::Name));
     let code = allowed.err().or_else(|| {
         let created = name.filter(|name| auto_creates && guard.access.image.topics.by_name(name).is_none())?;
         if guard.access.may_on_cluster(Create) { None } else { guard.on_topic(Create, created).err() }
     })?;
-    let (name, topic_id) = (name.map(Into::into), topic.topic_id);
+    let name = name.map(Into::into);
+    let topic_id = topic.topic_id;
     Some(MetadataResponseTopic { error_code: code.code(), name, topic_id, ..Default::default() })
 }
 

@@ -8,8 +8,8 @@ use super::Cleaner;
 use crate::broker::retention;
 use crate::broker::shared::Shared;
 use crate::context::Context;
-use crate::effect::Effect;
-use crate::event::{Cause, EventKind};
+use crate::interface::effect::Effect;
+use crate::interface::event::{Cause, EventKind};
 use crate::replica::Replicas;
 
 /// The lower bound for `log.cleaner.backoff.ms`. Prevents a busy loop while cleaning waits for a flush.
@@ -101,9 +101,13 @@ impl Cleaner {
         if error.kind == StorageErrorKind::Full {
             // Retry after the next retention check, which may free space.
             self.schedule_in(log, cx.config.log_retention_check_interval_ms, replicas, cx);
-        } else if let Some(replica) = replicas.get(log).filter(|_| error.kind == StorageErrorKind::Corrupt) {
+        } else if error.kind == StorageErrorKind::Corrupt
+            && let Some(replica) = replicas.get(log)
+        {
             self.mark_uncleanable(log, cx.timers);
-            let (part, node, reason) = (replica.name.clone(), cx.config.node_id, error.detail.clone());
+            let part = replica.name.clone();
+            let node = cx.config.node_id;
+            let reason = error.detail.clone();
             cx.events.report(Cause::Storage, || EventKind::LogUncleanable { part, node, reason });
         }
     }

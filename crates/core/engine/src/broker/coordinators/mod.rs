@@ -13,12 +13,12 @@ use ottla_protocol::log::{LogId, StorageError};
 use super::shared::Shared;
 use crate::api::{Api as _, TransactionBody};
 use crate::context::Context;
-use crate::group::coordinator::GroupCoordinator;
-use crate::input::{Request, RequestId};
+use crate::coordinators::group::coordinator::GroupCoordinator;
+use crate::coordinators::share_state::ShareCoordinator;
+use crate::coordinators::transaction::TransactionCoordinator;
+use crate::interface::input::{Request, RequestId};
+use crate::primitives::time::Mono;
 use crate::replica::{Acked, AppendError, Replicas};
-use crate::share_state::ShareCoordinator;
-use crate::time::Mono;
-use crate::transaction::TransactionCoordinator;
 
 pub(super) use producer_ids::request_producer_ids;
 
@@ -47,7 +47,8 @@ pub(super) struct Coordinators {
 
 impl Coordinators {
     pub(super) fn new(seed: u128) -> Self {
-        let (groups, transactions) = (GroupCoordinator::new(seed), TransactionCoordinator::new());
+        let groups = GroupCoordinator::new(seed);
+        let transactions = TransactionCoordinator::new();
         Self { groups, transactions, share_state: ShareCoordinator::new(), awaiting_producer_id: VecDeque::new() }
     }
 

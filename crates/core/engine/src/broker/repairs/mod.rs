@@ -20,10 +20,10 @@ use ottla_protocol::log::{LogDamage, LogId};
 use self::attempt::Attempt;
 use super::shared::Shared;
 use crate::context::{Context, Timer};
-use crate::event::{Cause, DamageChange, EventKind};
-use crate::problem::{DamageProblem, Outlook};
+use crate::interface::event::{Cause, DamageChange, EventKind};
+use crate::interface::problem::{DamageProblem, Outlook};
+use crate::primitives::time::Mono;
 use crate::replica::Replicas;
-use crate::time::Mono;
 
 /// How long a leader tries to repair its log before it hands the partition over.
 const HANDOVER_MS: i64 = 1_000;
@@ -107,7 +107,8 @@ impl Repairs {
             let Some(replica) = replicas.get(*log).filter(|replica| replica.is_online()) else { return };
             let end = if outlook == Outlook::Lost { offsets.end } else { offsets.end.min(replica.log_end_offset()) };
             let offsets = offsets.start.max(replica.log_start_offset())..end;
-            let (name, is_leader) = (replica.name.clone(), replica.is_leader());
+            let name = replica.name.clone();
+            let is_leader = replica.is_leader();
             problems.extend((!offsets.is_empty()).then_some(DamageProblem { name, is_leader, offsets, outlook }));
         };
         for (log, DamagedLog { damage, unrepairable, .. }) in &self.logs {
@@ -115,7 +116,9 @@ impl Repairs {
                 let is_unrepairable = unrepairable.contains(&range.offsets.start);
                 report(log, &range.offsets, if is_unrepairable { Outlook::Unrepairable } else { Outlook::Repairing });
             }
-            if let Some(from) = damage.rebuild_from.filter(|_| damage.ranges.is_empty()) {
+            if damage.ranges.is_empty()
+                && let Some(from) = damage.rebuild_from
+            {
                 report(log, &(from..Offset::new(i64::MAX)), Outlook::Repairing);
             }
         }
@@ -238,7 +241,8 @@ impl Repairs {
 
 pub(super) fn report_damage(log: LogId, change: DamageChange, replicas: &Replicas, cx: &mut Context<'_>) {
     if let Some(replica) = replicas.get(log) {
-        let (part, node) = (replica.name.clone(), cx.config.node_id);
+        let part = replica.name.clone();
+        let node = cx.config.node_id;
         cx.events.report(Cause::Storage, || EventKind::LogDamage { part, node, change });
     }
 }

@@ -8,8 +8,8 @@ use ottla_protocol::log::{LogId, StorageError, StorageErrorKind};
 
 use super::Broker;
 use crate::context::{Context, Timer};
-use crate::effect::Effect;
-use crate::fetch::{Fetches, View};
+use crate::interface::effect::Effect;
+use crate::partitions::fetch::{Fetches, View};
 use crate::replica::{Advance, Completion, Replica, Replicas, Waiter};
 
 /// The result of an action on a replica.
@@ -29,7 +29,8 @@ impl Update {
         action: impl FnOnce(&mut Replica, &mut Vec<Completion>, &mut Context<'_>) -> (Advance, Option<StorageError>),
     ) -> Option<Self> {
         let replica = replicas.get_mut(log)?;
-        let (was_online, mut done) = (replica.is_online(), Vec::new());
+        let was_online = replica.is_online();
+        let mut done = Vec::new();
         let (advance, error) = action(replica, &mut done, cx);
         replica.follow_log_start(cx.effects);
         if let Some(due) = replica.flush_due() {

@@ -49,14 +49,16 @@ impl Recovery<'_> {
     /// Finds the end offset of the last segment after a clean shutdown, by scanning the headers from the last index
     /// entry. The end stays unknown if the scan does not reach the end of the file.
     fn find_end(&self, segment: &Segment) -> Result<(), StorageError> {
-        let (mut next_offset, mut indexed_at) = (segment.base, 0);
+        let mut next_offset = segment.base;
+        let mut indexed_at = 0;
         if segment.size_bytes() > 0 {
             // Use the same lookup as crash recovery, so that the next startup finds the same end offset if the node
             // crashes before its next checkpoint.
             let Some((position, from)) = self.last_indexed(segment, self.recovery_point())? else {
                 return segment.clear_offset_index();
             };
-            (next_offset, indexed_at) = (from, position);
+            next_offset = from;
+            indexed_at = position;
             let mut scanner = segment.scanner_from(position)?;
             loop {
                 match scanner.next_header() {
@@ -84,8 +86,10 @@ impl Recovery<'_> {
     /// batch.
     pub(super) fn last_indexed(&self, segment: &Segment, below: Offset) -> Result<Option<(u64, Offset)>, StorageError> {
         let path = segment.offset_index.file().path();
-        let is_truncated = segment.offset_index.truncate_invalid().context("read", path)?;
-        if segment.time_index.truncate_invalid().context("read", segment.time_index.file().path())? || is_truncated {
+        let has_invalid_offsets = segment.offset_index.truncate_invalid().context("read", path)?;
+        let has_invalid_times =
+            segment.time_index.truncate_invalid().context("read", segment.time_index.file().path())?;
+        if has_invalid_offsets || has_invalid_times {
             return Ok(None);
         }
         let position = segment.offset_index.floor(Offset::new(below.get() - 1)).context("read", path)?;
