@@ -7,7 +7,6 @@ import itertools
 import json
 import os
 import queue
-import random
 import select
 import shutil
 import signal
@@ -23,8 +22,6 @@ CLASS_PATH = f"{BUILD / 'classes'}:{SOURCES / 'resources'}:{BUILD / 'libs'}/*"
 # A large class is divided between workers.
 TESTS_PER_JOB = 20
 JOB_TIMEOUT = 1800
-# Each worker gets its own ports, below those of paths.PORTS. Some tests expect that nothing listens on port 12345.
-PORT_BLOCKS = range(13000, 20000, 250)
 
 
 @dataclasses.dataclass
@@ -56,13 +53,15 @@ def discover():
 class Worker:
     """A JVM that runs one job at a time. It shares a process group with the nodes that it starts."""
 
-    def __init__(self, directory, first_port, broker):
-        self.parent, self.first_port, self.broker = directory, first_port, broker
-        self.process = self.directory = None
+    def __init__(self, directory, broker):
+        self.parent = directory
+        self.broker = broker
+        self.process = None
+        self.directory = None
         self.starts = itertools.count(1)
 
     def start(self, is_optimized):
-        self.directory = self.parent / f"{self.first_port}-{next(self.starts)}"
+        self.directory = self.parent / f"jvm-{next(self.starts)}"
         (self.directory / "tmp").mkdir(parents=True)
         class_path = f"{BUILD / 'patched'}:{CLASS_PATH}" if self.broker == "ottla" else CLASS_PATH
         *java, main = jvm_command("kafkatests.Worker", classpath=class_path)
@@ -73,8 +72,6 @@ class Worker:
             "-Djava.net.preferIPv4Stack=true",
             f"-Djava.io.tmpdir={self.directory / 'tmp'}",
             f"-Dharness.ottla={ottla_binary().resolve()}",
-            f"-Dharness.ports.first={self.first_port}",
-            f"-Dharness.ports.count={PORT_BLOCKS.step}",
         ]
         with open(self.directory / "jvm.log", "w") as log:
             self.process = subprocess.Popen(
@@ -106,7 +103,8 @@ class Worker:
         output = self.process.stdout
         print(class_name, *methods, file=self.process.stdin, flush=True)
         line = select.select([output], [], [], JOB_TIMEOUT)[0] and output.readline()
-        results = json.loads(line or "[]")
+        report = json.loads(line or "{}")
+        results = report.get("results", [])
         outcomes = {method: Outcome() for method in methods}
         for result in results:
             if outcome := outcomes.get(result["method"]):
@@ -120,8 +118,8 @@ class Worker:
         for outcome in outcomes.values():
             if not outcome.invocations:
                 outcome.errors.append(f"the test did not run; see {self.directory / 'jvm.log'}\n{cause}")
-        # A failed test may leave threads behind, which would fail the next class.
-        if is_optimized or not line or any(result["error"] for result in results):
+        # Even a test that passes may leak a client. Many classes fail all of their tests if they find its thread.
+        if is_optimized or not line or report["leakedThreads"] or any(result["error"] for result in results):
             self.stop()
         return {f"{class_name}.{method}": outcome for method, outcome in outcomes.items()}
 
@@ -135,7 +133,7 @@ def jobs(tests):
 
 def run_tests(tests, directory, broker, count):
     """Runs the tests in `count` JVMs. Yields (test, Outcome) as they finish."""
-    workers = [Worker(directory, port, broker) for port in random.sample(PORT_BLOCKS, count)]
+    workers = [Worker(directory / f"worker-{index}", broker) for index in range(count)]
     idle = queue.LifoQueue()
     for worker in workers:
         idle.put(worker)

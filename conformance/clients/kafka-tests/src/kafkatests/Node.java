@@ -3,7 +3,6 @@ package kafkatests;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -90,15 +89,9 @@ final class Node {
         return port;
     }
 
-    /** Takes over the port that Kafka's test kit has bound for the listener, or else chooses one. */
-    int reservePort(String listener, int configured) throws IOException {
-        if (!ports.containsKey(listener)) {
-            var address = new InetSocketAddress("localhost", configured);
-            try (var channel = shared.socketFactory().openServerSocket(listener, address, 1, -1)) {
-                ports.put(listener, channel.socket().getLocalPort());
-            }
-        }
-        return ports.get(listener);
+    /** Returns the listener's port, which stays the same when the node restarts. */
+    int reservePort(String listener, int configured) {
+        return ports.computeIfAbsent(listener, name -> Ports.choose(shared.socketFactory(), name, configured));
     }
 
     void startController(ControllerServer server) throws Exception {

@@ -1,6 +1,5 @@
 package kafkatests;
 
-import java.io.IOException;
 import java.net.InetAddress;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -130,7 +129,7 @@ final class NodeProperties {
     }
 
     /** Puts a relay on the listener's port, and returns the port for Ottla. */
-    private int addRelay(String listener, int port, KafkaPrincipalBuilder builder) throws IOException {
+    private int addRelay(String listener, int port, KafkaPrincipalBuilder builder) {
         var principal = builder.build(new PlaintextAuthenticationContext(InetAddress.getLoopbackAddress(), listener));
         if (!principal.getPrincipalType().equals(KafkaPrincipal.USER_TYPE)) {
             throw CurrentTest.explain("needs a custom principal type");

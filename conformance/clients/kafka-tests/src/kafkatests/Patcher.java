@@ -16,8 +16,8 @@ import net.bytebuddy.dynamic.scaffold.TypeValidation;
 import net.bytebuddy.implementation.FixedValue;
 import net.bytebuddy.implementation.Implementation;
 import net.bytebuddy.implementation.MethodDelegation;
+import org.apache.kafka.common.test.PreboundSocketFactoryManager;
 import org.apache.kafka.raft.KafkaRaftClient;
-import org.apache.kafka.server.ServerSocketFactory;
 
 /**
  * Writes copies of Kafka's server classes that run Ottla instead. The copies come first on the class path.
@@ -42,8 +42,7 @@ public final class Patcher {
             "registrationsPublisher", "quorumControllerMetrics", "tokenCache");
         patch(out, SharedServer.class, TO_SERVERS, "raftManager", "loader", "stopForBroker", "stopForController",
             "snapshotEmitter", "controllerServerMetrics", "brokerMetrics");
-        patch(out, ServerSocketFactory.KafkaServerSocketFactory.class, MethodDelegation.to(Ports.class),
-            "openServerSocket");
+        patch(out, PreboundSocketFactoryManager.class, MethodDelegation.to(Ports.class), "getOrCreatePortForListener");
         // The request tests ask the broker's config whether to send unreleased versions, which Ottla does not serve.
         patch(out, KafkaConfig.class, FixedValue.value(false), "unstableApiVersionsEnabled");
         // A stand-in is a subclass, so its class must not be final.

@@ -8,6 +8,8 @@ import java.io.PrintStream;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
+import java.util.regex.Pattern;
+import org.apache.kafka.common.test.api.DetectThreadLeak;
 import org.junit.platform.engine.FilterResult;
 import org.junit.platform.engine.TestExecutionResult;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
@@ -22,11 +24,18 @@ import org.junit.platform.launcher.core.LauncherFactory;
 
 /**
  * Reads jobs of the form {@code CLASS METHOD...} from standard input, and runs them on the JUnit Platform. Prints one
- * line per job: a JSON array with the result of each invocation of a test.
+ * line per job: its {@link Report} as JSON.
  */
 public final class Worker implements TestExecutionListener {
     /** The method is null if the class itself failed, and the error is null if the invocation passed. */
     public record Result(String method, String name, String error, String directory, double seconds) { }
+
+    /** The result of each invocation of a test, and the names of the threads that the job has left running. */
+    public record Report(List<Result> results, List<String> leakedThreads) { }
+
+    /** The thread pools that the JDK and the libraries start on first use, and that belong to no test. */
+    private static final Pattern SHARED_THREADS =
+        Pattern.compile("process reaper|ForkJoinPool|Attach Listener|junit-|scala-|metrics-meter-tick-thread");
 
     private final List<Result> results = new ArrayList<>();
     private long startedNanos;
@@ -43,6 +52,7 @@ public final class Worker implements TestExecutionListener {
         System.setIn(InputStream.nullInputStream());
         System.setOut(System.err);
         Launcher launcher = launcher();
+        DetectThreadLeak leaks = DetectThreadLeak.of(thread -> !SHARED_THREADS.matcher(thread.getName()).lookingAt());
         for (String line; (line = jobs.readLine()) != null; ) {
             List<String> job = List.of(line.split(" "));
             PostDiscoveryFilter isInJob = test -> FilterResult.includedIf(
@@ -51,7 +61,9 @@ public final class Worker implements TestExecutionListener {
             var request = LauncherDiscoveryRequestBuilder.request().filters(isInJob);
             launcher.execute(request.selectors(DiscoverySelectors.selectClass(job.get(0))).build(), worker);
             Node.killAll();
-            output.println(new ObjectMapper().writeValueAsString(worker.results));
+            List<String> leakedThreads = leaks.newThreads().stream().map(Thread::getName).toList();
+            System.err.println("=== leaked threads: " + leakedThreads);
+            output.println(new ObjectMapper().writeValueAsString(new Report(worker.results, leakedThreads)));
         }
         Runtime.getRuntime().halt(0);
     }
