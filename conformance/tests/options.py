@@ -16,6 +16,7 @@ def pytest_addoption(parser):
     add("--record", action="store_true", help="write Apache Kafka's results to expected/; requires --broker kafka")
     add("--keep", action="store_true", help="keep the data and logs of passed tests too")
     add("--strict-prerequisites", action="store_true", help="fail instead of skipping if a prerequisite is missing")
+    add("--jvms", type=int, default=6, help="the number of JVMs that run Apache Kafka's own tests (default 6)")
     add("--seed", type=int, default=random.randrange(10_000), help="the seed of the random faults")
     add("--faults", type=int, help="the number of random faults, instead of each test's own")
     add("--minutes", type=float, default=60, help="the length of the endurance test (default 60)")

@@ -33,21 +33,75 @@ class Outcome:
     errors: list = dataclasses.field(default_factory=list)
 
 
-def discover():
-    """Builds the harness if needed. Returns all tests as CLASS.METHOD."""
-    pom, sources, tests = SOURCES / "pom.xml", list((SOURCES / "src").rglob("*.java")), BUILD / "tests"
+def build():
+    """Downloads Kafka's test jars and compiles the harness, unless they are up to date."""
+    pom = SOURCES / "pom.xml"
+    sources = list((SOURCES / "src").rglob("*.java"))
 
-    def build():
+    def compile_harness():
         for output in ("classes", "patched"):
             shutil.rmtree(BUILD / output, ignore_errors=True)
         run("javac", "-proc:none", "-nowarn", "-d", BUILD / "classes", "-cp", CLASS_PATH, *sources)
         run(*jvm_command("kafkatests.Patcher", classpath=CLASS_PATH), BUILD / "patched")
-        run(*jvm_command("kafkatests.Discovery", classpath=CLASS_PATH), tests)
 
     install.kafka()
     install.run_if_changed("kafka-test-jars", [pom], lambda: install.copy_jars(pom, BUILD / "libs"))
-    install.run_if_changed("kafka-test-harness", [pom, *sources], build)
-    return tests.read_text().split()
+    install.run_if_changed("kafka-test-harness", [pom, *sources], compile_harness)
+
+
+def discover(path):
+    """Writes the names of the tests in Kafka's jars to a file."""
+    run(*jvm_command("kafkatests.Discovery", classpath=CLASS_PATH), path)
+
+
+def class_of(test):
+    return test.rpartition(".")[0]
+
+
+def method_of(test):
+    return test.rpartition(".")[2]
+
+
+class Pool:
+    """Runs tests in several JVMs, in the order of their submission."""
+
+    def __init__(self, directory, broker, size):
+        self.workers = [Worker(directory / f"worker-{index}", broker) for index in range(size)]
+        self.spare = Worker(directory / "spare", broker)
+        self.idle = queue.LifoQueue()
+        for worker in self.workers:
+            self.idle.put(worker)
+        self.executor = concurrent.futures.ThreadPoolExecutor(size)
+        self.futures = {}
+
+    def submit(self, tests):
+        for _, group in itertools.groupby(tests, class_of):
+            while job := list(itertools.islice(group, TESTS_PER_JOB)):
+                future = self.executor.submit(self.run_job, job)
+                self.futures |= dict.fromkeys(job, future)
+
+    def run_job(self, job):
+        worker = self.idle.get()
+        try:
+            return worker.run(job)
+        finally:
+            self.idle.put(worker)
+
+    def wait_for(self, test):
+        """Returns the Outcome of a submitted test."""
+        return self.futures[test].result()[test]
+
+    def run_in_new_jvm(self, test):
+        """Runs a test at once, and returns its Outcome."""
+        try:
+            return self.spare.run([test])[test]
+        finally:
+            self.spare.stop()
+
+    def close(self):
+        self.executor.shutdown(wait=False, cancel_futures=True)
+        for worker in self.workers:
+            worker.stop()
 
 
 class Worker:
@@ -93,64 +147,45 @@ class Worker:
             process.wait()
             shutil.rmtree(self.directory / "tmp", ignore_errors=True)
 
-    def run(self, class_name, methods):
-        """Runs methods of one class, and returns {test: Outcome}."""
+    def run(self, tests):
+        """Runs tests of one class, and returns {test: Outcome}."""
+        class_name = class_of(tests[0])
         # The optimizing compiler costs more than it saves, unless the tests generate many RSA keys.
         is_optimized = "Ssl" in class_name
         if is_optimized or not self.process:
             self.stop()
             self.start(is_optimized)
         output = self.process.stdout
-        print(class_name, *methods, file=self.process.stdin, flush=True)
-        line = select.select([output], [], [], JOB_TIMEOUT)[0] and output.readline()
-        report = json.loads(line or "{}")
-        results = report.get("results", [])
-        outcomes = {method: Outcome() for method in methods}
-        for result in results:
-            if outcome := outcomes.get(result["method"]):
-                outcome.invocations += 1
-                outcome.seconds += result["seconds"]
-                has_nodes = self.broker == "kafka" or os.path.exists(result["directory"])
-                if error := result["error"] or (not has_nodes and "the test started no node, so it must not count"):
-                    outcome.errors.append(f"{result['name']}\nlogs: {result['directory']}\n{error}")
-        # An error of the class matters only if it has kept a test from running. Otherwise it is about leaked threads.
-        cause = next((result["error"] for result in results if not result["method"]), "")
-        for outcome in outcomes.values():
-            if not outcome.invocations:
-                outcome.errors.append(f"the test did not run; see {self.directory / 'jvm.log'}\n{cause}")
-        # Even a test that passes may leak a client. Many classes fail all of their tests if they find its thread.
-        if is_optimized or not line or report["leakedThreads"] or any(result["error"] for result in results):
+        print(class_name, *map(method_of, tests), file=self.process.stdin, flush=True)
+        is_readable, _, _ = select.select([output], [], [], JOB_TIMEOUT)
+        line = output.readline() if is_readable else ""
+        if not line:
             self.stop()
-        return {f"{class_name}.{method}": outcome for method, outcome in outcomes.items()}
+            error = f"the JVM exited or timed out; see {self.directory / 'jvm.log'}"
+            return {test: Outcome(errors=[error]) for test in tests}
 
+        report = json.loads(line)
+        # A failed test may leave static state behind. Even a test that passes may leak a client, and many classes fail
+        # all of their tests if they find its thread.
+        has_failure = any(result["error"] for result in report["results"])
+        if is_optimized or has_failure or report["leakedThreads"]:
+            self.stop()
+        return {test: self.outcome(method_of(test), report["results"]) for test in tests}
 
-def jobs(tests):
-    for class_name, group in itertools.groupby(tests, lambda test: test.rpartition(".")[0]):
-        methods = [test.rpartition(".")[2] for test in group]
-        for start in range(0, len(methods), TESTS_PER_JOB):
-            yield class_name, methods[start : start + TESTS_PER_JOB]
-
-
-def run_tests(tests, directory, broker, count):
-    """Runs the tests in `count` JVMs. Yields (test, Outcome) as they finish."""
-    workers = [Worker(directory / f"worker-{index}", broker) for index in range(count)]
-    idle = queue.LifoQueue()
-    for worker in workers:
-        idle.put(worker)
-
-    def run_job(job):
-        worker = idle.get()
-        try:
-            return worker.run(*job)
-        finally:
-            idle.put(worker)
-
-    pool = concurrent.futures.ThreadPoolExecutor(count)
-    try:
-        futures = [pool.submit(run_job, job) for job in sorted(jobs(tests), key=lambda job: -len(job[1]))]
-        for future in concurrent.futures.as_completed(futures):
-            yield from future.result().items()
-    finally:
-        pool.shutdown(wait=False, cancel_futures=True)
-        for worker in workers:
-            worker.stop()
+    def outcome(self, method, results):
+        outcome = Outcome()
+        for result in results:
+            if result["method"] != method:
+                continue
+            outcome.invocations += 1
+            outcome.seconds += result["seconds"]
+            error = result["error"]
+            if not error and self.broker == "ottla" and not os.path.exists(result["directory"]):
+                error = "the test started no node, so it must not count"
+            if error:
+                outcome.errors.append(f"{result['name']}\nlogs: {result['directory']}\n{error}")
+        # An error of the class matters only if it has kept a test from running. Otherwise it is about leaked threads.
+        if not outcome.invocations:
+            cause = next((result["error"] for result in results if not result["method"]), "")
+            outcome.errors.append(f"the test did not run; see {self.directory / 'jvm.log'}\n{cause}")
+        return outcome
