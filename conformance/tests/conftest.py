@@ -8,6 +8,7 @@ import signal
 import warnings
 
 import pytest
+
 from harness import brokers, install
 from harness.cluster import load, network
 from harness.paths import WORK_DIR

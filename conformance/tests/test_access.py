@@ -4,6 +4,7 @@ import contextlib
 import functools
 
 import pytest
+
 from harness import agents, expected
 from harness.access import (
     admin,

@@ -1,6 +1,7 @@
 """Tests Ottla's client library and commands on three Apache Kafka nodes, and in groups with other clients."""
 
 import pytest
+
 from harness import agents, install
 from harness.client.groups import MixedGroup
 from harness.client.runner import Runner, list_tests

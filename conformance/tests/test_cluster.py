@@ -1,6 +1,7 @@
 """Injects faults into clusters under load, and checks that no acknowledged record is lost."""
 
 import pytest
+
 from harness.cluster import faults, network
 from harness.cluster.driver import Violations
 from harness.cluster.nodes import Cluster

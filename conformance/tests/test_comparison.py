@@ -5,6 +5,7 @@ concurrently, and each test then compares the trace of one case.
 """
 
 import pytest
+
 from harness import brokers, expected, install, stages
 from harness.replicated import ReplicatedBroker
 

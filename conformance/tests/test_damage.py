@@ -7,6 +7,7 @@ import itertools
 import json
 
 import pytest
+
 from harness import install
 from harness.damage.cells import CELLS, NODE_FILES, PARTITION_FILES, PLACES, WAYS, Cell
 from harness.damage.fixture import Fixture

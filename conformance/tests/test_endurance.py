@@ -18,6 +18,7 @@ import urllib.request
 import warnings
 
 import pytest
+
 from harness import install, topics
 from harness.cluster import faults, usage
 from harness.cluster.history import History

@@ -3,6 +3,7 @@
 import functools
 
 import pytest
+
 from harness.cluster import faults
 from harness.cluster.driver import Violations
 from harness.exactly_once.connect import Connect

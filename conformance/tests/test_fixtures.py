@@ -10,6 +10,7 @@ import shutil
 import sys
 
 import pytest
+
 from harness.brokers import ottla_binary
 from harness.install import CLIENTS
 from harness.paths import ROOT, WORK_DIR, java, run

@@ -9,6 +9,7 @@ import shutil
 import time
 
 import pytest
+
 from harness.monitoring.faults import CASES
 from harness.monitoring.nodes import MonitoredCluster, SecureNode, scrape
 from harness.monitoring.prometheus import MAX_SECONDS, MONITORING_DIR, Prometheus, configuration

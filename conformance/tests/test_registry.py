@@ -6,6 +6,7 @@ import random
 import struct
 
 import pytest
+
 from harness import topics
 from harness.registry import clients, logical, schemas
 from harness.registry.clients import OTTLA, PYTHON

@@ -1,6 +1,7 @@
 """Kills Apache Kafka while transactions are open, and lets Ottla complete them on the same log directory."""
 
 import pytest
+
 from harness.agents import java_program
 from harness.exactly_once.copier import Copier
 from harness.exactly_once.output import STREAMS

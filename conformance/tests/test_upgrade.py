@@ -5,6 +5,7 @@ import pathlib
 import shutil
 
 import pytest
+
 from harness.cluster import faults
 from harness.cluster.load import TOPICS
 from harness.cluster.network import Network

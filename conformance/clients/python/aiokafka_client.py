@@ -4,14 +4,15 @@ import asyncio
 import sys
 import threading
 
-import members
-from agent import ClientError, decode, row, serve
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.admin import AIOKafkaAdminClient, NewPartitions, NewTopic
 from aiokafka.admin.config_resource import ConfigResource, ConfigResourceType
 from aiokafka.coordinator.assignors.range import RangePartitionAssignor
 from aiokafka.coordinator.assignors.roundrobin import RoundRobinPartitionAssignor
 from aiokafka.errors import KafkaError
+
+import members
+from agent import ClientError, decode, row, serve
 
 BOOTSTRAP = sys.argv[1]
 MAX_BYTES = 16 << 20

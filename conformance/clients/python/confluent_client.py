@@ -3,10 +3,11 @@
 import sys
 import time
 
-import members
-from agent import SECURITY, ClientError, decode, row, serve
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewPartitions, NewTopic
+
+import members
+from agent import SECURITY, ClientError, decode, row, serve
 
 CONNECTION = {"bootstrap.servers": sys.argv[1], **SECURITY}
 MAX_BYTES = 16 << 20

@@ -9,8 +9,9 @@ import time
 import traceback
 from collections import Counter
 
-from agent import SECURITY
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
+
+from agent import SECURITY
 
 BOOTSTRAP, PLAN = sys.argv[1], json.loads(sys.argv[2])
 PARTITIONS = [(topic, partition) for topic, count in PLAN["topics"].items() for partition in range(count)]

@@ -9,7 +9,6 @@ import datetime
 import pickle
 import sys
 
-from agent import ClientError, decode, encode, serve
 from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
@@ -20,6 +19,8 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 from google.type import date_pb2
+
+from agent import ClientError, decode, encode, serve
 
 BOOTSTRAP, REGISTRY_URL = sys.argv[1:]
 TIMEOUT_S = 30

@@ -3,8 +3,6 @@
 import sys
 import time
 
-import members
-from agent import ClientError, decode, row, serve
 from kafka import ConsumerRebalanceListener, KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import ConfigResource
 from kafka.coordinator.assignors.cooperative_sticky import CooperativeStickyAssignor
@@ -12,6 +10,9 @@ from kafka.coordinator.assignors.range import RangePartitionAssignor
 from kafka.coordinator.assignors.roundrobin import RoundRobinPartitionAssignor
 from kafka.errors import KafkaError
 from kafka.structs import OffsetAndMetadata
+
+import members
+from agent import ClientError, decode, row, serve
 
 BOOTSTRAP = sys.argv[1]
 MAX_BYTES = 16 << 20

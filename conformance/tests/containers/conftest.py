@@ -1,4 +1,5 @@
 import pytest
+
 from harness.cluster import network
 from harness.containers import modules
 from harness.containers.docker import build_images, daemon, docker

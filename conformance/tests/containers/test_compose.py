@@ -4,6 +4,7 @@ import os
 import pathlib
 
 import pytest
+
 from harness.containers import records
 from harness.containers.docker import COMPAT_IMAGE
 from harness.deploy.containers import DEPLOY_DIR, TIMEOUT

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+
 from harness.containers import records
 from harness.containers.docker import wait_until_healthy
 from harness.containers.modules import started

@@ -1,4 +1,5 @@
 import pytest
+
 from harness.cluster import network
 from harness.deploy.containers import Runtime
 

@@ -3,6 +3,7 @@
 import time
 
 import pytest
+
 from harness.deploy.chart import PODS, SERVICE, Release
 from harness.deploy.kubernetes import CORE, NAMESPACE
 from harness.deploy.load import Client

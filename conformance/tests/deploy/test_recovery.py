@@ -6,6 +6,7 @@ import shlex
 import shutil
 
 import pytest
+
 from harness.brokers import new_cluster_id
 from harness.deploy.chart import PODS, SERVICE, Release
 from harness.deploy.containers import DEPLOY_DIR, TIMEOUT, Container

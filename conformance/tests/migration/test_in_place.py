@@ -1,6 +1,7 @@
 """Takes over a cluster under transactional load, returns it to Apache Kafka, and then replaces a broker."""
 
 import pytest
+
 from harness.exactly_once.runner import SETTINGS
 from harness.migration import guide
 from harness.migration.nodes import START_KAFKA, Cluster

@@ -4,6 +4,7 @@ import json
 import urllib.request
 
 import pytest
+
 from harness import brokers, paths
 from harness.cluster import nodes
 from harness.cluster.network import Network

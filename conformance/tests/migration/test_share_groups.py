@@ -3,6 +3,7 @@
 import itertools
 
 import pytest
+
 from harness.agents import java_program
 from harness.cluster.driver import Driver
 from harness.exactly_once.runner import SINGLE_NODE_SETTINGS, combined_nodes

@@ -5,6 +5,7 @@ import socket
 import time
 
 import pytest
+
 from harness.cluster import faults, network
 from harness.cluster.load import GROUPS, TOPICS
 from harness.cluster.runner import Runner

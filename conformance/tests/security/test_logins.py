@@ -6,6 +6,7 @@ import itertools
 import time
 
 import pytest
+
 from harness import install
 from harness.cluster.driver import Driver
 from harness.cluster.nodes import ClusterFailure

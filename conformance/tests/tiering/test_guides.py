@@ -5,6 +5,7 @@ import re
 import shutil
 
 import pytest
+
 from harness.paths import wait_until
 from harness.tiering import azure, store
 from harness.tiering.store import BUCKET, PREFIX

@@ -3,6 +3,7 @@
 import json
 
 import pytest
+
 from harness import brokers, install
 from harness.exactly_once.runner import SINGLE_NODE_SETTINGS
 from harness.tiering import plugin

@@ -8,6 +8,7 @@ import time
 
 import pytest
 from confluent_kafka import KafkaError, KafkaException, TopicPartition
+
 from harness.exactly_once.runner import SINGLE_NODE_SETTINGS
 from harness.tiering import store
 from harness.tiering.load import COMPACTED, TIMEOUT, History, Load, Writer, consumer
