@@ -5,11 +5,21 @@ import os
 import shutil
 import sys
 
-from .paths import CONFORMANCE_DIR, KAFKA_LIBS, WORK_DIR, HarnessError, java, run
+from .paths import CONFORMANCE_DIR, KAFKA_LIBS, WORK_DIR, java, run
 
 CLIENTS = CONFORMANCE_DIR / "clients"
 GO_CLIENTS = {"franz-go": "franz", "sarama": "sarama", "kafka-go": "kafkago"}
 GO_PROGRAMS = (*GO_CLIENTS.values(), "load")
+# The programs that Debian does not package, with their conda-forge packages.
+CONDA_PACKAGES = {
+    "actionlint": "actionlint",
+    "docker-compose": "docker-compose",
+    "etcd": "etcd",
+    "helm": "kubernetes-helm",
+    "kube-apiserver": "kubernetes-server",
+    "kube-controller-manager": "kubernetes-server",
+    "weed": "seaweedfs=4.18",
+}
 
 
 def run_if_changed(name, inputs, action):
@@ -115,33 +125,23 @@ def java_clients():
     )
 
 
-def kcat():
-    if shutil.which("kcat"):
-        return
-    if os.geteuid() != 0:
-        raise HarnessError("kcat is not installed: sudo apt-get install kcat (or your system's package of that name)")
-    print("installing kcat ...", flush=True)
-    env = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
-    try:
-        run("apt-get", "install", "-y", "--no-install-recommends", "kcat", env=env)
-    except HarnessError:
-        run("apt-get", "update", env=env)
-        run("apt-get", "install", "-y", "--no-install-recommends", "kcat", env=env)
+def provide(prerequisite):
+    """Returns whether a prerequisite is met: "linux", "root", or the name of a program.
 
-
-def programs(name, system_tools, conda_tools):
-    """Finds the required programs on PATH.
-
-    `conda_tools` maps those that Debian does not package to their conda-forge packages. They are installed with
-    micromamba, if micromamba is available.
+    If micromamba is available, it installs a missing program of `CONDA_PACKAGES`.
     """
-    prefix = WORK_DIR / f"{name}-tools"
-    os.environ["PATH"] += os.pathsep + str(prefix / "bin")
-    if not all(map(shutil.which, conda_tools)) and shutil.which("micromamba"):
-        print(f"installing {', '.join(conda_tools)} ...", flush=True)
-        run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", *{*conda_tools.values()})
-    if missing := [tool for tool in (*system_tools, *conda_tools) if not shutil.which(tool)]:
-        raise HarnessError(f"not installed: {', '.join(missing)}; see conformance/README.md")
+    if prerequisite == "linux":
+        return sys.platform == "linux"
+    if prerequisite == "root":
+        return os.geteuid() == 0
+    if prerequisite in CONDA_PACKAGES and not shutil.which(prerequisite):
+        package = CONDA_PACKAGES[prerequisite]
+        prefix = WORK_DIR / "tools" / package.replace("=", "-")
+        os.environ["PATH"] += os.pathsep + str(prefix / "bin")
+        if not shutil.which(prerequisite) and shutil.which("micromamba"):
+            print(f"installing {package} ...", flush=True)
+            run("micromamba", "create", "--yes", "--prefix", prefix, "--channel", "conda-forge", package)
+    return shutil.which(prerequisite) is not None
 
 
 INSTALLERS = {
@@ -157,8 +157,7 @@ INSTALLERS = {
     "java": java_clients,
     "tools": java_clients,
     "wire": java_clients,
-    "security": java_clients,
-    "kcat": kcat,
+    "kcat": lambda: None,  # a system package
 }
 
 
