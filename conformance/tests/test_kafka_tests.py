@@ -84,7 +84,7 @@ def test_upstream(test, pool, reasons, tally, record_property):
         tally.retried += 1
         warnings.warn(f"the first attempt failed: {problem}", stacklevel=1)
         record_property("first_failure", problem)
-        outcome = pool.run_in_new_jvm(test)
+        outcome = pool.run_alone(test)
         problem = catalog.describe_problem(outcome, reason)
     record_property("invocations", outcome.invocations)
     # The duration that pytest reports is only the time for which it has waited.

@@ -67,7 +67,6 @@ class Pool:
 
     def __init__(self, directory, broker, size):
         self.workers = [Worker(directory / f"worker-{index}", broker) for index in range(size)]
-        self.spare = Worker(directory / "spare", broker)
         self.idle = queue.LifoQueue()
         for worker in self.workers:
             self.idle.put(worker)
@@ -91,12 +90,12 @@ class Pool:
         """Returns the Outcome of a submitted test."""
         return self.futures[test].result()[test]
 
-    def run_in_new_jvm(self, test):
-        """Runs a test at once, and returns its Outcome."""
-        try:
-            return self.spare.run([test])[test]
-        finally:
-            self.spare.stop()
+    def run_alone(self, test):
+        """Runs a test in a new JVM, once the submitted tests no longer compete for the CPU. Returns its Outcome."""
+        concurrent.futures.wait(self.futures.values())
+        worker = self.workers[0]
+        worker.stop()
+        return worker.run([test])[test]
 
     def close(self):
         self.executor.shutdown(wait=False, cancel_futures=True)
