@@ -58,7 +58,7 @@ type classicMember struct {
 
 func newClassicGroup(isEager bool) func(options, []*syncConn) rebalancingGroup {
 	return func(o options, conns []*syncConn) rebalancingGroup {
-		awaitTopic(conns[0], o.topic, o.partitions, "w21")
+		awaitTopic(conns[0], o.topic, o.partitions, "bench")
 		c := &classicGroup{
 			ownership: newOwnership(o.partitions),
 			o:         o,
@@ -94,7 +94,7 @@ func (c *classicGroup) leaveOne() time.Time {
 		c.change(m.owned, nil)
 		m.owned, m.state, c.isStable = nil, leaving, false
 		request, identity := kmsg.NewPtrLeaveGroupRequest(), kmsg.NewLeaveGroupRequestMember()
-		request.Version, request.Group, identity.MemberID = 5, "w21", m.id
+		request.Version, request.Group, identity.MemberID = 5, "bench", m.id
 		request.Members = append(request.Members, identity)
 		c.poller.send(m.polledConn, request)
 		return c.awaitStable()
@@ -169,7 +169,7 @@ func (c *classicGroup) join(m *classicMember) {
 		m.owned = nil
 	}
 	m.state = joining
-	c.poller.send(m.polledConn, joinRequest("w21", c.o.topic, m.id, m.owned, m.generation))
+	c.poller.send(m.polledConn, joinRequest("bench", c.o.topic, m.id, m.owned, m.generation))
 }
 
 func (c *classicGroup) onJoinResponse(m *classicMember, response *kmsg.JoinGroupResponse) {
@@ -187,7 +187,7 @@ func (c *classicGroup) onJoinResponse(m *classicMember, response *kmsg.JoinGroup
 		fail(fmt.Errorf("JoinGroup: error %d", response.ErrorCode))
 	}
 	m.state, m.id, m.generation = syncing, response.MemberID, response.Generation
-	c.poller.send(m.polledConn, syncRequest("w21", c.o.topic, c.o.partitions, response))
+	c.poller.send(m.polledConn, syncRequest("bench", c.o.topic, c.o.partitions, response))
 }
 
 func (c *classicGroup) onAssignment(m *classicMember, now []int32) {
@@ -220,7 +220,7 @@ func (c *classicGroup) sendHeartbeat(m *classicMember) {
 	}
 	m.heartbeatInFlight = true
 	m.sentWhileStable = m.generation == c.generation && c.stableCount == len(c.members)
-	c.poller.send(m.polledConn, heartbeatRequest("w21", m.id, m.generation))
+	c.poller.send(m.polledConn, heartbeatRequest("bench", m.id, m.generation))
 }
 
 func (c *classicGroup) onHeartbeatResponse(m *classicMember, code int16) {

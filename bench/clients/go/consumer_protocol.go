@@ -35,7 +35,7 @@ func newConsumerGroup(o options, conns []*syncConn) rebalancingGroup {
 	return &consumerGroup{
 		ownership: newOwnership(o.partitions),
 		o:         o,
-		topicID:   awaitTopic(conns[0], o.topic, o.partitions, "w21"),
+		topicID:   awaitTopic(conns[0], o.topic, o.partitions, "bench"),
 		free:      conns,
 	}
 }
@@ -104,7 +104,7 @@ func (c *consumerGroup) awaitStable() time.Time {
 // heartbeat sends one heartbeat. It returns true if the epoch or assignment changed, or on a retriable error.
 func (c *consumerGroup) heartbeat(m *consumerMember) bool {
 	request, response := kmsg.NewPtrConsumerGroupHeartbeatRequest(), kmsg.NewPtrConsumerGroupHeartbeatResponse()
-	request.Version, request.Group, request.MemberID, request.MemberEpoch = 1, "w21", m.id, m.epoch
+	request.Version, request.Group, request.MemberID, request.MemberEpoch = 1, "bench", m.id, m.epoch
 	request.RebalanceTimeoutMillis = -1
 	if m.epoch == 0 {
 		request.RebalanceTimeoutMillis, request.SubscribedTopicNames = 60_000, []string{c.o.topic}

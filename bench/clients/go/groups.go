@@ -16,12 +16,12 @@ const heartbeatInterval = 3 * time.Second
 
 // createGroups creates single-member groups, spread over the connections.
 func createGroups(o options, conns []*syncConn) []*member {
-	awaitTopic(conns[0], o.topic, o.partitions, "w21")
+	awaitTopic(conns[0], o.topic, o.partitions, "bench")
 	members := make([]*member, o.groups)
 	parallelFor(o.groups, len(conns), func(n int) {
 		m := &member{
 			syncConn:   conns[n%len(conns)],
-			group:      fmt.Sprintf("w21-%d", n),
+			group:      fmt.Sprintf("bench-%d", n),
 			topic:      o.topic,
 			partitions: o.partitions,
 			generation: -1,

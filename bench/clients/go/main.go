@@ -5,7 +5,7 @@
 //	load e2e -brokers B -topic T -partitions N -rate R -seconds S -size BYTES -acks all|1
 //	load transactions -brokers B -topic T -partitions N -clients C -records R -seconds S -size BYTES
 //	load share -brokers B -topic T -partitions N -clients C -records BACKLOG -rate R -seconds S -warmup S
-//	load settle|settle-eager|settle-848 -brokers B -topic T -partitions N -clients C -pid BROKER
+//	load rebalance|rebalance-eager|rebalance-848 -brokers B -topic T -partitions N -clients C -pid BROKER
 //	load rest|commits|reload -brokers B -topic T -partitions N -groups G -inflight I -pid BROKER -seconds S
 //	load follow -brokers B
 //
@@ -54,7 +54,7 @@ func main() {
 	flags.IntVar(&o.size, "size", 100, "record value size in bytes, at least 8")
 	flags.IntVar(&o.records, "records", 1, "records per transaction (transactions), or in the backlog (share)")
 	flags.IntVar(&o.groups, "groups", 100, "number of single-member groups (rest, commits, reload)")
-	flags.IntVar(&o.pid, "pid", 0, "broker process ID, for measuring CPU (settle, rest, commits)")
+	flags.IntVar(&o.pid, "pid", 0, "broker process ID, for measuring CPU (rebalance, rest, commits)")
 	flags.Float64Var(&o.rate, "rate", 10000, "records per second (e2e, share)")
 	flags.Float64Var(&o.seconds, "seconds", 10, "measured seconds")
 	flags.Float64Var(&o.warmup, "warmup", 2, "seconds before the measurement")
@@ -68,11 +68,11 @@ func main() {
 		transactions(o)
 	case "share":
 		share(o)
-	case "settle":
+	case "rebalance":
 		rebalance(o, newClassicGroup(false))
-	case "settle-eager":
+	case "rebalance-eager":
 		rebalance(o, newClassicGroup(true))
-	case "settle-848":
+	case "rebalance-848":
 		rebalance(o, newConsumerGroup)
 	case "rest":
 		idle(o)

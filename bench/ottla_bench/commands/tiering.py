@@ -1,36 +1,35 @@
-#!/usr/bin/env python3
-"""Measures tiered storage on an S3 server behind a proxy that adds 50 ms to each request, and prints a Markdown table.
+"""Measures tiered storage on an S3 server behind a proxy that adds 50 ms to each request.
 
-    bench/tiering                               all cells
-    bench/tiering --only takeover --mib 10240   one cell, with 10 GiB
+    bench/run tiering                               all cells
+    bench/run tiering --only takeover --mib 10240   one cell, with 10 GiB
 
-Set OTTLA_BINARY to measure an existing binary; otherwise Ottla is built.
+--mib is the size of a topic. It must be at least 512, to exceed the broker's cache.
 """
 
-import argparse
 import concurrent.futures
 import contextlib
 import functools
-import json
 import os
 import shutil
-import subprocess
 import threading
 import time
 
-import brokers
 from harness.paths import wait_until
 from harness.tiering import plugin, store
-from rounds import compare, prepare_machine, print_row
 
-MIB = 1 << 20
+from .. import brokers, clients, machine
+from ..machine import WORK_DIR
+from ..options import add_selection, add_shared
+from ..rounds import compare, print_header, print_row
+from ..units import MIB
+
 CHUNK_BYTES = 4 * MIB
 CONNECTIONS = 16  # of the plain download; a broker reads as many chunks ahead
 SEGMENT_BYTES = 32 * MIB
 PARTITIONS = 4
 LOCAL = {"segment_bytes": SEGMENT_BYTES}
 TIERED = LOCAL | {"remote_storage_enable": "true", "local_retention_bytes": 1}
-SETTINGS = {"log.retention.check.interval.ms": 500, "log.segment.delete.delay.ms": 0}
+SETTINGS = {"log.retention.check.interval.ms": 500, **brokers.NO_DELETE_DELAY}
 # By default the plugin has no cache, and reads a whole chunk for every fetch. This cache is as large as Ottla's.
 PLUGIN_CACHE = {
     "rsm.config.fetch.chunk.cache.class": f"{plugin.PACKAGE}.fetch.cache.MemoryChunkCache",
@@ -45,16 +44,11 @@ def elsewhere(work):
     return concurrent.futures.ThreadPoolExecutor(initializer=os.sched_setscheduler, initargs=idle).submit(work)
 
 
-def ottla(node, line):
-    command = [brokers.Ottla.binary(), *line.split(), "--bootstrap", node.bootstrap, "--quiet", "--output", "json"]
-    return json.loads(subprocess.check_output(command))["items"]
-
-
 def fill(node, topic, partitions, size_mib, configs):
     """Creates a topic on `node`, and writes to it. Waits until a tiered partition has only one local segment."""
     node.create_topic(topic, partitions, **configs)
     move(node, topic, partitions, node)
-    ottla(node, f"bench produce {topic} --records {size_mib * 1024} --size 1024")
+    clients.ottla(node, f"bench produce {topic} --records {int(size_mib * 1024)} --size 1024")
     if "remote_storage_enable" in configs:
         wait_until(
             lambda: len([*node.data.glob(f"{topic}-*/*.log")]) <= partitions, f"{topic} is not tiered", 3600, 0.2
@@ -63,13 +57,14 @@ def fill(node, topic, partitions, size_mib, configs):
 
 def move(node, topic, partitions, target):
     indexes = ",".join(map(str, range(partitions)))
-    ottla(node, f"partition move {topic} -p {indexes} --to {target.number} --yes --no-wait")
-    wait_until(lambda: not ottla(node, "partition status"), f"{topic} has not moved", 3600, 0.05)
+    clients.ottla(node, f"partition move {topic} -p {indexes} --to {target.number} --yes --no-wait")
+    clients.wait_for_moves(node)
 
 
 def consume(node, topic, size_mib):
     """Reads a topic from its start. The topic is larger than the broker's cache, so every round downloads it."""
-    cpu, result = node.cpu(), ottla(node, f"bench consume {topic} --records {size_mib * 1024}")[0]
+    cpu = node.cpu()
+    result = clients.ottla_items(node, f"bench consume {topic} --records {int(size_mib * 1024)}")[0]
     return {"MiB/s": result["bytes_per_second"] / MIB, "broker CPU s/GiB": (node.cpu() - cpu) / size_mib * 1024}
 
 
@@ -80,21 +75,19 @@ class Node(brokers.Ottla):
         role = ["--join", seed.bootstrap] if seed else ["--controller-port", str(self.controller_port)]
         self.flags = ["--no-registry", *role]
 
-    def __exit__(self, *_):
-        self.stop()
-        shutil.rmtree(self.data, ignore_errors=True)
-
 
 class Benchmark:
     """One node that tiers through the proxy."""
 
-    def __init__(self, args, node, proxy):
-        self.args, self.node, self.proxy = args, node, proxy
+    def __init__(self, options, node, proxy):
+        self.options = options
+        self.node = node
+        self.proxy = proxy
 
     @functools.cached_property
     def history(self):
-        fill(self.node, "history", 1, self.args.mib, TIERED)
-        prepare_machine(fresh=True)
+        fill(self.node, "history", 1, self.options.mib, TIERED)
+        machine.prepare(fresh=True)
         return "history"
 
     @functools.cached_property
@@ -104,7 +97,9 @@ class Benchmark:
 
     def download(self):
         """Downloads the history without the broker."""
-        chunks, local, started = self.chunks, threading.local(), time.monotonic()
+        chunks = self.chunks
+        local = threading.local()
+        started = time.monotonic()
 
         def get(chunk):
             key, start = chunk
@@ -116,16 +111,17 @@ class Benchmark:
 
     def read(self):
         def through_broker():
-            chunks, before = len(self.chunks), len(self.proxy.requests)
-            result = consume(self.node, self.history, self.args.mib)
+            chunks = len(self.chunks)
+            before = len(self.proxy.requests)
+            result = consume(self.node, self.history, self.options.mib)
             downloads = sum(path.endswith(".log") for _, path in self.proxy.requests[before:])
             return result | {"downloads per chunk": downloads / chunks}
 
-        compare("read", {"plain download": self.download, "consumer": through_broker}, self.args.rounds)
+        compare("read", {"plain download": self.download, "consumer": through_broker}, self.options.rounds)
 
     def backfill(self):
         self.node.create_topic("latency")
-        fill(self.node, "local", 1, self.args.mib, LOCAL)
+        fill(self.node, "local", 1, self.options.mib, LOCAL)
 
         def measure(read):
             stopping = threading.Event()
@@ -136,44 +132,46 @@ class Benchmark:
 
             reader = elsewhere(read_repeatedly)
             try:
-                return self.node.producer_latency(linger_ms=5, seconds=self.args.seconds)
+                return clients.producer_latency(self.node, linger_ms=5, seconds=self.options.seconds)
             finally:
                 stopping.set()
                 reader.result()
 
         loads = {
             "alone": None,
-            "remote backfill": functools.partial(consume, self.node, self.history, self.args.mib),
-            "local backfill": functools.partial(consume, self.node, "local", self.args.mib),
+            "remote backfill": functools.partial(consume, self.node, self.history, self.options.mib),
+            "local backfill": functools.partial(consume, self.node, "local", self.options.mib),
             "plain download": self.download,  # shows what busy cores cost, whatever the broker does
         }
-        compare("backfill", {name: functools.partial(measure, it) for name, it in loads.items()}, self.args.rounds)
+        compare("backfill", {name: functools.partial(measure, it) for name, it in loads.items()}, self.options.rounds)
 
     def takeover(self):
         topics = {"untiered": LOCAL, "tiered": TIERED}
         for topic, configs in reversed(topics.items()):  # this order needs less disk space
-            fill(self.node, topic, PARTITIONS, self.args.mib, configs)
+            fill(self.node, topic, PARTITIONS, self.options.mib, configs)
         with Node(self.proxy.settings(), "tiering-2", self.node) as other:
             other.wait_until_serving(min_brokers=2)
             owners = dict.fromkeys(topics, self.node)
 
             def measure(topic):
                 owners[topic] = other if owners[topic] is self.node else self.node
-                prepare_machine(fresh=True)
+                machine.prepare(fresh=True)
                 started = time.monotonic()
                 move(self.node, topic, PARTITIONS, owners[topic])
-                seconds, files = time.monotonic() - started, owners[topic].data.glob(f"{topic}-?/*.log")
+                seconds = time.monotonic() - started
+                files = owners[topic].data.glob(f"{topic}-?/*.log")
                 return {"s": seconds, "copied MiB": sum(it.stat().st_size for it in files) / MIB}
 
-            compare("takeover", {topic: functools.partial(measure, topic) for topic in topics}, self.args.rounds)
+            compare("takeover", {topic: functools.partial(measure, topic) for topic in topics}, self.options.rounds)
 
     def idle(self):
-        partitions, seconds = 100, 13 * self.args.seconds
+        partitions = 100
+        seconds = 13 * self.options.seconds
         fill(self.node, "idle", partitions, 2 * partitions, TIERED | {"segment_bytes": MIB})
         before = len(self.proxy.requests)
         time.sleep(seconds)
         print_row(
-            "idle", f"requests in {seconds} s", f"{partitions} partitions", str(len(self.proxy.requests) - before)
+            "idle", f"requests in {seconds:g} s", f"{partitions} partitions", str(len(self.proxy.requests) - before)
         )
 
     def directory(self):
@@ -187,36 +185,29 @@ class Benchmark:
                 )
                 cleanup.callback(shutil.rmtree, node.dir)
                 cleanup.enter_context(node).wait_until_serving()
-                fill(node, "history", 1, self.args.mib, TIERED)
-                variants[kind.name] = functools.partial(consume, node, "history", self.args.mib)
+                fill(node, "history", 1, self.options.mib, TIERED)
+                variants[kind.name] = functools.partial(consume, node, "history", self.options.mib)
                 variants[kind.name]()  # warms up the JVM
-            prepare_machine(fresh=True)
-            compare("directory", variants, self.args.rounds)
+            machine.prepare(fresh=True)
+            compare("directory", variants, self.options.rounds)
 
 
 CELLS = ["read", "backfill", "idle", "takeover", "directory"]
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", default=",".join(CELLS), help="comma-separated cells (default: %(default)s)")
-    parser.add_argument("--mib", type=int, default=1024, help="the size of a topic, from 512 (default: %(default)s)")
-    parser.add_argument("--rounds", type=int, default=5, help="the rounds per variant (default: %(default)s)")
-    parser.add_argument("--seconds", type=int, default=5, help="the length of a latency round (default: %(default)s)")
-    args = parser.parse_args()
-    if unknown := set(args.only.split(",")) - set(CELLS):
-        parser.error(f"unknown cell {', '.join(unknown)}")
+def add_options(parser):
+    add_selection(parser, "--only", CELLS)
+    add_shared(parser, rounds=5, seconds=5, mib=1024)
+
+
+def run(options):
     Node.prepare()
-    print_row("cell", "metric", "variant", "median")
-    print_row(*["---"] * 4)
+    print_header()
     with contextlib.ExitStack() as cleanup:
-        server = store.Server(brokers.WORK_DIR / "data")
+        server = store.Server(WORK_DIR / "data")
         cleanup.callback(shutil.rmtree, server.dir, ignore_errors=True)
         proxy = elsewhere(lambda: store.Proxy(cleanup.enter_context(server))).result()
-        benchmark = Benchmark(args, cleanup.enter_context(Node(proxy.settings(), "tiering-1")).wait(), proxy)
-        for cell in (cell for cell in CELLS if cell in args.only.split(",")):
-            getattr(benchmark, cell)()
-
-
-if __name__ == "__main__":
-    main()
+        benchmark = Benchmark(options, cleanup.enter_context(Node(proxy.settings(), "tiering-1")).wait(), proxy)
+        for cell in CELLS:
+            if cell in options.only:
+                getattr(benchmark, cell)()

@@ -6,14 +6,16 @@ A request for all topics would grow with the partition count, so polling with it
 import struct
 import time
 
-from brokers import Connection, string
+from harness.connection import string
+from harness.paths import HarnessError
 
-PRODUCE, LIST_OFFSETS, METADATA, ELECT_LEADERS = 0, 2, 3, 43
+from .protocol import Connection, produce_body
+
+PRODUCE = 0
+LIST_OFFSETS = 2
+METADATA = 3
+ELECT_LEADERS = 43
 POLL_SECONDS = 0.01
-
-
-class Timeout(Exception):
-    """The cluster did not reach the expected state in time."""
 
 
 def wait_for_each(topics, condition, expected, timeout):
@@ -22,7 +24,7 @@ def wait_for_each(topics, condition, expected, timeout):
     for topic, count in topics.items():
         while not condition(topic, count):
             if time.monotonic() > deadline:
-                raise Timeout(f"{topic} is not {expected} after {timeout:.0f} s")
+                raise HarnessError(f"{topic} is not {expected} after {timeout:.0f} s")
             time.sleep(POLL_SECONDS)
 
 
@@ -38,36 +40,34 @@ def count_served(node, topic, count):
 
 def produce_to_all(node, topic, count, batch):
     """Writes the batch to each partition that the node leads, with acks=all. Returns the number of acks."""
-    rows = b"".join(struct.pack(">ii", partition, len(batch)) + batch for partition in range(count))
     with Connection(node.port) as connection:
-        body = struct.pack(">hhii", -1, -1, 30000, 1) + string(topic) + struct.pack(">i", count) + rows
-        response = connection.call(PRODUCE, 3, body)
+        response = connection.call(PRODUCE, 3, produce_body(topic, dict.fromkeys(range(count), batch)))
     return sum(error == 0 for _, error, _, _ in struct.iter_unpack(">ihqq", response[10 + len(topic) : -4]))
 
 
 def describe(node, topic):
     """Returns the (leader, replicas, ISR) of each partition, as the node knows them."""
     with Connection(node.port) as connection:
-        response = connection.call(METADATA, 4, struct.pack(">i", 1) + string(topic) + struct.pack(">?", False))
-    position = 4  # after the throttle time
+        response = connection.exchange(METADATA, 4, struct.pack(">i", 1) + string(topic) + struct.pack(">?", False))
 
-    def read(fmt):
-        nonlocal position
-        values = struct.unpack_from(">" + fmt, response, position)
-        position += struct.calcsize(">" + fmt)
-        return values
+    def read_id():
+        return response.read("i")
 
-    def skip_string():
-        read(f"{max(read('h')[0], 0)}x")
+    def read_partition():
+        response.skip(6)  # error code and index
+        return read_id(), response.array(read_id), response.array(read_id)
 
-    def ids():
-        return read(f"{read('i')[0]}i")
-
-    for _ in range(read("i")[0]):  # brokers
-        read("i"), skip_string(), read("i"), skip_string()
-    skip_string()  # cluster ID
-    read("iih"), skip_string(), read("?")  # controller ID, topic count, and the topic's error, name and internal flag
-    return [(read("hii")[2], ids(), ids()) for _ in range(read("i")[0])]
+    response.skip(4)  # throttle time
+    for _ in range(response.read("i")):
+        response.skip(4)  # broker ID
+        response.string()  # host
+        response.skip(4)  # port
+        response.string()  # rack
+    response.string()  # cluster ID
+    response.skip(10)  # controller ID, topic count and the topic's error code
+    response.string()  # topic name
+    response.skip(1)  # whether the topic is internal
+    return response.array(read_partition)
 
 
 def elect_preferred_leaders(node, topic, count):

@@ -1,36 +1,26 @@
-#!/usr/bin/env python3
-"""Measures a healthy client's latency during an attack. Run it with `bench/run --only hostile`.
+"""The behaviours of hostile clients. They connect only to this machine."""
 
-To run one attack by hand and print the outcomes of its requests as JSON:
-
-    bench/hostile.py ATTACK PORT SECONDS
-"""
-
-import gc
-import json
-import os
-import resource
 import selectors
 import socket
 import struct
-import subprocess
-import sys
 import threading
 import time
 
-import attacks
-from brokers import Connection, one_record
+from ..protocol import Connection, one_record
+from . import frames
 
-RATE = 200
 TIMEOUT = 10  # seconds without a response before the broker counts as stopped
-VALID_REQUEST = attacks.framed(attacks.API_VERSIONS)
+VALID_REQUEST = frames.framed(frames.API_VERSIONS)
 
 
 class Load:
     """The connections, deadline and outcome counts of one attack."""
 
     def __init__(self, port, seconds):
-        self.port, self.seconds, self.deadline, self.open_sockets = port, seconds, time.monotonic() + seconds, []
+        self.port = port
+        self.seconds = seconds
+        self.deadline = time.monotonic() + seconds
+        self.open_sockets = []
         self.counts = {"responded": 0, "closed": 0, "hanging": 0, "connected": 0}
         self.lock = threading.Lock()
 
@@ -122,19 +112,19 @@ def lengths(load):
 
 def truncated(load):
     load.begin()
-    frames = [
+    requests = [
         VALID_REQUEST,
-        attacks.metadata_names(3),
-        attacks.produce("target", one_record()),
-        attacks.request(*attacks.fetch("target", 0, 1 << 20)),
+        frames.metadata_names(3),
+        frames.produce("target", one_record()),
+        frames.request(*frames.fetch("target", 0, 1 << 20)),
     ]
 
     def step(_):
-        for frame in frames:
+        for frame in requests:
             for end in range(len(frame)):
                 load.send(frame[:end])
                 if end > 4:
-                    load.send(attacks.framed(frame[4:end]))
+                    load.send(frames.framed(frame[4:end]))
                 if not load.running():
                     return
 
@@ -147,9 +137,9 @@ def random(load):
         response = c.call(18, 0, b"")
     ranges = [struct.unpack_from(">hhh", response, 6 + 6 * i) for i in range(struct.unpack_from(">i", response, 2)[0])]
     # Skip the inter-broker control APIs, because a body that happens to be valid could change the cluster.
-    frames = [attacks.random_requests([r for r in ranges if r[0] not in (4, 5, 6, 7)], seed) for seed in range(4)]
-    frames += [attacks.corrupted(seed) for seed in range(4)]
-    load.repeat(lambda n: load.send(next(frames[n])), threads=8)
+    requests = [frames.random_requests([r for r in ranges if r[0] not in (4, 5, 6, 7)], seed) for seed in range(4)]
+    requests += [frames.corrupted(seed) for seed in range(4)]
+    load.repeat(lambda n: load.send(next(requests[n])), threads=8)
 
 
 def idle(load):
@@ -161,7 +151,9 @@ def idle(load):
 def slow(load):
     """Sends one byte per second on each of 2,000 connections."""
     load.begin()
-    sockets, frame, at = load.connect_many(2000), attacks.metadata_names(1000), 0
+    sockets = load.connect_many(2000)
+    frame = frames.metadata_names(1000)
+    at = 0
     while load.running():
         start_time = time.monotonic()
         for s in sockets:
@@ -224,10 +216,8 @@ def unread(load):
     load.begin()
     with Connection(load.port) as c:
         for _ in range(8):
-            c.produce("target", 0, attacks.batch_of(bytes(900_000)))
-    requests = attacks.request(*attacks.fetch("target", 0, 1 << 20)) + attacks.request(
-        3, 4, struct.pack(">i", -1) + b"\0"
-    )
+            c.produce("target", 0, one_record(bytes(900_000)))
+    requests = frames.request(*frames.fetch("target", 0, 1 << 20)) + frames.request(3, 4, struct.pack(">i", -1) + b"\0")
     sockets = load.connect_many(64)
     for s in sockets:
         s.setblocking(False)
@@ -244,10 +234,10 @@ BOMBS = (("gzip", 256), ("snappy", 16), ("lz4", 192), ("zstd", 1024))
 
 
 def bombs_of(load, threads):
-    frames = [attacks.bomb(*b) for b in BOMBS]
+    requests = [frames.bomb(*b) for b in BOMBS]
     load.begin()
     load.repeat(
-        lambda n: [load.send(frames[(n + i) % 4], half_close=False) for i in range(4) if load.running()], threads
+        lambda n: [load.send(requests[(n + i) % 4], half_close=False) for i in range(4) if load.running()], threads
     )
 
 
@@ -263,7 +253,7 @@ def repeated(frame, threads=4):
 def create(load):
     load.begin()
     rounds = iter(range(1 << 30))
-    load.repeat(lambda _: load.send(attacks.create_topics(f"real-{next(rounds)}", 9999, False), half_close=False))
+    load.repeat(lambda _: load.send(frames.create_topics(f"real-{next(rounds)}", 9999, False), half_close=False))
 
 
 ATTACKS = {
@@ -279,116 +269,12 @@ ATTACKS = {
     "unread": unread,
     "bomb": lambda load: bombs_of(load, 1),
     "bombs": lambda load: bombs_of(load, 24),
-    "metadata-names": repeated(lambda: attacks.metadata_names(300_000)),
-    "metadata-many": repeated(lambda: attacks.metadata_names(10_000), 64),
-    "metadata-ids": repeated(lambda: attacks.metadata_ids(1_000_000), 2),
-    "produce-partitions": repeated(lambda: attacks.produce_unknown_topic(500_000), 4),
-    "createtopics-validate": repeated(lambda: attacks.create_topics("check", 9999, True), 1),
+    "metadata-names": repeated(lambda: frames.metadata_names(300_000)),
+    "metadata-many": repeated(lambda: frames.metadata_names(10_000), 64),
+    "metadata-ids": repeated(lambda: frames.metadata_ids(1_000_000), 2),
+    "produce-partitions": repeated(lambda: frames.produce_unknown_topic(500_000), 4),
+    "createtopics-validate": repeated(lambda: frames.create_topics("check", 9999, True), 1),
     "createtopics": create,
     "tls": repeated(lambda: b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"),
     "http": repeated(lambda: b"GET / HTTP/1.1\r\nHost: x\r\n\r\n"),
 }
-
-
-class HealthyClient:
-    """Produces a record with acks=all and fetches it, 200 times per second.
-
-    Latency is measured from the intended send time. A failed round trip counts in `failed`, and its duration is
-    included in the latencies.
-    """
-
-    def __init__(self, port):
-        self.port, self.connection, self.failed, self.latencies = port, None, 0, []
-        self.batch = attacks.batch_of(bytes(100))
-
-    def round_trip(self):
-        if self.connection is None:
-            self.connection = Connection(self.port)
-            self.connection.socket.settimeout(TIMEOUT)
-        body = struct.pack(">hhi", -1, -1, 30000) + struct.pack(">i", 1) + struct.pack(">h", 7) + b"healthy"
-        response = self.connection.call(0, 7, body + struct.pack(">iii", 1, 0, len(self.batch)) + self.batch)
-        code, offset = struct.unpack_from(">hq", response, 21)
-        if code:
-            raise ConnectionError(f"produce: error {code}")
-        response = self.connection.call(*attacks.fetch("healthy", offset, 1 << 16))
-        # The partition's error code is at byte 25. The high watermark, last stable offset and records follow it.
-        if struct.unpack_from(">h", response, 25)[0] or len(response) < 25 + 2 + 16 + len(self.batch):
-            raise ConnectionError("the record was not read back")
-
-    def run(self, seconds):
-        gc.disable()
-        origin = time.monotonic()
-        for n in range(int(RATE * seconds)):
-            intended = origin + n / RATE
-            time.sleep(max(0, intended - time.monotonic()))
-            if time.monotonic() > origin + seconds + 2 * TIMEOUT:
-                self.failed += 1
-                self.latencies.append(time.monotonic() - intended)
-                continue
-            try:
-                self.round_trip()
-            except (OSError, struct.error):
-                self.failed += 1
-                if self.connection:
-                    self.connection.close()
-                self.connection = None
-                time.sleep(0.01)
-            self.latencies.append(time.monotonic() - intended)
-        return self
-
-
-def cell(attack):
-    """Returns a workload that reports the healthy client's latency, the broker's resources and the attack's counts."""
-
-    def measure(broker, seconds):
-        broker.create_topic("healthy", 1)
-        broker.create_topic("target", 1)
-        HealthyClient(broker.port).run(2)
-        command = ["nice", "-n", "10", sys.executable, __file__, attack, str(broker.port), str(seconds)]
-        attacker = subprocess.Popen(command, stdout=subprocess.PIPE, text=True)
-        try:
-            attacker.stdout.readline()  # wait until the attacker has built its frames
-            before, start_time = broker.cpu(), time.monotonic()
-            healthy = HealthyClient(broker.port).run(seconds)
-            cpu_used, elapsed, peak = broker.cpu() - before, time.monotonic() - start_time, broker.peak_rss()
-            try:
-                counts = json.loads(attacker.communicate(timeout=TIMEOUT)[0] or "{}")
-            except subprocess.TimeoutExpired:
-                counts = {}
-        finally:
-            attacker.kill()
-            attacker.wait()
-        latencies = sorted(w * 1000 for w in healthy.latencies)
-
-        def quantile(q):
-            return latencies[min(len(latencies) - 1, int(q * len(latencies)))]
-
-        return {
-            "p50_ms": quantile(0.5),
-            "p99_ms": quantile(0.99),
-            "p999_ms": quantile(0.999),
-            "max_ms": latencies[-1],
-            "failed": healthy.failed,
-            "stopped": int(latencies[-1] > TIMEOUT * 1000),
-            "rss_peak_mib": peak / (1 << 20),
-            "cpu_s_per_s": cpu_used / elapsed,
-            **{k: counts.get(k, 0) for k in ("connected", "responded", "closed", "hanging")},
-        }
-
-    return measure
-
-
-CELLS = {f"hostile-{name}": cell(name) for name in ATTACKS}
-
-
-def main():
-    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
-    load = Load(int(sys.argv[2]), float(sys.argv[3]))
-    ATTACKS[sys.argv[1]](load)
-    print(json.dumps(load.counts), flush=True)
-    os._exit(0)  # do not wait for threads that are blocked on a response
-
-
-if __name__ == "__main__":
-    main()

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """Measures how the costs of a three-node cluster grow with its number of idle partitions.
 
-    bench/scale                                   Ottla, with 0, 1,000 and 10,000 idle partitions
-    bench/scale --idle 0,10000,100000             other counts
-    bench/scale --brokers ottla,kafka --rounds 3  beside Apache Kafka
-    bench/scale --only write,rest                 some measurements
+    bench/run scale                                   Ottla, with 0, 1,000 and 10,000 idle partitions
+    bench/run scale --idle 0,10000,100000             other counts
+    bench/run scale --brokers ottla,kafka --rounds 3  beside Apache Kafka
+    bench/run scale --only write,rest                 some measurements
 
 Each count gets a new cluster with replication factor 3. Creation time, memory per idle replica, and spurious fencings
 and elections are always reported. The other measurements are:
@@ -15,24 +14,24 @@ and elections are always reported. The other measurements are:
     kill      failover after SIGKILL, and the restart until all replicas are in sync
     stop      the same after SIGTERM
 
-Set OTTLA_BINARY to measure an existing binary; otherwise Ottla is built. bench/plot-scale draws the results.
+bench/run plot-scale draws the results.
 """
 
-import argparse
 import os
-import pathlib
-import shutil
 import signal
 import struct
 import subprocess
 import sys
 import time
 
-import brokers
-import clusters
-import partitions
-import rounds
-import workloads
+from harness.paths import HarnessError
+
+from .. import brokers, clients, clusters, machine, partitions
+from ..machine import WORK_DIR
+from ..options import add_selection, add_shared, integers
+from ..protocol import Connection, one_record
+from ..rounds import order, print_header, print_row, summary, write_json
+from ..units import MIB
 
 HOT_TOPIC = "hot"
 PARTITIONS_PER_TOPIC = 500
@@ -49,11 +48,13 @@ class Round:
     """
 
     def __init__(self, cluster, options):
-        self.cluster, self.options = cluster, options
+        self.cluster = cluster
+        self.options = options
         self.controller = cluster.controller()
         self.victim = next(node for node in cluster.nodes if node is not self.controller)
         self.topics = {HOT_TOPIC: 1}  # name -> partition count
-        self.initial_elections, self.faults = len(cluster.elections()), 0
+        self.initial_elections = len(cluster.elections())
+        self.faults = 0
         self.results = {}
 
     def run(self, idle, warmup_seconds):
@@ -71,9 +72,11 @@ class Round:
             self.results["spurious_elections"] = len(self.cluster.elections()) - self.initial_elections
 
     def create(self, idle):
-        memory_before, start = self.cluster.rss()[0], time.monotonic()
+        memory_before = self.cluster.rss()[0]
+        start = time.monotonic()
         for first in range(0, idle, PARTITIONS_PER_TOPIC):
-            topic, count = f"idle-{first}", min(PARTITIONS_PER_TOPIC, idle - first)
+            topic = f"idle-{first}"
+            count = min(PARTITIONS_PER_TOPIC, idle - first)
             self.cluster.create_topic(topic, count)
             self.topics[topic] = count
         self.wait_until_served(self.cluster.nodes)
@@ -82,7 +85,7 @@ class Round:
         self.write_to_all()
         self.write_for(SETTLE_SECONDS)
         memory = self.cluster.rss()[0]
-        self.results["rss_mib"] = memory / (1 << 20)
+        self.results["rss_mib"] = memory / MIB
         if idle:
             self.results["create_s"] = created - start
             self.results["kib_per_replica"] = (memory - memory_before) / 1024 / (idle * clusters.SIZE)
@@ -94,13 +97,14 @@ class Round:
 
     def write(self, prefix=""):
         self.elect_preferred_leaders()
-        before, start = self.cluster.cpu(), time.monotonic()
+        before = self.cluster.cpu()
+        start = time.monotonic()
         count = self.write_for(self.options.seconds)
         self.results[f"{prefix}writes_per_s"] = count / (time.monotonic() - start)
         self.results[f"{prefix}cpu_us_per_write"] = (self.cluster.cpu() - before) / count * 1e6
 
     def consumer(self):
-        command = [brokers.WORK_DIR / "load", "follow", "-brokers", f"127.0.0.1:{self.cluster.port}"]
+        command = clients.load_command("follow", self.cluster)
         with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as consumer:
             # The consumer prints a line when its first record arrives.
             os.set_blocking(consumer.stdout.fileno(), False)
@@ -110,7 +114,7 @@ class Round:
             self.write_for(SETTLE_SECONDS)
             self.write("consumer_")
             if consumer.poll() is not None:
-                raise SystemExit(f"the consumer exited with status {consumer.returncode}")
+                raise HarnessError(f"the consumer exited with status {consumer.returncode}")
 
     def kill(self):
         self.fail_and_restart("kill", signal.SIGKILL)
@@ -142,20 +146,22 @@ class Round:
         """Gives each partition a record, because brokers have shortcuts for empty logs."""
 
         def is_written(topic, count):
-            batch = brokers.one_record(VALUE)
+            batch = one_record(VALUE)
             return sum(partitions.produce_to_all(node, topic, count, batch) for node in self.cluster.nodes) == count
 
         partitions.wait_for_each(self.topics, is_written, "written", self.options.timeout)
 
     def write_for(self, seconds):
         """Writes one record at a time, at least once. Returns the number of acknowledged writes."""
-        batch, count, end = brokers.one_record(VALUE), 0, time.monotonic() + seconds
+        batch = one_record(VALUE)
+        count = 0
+        end = time.monotonic() + seconds
         while not count or time.monotonic() < end:
             if time.monotonic() > end + self.options.timeout:
-                raise partitions.Timeout(f"no write was acknowledged within {self.options.timeout:.0f} s")
+                raise HarnessError(f"no write was acknowledged within {self.options.timeout:.0f} s")
             # Try every node, because leadership can move when the cluster is overloaded.
             for node in self.cluster.nodes:
-                with brokers.Connection(node.port) as connection:
+                with Connection(node.port) as connection:
                     while (not count or time.monotonic() < end) and not connection.produce(HOT_TOPIC, 0, batch):
                         count += 1
         return count
@@ -188,20 +194,16 @@ class Round:
 
 def measure(kind, idle, options):
     """Returns one sample. If the cluster fails, the sample has the results so far and the `error`."""
-    rounds.prepare_machine(options.fresh)
-    cluster, sample = clusters.KINDS[f"{kind}-3"](), {"broker": kind, "idle": idle}
-    try:
-        one_round = Round(cluster.start().wait(), options)
+    machine.prepare(options.fresh)
+    sample = {"broker": kind, "idle": idle}
+    with clusters.KINDS[kind]() as cluster:
+        one_round = Round(cluster.wait(), options)
         try:
             one_round.run(idle, options.warmup if kind == "kafka" else SETTLE_SECONDS)
-        except (partitions.Timeout, subprocess.TimeoutExpired, OSError, struct.error, SystemExit) as error:
+        except (subprocess.TimeoutExpired, OSError, struct.error, HarnessError) as error:
             sample["error"] = str(error)
             print(f"{kind} with {idle} idle partitions: {error}; see {cluster.nodes[0].dir.parent}", file=sys.stderr)
         return sample | {"results": one_round.results}
-    finally:
-        cluster.stop()
-        for node in cluster.nodes:
-            shutil.rmtree(node.dir / "data", ignore_errors=True)
 
 
 def print_results(samples):
@@ -210,51 +212,27 @@ def print_results(samples):
         for metric, value in sample["results"].items():
             values.setdefault((sample["broker"], metric), []).append(value)
     for (kind, metric), by_round in values.items():
-        rounds.print_row(f"{samples[0]['idle']:,}", kind, metric, rounds.summary(by_round))
+        print_row(f"{samples[0]['idle']:,}", kind, metric, summary(by_round))
 
 
-def parse_args():
-    def names(choices):
-        def name_list(text):
-            if set(text.split(",")) - set(choices):
-                raise argparse.ArgumentTypeError(f"choose from {','.join(choices)}")
-            return text.split(",")
-
-        return name_list
-
-    def counts(text):
-        return [int(count) for count in text.split(",")]
-
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    add = parser.add_argument
-    add("--idle", type=counts, default="0,1000,10000", help="comma-separated counts of idle partitions")
-    add("--brokers", type=names(["ottla", "kafka"]), default="ottla", help="comma-separated brokers: ottla, kafka")
-    add("--only", type=names(MEASUREMENTS), default="rest,write,kill,stop", help="comma-separated measurements")
-    add("--rounds", type=int, default=1, help="rounds per broker and count (default 1)")
-    add("--seconds", type=float, default=8, help="seconds per rest, write or consumer measurement (default 8)")
-    add("--warmup", type=float, default=180, help="length of a JVM's warm-up in each round (default 180 s)")
-    add("--timeout", type=float, default=300, help="longest wait for the cluster (default 300 s)")
-    add("--fresh", action="store_true", help="skip the memory warm-up before each round")
-    add("--out", type=pathlib.Path, default=brokers.WORK_DIR / "scale.json", help="JSON file for all samples")
-    return parser.parse_args()
+def add_options(parser):
+    parser.add_argument("--idle", type=integers, default="0,1000,10000", help="counts of idle partitions")
+    add_selection(parser, "--brokers", clusters.KINDS, default="ottla")
+    add_selection(parser, "--only", MEASUREMENTS, default="rest,write,kill,stop")
+    add_shared(parser, rounds=1, seconds=8, warmup=180, timeout=300, fresh=False, out=WORK_DIR / "scale.json")
 
 
-def main():
-    options = parse_args()
+def run(options):
     for kind in options.brokers:
-        clusters.KINDS[f"{kind}-3"].prepare()
+        clusters.KINDS[kind].prepare()
     if "consumer" in options.only:
-        workloads.build_load()
+        clients.build_load()
     samples = []
-    rounds.print_row("idle partitions", "broker", "metric", "median")
-    rounds.print_row(*["---"] * 4)
+    print_header(["idle partitions", "broker", "metric", "median"])
     for idle in options.idle:
-        for kind in rounds.order(options.brokers, options.rounds):
+        for kind in order(options.brokers, options.rounds):
             samples.append(measure(kind, idle, options))
-            brokers.write_json(options.out, samples)
+            write_json(options.out, samples)
         print_results([sample for sample in samples if sample["idle"] == idle])
-    return any("error" in sample for sample in samples)
-
-
-if __name__ == "__main__":
-    sys.exit(main())
+    if any("error" in sample for sample in samples):
+        raise HarnessError(f"some rounds failed; see {options.out}")

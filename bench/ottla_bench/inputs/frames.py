@@ -4,9 +4,12 @@ import random
 import struct
 import zlib
 
-from brokers import ROOT, crc32c, string
+from harness import paths
+from harness.connection import string
 
-MIB = 1 << 20
+from ..protocol import batch, one_record, produce_body, varint
+from ..units import MIB
+
 API_VERSIONS = struct.pack(">hhi", 18, 0, 1) + string("hostile")
 # The APIs whose requests are corrupted: name -> (API key, first flexible version).
 CORRUPTED_APIS = {
@@ -47,14 +50,6 @@ def request(key, version, body, flexible=False):
     return framed(struct.pack(">hhi", key, version, 1) + string("hostile") + (b"\0" if flexible else b"") + body)
 
 
-def varint(n):
-    out = bytearray()
-    while n > 127:
-        out.append(n & 127 | 128)
-        n >>= 7
-    return bytes(out) + bytes([n])
-
-
 def metadata_names(count):
     return request(3, 4, struct.pack(">i", count) + b"".join(string(f"no-{i}") for i in range(count)) + b"\0")
 
@@ -74,31 +69,13 @@ def fetch(topic, offset, size):
     return 1, 4, body + struct.pack(">iiqi", 1, 0, offset, size)
 
 
-def produce(topic, batch):
-    body = struct.pack(">hhi", -1, -1, 30000) + struct.pack(">i", 1) + string(topic)
-    return request(0, 7, body + struct.pack(">iii", 1, 0, len(batch)) + batch)
+def produce(topic, records):
+    return request(0, 7, produce_body(topic, {0: records}))
 
 
 def produce_unknown_topic(count):
     """Returns a Produce request with empty batches for `count` partitions of a topic that does not exist."""
-    rows = b"".join(struct.pack(">ii", i, 0) for i in range(count))
-    return request(
-        0,
-        7,
-        struct.pack(">hhi", -1, -1, 30000) + struct.pack(">i", 1) + string("nowhere") + struct.pack(">i", count) + rows,
-    )
-
-
-def batch(codec, records):
-    """Wraps one encoded record, already compressed with `codec`, in a batch."""
-    tail = struct.pack(">hiqqqhii", codec, 0, 1_700_000_000_000, 1_700_000_000_000, -1, -1, -1, 1) + records
-    return struct.pack(">qiibI", 0, 9 + len(tail), -1, 2, crc32c(tail)) + tail
-
-
-def batch_of(value):
-    """Returns an uncompressed batch with one record."""
-    inner = b"\0\0\0\1" + varint(len(value) << 1) + value + b"\0"
-    return batch(0, varint(len(inner) << 1) + inner)
+    return request(0, 7, produce_body("nowhere", dict.fromkeys(range(count), b"")))
 
 
 def random_requests(ranges, seed):
@@ -113,8 +90,8 @@ def random_requests(ranges, seed):
 def valid_requests():
     """Yields a few hand-built requests, then the golden requests that Apache Kafka's classes encoded."""
     yield from (metadata_names(20), metadata_ids(20), create_topics("damaged", 3, True))
-    yield from (produce("target", batch_of(bytes(100))), request(*fetch("target", 0, 1 << 20)))
-    for line in (ROOT / "crates/core/protocol/testdata/golden/messages.txt").read_text().splitlines():
+    yield from (produce("target", one_record(bytes(100))), request(*fetch("target", 0, 1 << 20)))
+    for line in (paths.ROOT / "crates/core/protocol/testdata/golden/messages.txt").read_text().splitlines():
         name, version, body = line.split(" ")
         if name.endswith("Request") and name.removesuffix("Request") in CORRUPTED_APIS:
             key, flexible_from = CORRUPTED_APIS[name.removesuffix("Request")]
@@ -123,7 +100,8 @@ def valid_requests():
 
 def corrupted(seed):
     """Endlessly yields valid requests with up to three bytes overwritten."""
-    rng, valid = random.Random(seed), list(valid_requests())
+    rng = random.Random(seed)
+    valid = list(valid_requests())
     while True:
         frame = bytearray(rng.choice(valid))
         for _ in range(rng.randrange(4)):
@@ -144,7 +122,8 @@ def bomb(codec, mib):
 
 def gzip(head, zeros):
     compressor = zlib.compressobj(9, wbits=31)
-    parts, chunk = [compressor.compress(head)], bytes(MIB)
+    parts = [compressor.compress(head)]
+    chunk = bytes(MIB)
     for at in range(0, zeros, MIB):
         parts.append(compressor.compress(chunk[: min(MIB, zeros - at)]))
     return b"".join(parts) + compressor.flush()
@@ -160,7 +139,8 @@ def snappy(head, zeros):
         whole, rest = divmod(take - 1, 64)
         block += b"\xfe\1\0" * whole + (bytes([(rest - 1) << 2 | 2]) + b"\1\0" if rest else b"")
         out += struct.pack(">i", len(block)) + block
-        zeros, head = zeros - take, b""
+        zeros = zeros - take
+        head = b""
     return bytes(out)
 
 
@@ -170,9 +150,11 @@ def lz4(head, zeros):
     out = bytearray(struct.pack("<I", 0x184D2204) + descriptor + bytes([xxh32(descriptor) >> 8 & 255]))
     while zeros:
         take = min(zeros, 4 * MIB - len(head))
-        literal, match = head + b"\0", take - 1 - 5
+        literal = head + b"\0"
+        match = take - 1 - 5
         if match < 19:
-            literal, block = head + bytes(take), bytearray()
+            literal = head + bytes(take)
+            block = bytearray()
             block += (
                 bytes([min(len(literal), 15) << 4])
                 + (bytes([len(literal) - 15]) if len(literal) > 14 else b"")
@@ -191,7 +173,8 @@ def lz4(head, zeros):
             )
             block += b"\x50" + bytes(5)
         out += struct.pack("<I", len(block)) + block
-        zeros, head = zeros - take, b""
+        zeros = zeros - take
+        head = b""
     return bytes(out) + bytes(4)
 
 
@@ -211,7 +194,8 @@ def zstd(head, zeros):
 
 def xxh32(data):
     """Computes xxHash32 with seed 0. Only valid for inputs shorter than 4 bytes."""
-    mask, h = 0xFFFFFFFF, (0x165667B1 + len(data)) & 0xFFFFFFFF
+    mask = 0xFFFFFFFF
+    h = (0x165667B1 + len(data)) & 0xFFFFFFFF
     for byte in data:
         h = (h + byte * 0x165667B1) & mask
         h = ((h << 11 | h >> 21) & mask) * 0x9E3779B1 & mask

@@ -3,6 +3,10 @@
 import json
 import struct
 
+from ..protocol import varint
+
+from harness.paths import HarnessError
+
 # Name, Avro type and value. The last field is the padding.
 FIELDS = [
     ("id", "long", 9_007_199_254),
@@ -32,7 +36,7 @@ def value(format_name, schema_id, size_bytes):
         framed = struct.pack(">bi", 0, schema_id) + encode(fields)
         if len(framed) == size_bytes:
             return framed
-    raise SystemExit(f"cannot encode the sample order as {format_name} in exactly {size_bytes} bytes")
+    raise HarnessError(f"cannot encode the sample order as {format_name} in exactly {size_bytes} bytes")
 
 
 def avro_schema(name):
@@ -93,10 +97,6 @@ def protobuf_field(number, kind, datum):
 
 def json_payload(fields):
     return compact({field: datum for field, _, datum in fields}).encode()
-
-
-def varint(number):
-    return bytes([number]) if number < 0x80 else bytes([number & 0x7F | 0x80]) + varint(number >> 7)
 
 
 def compact(document):

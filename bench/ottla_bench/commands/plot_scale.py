@@ -1,18 +1,19 @@
-#!/usr/bin/env python3
-"""Draws the results of bench/scale against the number of idle partitions. Requires matplotlib.
+"""Draws the results of `scale`. Requires matplotlib.
 
-    bench/plot-scale target/bench/scale.json --out docs/scale.svg
-    bench/plot-scale ottla.json kafka.json --metrics cpu_us_per_write,rest_cpu_percent --out scale.svg
+    bench/run plot-scale target/bench/scale.json --out docs/scale.svg
+    bench/run plot-scale ottla.json kafka.json --metrics cpu_us_per_write,rest_cpu_percent --out scale.svg
 
 Each point is the median of its rounds. Metrics that were not measured are left out.
 """
 
-import argparse
 import json
+import math
 import pathlib
 import statistics
 
-from matplotlib import pyplot, ticker
+from harness.paths import HarnessError
+
+from ..options import add_selection
 
 BROKERS = {"ottla": ("Ottla", "#0072b2", "o"), "kafka": ("Apache Kafka", "#d55e00", "s")}
 TITLES = {
@@ -51,31 +52,32 @@ def draw(axes, samples, metric):
     axes.set(title=TITLES[metric], xlabel="Idle partitions", yscale="log")
     low, high = axes.get_ylim()
     axes.set_ylim(low / 2, high * 2)
-    axes.yaxis.set_major_locator(ticker.LogLocator(subs=(1, 3)))
+    axes.yaxis.get_major_locator().set_params(subs=(1, 3))
     axes.yaxis.set_major_formatter("{x:,g}")
     axes.minorticks_off()
     axes.grid(alpha=0.3)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("results", type=pathlib.Path, nargs="+", help="JSON files of bench/scale")
-    parser.add_argument("--metrics", default=",".join(DEFAULT_METRICS), help=f"any of {', '.join(TITLES)}")
+def add_options(parser):
+    parser.add_argument("results", type=pathlib.Path, nargs="+", help="JSON files of bench/run scale")
     parser.add_argument("--out", type=pathlib.Path, required=True, help="an SVG or PNG file")
-    options = parser.parse_args()
+    add_selection(parser, "--metrics", TITLES, default=",".join(DEFAULT_METRICS))
+
+
+def run(options):
+    # Imported here, so that the other subcommands need only the standard library.
+    from matplotlib import pyplot
+
     samples = [sample for path in options.results for sample in json.loads(path.read_text())]
-    metrics = [name for name in options.metrics.split(",") if any(name in sample["results"] for sample in samples)]
-    if not metrics or set(metrics) - set(TITLES):
-        parser.error(f"--metrics needs measured metrics from {', '.join(TITLES)}")
+    metrics = [name for name in options.metrics if any(name in sample["results"] for sample in samples)]
+    if not metrics:
+        raise HarnessError("the results contain none of --metrics")
     # Use fixed element IDs and omit the date, so that the same results produce an identical file.
     pyplot.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "scale", "font.size": 9})
-    columns, rows = min(len(metrics), COLUMNS), -(-len(metrics) // COLUMNS)
+    columns = min(len(metrics), COLUMNS)
+    rows = math.ceil(len(metrics) / COLUMNS)
     figure = pyplot.figure(figsize=(3.3 * columns, 2.7 * rows), layout="constrained")
     for index, metric in enumerate(metrics, 1):
         draw(figure.add_subplot(rows, columns, index), samples, metric)
     figure.axes[0].legend()
     figure.savefig(options.out, metadata={"Date": None})
-
-
-if __name__ == "__main__":
-    main()

@@ -1,10 +1,12 @@
 """Three-node clusters for the throughput and latency benchmarks. CPU and memory are summed over the nodes."""
 
+import contextlib
 import re
-import struct
 
-import brokers
 from harness.brokers import new_cluster_id
+
+from . import brokers
+from .protocol import Connection
 
 SIZE = 3
 # With these settings, acknowledged records survive the loss of any one node.
@@ -18,17 +20,19 @@ SETTINGS = {
 
 
 class Cluster:
-    """Every node is both a broker and a controller."""
+    """Every node is both a broker and a controller. Like a `Broker`, a cluster is a context manager."""
 
     node_class = None
     # Patterns for log lines. Only the new controller logs an election, with its epoch. Every node logs a fencing.
-    election_pattern = fencing_pattern = None
+    election_pattern = None
+    fencing_pattern = None
 
     def __init__(self, settings=None):
         self.nodes = [self.node_class(name=f"{self.name}-{number}") for number in range(1, SIZE + 1)]
         cluster_id = new_cluster_id()
         for number, node in enumerate(self.nodes, 1):
-            node.number, node.cluster_id = number, cluster_id
+            node.number = number
+            node.cluster_id = cluster_id
         for node in self.nodes:
             roles = node.role_properties(self.nodes, self.nodes)
             quorum = {key: roles[key] for key in ("node.id", "controller.quorum.voters", "listeners")}
@@ -42,10 +46,19 @@ class Cluster:
     def bootstrap(self):
         return ",".join(node.bootstrap for node in self.nodes)
 
-    def start(self):
-        for node in self.nodes:
-            node.start()
+    def __enter__(self):
+        with contextlib.ExitStack() as on_failure:
+            on_failure.push(self)
+            for node in self.nodes:
+                node.start()
+            on_failure.pop_all()
         return self
+
+    def __exit__(self, *_):
+        for node in self.nodes:
+            node.kill()
+        for node in self.nodes:
+            node.remove_data()
 
     def wait(self, timeout=90):
         """Waits until every node lists all nodes in its metadata."""
@@ -54,22 +67,14 @@ class Cluster:
             node.wait_until_serving(timeout, 0.05, min_brokers=SIZE)
         return self
 
-    def stop(self):
-        for node in self.nodes:
-            node.kill()
-
     def create_topic(self, topic, partitions=6, **configs):
         self.nodes[0].create_topic(topic, partitions, replicas=SIZE, **configs)
 
     def create_topic_led_by(self, leader, topic, partitions):
         """Creates a topic with `leader` as the preferred leader of every partition."""
         ids = [node.settings["node.id"] for node in sorted(self.nodes, key=lambda node: node is not leader)]
-        assigned = b"".join(struct.pack(f">ii{SIZE}i", partition, SIZE, *ids) for partition in range(partitions))
-        body = struct.pack(">i", 1) + brokers.string(topic) + struct.pack(">ihi", -1, -1, partitions) + assigned
-        with brokers.Connection(self.port) as connection:
-            response = connection.call(19, 2, body + struct.pack(">ii?", 0, 30000, False))
-        if code := struct.unpack(">h", response[10 + len(topic) : 12 + len(topic)])[0]:
-            raise SystemExit(f"creating {topic} failed with error {code}")
+        with Connection(self.port) as connection:
+            connection.create_topic(topic, -1, -1, {}, [ids] * partitions)
 
     def elections(self):
         """Returns {epoch: node} for every controller election in the nodes' logs."""
@@ -108,15 +113,17 @@ def search_log(node, pattern):
 
 
 class Ottla(Cluster):
-    name, node_class = "ottla-3", brokers.Ottla
+    name = "ottla-3"
+    node_class = brokers.Ottla
     election_pattern = r"ctrl\.elected .* epoch=(\d+)"
     fencing_pattern = r"broker\.fenced "
 
 
 class Kafka(Cluster):
-    name, node_class = "kafka-3", brokers.Kafka
+    name = "kafka-3"
+    node_class = brokers.Kafka
     election_pattern = r"Becoming the active controller at epoch (\d+)"
     fencing_pattern = r"Replayed BrokerRegistrationChangeRecord .* fenced=1,"
 
 
-KINDS = {kind.name: kind for kind in (Ottla, Kafka)}
+KINDS = {"ottla": Ottla, "kafka": Kafka}

@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Benchmarks the console's record scan on one Ottla node, and prints a Markdown table.
+"""Benchmarks the console's record scan on one Ottla node.
 
     search    the time to find one order in a topic, against `kcat | grep`
     producer  a producer's p99 latency, alone and while scans run back to back
@@ -7,17 +6,19 @@
 Requires kcat.
 """
 
-import argparse
 import concurrent.futures
 import functools
 import json
 import time
 import urllib.request
 
-import brokers
-from rounds import compare, prepare_machine, print_row
+from harness import paths
+from harness.paths import HarnessError
 
-READY_TIMEOUT_S = 60
+from .. import brokers, clients, machine
+from ..options import add_shared
+from ..rounds import compare, print_header
+
 # By default, librdkafka sleeps for a second when its queue is full, and for half a second at the end of a partition.
 KCAT_TUNING = "-X queued.min.messages=10000000 -X queued.max.messages.kbytes=2000000 -X fetch.wait.max.ms=10"
 
@@ -25,37 +26,33 @@ KCAT_TUNING = "-X queued.min.messages=10000000 -X queued.max.messages.kbytes=200
 class Node(brokers.Ottla):
     name = "console"
 
-    def wait_until_ready(self):
-        self.wait_for(self.ready_file.exists, "is not ready", READY_TIMEOUT_S, 0.05)
-        self.http = json.loads(self.ready_file.read_text())["http"]
-
     def fill(self, records):
         self.create_topic("orders")
         line = 'order-{0:08}\t{{"invoice":"inv-{0:08}","number":{0},"status":"placed","items":[{{"sku":"tea-{1}"}}]}}\n'
         lines = "".join(line.format(number, number % 997) for number in range(records))
-        brokers.run("kcat", "-P", "-b", self.bootstrap, "-t", "orders", "-K", "\t", input=lines)
+        paths.run("kcat", "-P", "-b", self.bootstrap, "-t", "orders", "-K", "\t", input=lines)
 
     def grep(self, text):
         """Returns the number of matches."""
         command = f"kcat -C -b {self.bootstrap} -t orders -e -q -K ' ' {KCAT_TUNING} | grep -c -F {text}"
-        return int(brokers.run("bash", "-o", "pipefail", "-c", command))
+        return int(paths.run("bash", "-o", "pipefail", "-c", command))
 
     def scan(self, condition):
         """Returns the number of matches."""
         body = json.dumps({"topic": "orders", "filter": condition}).encode()
         headers = {"Content-Type": "application/json", "X-Ottla-Console": "1"}
-        request = urllib.request.Request(f"http://{self.http}/api/v1/console/records/scan", body, headers)
+        request = urllib.request.Request(f"http://{self.address('http')}/api/v1/console/records/scan", body, headers)
         with urllib.request.urlopen(request) as response:
             updates = [json.loads(line) for line in response]
         if updates[-1]["end"] != "complete":
-            raise SystemExit(f"the scan did not cover the topic: {updates[-1]}")
+            raise HarnessError(f"the scan did not cover the topic: {updates[-1]}")
         return sum(len(update["records"]) for update in updates)
 
 
 def timed(find, argument):
     started = time.monotonic()
     if (matches := find(argument)) != 1:
-        raise SystemExit(f"{argument} matched {matches} records instead of one")
+        raise HarnessError(f"{argument} matched {matches} records instead of one")
     return {"seconds": time.monotonic() - started}
 
 
@@ -71,7 +68,7 @@ def search(node, number, rounds):
 
 
 def producer(node, linger_ms, rounds):
-    alone = functools.partial(node.producer_latency, linger_ms)
+    alone = functools.partial(clients.producer_latency, node, linger_ms)
 
     def while_scanning():
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -83,23 +80,19 @@ def producer(node, linger_ms, rounds):
     compare(f"producer, linger.ms={linger_ms}", {"alone": alone, "while scanning": while_scanning}, rounds)
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--records", type=int, default=1_000_000, help="the size of the topic (default: %(default)s)")
-    parser.add_argument("--rounds", type=int, default=5, help="the rounds per variant (default: %(default)s)")
-    args = parser.parse_args()
+def add_options(parser):
+    parser.add_argument("--records", type=int, default=1_000_000, help="the size of the topic")
+    add_shared(parser, rounds=5)
+
+
+def run(options):
     Node.prepare()
     with Node() as node:
         node.wait_until_ready()
-        node.fill(args.records)
-        prepare_machine(fresh=True)
-        print_row("cell", "metric", "variant", "median")
-        print_row(*["---"] * 4)
-        search(node, args.records // 2, args.rounds)
+        node.fill(options.records)
+        machine.prepare(fresh=True)
+        print_header()
+        search(node, options.records // 2, options.rounds)
         node.create_topic("latency")
         for linger_ms in (5, 0):
-            producer(node, linger_ms, args.rounds)
-
-
-if __name__ == "__main__":
-    main()
+            producer(node, linger_ms, options.rounds)

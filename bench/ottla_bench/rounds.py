@@ -1,22 +1,13 @@
-"""Orders, prepares and summarizes the rounds of a benchmark."""
+"""Runs the rounds of a benchmark, and reports their results."""
 
-import os
+import json
 import statistics
-
-import workloads
 
 
 def order(names, rounds):
     """Yields A B B A A B ..., so that no name always runs first."""
     for n in range(rounds):
         yield from names if n % 2 == 0 else reversed(names)
-
-
-def prepare_machine(fresh=False):
-    """Finishes the previous round's disk writes and, unless `fresh`, warms up memory."""
-    os.sync()
-    if not fresh:
-        workloads.warm_memory()
 
 
 def summary(values, reference=None, digits=2):
@@ -28,17 +19,33 @@ def summary(values, reference=None, digits=2):
     return f"{median:,.{digits}f} ±{spread / 2:.0f}%{ratio}"
 
 
-def compare(cell, variants, rounds):
-    """Runs the variants alternately, and prints each metric relative to the first variant."""
+def collect(variants, rounds):
+    """Runs the variants alternately. Returns their samples by metric, and then by variant."""
     samples = {}
     for name in order(list(variants), rounds):
         for metric, value in variants[name]().items():
             samples.setdefault(metric, {}).setdefault(name, []).append(value)
-    for metric, by_variant in samples.items():
+    return samples
+
+
+def compare(cell, variants, rounds):
+    """Runs the variants alternately, and prints each metric relative to the first variant."""
+    for metric, by_variant in collect(variants, rounds).items():
         baseline = next(iter(by_variant.values()))
         for name, values in by_variant.items():
             print_row(cell, metric, name, summary(values, None if values is baseline else baseline))
 
 
+def print_header(headings=("cell", "metric", "variant", "median")):
+    """Starts a Markdown table, by default for the rows of `compare`."""
+    print_row(*headings)
+    print_row(*["---"] * len(headings))
+
+
 def print_row(*columns):
     print(f"| {' | '.join(columns)} |", flush=True)
+
+
+def write_json(path, value):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(json.dumps(value, indent=1) + "\n")

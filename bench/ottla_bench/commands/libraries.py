@@ -1,29 +1,31 @@
-#!/usr/bin/env python3
 """Benchmarks ottla-client, librdkafka and krafka alternately, against one Ottla node on this machine.
 
-    bench/libraries                                        all cells, three rounds each
-    bench/libraries --only produce-100B-1000,consume-1KiB  selected cells, by name or prefix
-    bench/libraries --libraries librdkafka,ottla-client    selected libraries
+    bench/run libraries                                        all cells, three rounds each
+    bench/run libraries --only produce-100B-1000,consume-1KiB  selected cells, by name or prefix
+    bench/run libraries --libraries librdkafka,ottla-client    selected libraries
 
-A cell's name is its direction, record size and partition count. Prints medians, spread and ratios as a Markdown table,
-and writes all samples to --out. bench/README.md describes the method.
+A cell's name is its direction, record size and partition count. Ratios are relative to the first library.
+Producers of 1 KiB records write --mib per round, and those of 100 B records a quarter of it. Consumers read twice as
+much as producers write.
 
 Requires a C compiler and librdkafka's headers (Debian: librdkafka-dev).
 """
 
-import argparse
 import collections
 import os
-import pathlib
 import re
 import subprocess
 import sys
 
-import brokers
-import workloads
-from rounds import order, prepare_machine, summary
+from harness import paths
+from harness.paths import HarnessError
 
-MIB = 1 << 20
+from .. import brokers, clients, machine
+from ..machine import WORK_DIR
+from ..options import add_selection, add_shared
+from ..rounds import order, print_header, print_row, summary, write_json
+from ..units import MIB
+
 Cell = collections.namedtuple("Cell", "mode size partitions")
 CELLS = {
     f"{mode}-{label}-{partitions}": Cell(mode, size, partitions)
@@ -76,11 +78,12 @@ class Librdkafka:
     QUEUE_BACKOFF_VERSION = 0x02020000
 
     def build(self):
-        workloads.build_rdk()
-        reply = workloads.client(brokers.WORK_DIR / "rdk", "version")
-        self.version, self.number = reply["version"], reply["number"]
+        clients.build_rdk()
+        reply = clients.report(WORK_DIR / "rdk", "version")
+        self.version = reply["version"]
+        self.number = reply["number"]
 
-    def command(self, cell, address, records):
+    def command(self, cell, broker, records):
         settings = {**SETTINGS[cell.mode], "socket.nagle.disable": "true"}
         options = ["-n", records, "-w", 1]
         if cell.mode == "produce":
@@ -103,29 +106,27 @@ class Librdkafka:
             else:
                 # A full queue would pause fetching for up to a second, so use the largest allowed queue size.
                 settings["queued.max.messages.kbytes"] = 2_097_151
-        options += [part for key, value in settings.items() for part in ("-X", f"{key}={value}")]
+        options += clients.properties(*(f"{key}={value}" for key, value in settings.items()))
         # The duration is "inf" because the caller enforces the time limit.
-        return [brokers.WORK_DIR / "rdk", cell.mode, address, TOPIC, cell.partitions, cell.size, "inf", *options]
+        return clients.rdk_command(cell.mode, broker, TOPIC, cell.size, "inf", *options, partitions=cell.partitions)
 
 
 class RustLibrary:
-    PACKAGE_DIR = workloads.CLIENTS_DIR / "rust"
+    PACKAGE_DIR = clients.CLIENTS_DIR / "rust"
 
     def __init__(self, crate):
         self.crate = crate
         self.binary = f"{crate}-load"
 
     def build(self):
-        env = {**os.environ, "CARGO_TARGET_DIR": str(brokers.TARGET_DIR.resolve())}
-        selection = ["--features", self.crate, "--bin", self.binary]
-        brokers.run("cargo", "build", "--release", "--locked", *selection, cwd=self.PACKAGE_DIR, env=env)
+        brokers.cargo_build(self.PACKAGE_DIR, "--features", self.crate, "--bin", self.binary)
         lock = (self.PACKAGE_DIR / "Cargo.lock").read_text()
         self.version = re.search(f'name = "{self.crate}"\nversion = "(.*)"', lock)[1]
 
-    def command(self, cell, address, records):
-        program = brokers.TARGET_DIR / "release" / self.binary
+    def command(self, cell, broker, records):
+        program = paths.TARGET_DIR / "release" / self.binary
         settings = [f"{key}={value}" for key, value in SETTINGS[cell.mode].items()]
-        return [program, cell.mode, address, TOPIC, cell.partitions, cell.size, records, *settings]
+        return [program, cell.mode, broker.bootstrap, TOPIC, cell.partitions, cell.size, records, *settings]
 
 
 LIBRARIES = {"librdkafka": Librdkafka(), "ottla-client": RustLibrary("ottla-client"), "krafka": RustLibrary("krafka")}
@@ -135,13 +136,13 @@ class Failure(Exception):
     """A round without a valid result. The arguments are a label for the table, and the details."""
 
 
-def measure(name, cell, broker, records, limit):
+def measure(name, cell, broker, records, timeout):
     """Runs one round, verifies its counts, and returns its metrics."""
     try:
-        result = workloads.client(*LIBRARIES[name].command(cell, f"127.0.0.1:{broker.port}", records), timeout=limit)
+        result = clients.report(*LIBRARIES[name].command(cell, broker, records), timeout=timeout)
     except subprocess.TimeoutExpired as error:
-        raise Failure(f"over {limit:g} s", str(error)) from None
-    except (SystemExit, ValueError) as error:
+        raise Failure(f"over {timeout:g} s", str(error)) from None
+    except (HarnessError, ValueError) as error:
         raise Failure("failed", str(error)) from None
     expected = {"records": records, "bytes": records * cell.size, "failed": 0}
     if cell.mode == "consume":
@@ -160,15 +161,16 @@ def fill_topic(cell, broker, records):
     """Writes the records of a consumer cell, and reads them once so that they are in the page cache."""
     broker.create_topic(TOPIC, cell.partitions)
     # The producer's warm-up writes the first record of each partition.
-    measure("librdkafka", cell._replace(mode="produce"), broker, records - cell.partitions, limit=600)
-    measure("librdkafka", cell, broker, records, limit=600)
+    measure("librdkafka", cell._replace(mode="produce"), broker, records - cell.partitions, timeout=600)
+    measure("librdkafka", cell, broker, records, timeout=600)
 
 
 def run_cell(cell, names, broker, options):
     """Returns the samples by library and metric, and a label for each library that failed."""
     data_bytes = options.mib * MIB * DATA_FACTORS[cell.mode, cell.size]
     records = max(2, round(data_bytes / cell.size / cell.partitions)) * cell.partitions
-    samples, failures = {name: {} for name in names}, {}
+    samples = {name: {} for name in names}
+    failures = {}
     try:
         if cell.mode == "consume":
             fill_topic(cell, broker, records)
@@ -180,13 +182,14 @@ def run_cell(cell, names, broker, options):
             continue
         if not broker.topics:
             broker.create_topic(TOPIC, cell.partitions)
-        prepare_machine(options.fresh)
+        machine.prepare(options.fresh)
         try:
-            for metric, value in measure(name, cell, broker, records, options.limit).items():
+            for metric, value in measure(name, cell, broker, records, options.timeout).items():
                 samples[name].setdefault(metric, []).append(value)
         except Failure as failure:
             print(f"{name}: {failure.args[1]}", file=sys.stderr)
-            failures[name], samples[name] = failure.args[0], {}
+            failures[name] = failure.args[0]
+            samples[name] = {}
         if cell.mode == "produce" and cell.partitions <= NEW_TOPIC_PARTITIONS_MAX:
             broker.delete_topics()
     broker.delete_topics()
@@ -203,82 +206,43 @@ def build(names):
             if name != "librdkafka":
                 LIBRARIES[name].build()
             built.append(name)
-        except SystemExit as error:
+        except HarnessError as error:
             print(error, file=sys.stderr)
     return built
 
 
-def row(cell, name, samples, failure, reference):
+def print_result(cell, name, samples, failure, reference):
     base = {} if name == reference else samples.get(reference, {})
     metrics = samples.get(name, {})
     parts = [
         summary(metrics[metric], base.get(metric), digits) if metric in metrics else "-"
         for metric, (_, digits) in COLUMNS.items()
     ]
-    return "| " + " | ".join([cell, name, failure or parts[0], *parts[1:]]) + " |"
+    print_row(cell, name, failure or parts[0], *parts[1:])
 
 
-def select_cells(text):
-    cells = []
-    for name in text.split(","):
-        matches = [cell for cell in CELLS if f"{cell}-".startswith(f"{name}-")]
-        if not matches:
-            raise SystemExit(f"unknown cell {name}; see --help")
-        cells += matches
-    return list(dict.fromkeys(cells))
+def add_options(parser):
+    add_selection(parser, "--only", CELLS)
+    add_selection(parser, "--libraries", LIBRARIES)
+    add_shared(parser, rounds=3, mib=1024, timeout=30, fresh=False, out=WORK_DIR / "libraries.json")
 
 
-def parse_options():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", default="produce,consume", help="comma-separated cells: " + ", ".join(CELLS))
-    parser.add_argument(
-        "--libraries",
-        default=",".join(LIBRARIES),
-        help="comma-separated libraries; ratios are relative to the first (default %(default)s)",
-    )
-    parser.add_argument("--rounds", type=int, default=3, help="rounds per cell and library (default 3)")
-    parser.add_argument(
-        "--mib",
-        type=float,
-        default=1024,
-        help="MiB per round when producing 1 KiB records (default 1024); 100 B cells use a quarter of that, "
-        "and consumers read twice as much as producers write",
-    )
-    parser.add_argument("--limit", type=float, default=30, help="time limit per round (default 30 s)")
-    parser.add_argument("--fresh", action="store_true", help="skip the memory warm-up before each round")
-    parser.add_argument(
-        "--out", type=pathlib.Path, default=brokers.WORK_DIR / "libraries.json", help="JSON file for all samples"
-    )
-    return parser.parse_args()
-
-
-def main():
-    options = parse_options()
-    cells, names = select_cells(options.only), options.libraries.split(",")
-    for unknown in [name for name in names if name not in LIBRARIES]:
-        raise SystemExit(f"unknown library {unknown}; see --help")
+def run(options):
+    names = options.libraries
     built = build(names)
     brokers.Ottla.prepare()
     versions = {name: LIBRARIES[name].version for name in built}
     method = {"rounds": options.rounds, "mib": options.mib, "fresh": options.fresh, "cores": os.cpu_count()}
     print(", ".join(f"{name} {version}" for name, version in versions.items()))
     print(", ".join(f"{key}={value}" for key, value in method.items()) + "\n")
-    headings = ["cell", "library", *(heading for heading, _ in COLUMNS.values())]
-    print("| " + " | ".join(headings) + " |\n|" + "---|" * len(headings), flush=True)
+    print_header(["cell", "library", *(heading for heading, _ in COLUMNS.values())])
     results = {}
-    broker = brokers.Ottla({"log.segment.delete.delay.ms": 0}).start()
-    try:
+    with brokers.Ottla(brokers.NO_DELETE_DELAY) as broker:
         broker.wait()
-        for cell in cells:
+        for cell in options.only:
             samples, failures = run_cell(CELLS[cell], built, broker, options)
             failures |= {name: "did not build" for name in names if name not in built}
             results[cell] = {"samples": samples, "failures": failures}
-            brokers.write_json(options.out, {**method, "versions": versions, "settings": SETTINGS, "cells": results})
+            write_json(options.out, {**method, "versions": versions, "settings": SETTINGS, "cells": results})
             for name in names:
-                print(row(cell, name, samples, failures.get(name), names[0]), flush=True)
-    finally:
-        broker.stop()
-
-
-if __name__ == "__main__":
-    main()
+                print_result(cell, name, samples, failures.get(name), names[0])

@@ -1,10 +1,9 @@
-#!/usr/bin/env python3
 """Measures how long writes are unavailable when one of three nodes fails.
 
-    bench/failover                      kill the leader of all partitions; five rounds each for Ottla and Kafka
-    bench/failover --partitions 1000    the same with 1,000 partitions
-    bench/failover --controller         the killed node is also the active controller
-    bench/failover --restart            do a graceful rolling restart instead
+    bench/run failover                      kill the leader of all partitions; five rounds each for Ottla and Kafka
+    bench/run failover --partitions 1000    the same with 1,000 partitions
+    bench/run failover --controller         the killed node is also the active controller
+    bench/run failover --restart            do a graceful rolling restart instead
 
 Three combined broker/controller nodes run on this machine, with replication factor 3, min.insync.replicas=2 and
 otherwise default configs. A Java producer with default configs (acks=all) writes to every partition continuously.
@@ -12,32 +11,37 @@ otherwise default configs. A Java producer with default configs (acks=all) write
 The benchmark finds each partition's longest gap between acks. It prints the median, 99th percentile and maximum of
 these gaps in ms, and the number of records that failed permanently.
 
-Set OTTLA_BINARY to measure an existing binary; otherwise Ottla is built. Requires Java and Maven.
+Requires Java and Maven.
 """
 
-import argparse
+import functools
 import itertools
 import pathlib
-import shutil
 import statistics
 import subprocess
 import time
 
-import brokers
-import clusters
+from harness import paths
+from harness.paths import HarnessError
 
-PRODUCER = brokers.ROOT / "bench" / "clients" / "java" / "Acks.java"
+from .. import brokers, clusters
+from ..machine import WORK_DIR
+from ..options import add_selection, add_shared
+from ..rounds import collect, print_header, print_row
+
+PRODUCER = paths.ROOT / "bench" / "clients" / "java" / "Acks.java"
 TOPIC = "failover"
 WARMUP_SECONDS = 4  # for the producer
 KILL_SECONDS = 14  # longer than the broker session timeout
 RESTART_SECONDS = 12  # per node
+# Each metric, and how its rounds are combined.
+COLUMNS = {"median ms": statistics.median, "p99 ms": statistics.median, "longest ms": max, "failed records": sum}
 
 
 def produce(cluster, partitions, seconds, output):
-    java = shutil.which("java") or "java"
     pause = 10 if partitions < 100 else 200
     command = [
-        java,
+        paths.java(),
         "-Xmx256m",
         "-cp",
         f"{brokers.Kafka.libs()}/*",
@@ -51,7 +55,7 @@ def produce(cluster, partitions, seconds, output):
     producer = subprocess.Popen(command, stdout=output, stderr=subprocess.DEVNULL)
     while not pathlib.Path(output.name).stat().st_size:
         if producer.poll() is not None:
-            raise SystemExit("the producer exited before the first acknowledgement")
+            raise HarnessError("the producer exited before the first acknowledgement")
         time.sleep(0.05)
     return producer
 
@@ -66,9 +70,8 @@ def restart(cluster):
 
 
 def one_round(kind, options):
-    cluster = clusters.KINDS[kind + "-3"]()
-    try:
-        cluster.start().wait()
+    with clusters.KINDS[kind]() as cluster:
+        cluster.wait()
         active_controller = cluster.controller()
         victim = (
             active_controller
@@ -77,7 +80,7 @@ def one_round(kind, options):
         )
         cluster.create_topic_led_by(victim, TOPIC, options.partitions)
         seconds = WARMUP_SECONDS + (RESTART_SECONDS * clusters.SIZE if options.restart else KILL_SECONDS)
-        with open(brokers.WORK_DIR / "acks.txt", "w+") as output:
+        with open(WORK_DIR / "acks.txt", "w+") as output:
             producer = produce(cluster, options.partitions, seconds, output)
             time.sleep(WARMUP_SECONDS)
             since = time.monotonic()
@@ -88,46 +91,38 @@ def one_round(kind, options):
             producer.wait()
             output.seek(0)
             return gaps(output.read(), since)
-    finally:
-        cluster.stop()
 
 
 def gaps(output, since):
-    """Returns each partition's longest gap between acks after `since`, in ms, and the number of failed records."""
+    """Summarizes each partition's longest gap between acks after `since`, and counts the failed records."""
     rows = sorted((int(partition), float(acked)) for partition, _, acked in map(str.split, output.splitlines()))
     failed = sum(acked < 0 for _, acked in rows)
     longest = []
     for _, results in itertools.groupby(rows, key=lambda row: row[0]):
         times = [since, *(acked for _, acked in results if acked > since)]
         longest.append(1000 * max((b - a for a, b in itertools.pairwise(times)), default=float("inf")))
-    return longest, failed
+    longest.sort()
+    return {
+        "median ms": statistics.median(longest),
+        "p99 ms": longest[len(longest) * 99 // 100],
+        "longest ms": longest[-1],
+        "failed records": failed,
+    }
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--brokers", default="ottla,kafka", help="comma-separated brokers: ottla, kafka")
-    parser.add_argument("--rounds", type=int, default=5, help="rounds per broker (default 5)")
-    parser.add_argument("--partitions", type=int, default=1, help="partitions that the killed node leads (default 1)")
+def add_options(parser):
+    add_selection(parser, "--brokers", clusters.KINDS)
+    add_shared(parser, rounds=5)
+    parser.add_argument("--partitions", type=int, default=1, help="partitions that the killed node leads")
     parser.add_argument("--controller", action="store_true", help="kill the active controller")
     parser.add_argument("--restart", action="store_true", help="do a rolling restart instead of killing a node")
-    options = parser.parse_args()
-    kinds = options.brokers.split(",")
-    for kind in kinds:
-        clusters.KINDS[kind + "-3"].prepare()
-    brokers.Kafka.prepare()
-    samples = {kind: [] for kind in kinds}
-    for number in range(options.rounds):
-        for kind in kinds if number % 2 == 0 else reversed(kinds):
-            samples[kind].append(one_round(kind, options))
-    for kind, results in samples.items():
-        median = statistics.median(statistics.median(longest) for longest, _ in results)
-        p99 = statistics.median(sorted(longest)[len(longest) * 99 // 100] for longest, _ in results)
-        worst = max(max(longest) for longest, _ in results)
-        failed = sum(failed for _, failed in results)
-        print(
-            f"{kind:6} median {median:7,.0f} ms, p99 {p99:7,.0f} ms, longest {worst:7,.0f} ms, {failed} records failed"
-        )
 
 
-if __name__ == "__main__":
-    main()
+def run(options):
+    for kind in options.brokers:
+        clusters.KINDS[kind].prepare()
+    brokers.Kafka.prepare()  # for the producer's jars
+    samples = collect({kind: functools.partial(one_round, kind, options) for kind in options.brokers}, options.rounds)
+    print_header(["broker", *COLUMNS])
+    for kind in options.brokers:
+        print_row(kind, *(f"{combine(samples[metric][kind]):,.0f}" for metric, combine in COLUMNS.items()))

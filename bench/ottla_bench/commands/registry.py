@@ -1,27 +1,28 @@
-#!/usr/bin/env python3
-"""Benchmarks the schema registry of one Ottla node, and prints a Markdown table.
+"""Benchmarks the schema registry of one Ottla node.
 
     lookup        GET /schemas/ids/ID against GET /healthz, with 100 and 100,000 schemas; load time and memory
-    validation    broker CPU per GiB of w1-1KiB without validation, with ID validation and with payload validation
+    validation    broker CPU per GiB of produce-1KiB without validation, and with ID or payload validation
     startup       the time until a node is ready, with and without --no-registry
     registration  new schemas per second
 
 Requires wrk, a C compiler and librdkafka's headers (Debian: wrk, librdkafka-dev).
 """
 
-import argparse
 import contextlib
 import functools
 import http.client
 import itertools
 import json
 import shutil
-import time
 
-import brokers
-import orders
-import workloads
-from rounds import compare, prepare_machine, print_row
+from harness import paths
+from harness.paths import HarnessError
+
+from .. import brokers, clients, machine
+from ..inputs import orders
+from ..options import add_selection, add_shared
+from ..rounds import compare, print_header, print_row
+from ..units import GIB, MIB
 
 SCHEMA_COUNTS = (100, 100_000)
 CONNECTIONS = 16
@@ -44,13 +45,10 @@ class Node(brokers.Ottla):
 
     def __init__(self, name="registry", flags=()):
         self.flags = flags
-        super().__init__({"log.segment.delete.delay.ms": 0}, name)
+        super().__init__(brokers.NO_DELETE_DELAY, name)
 
     def start(self):
-        super().start()
-        self.wait_for(self.ready_file.exists, "is not ready", TIMEOUT_S, POLL_S)
-        self.addresses = json.loads(self.ready_file.read_text())
-        return self
+        return super().start().wait_until_ready()
 
     def wait_for_schema(self, schema_id):
         path = f"/schemas/ids/{schema_id}"
@@ -58,7 +56,7 @@ class Node(brokers.Ottla):
 
     def call(self, method, path, body=None):
         """Returns the status and the body of the registry's response."""
-        with contextlib.closing(http.client.HTTPConnection(self.addresses["registry"], timeout=TIMEOUT_S)) as registry:
+        with contextlib.closing(http.client.HTTPConnection(self.address("registry"), timeout=TIMEOUT_S)) as registry:
             registry.request(method, path, body, {"Content-Type": "application/json"})
             response = registry.getresponse()
             return response.status, response.read().decode()
@@ -68,14 +66,11 @@ class Node(brokers.Ottla):
         request = json.dumps({"schemaType": format_name, "schema": orders.schema(format_name)})
         status, body = self.call("POST", f"/subjects/{subject}/versions", request)
         if status != 200:
-            raise SystemExit(f"registering {subject} failed with status {status}: {body}")
+            raise HarnessError(f"registering {subject} failed with status {status}: {body}")
         return json.loads(body)["id"]
 
-    def elapsed_ms(self):
-        return (time.monotonic() - self.started) * 1000
-
     def anonymous_mib(self):
-        return self.rss()[1] / (1 << 20)
+        return self.rss()[1] / MIB
 
 
 def lookup(rounds):
@@ -105,9 +100,7 @@ def import_schemas(node, count):
             value = {**version, "id": number, "schema": orders.schema("AVRO", f"Order{number}"), "deleted": False}
             lines.write(f"{orders.compact(key)}\t{orders.compact(value)}\n")
     node.create_topic("_schemas", 1, cleanup_policy="compact")
-    brokers.run(
-        node.binary(), "produce", "_schemas", "--file", path, "--key-sep", r"\t", "-b", f"127.0.0.1:{node.port}"
-    )
+    paths.run(node.binary(), "produce", "_schemas", "--file", path, "--key-sep", r"\t", "-b", node.bootstrap)
     path.unlink()
     node.wait_for_schema(count)
 
@@ -116,16 +109,16 @@ def reload(node, last_id):
     node.stop()
     node.start()
     node.wait_for_schema(last_id)
-    return {"ms from restart until loaded": node.elapsed_ms(), "anonymous MiB when loaded": node.anonymous_mib()}
+    return {"ms from restart until loaded": node.uptime_ms(), "anonymous MiB when loaded": node.anonymous_mib()}
 
 
 def wrk(node, listener, connections, *script_arguments):
-    script = workloads.CLIENTS_DIR / "wrk" / "requests.lua"
+    script = clients.CLIENTS_DIR / "wrk" / "requests.lua"
     options = ["--threads", 1, "--connections", connections, "--duration", HTTP_ROUND_S, "--script", script]
     before = node.cpu()
-    result = workloads.client("wrk", *options, f"http://{node.addresses[listener]}", "--", *script_arguments)
+    result = clients.report("wrk", *options, f"http://{node.address(listener)}", "--", *script_arguments)
     if result["failed"] or not result["requests"]:
-        raise SystemExit(f"{script_arguments[0]} {script_arguments[1]} failed: {result}")
+        raise HarnessError(f"{script_arguments[0]} {script_arguments[1]} failed: {result}")
     return {
         "requests/s": result["requests"] / result["seconds"],
         "broker CPU µs per request": (node.cpu() - before) * 1e6 / result["requests"],
@@ -133,7 +126,7 @@ def wrk(node, listener, connections, *script_arguments):
 
 
 def validation(rounds):
-    workloads.build_rdk()
+    clients.build_rdk()
     with Node() as node:
         variants = {name: functools.partial(produce, node, *variant) for name, variant in VALIDATIONS.items()}
         # An unmeasured round grows the node's buffers.
@@ -142,24 +135,25 @@ def validation(rounds):
 
 
 def produce(node, format_name, configs):
-    """Writes 1 GiB to a new topic, with the producer of W1."""
-    topic, value = format_name.lower(), node.dir / "value"
+    """Writes 1 GiB to a new topic, with the producer of produce-1KiB."""
+    topic = format_name.lower()
+    value = node.dir / "value"
     value.write_bytes(orders.value(format_name, node.register(f"{topic}-value", format_name), RECORD_BYTES))
-    prepare_machine()
+    machine.prepare()
     node.create_topic(topic, **configs)
-    options = ["-f", value, "-n", workloads.GIB // RECORD_BYTES, "-w", 1, *workloads.BASE]
+    options = ["-f", value, "-n", GIB // RECORD_BYTES, "-w", 1, *clients.PRODUCER]
     before = node.cpu_times()
-    result = workloads.rdk("produce", node, topic, RECORD_BYTES, TIMEOUT_S, *options)
+    result = clients.rdk("produce", node, topic, RECORD_BYTES, TIMEOUT_S, *options)
     user, system = (now - then for now, then in zip(node.cpu_times(), before, strict=True))
-    metrics = workloads.per_gib(result, user + system)
+    metrics = clients.per_gib(result, user + system)
     if metrics["failed"]:
-        raise SystemExit(f"{metrics['failed']} {format_name} records were not delivered; see {node.log_file}")
+        raise HarnessError(f"{metrics['failed']} {format_name} records were not delivered; see {node.log_file}")
     node.delete_topics()
     # Report user-mode CPU separately, because validation runs in user mode. On a virtual machine, the noise in system
     # time exceeds the cost of validation.
     return {
         "broker CPU s per GiB": metrics["broker_cpu_s_per_gib"],
-        "in user mode": workloads.per_gib(result, user)["broker_cpu_s_per_gib"],
+        "in user mode": clients.per_gib(result, user)["broker_cpu_s_per_gib"],
         "MiB/s": metrics["mib_per_s"],
     }
 
@@ -167,7 +161,7 @@ def produce(node, format_name, configs):
 def startup(rounds):
     def start(*flags):
         with Node(flags=flags) as node:
-            return {"ms until ready": node.elapsed_ms()}
+            return {"ms until ready": node.uptime_ms()}
 
     # Run five times as many rounds. A start takes only milliseconds, so the samples are noisy but cheap.
     compare("startup", {"--no-registry": functools.partial(start, "--no-registry"), "default": start}, 5 * rounds)
@@ -188,22 +182,18 @@ def registration(rounds):
         compare("registration", {name: functools.partial(register, count) for name, count in counts.items()}, rounds)
 
 
-def main():
-    cells = {cell.__name__: cell for cell in (lookup, validation, startup, registration)}
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", default=",".join(cells), help="comma-separated cells (default all)")
-    parser.add_argument("--rounds", type=int, default=5, help="rounds per variant (default 5)")
-    options = parser.parse_args()
-    names = options.only.split(",")
-    if unknown := [name for name in names if name not in cells]:
-        parser.error(f"unknown cell {', '.join(unknown)}")
-    if {"lookup", "registration"} & set(names) and not shutil.which("wrk"):
-        raise SystemExit("wrk is not installed: sudo apt-get install wrk (or your system's package of that name)")
+CELLS = {cell.__name__: cell for cell in (lookup, validation, startup, registration)}
+
+
+def add_options(parser):
+    add_selection(parser, "--only", CELLS)
+    add_shared(parser, rounds=5)
+
+
+def run(options):
+    if {"lookup", "registration"} & set(options.only) and not shutil.which("wrk"):
+        raise HarnessError("wrk is not installed: sudo apt-get install wrk (or your system's package of that name)")
     Node.prepare()
-    print("| cell | metric | variant | result |\n|---|---|---|---|", flush=True)
-    for name in names:
-        cells[name](options.rounds)
-
-
-if __name__ == "__main__":
-    main()
+    print_header()
+    for name in options.only:
+        CELLS[name](options.rounds)

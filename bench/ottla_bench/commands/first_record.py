@@ -1,26 +1,28 @@
-#!/usr/bin/env python3
-"""Measures the time from spawning a broker to the first record consumed in a group, and prints a Markdown table.
+"""Measures the time from spawning a broker to the first record consumed in a group.
 
 The clients are processes too, so their start counts. Kafka gets the settings of Ottla's test mode, and the formatting
-of its log directory does not count. Needs `kcat`. Set OTTLA_BINARY to measure an existing binary.
+of its log directory does not count. Needs `kcat`.
 """
 
-import argparse
 import contextlib
 import functools
 import json
 import subprocess
 import time
 
-import brokers
-from rounds import compare, print_row
+from harness.paths import HarnessError
+
+from .. import brokers
+from ..options import add_shared
+from ..rounds import compare, print_header
 
 KAFKA_SETTINGS = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1}
 
 
 @contextlib.contextmanager
 def ottla():
-    started, command = time.monotonic(), [brokers.Ottla.binary(), "start", "--test"]
+    started = time.monotonic()
+    command = [brokers.Ottla.binary(), "start", "--test"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, env={"KAFKA_CREATE_TOPICS": "t:1"}) as node:
         try:
             yield started, json.loads(node.stdout.readline())["bootstrap_servers"]
@@ -41,28 +43,25 @@ def measure(broker, program, produce, consume):
         ready = time.monotonic()
         subprocess.run([program, *produce.split(), "-b", bootstrap], input=b"hello\n", check=True)
         with subprocess.Popen([program, *consume.split(), "-b", bootstrap], stdout=subprocess.PIPE) as consumer:
-            record, consumed = consumer.stdout.readline(), time.monotonic()
+            record = consumer.stdout.readline()
+            consumed = time.monotonic()
             consumer.kill()
     if record != b"hello\n":
-        raise SystemExit(f"{program} has consumed {record}")
+        raise HarnessError(f"{program} has consumed {record}")
     return {"ms until ready": (ready - started) * 1000, "ms until consumed": (consumed - started) * 1000}
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=5, help="the rounds per broker (default: %(default)s)")
-    args = parser.parse_args()
+def add_options(parser):
+    add_shared(parser, rounds=5)
+
+
+def run(options):
     brokers.Ottla.prepare()
     brokers.Kafka.prepare()
     clients = {
         "ottla-client": (brokers.Ottla.binary(), "produce t --quiet", "consume t --group g --from earliest --quiet"),
         "librdkafka": ("kcat", "-P -t t", "-q -u -X auto.offset.reset=earliest -G g t"),
     }
-    print_row("client", "metric", "broker", "median")
-    print_row(*["---"] * 4)
+    print_header(["client", "metric", "broker", "median"])
     for name, client in clients.items():
-        compare(name, {it.__name__: functools.partial(measure, it, *client) for it in (kafka, ottla)}, args.rounds)
-
-
-if __name__ == "__main__":
-    main()
+        compare(name, {it.__name__: functools.partial(measure, it, *client) for it in (kafka, ottla)}, options.rounds)

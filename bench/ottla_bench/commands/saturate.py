@@ -1,55 +1,52 @@
-#!/usr/bin/env python3
 """Saturates a three-node Ottla cluster with writes, and measures what limits it.
 
-    bench/saturate                       both cells
-    bench/saturate --only lock           the share of CPU time under the core lock, and the longest hold
-    bench/saturate --only disk --gib 8   elections and fenced brokers while the disk is the bottleneck
+    bench/run saturate                       both cells
+    bench/run saturate --only lock           the share of CPU time under the core lock, and the longest hold
+    bench/run saturate --only disk --gib 8   elections and fenced brokers while the disk is the bottleneck
 
-The load is that of w1-1KiB, with replication factor 3 and min.insync.replicas=2. The disk cell needs three times --gib
-of free space, and exits with status 1 after an election, a fenced broker or a failed record.
+The load is that of produce-1KiB, with replication factor 3 and min.insync.replicas=2. Each round of the lock cell
+writes 1 GiB. The disk cell runs once, needs three times --gib of free space, and exits with status 1 after an election,
+a fenced broker or a failed record.
 
-Set OTTLA_BINARY to measure an existing binary; otherwise Ottla is built. Requires a C compiler, librdkafka and perf.
+Requires a C compiler, librdkafka and perf.
 """
 
-import argparse
 import concurrent.futures
 import contextlib
 import itertools
 import os
 import re
-import shutil
 import signal
 import subprocess
 import time
 
-import brokers
-import clusters
-import rounds
-import workloads
+from harness.paths import HarnessError
+
+from .. import brokers, clients, clusters, machine
+from ..machine import WORK_DIR
+from ..options import add_selection, add_shared
+from ..protocol import Connection
+from ..rounds import compare, print_header, print_row
+from ..units import GIB, MIB
 
 TOPIC = "saturate"
 RECORD_BYTES = 1024
 HELD = "ottla_core_lock_held_seconds_total"
-PROFILE = brokers.WORK_DIR / "lock.perf"
+PROFILE = WORK_DIR / "lock.perf"
 PROBE_INTERVAL_SECONDS = 0.1
 METADATA_CHANGE_INTERVAL_SECONDS = 2
 
 
 @contextlib.contextmanager
 def running_cluster():
-    cluster = clusters.Ottla()
-    try:
-        cluster.start().wait().create_topic(TOPIC)
+    with clusters.Ottla() as cluster:
+        cluster.wait().create_topic(TOPIC)
         yield cluster
-    finally:
-        cluster.stop()
-        for node in cluster.nodes:
-            shutil.rmtree(node.dir / "data", ignore_errors=True)
 
 
 def produce(cluster, gib):
-    records = int(gib * workloads.GIB) // RECORD_BYTES
-    return workloads.rdk("produce", cluster, TOPIC, RECORD_BYTES, 200, "-n", records, *workloads.BASE)
+    records = int(gib * GIB) // RECORD_BYTES
+    return clients.rdk("produce", cluster, TOPIC, RECORD_BYTES, 200, "-n", records, *clients.PRODUCER)
 
 
 @contextlib.contextmanager
@@ -74,17 +71,19 @@ def sampled_lock_share():
     # The innermost frame comes first.
     innermost = [found[1] for stack in stacks if (found := re.search(r"::(step_all|run_steps|execute)\b", stack))]
     if not {"step_all", "execute"} <= set(innermost):
-        raise SystemExit("the profile lacks the driver's functions; use a binary with symbols")
+        raise HarnessError("the profile lacks the driver's functions; use a binary with symbols")
     return sum(name != "execute" for name in innermost) / len(stacks)
 
 
 def lock_round():
-    rounds.prepare_machine()
+    machine.prepare()
     with running_cluster() as cluster:
-        held, cpu = sum(node.metric(HELD) for node in cluster.nodes), cluster.cpu()
+        held = sum(node.metric(HELD) for node in cluster.nodes)
+        cpu = cluster.cpu()
         with sampling(cluster):
             written = produce(cluster, 1)
-        held, cpu = sum(node.metric(HELD) for node in cluster.nodes) - held, cluster.cpu() - cpu
+        held = sum(node.metric(HELD) for node in cluster.nodes) - held
+        cpu = cluster.cpu() - cpu
         longest = max(node.metric(brokers.LONGEST_HOLD) for node in cluster.nodes)
     share = sampled_lock_share()
     return {
@@ -93,13 +92,12 @@ def lock_round():
         "CPU under one node's lock, ms per GiB": 1000 * share * cpu / clusters.SIZE,
         "elapsed lock time, % of CPU time": 100 * held / cpu,
         "longest hold, ms": 1000 * longest,
-        "MiB/s": workloads.per_gib(written, cpu)["mib_per_s"],
+        "MiB/s": clients.per_gib(written, cpu)["mib_per_s"],
     }
 
 
 def lock_cell(options):
-    rounds.compare("lock", {"ottla": lock_round}, options.rounds)
-    return True
+    compare("lock", {"ottla": lock_round}, options.rounds)
 
 
 def count_in_logs(cluster, text):
@@ -109,7 +107,7 @@ def count_in_logs(cluster, text):
 def longest_stall(node, load):
     """Returns the longest time, in seconds, that the node takes for a request that needs no disk."""
     longest = 0
-    with brokers.Connection(node.port) as connection:
+    with Connection(node.port) as connection:
         while not load.done():
             started = time.monotonic()
             connection.metadata()
@@ -121,7 +119,7 @@ def longest_stall(node, load):
 def longest_metadata_change(node, load):
     """Keeps changing a quota, so that the voters must flush. Returns the longest time of a change, in seconds."""
     longest = 0
-    with brokers.Connection(node.port) as connection:
+    with Connection(node.port) as connection:
         for rate in itertools.takewhile(lambda _: not load.done(), itertools.count(1)):
             started = time.monotonic()
             connection.set_quota("unused", "producer_byte_rate", rate)
@@ -135,36 +133,37 @@ def disk_cell(options):
     with running_cluster() as cluster, concurrent.futures.ThreadPoolExecutor(clusters.SIZE + 2) as threads:
         events = {"elections": "ctrl.elected", "fenced brokers, as logged by each node": "broker.fenced"}
         before = {name: count_in_logs(cluster, text) for name, text in events.items()}
-        on_disk = workloads.written_to_disk()
+        on_disk = machine.written_to_disk()
         load = threads.submit(produce, cluster, options.gib)
         stalls = [threads.submit(longest_stall, node, load) for node in cluster.nodes]
         change = threads.submit(longest_metadata_change, cluster.nodes[0], load)
         written = load.result()
         measurements = {
-            "MiB/s": written["bytes"] / (1 << 20) / written["seconds"],
-            "disk MiB/s": (workloads.written_to_disk() - on_disk) / (1 << 20) / written["seconds"],
+            "MiB/s": written["bytes"] / MIB / written["seconds"],
+            "disk MiB/s": (machine.written_to_disk() - on_disk) / MIB / written["seconds"],
             "longest stall, ms": 1000 * max(stall.result() for stall in stalls),
             "longest metadata change, ms": 1000 * change.result(),
         }
         failures = {name: count_in_logs(cluster, text) - before[name] for name, text in events.items()}
         failures["failed records"] = written["failed"]
     for name, value in (measurements | failures).items():
-        rounds.print_row("disk", name, f"{options.gib:g} GiB", f"{value:,.0f}")
-    return not any(failures.values())
+        print_row("disk", name, f"{options.gib:g} GiB", f"{value:,.0f}")
+    if any(failures.values()):
+        raise HarnessError("the cluster was not stable while its disk was saturated")
 
 
-def main():
-    cells = {"lock": lock_cell, "disk": disk_cell}
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=cells, help="run one cell")
-    parser.add_argument("--rounds", type=int, default=3, help="rounds of the lock cell, each of 1 GiB (default 3)")
-    parser.add_argument("--gib", type=float, default=4, help="GiB of values that the disk cell writes (default 4)")
-    options = parser.parse_args()
+CELLS = {"lock": lock_cell, "disk": disk_cell}
+
+
+def add_options(parser):
+    add_selection(parser, "--only", CELLS)
+    add_shared(parser, rounds=3)
+    parser.add_argument("--gib", type=float, default=4, help="GiB of values that the disk cell writes")
+
+
+def run(options):
     clusters.Ottla.prepare()
-    workloads.build_rdk()
-    results = [cell(options) for name, cell in cells.items() if options.only in (None, name)]
-    raise SystemExit(0 if all(results) else 1)
-
-
-if __name__ == "__main__":
-    main()
+    clients.build_rdk()
+    print_header()
+    for name in options.only:
+        CELLS[name](options)

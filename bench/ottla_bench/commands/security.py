@@ -1,15 +1,16 @@
-#!/usr/bin/env python3
-"""Benchmarks the security features of one Ottla node. Prints a Markdown table, and each round on standard error.
+"""Benchmarks the security features of one Ottla node.
 
-    tls        produce and fetch over SSL and PLAINTEXT, against Apache Kafka (W26)
+    tls        produce and fetch over SSL and PLAINTEXT, against Apache Kafka
     acls       small requests without an authorizer and with 10,000 ACLs; the time to create the ACLs
-    quotas     the rate and the fairness under quotas of 10 MiB/s (W28)
+    quotas     the rate and the fairness under quotas of 10 MiB/s
     plaintext  throughput and small requests without security, against the binary in --baseline
+
+--mib applies to throughput, --seconds to quotas, and --warmup to tls. By default, plaintext runs only with --baseline.
+Each round is printed on standard error.
 
 Requires openssl, a C compiler and librdkafka's headers (Debian: librdkafka-dev). Apache Kafka needs Java and Maven.
 """
 
-import argparse
 import concurrent.futures
 import contextlib
 import functools
@@ -19,21 +20,27 @@ import ssl
 import sys
 import time
 
-import acls
-import brokers
-import workloads
-from rounds import compare, prepare_machine
+from harness import paths
+from harness.paths import HarnessError
 
-KINDS = {"ottla": brokers.Ottla, "kafka": brokers.Kafka}
-MIB = 1 << 20
+from .. import brokers, clients, machine
+from ..clients import properties
+from ..inputs import acls
+from ..machine import WORK_DIR
+from ..options import add_selection, add_shared
+from ..protocol import Connection
+from ..rounds import compare, print_header
+from ..units import MIB
+
 RECORD_BYTES = 1024
 SMALL_RECORD_BYTES = 100
 TIMEOUT_S = 200
 TOPIC = acls.USED_TOPIC
 
-CERTIFICATE = brokers.WORK_DIR / "certificate.pem"
-KEYSTORE = brokers.WORK_DIR / "keystore.pem"
-TLS_VERSION, CIPHER_SUITE = "TLSv1.3", "TLS_AES_128_GCM_SHA256"
+CERTIFICATE = WORK_DIR / "certificate.pem"
+KEYSTORE = WORK_DIR / "keystore.pem"
+TLS_VERSION = "TLSv1.3"
+CIPHER_SUITE = "TLS_AES_128_GCM_SHA256"
 PASSWORD = "bench"
 # The properties of the broker and of librdkafka, by security protocol.
 BROKER_PROPERTIES = {
@@ -67,11 +74,8 @@ QUOTA_MIB_PER_S = 10
 QUOTA_KEYS = {"produce": "producer_byte_rate", "consume": "consumer_byte_rate"}
 QUOTA_CLIENT_COUNTS = (1, 4)
 # A new client may use BURST_S seconds of its quota at once, so its first UNMEASURED_S seconds are not measured.
-BURST_S, UNMEASURED_S = 10, 5
-
-
-def properties(*settings):
-    return [part for setting in settings for part in ("-X", setting)]
+BURST_S = 10
+UNMEASURED_S = 5
 
 
 # Avoid a full queue: before version 2.2, librdkafka pauses for up to a second when its queue is full.
@@ -81,7 +85,7 @@ ONE_RECORD_PER_PRODUCE = properties("acks=all", "linger.ms=0", "batch.num.messag
 ONE_BATCH_PER_FETCH = properties("max.partition.fetch.bytes=1")
 QUOTA_SETTINGS = {
     # The small buffer keeps the final flush short.
-    "produce": [*workloads.BASE, *properties("max.in.flight=5", "queue.buffering.max.kbytes=2048")],
+    "produce": [*clients.PRODUCER, *properties("max.in.flight=5", "queue.buffering.max.kbytes=2048")],
     "consume": ["-b", 100, *ONE_BATCH_PER_FETCH, *LARGE_QUEUE],
 }
 
@@ -89,7 +93,7 @@ QUOTA_SETTINGS = {
 @contextlib.contextmanager
 def running(kind, name, protocol=None, settings=None):
     """Runs a broker that listens for PLAINTEXT and for `protocol`."""
-    settings = {"log.segment.delete.delay.ms": 0, **BROKER_PROPERTIES.get(protocol, {}), **(settings or {})}
+    settings = {**brokers.NO_DELETE_DELAY, **BROKER_PROPERTIES.get(protocol, {}), **(settings or {})}
     if kind is brokers.Kafka:
         # Otherwise, the first deletion of a topic would take 30 s out of the warm-up.
         settings["log.initial.task.delay.ms"] = 0
@@ -100,7 +104,7 @@ def running(kind, name, protocol=None, settings=None):
 def rdk(mode, broker, protocol, topic, size, seconds, *settings, partitions=1):
     login = properties(f"security.protocol={protocol}", *CLIENT_PROPERTIES[protocol])
     port = broker.ports[protocol]
-    return workloads.rdk(mode, broker, topic, size, seconds, *login, *settings, partitions=partitions, port=port)
+    return clients.rdk(mode, broker, topic, size, seconds, *login, *settings, partitions=partitions, port=port)
 
 
 def transfer(mode, broker, protocol, records, size, *settings, partitions=1):
@@ -109,22 +113,22 @@ def transfer(mode, broker, protocol, records, size, *settings, partitions=1):
     before = broker.cpu()
     result = rdk(mode, broker, protocol, TOPIC, size, TIMEOUT_S, *settings, partitions=partitions)
     if result["failed"] or result["records"] != records:
-        raise SystemExit(f"expected {records} records, but got {result}; see {broker.log_file}")
+        raise HarnessError(f"expected {records} records, but got {result}; see {broker.log_file}")
     return result, broker.cpu() - before
 
 
 def throughput(broker, protocol, options):
-    prepare_machine(options.fresh)
+    machine.prepare(options.fresh)
     broker.create_topic(TOPIC)
 
-    def run(mode, protocol, *settings):
-        records = options.mib * MIB // RECORD_BYTES
-        return workloads.per_gib(*transfer(mode, broker, protocol, records, RECORD_BYTES, *settings, partitions=6))
+    def measure(mode, protocol, *settings):
+        records = int(options.mib * MIB) // RECORD_BYTES
+        return clients.per_gib(*transfer(mode, broker, protocol, records, RECORD_BYTES, *settings, partitions=6))
 
-    results = {"produce": run("produce", protocol, *workloads.BASE)}
-    # As in W6, an earlier read leaves the data in the page cache.
-    run("consume", "PLAINTEXT", *workloads.CATCH_UP, *LARGE_QUEUE)
-    results["fetch"] = run("consume", protocol, *workloads.CATCH_UP, *LARGE_QUEUE)
+    results = {"produce": measure("produce", protocol, *clients.PRODUCER)}
+    # As in the catch-up workload, an earlier read leaves the data in the page cache.
+    measure("consume", "PLAINTEXT", *clients.CATCH_UP, *LARGE_QUEUE)
+    results["fetch"] = measure("consume", protocol, *clients.CATCH_UP, *LARGE_QUEUE)
     broker.delete_topics()
     units = {"mib_per_s": "MiB/s", "broker_cpu_s_per_gib": "broker CPU s per GiB"}
     return {f"{name} {unit}": result[key] for name, result in results.items() for key, unit in units.items()}
@@ -182,7 +186,7 @@ def tls(options):
 def create_certificate():
     key = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-keyout", KEYSTORE]
     extensions = ["-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE"]
-    brokers.run("openssl", "req", "-x509", "-subj", "/CN=bench", *key, *extensions, "-out", CERTIFICATE)
+    paths.run("openssl", "req", "-x509", "-subj", "/CN=bench", *key, *extensions, "-out", CERTIFICATE)
     KEYSTORE.write_text(KEYSTORE.read_text() + CERTIFICATE.read_text())
 
 
@@ -191,11 +195,12 @@ def check_cipher_suite(broker):
     with socket.create_connection(("127.0.0.1", broker.ports["SSL"]), TIMEOUT_S) as plain:
         with context.wrap_socket(plain, server_hostname="127.0.0.1") as connection:
             if connection.cipher()[:2] != (CIPHER_SUITE, TLS_VERSION):
-                raise SystemExit(f"{broker.name} negotiated {connection.cipher()} instead of {CIPHER_SUITE}")
+                raise HarnessError(f"{broker.name} negotiated {connection.cipher()} instead of {CIPHER_SUITE}")
 
 
 def authorization(options):
-    protocol, with_acls = "SASL_PLAINTEXT", f"{ACL_COUNT:,} ACLs"
+    protocol = "SASL_PLAINTEXT"
+    with_acls = f"{ACL_COUNT:,} ACLs"
     authorizing_node = functools.partial(running, brokers.Ottla, "acls", protocol, AUTHORIZER)
 
     def create_on_new_node():
@@ -211,7 +216,7 @@ def authorization(options):
 
 def create_acls(broker):
     entries = acls.generate(ACL_COUNT)
-    with brokers.Connection(broker.port) as connection:
+    with Connection(broker.port) as connection:
         start = time.monotonic()
         for first in range(0, len(entries), ACLS_PER_REQUEST):
             connection.create_acls(entries[first : first + ACLS_PER_REQUEST])
@@ -223,7 +228,7 @@ def check_denial(broker, protocol):
     """Ends the run if the measured user is not subject to the ACLs."""
     broker.create_topic(acls.DENIED_TOPIC, 1)
     if not rdk("produce", broker, protocol, acls.DENIED_TOPIC, SMALL_RECORD_BYTES, TIMEOUT_S, "-n", 1)["failed"]:
-        raise SystemExit(f"{broker.name} let {acls.USER} write to {acls.DENIED_TOPIC}")
+        raise HarnessError(f"{broker.name} let {acls.USER} write to {acls.DENIED_TOPIC}")
     broker.delete_topics()
 
 
@@ -231,20 +236,20 @@ def quotas(options):
     # Write enough records that a consumer runs out of them only if it exceeds its quota by 50%.
     records = int(1.5 * QUOTA_MIB_PER_S * MIB * (BURST_S + UNMEASURED_S + options.seconds) / RECORD_BYTES)
     for name in options.quota_brokers:
-        KINDS[name].prepare()
-        with running(KINDS[name], name) as broker:
+        brokers.KINDS[name].prepare()
+        with running(brokers.KINDS[name], name) as broker:
             broker.create_topic(TOPIC, 1)
-            transfer("produce", broker, "PLAINTEXT", records, RECORD_BYTES, *workloads.BASE)
+            transfer("produce", broker, "PLAINTEXT", records, RECORD_BYTES, *clients.PRODUCER)
             measure = functools.partial(quota_round, broker, options)
             compare_rounds("quotas", {name: measure}, options.rounds)
 
 
 def quota_round(broker, options):
     """Runs all cases at once. Each has a new client ID, so that it starts with an unused quota."""
-    prepare_machine(options.fresh)
+    machine.prepare(options.fresh)
     topic = f"throttled-{len(broker.topics)}"
     cases = {(mode, count): f"{topic}-{mode}-{count}" for mode in QUOTA_KEYS for count in QUOTA_CLIENT_COUNTS}
-    with brokers.Connection(broker.port) as connection:
+    with Connection(broker.port) as connection:
         for (mode, _), client_id in cases.items():
             connection.set_quota(client_id, QUOTA_KEYS[mode], QUOTA_MIB_PER_S * MIB)
     # Wait for the quotas to take effect. The broker applies metadata in order, so once a topic that is created now
@@ -257,16 +262,16 @@ def quota_round(broker, options):
         settings = ["-w", 1, "-s", UNMEASURED_S, *QUOTA_SETTINGS[mode], *properties(f"client.id={client_id}")]
         result = rdk(mode, broker, "PLAINTEXT", topic if mode == "produce" else TOPIC, RECORD_BYTES, seconds, *settings)
         if result["failed"]:
-            raise SystemExit(f"{client_id} failed: {result}; see {broker.log_file}")
+            raise HarnessError(f"{client_id} failed: {result}; see {broker.log_file}")
         return result["steady_bytes"] / MIB / options.seconds
 
     with concurrent.futures.ThreadPoolExecutor(sum(count for _, count in cases)) as pool:
-        clients = {
+        by_case = {
             (mode, count): [pool.submit(steady_rate, mode, client_id) for _ in range(count)]
             for (mode, count), client_id in cases.items()
         }
     metrics = {}
-    for (mode, count), futures in clients.items():
+    for (mode, count), futures in by_case.items():
         rates = [future.result() for future in futures]
         case = f"{mode.replace('consume', 'fetch')} x{count}"
         metrics[f"{case}, % of the quota"] = 100 * sum(rates) / QUOTA_MIB_PER_S
@@ -289,36 +294,21 @@ def plaintext(options):
 CELLS = {"tls": tls, "acls": authorization, "quotas": quotas, "plaintext": plaintext}
 
 
-def parse_options():
-    split = functools.partial(str.split, sep=",")
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", type=split, help="comma-separated cells (default all; plaintext with --baseline)")
-    parser.add_argument("--rounds", type=int, default=3, help="rounds per variant (default 3)")
+def add_options(parser):
+    add_selection(parser, "--only", CELLS, default=None)
+    add_selection(parser, "--quota-brokers", brokers.KINDS, default="ottla")
+    add_shared(parser, rounds=3, seconds=22, mib=512, warmup=120, fresh=False)
     parser.add_argument("--baseline", type=pathlib.Path, help="the Ottla binary that the plaintext cell compares with")
-    parser.add_argument("--mib", type=int, default=512, help="MiB per round of throughput (default 512)")
-    parser.add_argument("--requests", type=int, default=2000, help="small requests per round (default 2000)")
-    parser.add_argument("--small-rounds", type=int, default=301, help="rounds of small requests (default 301)")
-    parser.add_argument("--seconds", type=float, default=22, help="measured seconds per round of quotas (default 22)")
-    parser.add_argument("--warmup", type=float, default=120, help="length of the JVM's warm-up for tls (default 120 s)")
-    parser.add_argument("--quota-brokers", type=split, default="ottla", help="ottla (default), kafka or ottla,kafka")
-    parser.add_argument("--fresh", action="store_true", help="skip the memory warm-up before each round")
-    options = parser.parse_args()
+    parser.add_argument("--requests", type=int, default=2000, help="small requests per round")
+    parser.add_argument("--small-rounds", type=int, default=301, help="rounds of small requests")
+
+
+def run(options):
     options.only = options.only or [name for name in CELLS if name != "plaintext" or options.baseline]
-    if unknown := (set(options.only) - set(CELLS)) | (set(options.quota_brokers) - set(KINDS)):
-        parser.error(f"unknown cell or broker {', '.join(sorted(unknown))}")
     if "plaintext" in options.only and not (options.baseline and options.baseline.is_file()):
-        parser.error("the plaintext cell needs --baseline with the path of an Ottla binary")
-    return options
-
-
-def main():
-    options = parse_options()
+        raise HarnessError("the plaintext cell needs --baseline with the path of an Ottla binary")
     brokers.Ottla.prepare()
-    workloads.build_rdk()
-    print("| cell | metric | variant | result |\n|---|---|---|---|", flush=True)
+    clients.build_rdk()
+    print_header()
     for name in options.only:
         CELLS[name](options)
-
-
-if __name__ == "__main__":
-    main()

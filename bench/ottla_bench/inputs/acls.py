@@ -1,13 +1,20 @@
-"""The ACLs for `bench/security`, modeled on a cluster that many teams share."""
+"""The ACLs for `bench/run security`, modeled on a cluster that many teams share."""
 
 import collections
 import itertools
 
 # The protocol's codes for resource types, pattern types, operations and permissions.
-TOPIC, GROUP, TRANSACTIONAL_ID = 2, 3, 5
-LITERAL, PREFIXED = 3, 4
-READ, WRITE, DELETE, DESCRIBE = 3, 4, 6, 8
-DENY, ALLOW = 2, 3
+TOPIC = 2
+GROUP = 3
+TRANSACTIONAL_ID = 5
+LITERAL = 3
+PREFIXED = 4
+READ = 3
+WRITE = 4
+DELETE = 6
+DESCRIBE = 8
+DENY = 2
+ALLOW = 3
 
 USER = "alice"
 USED_TOPIC = "team-50.orders.created"
@@ -45,7 +52,8 @@ def generate(count):
 def unrelated():
     """Yields the ACLs of other users on other resources, of which 30% are prefixed."""
     for n in itertools.count():
-        user, name = f"service-{n % OTHER_USERS}", f"team-{n % TEAMS}.stream-{n}"
+        user = f"service-{n % OTHER_USERS}"
+        name = f"team-{n % TEAMS}.stream-{n}"
         for suffix in ("input", "output"):
             yield from (acl(user, operation, f"{name}.{suffix}") for operation in (READ, WRITE, DESCRIBE))
         yield acl(user, WRITE, f"{name}.input", host=f"198.51.100.{n % 256}", permission=DENY)

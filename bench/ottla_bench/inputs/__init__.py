@@ -1,0 +1,1 @@
+"""The data that benchmarks send to a broker."""

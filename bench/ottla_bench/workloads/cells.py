@@ -1,0 +1,69 @@
+"""The cells of `bench/run workloads`. A cell is a workload with fixed parameters."""
+
+import dataclasses
+import itertools
+from collections.abc import Callable
+from functools import partial
+
+from .. import brokers
+from ..inputs.attacks import ATTACKS
+from ..units import MIB
+from . import groups, hostile, node, records
+
+
+@dataclasses.dataclass(frozen=True)
+class Cell:
+    measure: Callable
+    # Whether it measures a steady state, so that all its rounds share one warmed-up broker process.
+    is_steady: bool = False
+    # Whether the round begins before the broker is ready.
+    includes_start: bool = False
+    # The sinks that can run it. All of them accept writes, but only `sink-append` serves fetches.
+    sinks: tuple = ()
+    # The broker's configs, if the cell has its own process.
+    settings: dict | None = None
+
+
+def steady(workload, sinks=(), **parameters):
+    return Cell(partial(workload, **parameters), is_steady=True, sinks=sinks)
+
+
+def group(workload, **parameters):
+    return Cell(partial(workload, **parameters), settings=groups.SETTINGS)
+
+
+def all_cells():
+    cells = {}
+    for label, size in {"100B": 100, "1KiB": 1024, "10KiB": 10240, "1MiB": MIB}.items():
+        cells[f"produce-{label}"] = steady(records.produce, tuple(brokers.SINKS), size=size)
+    cells["catch-up"] = steady(records.catch_up, ("sink-append",))
+    cells["first-read"] = steady(records.first_read, ("sink-append",))
+    for producers in (1, 16, 100):
+        cells[f"small-requests-{producers}"] = steady(
+            records.small_requests, ("sink-discard", "sink-append"), producers=producers
+        )
+    for thousands in (1, 10, 50):
+        cells[f"latency-{thousands}k"] = steady(records.latency, rate=1000 * thousands)
+    for producers, partitions in itertools.product((1, 16, 256), (1, 10, 100)):
+        cells[f"durable-{producers}x{partitions}"] = steady(records.durable, producers=producers, partitions=partitions)
+    cells["durable-beside"] = steady(records.durable_beside)
+    cells["transactions-1"] = steady(records.transactions, producers=1, records=1)
+    cells["transactions-16"] = steady(records.transactions, producers=16, records=1)
+    cells["transactions-16x100"] = steady(records.transactions, producers=16, records=100)
+    for members, partitions in itertools.product((16, 1, 200), (12, 1)):
+        cells[f"share-{members}x{partitions}"] = steady(records.share, members=members, partitions=partitions)
+    cells["startup"] = Cell(node.startup, includes_start=True)
+    cells["idle"] = Cell(node.idle)
+    cells["metadata-write"] = Cell(node.metadata_write)
+    for mode in ("rebalance", "rebalance-eager", "rebalance-848"):
+        cells[f"groups-{mode}"] = group(groups.rebalance, mode=mode)
+        cells[f"groups-{mode}-apart"] = group(groups.rebalance, mode=mode, placement=groups.pin_to_separate_cores)
+    cells["groups-rest"] = group(groups.single_members, mode="rest", groups=2000)
+    cells["groups-commits"] = group(groups.single_members, mode="commits", groups=512, inflight=4, warmup=8)
+    cells["groups-reload"] = group(groups.reload)
+    for attack in ATTACKS:
+        cells[f"hostile-{attack}"] = Cell(partial(hostile.measure, attack=attack))
+    return cells
+
+
+CELLS = all_cells()
